@@ -43,7 +43,7 @@ def deploy_workload(context: DrillContext, *, probe_restarts_last: bool = False)
     request = context.request
     with servers.attribute_errors_to_failed_servers(context.cluster):
         _prepare_lab(context)
-        canaries = _create_probe_service(context, restarted=not probe_restarts_last)
+        canaries = _create_probe_service(context, swarm_restarts_tasks=not probe_restarts_last)
         provisioning.deploy(context.drill, request.stacks, context.roles, host_mode_ports=request.as_host)
         context.monitor.start()
         if probe_restarts_last:
@@ -78,7 +78,8 @@ def _record_deployment(deployment: Deployment) -> Deployment:
         # A permanent task error is the stack's fault. Any other timeout may come from an overloaded lab.
         is_refused = cannot_start(str(problem))
         require_healthy_lab(context.cluster, reasons=() if is_refused else [timeout_finding(summarize_error(problem))])
-        raise (provisioning.StackRefused if is_refused else UsageProblem)(
+        error_class = provisioning.StackRefused if is_refused else UsageProblem
+        raise error_class(
             message("the stack does not serve requests even before the backup: {why}", why=summarize_error(problem))
         ) from None
     observer.read_probes = deployment.read_probes
@@ -88,7 +89,7 @@ def _record_deployment(deployment: Deployment) -> Deployment:
 
 
 def _calibrate_probes(deployment: Deployment) -> Deployment:
-    """Wait until the user's probes pass, and record how many nodes answer each one, and the ids of the images."""
+    """Wait until the user's probes pass, then record how many nodes answer each one and which images run."""
     context = deployment.context
     cluster, monitor, request = context.cluster, context.monitor, context.request
     list_containers = partial(services.read_running_containers, cluster, cluster.managers[0])
@@ -108,7 +109,7 @@ def _calibrate_probes(deployment: Deployment) -> Deployment:
     return deployment
 
 
-def _create_probe_service(context: DrillContext, *, restarted: bool) -> CanaryObjects | None:
+def _create_probe_service(context: DrillContext, *, swarm_restarts_tasks: bool) -> CanaryObjects | None:
     """Create the service that tests discovery on every node, and return the canaries that it mounts.
 
     The canaries are a secret and a config with known content. A procedure that recreates objects gets none.
@@ -126,7 +127,7 @@ def _create_probe_service(context: DrillContext, *, restarted: bool) -> CanaryOb
         networks=[service.network],
         secrets=mounted,
         configs=mounted,
-        restarted=restarted,
+        restarted=swarm_restarts_tasks,
         labels={DRILL_LABEL: "probe"},
     )
     return canaries

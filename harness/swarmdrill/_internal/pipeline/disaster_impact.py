@@ -33,8 +33,7 @@ _IMPACTS = {
 
 
 def assess_state_impact(deployment: Deployment, disaster: DisasterName | None, baseline: Baseline) -> StateImpact:
-    """Return a disaster's effect on the swarm state. Look it up for a built-in disaster, and inspect the cluster for a
-    custom one.
+    """Return a disaster's effect on the swarm state. For a custom disaster, that takes inspecting the cluster.
 
     `disaster` is None for a rollback. Raises LabBroken if a custom disaster changed nothing that the drill checks.
     """
@@ -81,7 +80,7 @@ def find_state_source(
     # are gone, the state was rewound to the backup.
     since_backup = (each for each in context.monitor.timed_writes if backup_ended < each.requested_at)
     later_marks = {each.name for each in since_backup if each.acknowledged_at < restore_started_at}
-    is_rewound = observation.marks is not None and bool(later_marks) and not later_marks & {*observation.marks}
+    is_rewound = observation.marks is not None and bool(later_marks) and later_marks.isdisjoint(observation.marks)
     # A replacement manager can get the old node id only from the backup: rejoining would give it a new one.
     has_old_id = any(
         observation.hosts[name].node_id == baseline.seen.hosts[baseline.old_name(name)].node_id

@@ -25,14 +25,8 @@ NETWORK_RECOVERY_SECONDS = 30
 # The failures that an engine can cause if it cannot create its networks.
 _NETWORK_CAUSES = frozenset({Cause.NOT_SERVING, Cause.SERVICE_DEGRADED, Cause.DISCOVERY_SPLIT, Cause.NETWORK_BROKEN})
 # The failures that follow when a restore stops at a refused command, and so skips its later steps.
-_NOT_RESTORED_CAUSES = {
-    Cause.NODES_LOST,
-    Cause.OBJECTS_LOST,
-    Cause.DATA_EMPTY,
-    Cause.DATA_MISSING,
-    Cause.QUERY_MISMATCH,
-}
-_ABORTED_RESTORE_CAUSES = _NETWORK_CAUSES | _NOT_RESTORED_CAUSES | {Cause.STEP_FAILED}
+_LOSS_CAUSES = {Cause.NODES_LOST, Cause.OBJECTS_LOST, Cause.DATA_EMPTY, Cause.DATA_MISSING, Cause.QUERY_MISMATCH}
+_ABORTED_RESTORE_CAUSES = _NETWORK_CAUSES | _LOSS_CAUSES | {Cause.STEP_FAILED}
 
 
 @dataclass(frozen=True)
@@ -69,7 +63,8 @@ def find_bugs_in_logs(logs: Mapping[str, EngineLog], runs: Sequence[StepRun] = (
             yield DockerFailure(_log_message(name, conflicts[-1]), _NETWORK_CAUSES if is_recent else frozenset())
         # Any engine may briefly log that its swarm is not active. If that outlasts `NETWORK_RECOVERY_SECONDS`, the
         # engine stays broken until it restarts. The last error may be old, because the node gets ever fewer tasks.
-        inactive = [line for line in log.text.rpartition(STARTUP_LINE)[2].splitlines() if SWARM_INACTIVE_ERROR in line]
+        _, _, since_last_start = log.text.rpartition(STARTUP_LINE)
+        inactive = [line for line in since_last_start.splitlines() if SWARM_INACTIVE_ERROR in line]
         if inactive and abs(log_timestamp(inactive[-1]) - log_timestamp(inactive[0])) > NETWORK_RECOVERY_SECONDS:
             yield DockerFailure(_log_message(name, inactive[-1]), _NETWORK_CAUSES | step_causes)
 
@@ -88,10 +83,7 @@ def find_bugs_in_steps(runs: Sequence[StepRun]) -> Iterator[DockerFailure]:
 
 
 def find_bugs_in_tasks(reasons: Sequence[Reason]) -> Iterator[DockerFailure]:
-    """Find services that are down only because of Docker's race in remounting secrets.
-
-    The race fails a task, and Swarm may not restart it.
-    """
+    """Find services that are down only because Swarm did not restart a task that hit Docker's secrets remount race."""
     for cause in (Cause.NOT_SERVING, Cause.SERVICE_DEGRADED):
         failures = [each for each in reasons if each.cause is cause]
         if all(is_secrets_remount_race(each.text) for each in failures):

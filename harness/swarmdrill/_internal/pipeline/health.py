@@ -39,7 +39,7 @@ def find_overloaded_machines(cluster: Cluster) -> Sequence[str]:
             return False
         return time.monotonic() - began > OVERLOADED_SECONDS
 
-    by_machine = cluster.on_each(lambda machine: is_slow(machine) and is_slow(machine), cluster.machines)
+    by_machine = cluster.on_each(lambda machine: all(is_slow(machine) for _attempt in range(2)), cluster.machines)
     return [name for name, slow in by_machine.items() if slow]
 
 
@@ -79,11 +79,11 @@ def read_drill_health(
         slow = find_overloaded_machines(reachable)
         is_firewalled = any(each.cut_off_from for each in machines) and any(map(_has_firewall, reachable.machines))
         # A network fault that a step's own firewall rules explain is not the lab's failure.
-        firewall = {attribution.MachineFault.NETWORK} if is_firewalled else set()
+        firewall_faults = {attribution.MachineFault.NETWORK} if is_firewalled else set()
 
     def with_details(each: attribution.MachineHealth) -> attribution.MachineHealth:
         exits = each.exits or (engine_exits(logs[each.name].text, running=True) if each.name in logs else ())
-        each = replace(each, exits=exits, intended=each.intended | firewall)
+        each = replace(each, exits=exits, intended=each.intended | firewall_faults)
         return replace(each, lost_power=each.name in lost_power, overloaded=each.name in slow)
 
     docker_bugs = (

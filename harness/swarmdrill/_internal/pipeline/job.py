@@ -23,12 +23,9 @@ class JobError:
 
 @dataclass(eq=False)
 class Job(Generic[Request, Result]):
-    """A parsed request and what its labs returned. It can hold secrets, and is never written to disk.
-
-    `is_refused` is set once a lab has shown that no lab can run the request. No more labs are booted then.
-    """
+    """A parsed request and what its labs returned. It can hold secrets, and is never written to disk."""
 
     request: Request = field(repr=False)
     results: list[Result] = field(default_factory=list)
     errors: list[JobError] = field(default_factory=list)
-    is_refused: bool = False
+    is_refused: bool = False  # set once a lab has shown that no lab can run the request; no more are booted then

@@ -1,6 +1,6 @@
 """Compute a drill's recovery time (RTO), recovery point (RPO) and outages from the monitor's samples.
 
-A mark is a config that the monitor wrote at a known time. The marks that a restore loses determine the RPO.
+A mark (`timed_writes`) is a config that the monitor wrote at a known time. The lost marks determine the RPO.
 """
 
 import math
@@ -37,13 +37,12 @@ def measure_costs(
 ) -> Costs:
     """Return the recovery time and point, the outages during the backups, and the size of the last backup.
 
-    `required_responses` is the number of nodes that must answer each probe. `restored_marks` names the marks (the
-    monitor's `timed_writes`) that exist after the restore.
+    `required_responses` is the number of nodes that must answer each probe. `restored_marks` exist after the restore.
     """
     if recovery.spans:
         trace.emit_timing(message("recovery after the restore"), recovery.spans)
-    served = combine_samples(monitor.samples(), required_responses) if required_responses else []
-    after_restore = [sample for sample in served if sample.at >= recovery.began]
+    probe_samples = combine_samples(monitor.samples(), required_responses) if required_responses else []
+    after_restore = [sample for sample in probe_samples if sample.at >= recovery.began]
     services_ran_at = next((span.ended for span in recovery.spans if span.what == "services run"), recovery.began)
     is_unfinished = bool(_RTO_PHASES & recovery.problems.keys()) or math.isinf(recovery.data_restored_at)
     # Without probes, the RTO needs an observation of running services.
@@ -51,15 +50,7 @@ def measure_costs(
     # The recovery ends when both the service and its data are back.
     served_again_at = last_recovery_time(after_restore) if after_restore else services_ran_at
     rto = max(served_again_at, recovery.data_restored_at) - recovery.began
-    # The marks that the last backup may lack: those written between its start and the disaster.
-    writes = [each for each in monitor.timed_writes if each.requested_at < disaster_started_at]
-    at_risk = [each for each in writes if each.requested_at >= backups[-1].started_at]
-    lost = [each for each in at_risk if each.name not in restored_marks]
-    restored_write_times = [each.requested_at for each in writes if each.name in restored_marks]
-    # The RPO is unknown if no write was at risk, or if none was restored.
-    rpo = 0.0 if at_risk and not lost else None
-    if lost and restored_write_times:
-        rpo = round(disaster_started_at - max(restored_write_times), 1)
+    at_risk_count, lost_count, rpo = _measure_data_loss(monitor, backups[-1], disaster_started_at, restored_marks)
     copies = backups[-1].machine_backups.values()
     # Outages are measured from the start of each backup until the next backup or the disaster.
     windows = list(pairwise([*(each.started_at for each in backups), disaster_started_at]))
@@ -71,14 +62,29 @@ def measure_costs(
     return Costs(
         rto=round(max(rto, 0.0), 1) if is_measurable and not is_unfinished else None,
         more_than=round(time.time() - recovery.began, 1) if is_unfinished else None,
-        changes=len(at_risk),
-        changes_lost=len(lost),
+        changes=at_risk_count,
+        changes_lost=lost_count,
         rpo=rpo,
         management=_measure_outage(monitor.management_samples, windows),
         services=degraded,
         service_outage=service_outage,
         backup_bytes=sum(file.size_bytes for copy in copies for file in copy.new_files) if copies else None,
     )
+
+
+def _measure_data_loss(
+    monitor: Monitor, last_backup: TakenBackup, disaster_started_at: float, restored_marks: Collection[str]
+) -> tuple[int, int, float | None]:
+    """Return the number of marks at risk (written since the backup began), the number lost, and the RPO."""
+    writes = [each for each in monitor.timed_writes if each.requested_at < disaster_started_at]
+    at_risk = [each for each in writes if each.requested_at >= last_backup.started_at]
+    lost = [each for each in at_risk if each.name not in restored_marks]
+    restored_write_times = [each.requested_at for each in writes if each.name in restored_marks]
+    # The RPO is unknown if no write was at risk, or if none was restored.
+    rpo = 0.0 if at_risk and not lost else None
+    if lost and restored_write_times:
+        rpo = round(disaster_started_at - max(restored_write_times), 1)
+    return len(at_risk), len(lost), rpo
 
 
 def last_recovery_time(samples: Sequence[Sample]) -> float:
@@ -95,7 +101,8 @@ def _measure_outage(samples: Sequence[Sample], windows: Sequence[Period]) -> Out
     periods = [period for since, until in windows for period in find_outages(samples, since, until)]
     lengths = [end - began for began, end in periods]
     ended = all(any(sample.passed and sample.at >= end for sample in samples) for _, end in periods)
-    gaps = availability.find_unobserved_periods(samples, windows[0][0], windows[-1][1])
+    (first_start, _), (_, last_end) = windows[0], windows[-1]
+    gaps = availability.find_unobserved_periods(samples, first_start, last_end)
     unobserved = sum(end - began for began, end in gaps)
     return Outage(round(sum(lengths), 1), round(max(lengths, default=0.0), 1), ended, round(unobserved, 1))
 
@@ -107,7 +114,8 @@ def _measure_service_outage(samples: Samples, probes: Collection[str], windows: 
         periods += availability.service_outages(samples, probe, since, until)
     total = sum(end - began for began, end in availability.merge_periods(periods))
     longest = max((end - began for began, end in periods), default=0.0)
-    ended = all(last.passed for last in combine_samples(samples, dict.fromkeys(probes, 1))[-1:])
+    combined = combine_samples(samples, required_responses=dict.fromkeys(probes, 1))
+    ended = not combined or combined[-1].passed
     return Outage(round(total, 1), round(longest, 1), ended)
 
 
@@ -164,10 +172,11 @@ def time_recovery_phases(
         else:
             ends[span.what] = last_recovery_time(samples) if samples and samples[-1].passed else span.ended
     # Nodes cannot be ready before there is a leader, although one response can show both.
-    if (ready := message("nodes ready")) in ends:
+    ready = message("nodes ready")
+    if ready in ends:
         ends[ready] = max(ends[ready], ends.get(message("leader"), started_at))
     phases: list[Span] = []
-    for name in sorted(ends, key=ends.__getitem__):
+    for name in sorted(ends, key=lambda name: ends[name]):
         phases.append(Span(name, phases[-1].ended if phases else started_at, ends[name]))
     return phases
 
@@ -176,6 +185,7 @@ def _tasks_running_since(
     tasks: Sequence[tuple[float, frozenset[str]]], started_at: float, confirmed_at: float
 ) -> float:
     """Return when the tasks that ran at `confirmed_at` were first seen running together."""
-    final = next((running for at, running in tasks if at >= confirmed_at), None)
-    earlier = (at for at, running in tasks if started_at <= at < confirmed_at and final and final <= running)
-    return next(earlier, confirmed_at)
+    final_ids = next((running for at, running in tasks if at >= confirmed_at), None)
+    if not final_ids:
+        return confirmed_at
+    return next((at for at, running in tasks if started_at <= at < confirmed_at and final_ids <= running), confirmed_at)

@@ -76,4 +76,6 @@ def median_and_range(measurements: Sequence[Measurement | None], trial_count: in
 
 def format_size(size: int) -> str:
     """Format a number of bytes, so that a small dump does not look like an empty one."""
-    return f"{size / 1e6:.1f} MB" if size >= 1e6 else f"{size / 1e3:.1f} kB" if size >= 1e3 else f"{size} B"
+    if size >= 1e6:
+        return f"{size / 1e6:.1f} MB"
+    return f"{size / 1e3:.1f} kB" if size >= 1e3 else f"{size} B"

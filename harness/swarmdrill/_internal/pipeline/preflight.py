@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field
+from itertools import chain
 from operator import attrgetter
 from pathlib import Path
 
@@ -98,16 +99,16 @@ def check_drill(
         stack.adaptation = adapt(name, stack, lab)
         result.substitutions += stack.adaptation.substitutions
         result.problems += checks.find_deploy_errors(name, stack)
-        # Skip these checks if setup steps may provide what is missing, or if an unreadable archive may have the image.
-        if not spec.has_setup_steps:
-            result.problems += checks.find_scheduling_errors(stack, lab)
-            idle = {key for key, service in stack.services.items() if placement.never_runs(service, lab.nodes)}
-            # Reservations are compared with this host, so only if it runs the labs (Docker's default socket).
-            if provider.host.is_usual:
-                result.problems += checks.find_oversized_reservations(stack, idle)
-            if None not in archives:
-                result.problems += checks.find_missing_images(stack, lab.image_sources, stack.services.keys() - idle)
-                result.warnings += checks.find_missing_images(stack, lab.image_sources, idle)
+        if spec.has_setup_steps:  # they may provide whatever the following checks miss
+            continue
+        result.problems += checks.find_scheduling_errors(stack, lab)
+        idle = {key for key, service in stack.services.items() if placement.never_runs(service, lab.nodes)}
+        # Reservations are compared with this host, so only if it runs the labs (Docker's default socket).
+        if provider.host.is_usual:
+            result.problems += checks.find_oversized_reservations(stack, idle)
+        if None not in archives:  # an archive that cannot be listed may have any image
+            result.problems += checks.find_missing_images(stack, lab.image_sources, stack.services.keys() - idle)
+            result.warnings += checks.find_missing_images(stack, lab.image_sources, idle)
     result.problems += checks.find_port_conflicts(result.stacks)
     result.problems += checks.find_unmet_needs(drill, result.stacks, lab.nodes)
     result.warnings += checks.find_bind_warnings(drill, result.stacks, lab.nodes)
@@ -143,7 +144,7 @@ def find_unknown_step_nodes(drill: LoadedDrill, settings: Settings) -> Iterator[
     nodes = placement.lab_nodes(settings.managers, settings.workers, {})
     for phase in PHASES:
         for number, step in enumerate(attrgetter(phase)(drill.drill)):
-            name = "worker1" if step.on == On.WORKERS else step.on
+            name = "worker1" if step.on == On.WORKERS else step.on  # `on: workers` needs at least one worker
             if MACHINE_NAME.fullmatch(name) and name not in nodes:
                 yield drill.file.error_at((*phase.split("."), number, "on"), _missing_node_error(step.on)).message
 
@@ -187,18 +188,19 @@ def _isolation_warnings(drill: LoadedDrill, provider: Provider) -> Iterator[Mess
 def _null_expectation_warnings(drill: LoadedDrill) -> Iterator[Message]:
     """Warn of probes whose only expectation is YAML's `null`: the user may mean the text that jq and SQL print."""
     for number, probe in enumerate(drill.drill.probes):
-        if len(keys := {"contains", "equals"} & probe.model_fields_set) == 1 and getattr(probe, *keys) is None:
-            text = message(
-                "{key} is null, so the response is not checked. To expect text, put it in quotes.", key=min(keys)
-            )
-            yield drill.file.error_at(("probes", number, *keys), text).message
+        keys = [key for key in ("contains", "equals") if key in probe.model_fields_set]
+        if len(keys) == 1 and getattr(probe, keys[0]) is None:
+            key = keys[0]
+            text = message("{key} is null, so the response is not checked. To expect text, put it in quotes.", key=key)
+            yield drill.file.error_at(("probes", number, key), text).message
 
 
 def _script_warnings(drill: LoadedDrill) -> Iterator[Message]:
     """Warn of scripts under `carry` that will not run: a byte order mark, CRLF, or no execute permission."""
     commands = "\n".join(step.run for phase in PHASES for step in attrgetter(phase)(drill.drill))
     carried = map(drill.resolve_path, drill.drill.carry)
-    for file in (file for path in carried for file in (sorted(path.rglob("*")) if path.is_dir() else [path])):
+    files_by_entry = (sorted(path.rglob("*")) if path.is_dir() else [path] for path in carried)
+    for file in chain.from_iterable(files_by_entry):
         if not file.is_file() or not os.access(file, os.R_OK):
             continue
         with file.open("rb") as stream:

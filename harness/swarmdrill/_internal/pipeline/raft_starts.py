@@ -44,9 +44,9 @@ class RaftStarts:
 
     def first_positions_with_log(self) -> Mapping[str, StartPosition]:
         """Return each manager's Raft position at its first start with a Raft log. Raises LabBroken."""
-        starts = self.read_positions().items()
-        firsts = {name: next((each for each in positions if each.last_index), None) for name, positions in starts}
-        return {name: first for name, first in firsts.items() if first}
+        positions_by_manager = self.read_positions().items()
+        with_log = {name: [each for each in positions if each.last_index] for name, positions in positions_by_manager}
+        return {name: positions[0] for name, positions in with_log.items() if positions}
 
 
 def _read_logs(cluster: Cluster) -> Mapping[str, str]:

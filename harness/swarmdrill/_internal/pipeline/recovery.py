@@ -56,7 +56,8 @@ def wait_for_services(
     Raises ConditionNotMet after `seconds` (scaled), or as soon as `cannot_start` is true for a service.
     `pause_after` returns the seconds for which another observation of these services is not needed.
     """
-    next_poll_at, pending = 0.0, list[Message]()
+    next_poll_at = 0.0
+    pending: list[Message] = []
 
     def poll() -> Answer[None]:
         nonlocal next_poll_at, pending
@@ -159,4 +160,5 @@ def check_recovery(
 
 def list_not_checked(checkpoints: Iterable[Checkpoint]) -> list[NotChecked]:
     """List what was not checked at any of these checkpoints, each with its latest reason."""
-    return [*{each.what: each for point in checkpoints for each in point.assess().not_checked}.values()]
+    latest = {each.what: each for checkpoint in checkpoints for each in checkpoint.assess().not_checked}
+    return list(latest.values())

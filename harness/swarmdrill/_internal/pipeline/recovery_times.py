@@ -44,7 +44,7 @@ class RecoveryTimes:
             if has_read_data and checks.assess(baseline, observation, (check_data,)).failures:
                 self.data_restored_at = math.inf
             # This is the first observation, or the data was missing and is now intact.
-            elif not self.data_restored_at or (has_read_data and math.isinf(self.data_restored_at)):
+            elif self.data_restored_at == 0 or (has_read_data and math.isinf(self.data_restored_at)):
                 self.data_restored_at = time.time()
         for name, phase_checks in _PHASES.items():
             if checks.check_probes in phase_checks and observation.probes == {}:

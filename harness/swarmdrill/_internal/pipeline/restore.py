@@ -30,20 +30,15 @@ from swarmdrill._internal.pipeline.settle_wait import wait_until_settled
 
 @dataclass(frozen=True)
 class RestorePoint:
-    """The state that a restore must bring back: the swarm at the start of the second backup, without `ignored_fields`.
+    """The state that a restore must bring back: the swarm at the start of the second backup."""
 
-    `secret_digests` covers the readable secrets. `timed_write_names` are the configs that the monitor had created
-    before that backup. `newest_log_position` is the Raft log's last term and index before the disaster. `canaries` are
-    a secret and a config with known content; None if the procedure recreates objects.
-    """
-
-    state: ClusterState
-    secret_digests: Mapping[str, str]
-    timed_write_names: Sequence[str]
+    state: ClusterState  # without the `ignored_fields`
+    secret_digests: Mapping[str, str]  # of the readable secrets
+    timed_write_names: Sequence[str]  # the configs that the monitor had created before that backup
     node_ids: Mapping[str, str]
-    newest_log_position: tuple[int, int]
-    required_responses: Mapping[str, int]
-    canaries: CanaryObjects | None = None
+    newest_log_position: tuple[int, int]  # the Raft log's last term and index before the disaster
+    required_responses: Mapping[str, int]  # the number of nodes that must answer each probe
+    canaries: CanaryObjects | None = None  # a secret and a config with known content; None if objects are recreated
     ignored_fields: Sequence[Field] = ()
 
 
@@ -61,15 +56,17 @@ def read_restore_point(deployment: Deployment) -> RestorePoint:
     context, contents = deployment.context, deployment.baseline.contents or {}
     backup = context.journal.backups[-1]
     newest_position = read_raft_log(wait_for_leader(context.cluster)).newness  # the last term and index
+    secrets = {name.removeprefix("secret/"): each for name, each in contents.items() if name.startswith("secret/")}
+    writes_before_backup = (each for each in context.monitor.timed_writes if each.acknowledged_at < backup.started_at)
     return RestorePoint(
-        backup.state,
-        {name.removeprefix("secret/"): each[0] for name, each in contents.items() if name.startswith("secret/")},
-        [each.name for each in context.monitor.timed_writes if each.acknowledged_at < backup.started_at],
-        read_node_ids(context.cluster),
-        newest_position,
-        deployment.required_responses,
-        deployment.canaries,
-        context.ignored_fields,
+        state=backup.state,
+        secret_digests={name: digests[0] for name, digests in secrets.items()},
+        timed_write_names=[each.name for each in writes_before_backup],
+        node_ids=read_node_ids(context.cluster),
+        newest_log_position=newest_position,
+        required_responses=deployment.required_responses,
+        canaries=deployment.canaries,
+        ignored_fields=context.ignored_fields,
     )
 
 
@@ -93,8 +90,7 @@ def run_restore(
     first_finding = len(journal.findings)
     impact = assess_state_impact(deployment, disaster, baseline)
     starts = RaftStarts.from_current_logs(cluster)
-    # Pause the timed writes for a Python procedure (`coded`), which may check that the managers hold nothing newer
-    # than its backup, as the built-in one does.
+    # A Python procedure may check, as the built-in one does, that the managers hold nothing newer than its backup.
     writes_paused = context.monitor.pause_writes() if context.request.coded else nullcontext()
     with writes_paused, trace.phase("restore"):
         times = RecoveryTimes(time.time())
@@ -120,7 +116,7 @@ def run_restore(
     journal.checkpoints[-1] = replace(checkpoint, state_source=source)
     failures = [*checkpoint.assess().failures]
     journal.findings += failures
-    return RestoreResult(failures, frozenset(checkpoint.observation.marks or ()), journal.findings[first_finding:])
+    return RestoreResult(failures, frozenset(observed.marks or ()), journal.findings[first_finding:])
 
 
 def _prepare_restore(deployment: Deployment, restore_point: RestorePoint, disaster: DisasterName | None) -> Baseline:
@@ -128,7 +124,8 @@ def _prepare_restore(deployment: Deployment, restore_point: RestorePoint, disast
     context = deployment.context
     with trace.phase("copy the backup back to the nodes"):
         context.journal.assumptions += prepare_machines_for_restore(context)
-    if disaster and (unsettled_note := wait_until_settled(context.cluster, deployment.baseline)):
+    unsettled_note = wait_until_settled(context.cluster, deployment.baseline) if disaster else None
+    if unsettled_note:
         context.step_runner.add_remark(unsettled_note)
     data = context.data_tracker.before_restore(context.roles)
     if any(map(data.destroyed_copies, data.stores)):
@@ -149,11 +146,9 @@ def failure_keys_blamed_on_backups(journal: Journal) -> set[str]:
 def build_restore_baseline(
     restore_point: RestorePoint, deployed: Observation, roles: MachineRoles, *, same_ids: bool
 ) -> Baseline:
-    """Combine the observation after the deployment with the objects and node ids at the time of the backup.
-
-    The baseline also gets the old name of each renamed machine. Its `marks` are the monitor's timed writes.
-    """
+    """Combine the observation after the deployment with the objects, node ids and timed writes at the backup."""
     hosts = {name: replace(host, node_id=restore_point.node_ids.get(name, "")) for name, host in deployed.hosts.items()}
     marks = tuple(restore_point.timed_write_names)
     observation = replace(deployed, hosts=hosts, state=restore_point.state, marks=marks)
-    return Baseline(observation, same_ids, {new: old for new, (old, _) in roles.predecessors.items()})
+    old_names = {new_name: old_name for new_name, (old_name, _address) in roles.predecessors.items()}
+    return Baseline(observation, same_ids, former=old_names)

@@ -18,10 +18,9 @@ from swarmdrill._internal.pipeline.execution import prerequisites, provisioning
 
 
 def prepare_machines_for_restore(context: DrillContext) -> list[Message]:
-    """Provision the replacement machines. Except in strict mode, also upload the saved backup files (`keep` in
-    drill.yaml). Return messages that say what the lab supplied.
-    """
-    roles, assumptions = context.roles, list[Message]()
+    """Provision the replacement machines and, except in strict mode, upload the backup. Return the assumptions."""
+    roles = context.roles
+    assumptions: list[Message] = []
     if replacements := [machine for machine in roles.cluster.machines if machine.name in roles.replacement_names]:
         left_empty = ["/"] if context.drill.strict else context.data_tracker.listed_paths()
         provisioning.provision(
@@ -34,21 +33,21 @@ def prepare_machines_for_restore(context: DrillContext) -> list[Message]:
 
 
 def _upload_backup(context: DrillContext) -> Iterator[Message]:
-    """Upload the last backup's files to the machines on which they are missing or changed. Yield messages that say
-    which paths the user must copy off those machines.
-    """
-    roles, copies, paths = context.roles, context.journal.backups[-1].machine_backups, context.drill.keep
+    """Upload the last backup's files where they are missing or changed, and yield the assumptions that this makes."""
+    roles, keep_paths = context.roles, context.drill.keep
+    backups_by_old_name = context.journal.backups[-1].machine_backups
     data_binds = [each.path for each in context.data_tracker.baseline.stores if each.kind == "bind" and each.is_listed]
-    data_binds_in_keep = [each for each in data_binds if any(map(PurePosixPath(each).is_relative_to, paths))]
-    # Backups are stored under the old names. `predecessors` has the old name and address of each renamed machine.
-    old_names = {each.name: roles.predecessors.get(each.name, (each.name, ""))[0] for each in roles.all_machines}
+    skipped_binds = [each for each in data_binds if any(map(PurePosixPath(each).is_relative_to, keep_paths))]
+    old_names = {machine.name: machine.name for machine in roles.all_machines}
+    old_names |= {new_name: old_name for new_name, (old_name, _address) in roles.predecessors.items()}
 
     def upload(machine: Machine) -> Sequence[str]:
-        if (copy := copies.get(old_names[machine.name])) is None:
+        backup = backups_by_old_name.get(old_names[machine.name])
+        if backup is None:
             return ()
-        changed = transfer.changed_paths(copy, transfer.list_files(machine, paths), paths, data_binds_in_keep)
+        changed = transfer.changed_paths(backup, transfer.list_files(machine, keep_paths), keep_paths, skipped_binds)
         if changed or machine.name in roles.replacement_names:
-            transfer.upload(machine, copy, paths, data_binds_in_keep)
+            transfer.upload(machine, backup, keep_paths, skipped_binds)
         return changed
 
     machines_by_path = defaultdict[str, list[str]](list)
@@ -65,23 +64,16 @@ def _upload_backup(context: DrillContext) -> Iterator[Message]:
 
 
 def _replacement_assumptions(
-    context: DrillContext, machines: Sequence[str], excluded_paths: Sequence[str]
+    context: DrillContext, nodes: Sequence[str], excluded_paths: Sequence[str]
 ) -> Iterator[Message]:
-    """Say what the lab gave the replacement `machines`: bind paths, images and the drill's own files."""
-    drill = context.drill
+    """Say what the lab gave the replacement `nodes`: bind paths, images and the drill's own files."""
     binds = prerequisites.supplied_binds(context.request.drill, context.request.stacks, excluded_paths)
     if filled := [entry for entry, has_content in binds.items() if has_content]:
-        yield message(
-            "assumes that the files of {paths:,} are put back on {machines:,}", paths=filled, machines=machines
-        )
+        yield message("assumes that the files of {paths:,} are put back on {machines:,}", paths=filled, machines=nodes)
     if empty := [entry for entry, has_content in binds.items() if not has_content]:
-        yield message("assumes that the paths {paths:,} are created on {machines:,}", paths=empty, machines=machines)
+        yield message("assumes that the paths {paths:,} are created on {machines:,}", paths=empty, machines=nodes)
     in_use = (image for image, services in context.data_tracker.baseline.images.items() if services)
-    if images := [each for each in in_use if not drill.servers.hosts_image(each)]:
-        yield message(
-            "assumes that {machines:,} can get these images again: {images:,}", machines=machines, images=images
-        )
-    if drill.carry:
-        yield message(
-            "assumes that {machines:,} can get these files again: {files:,}", machines=machines, files=drill.carry
-        )
+    if images := [each for each in in_use if not context.drill.servers.hosts_image(each)]:
+        yield message("assumes that {machines:,} can get these images again: {images:,}", machines=nodes, images=images)
+    if files := context.drill.carry:
+        yield message("assumes that {machines:,} can get these files again: {files:,}", machines=nodes, files=files)

@@ -56,8 +56,8 @@ def pending_reactions(baseline: Observation, observation: Observation) -> Iterat
     """Describe each reaction that Swarm has yet to complete: an election, marking a node down, or a task restart."""
     if not observation.leader:
         managers = [each for each in observation.hosts.values() if each.manager]
-        # Expect an election only if a majority of the managers is left.
-        if 2 * sum(not each.is_outside_swarm for each in managers) > len(managers):
+        remaining = [each for each in managers if not each.is_outside_swarm]
+        if len(remaining) > len(managers) / 2:  # only a majority can elect a leader
             yield message("no leader")
         return
     alive = {each.node_id for each in observation.hosts.values() if not each.is_outside_swarm}

@@ -139,8 +139,8 @@ def verify_envelope(envelope: bytes, key: Ed25519PublicKey) -> Statement:
 def _require_signature(signatures: Sequence[Mapping[str, str]], signed: bytes, key: Ed25519PublicKey) -> None:
     """Raise NotAuthentic unless one of the signatures is by `key` and is labelled with its ID."""
     ids = [each.get("keyid") for each in signatures]
-    valid = [each.get("keyid") for each in signatures if _is_valid_signature(key, _decode_base64(each["sig"]), signed)]
-    if key_id(key) in valid:
+    valid = [each for each in signatures if _is_valid_signature(key, _decode_base64(each["sig"]), signed)]
+    if any(each.get("keyid") == key_id(key) for each in valid):
         return
     # Reject a valid signature with a wrong key ID. The ID is not signed, so changing it could otherwise pass off a
     # failing certificate as another key's.
@@ -162,7 +162,8 @@ def _is_valid_signature(key: Ed25519PublicKey, signature: bytes, signed: bytes) 
 def _decode_base64(text: str) -> bytes:
     """Decode standard or URL-safe base64, padded or not. Raises ValueError for stray characters or bits."""
     content = urlsafe_b64decode(text + "==")
-    if text.rstrip("=").encode() not in (each(content).rstrip(b"=") for each in (b64encode, urlsafe_b64encode)):
+    valid_encodings = b64encode(content).rstrip(b"="), urlsafe_b64encode(content).rstrip(b"=")
+    if text.rstrip("=").encode() not in valid_encodings:
         raise ValueError("invalid base64")
     return content
 

@@ -15,22 +15,19 @@ from swarmdrill._internal.pipeline.stacks.resolved import Model, section
 
 _SOCKET = re.compile(r".*\.sock(et)?")
 # System paths that hold no data of a service, provided that it mounts them read-only.
-_READ_FROM_SYSTEM = re.compile(
+_READ_ONLY_SYSTEM_PATH = re.compile(
     r"/(etc/(ca-certificates|machine-id|os-release|pki|shadow|ssl|ssl/certs)|"
     r"etc/ssl/certs/ca-[\w.-]+|(usr/(share|src|include)|var/log|var/lib/dbus)(/.*)?)"
 )
 # Temporary directories, which images declare as volumes so that they work with a read-only root file system.
-_SCRATCH = re.compile(r"/(var/)?(run|tmp)(/.*)?")
+_TEMPORARY_PATH = re.compile(r"/(var/)?(run|tmp)(/.*)?")
 
 
 @dataclass(frozen=True)
 class UncoveredData:
-    """The mounts that `data:` does not mention, by kind. A drill cannot check the files of `remote_volumes`.
+    """The mounts that `data:` does not mention, by kind. A drill cannot check the files of `remote_volumes`."""
 
-    `nested_anonymous_volumes` pairs each one with the listed volume or bind mount that it lies inside.
-    """
-
-    nested_anonymous_volumes: Mapping[Mount, Mount]
+    nested_anonymous_volumes: Mapping[Mount, Mount]  # each with the listed volume or bind mount that it lies inside
     anonymous_volumes: Collection[str]
     named_volumes: Collection[str]
     remote_volumes: Collection[str]
@@ -72,34 +69,40 @@ class UncoveredData:
 
 def find_uncovered(declared: DeclaredData, images: ImageSources) -> UncoveredData:
     """Compare the stacks' mounts and their images' volumes with `data:`. System paths and sockets are left out."""
-    data, mounts = declared.data, [*declared.mounts, *_image_volumes(declared, images)]
-    listed = declared.resolve_stores(*data.volumes, *data.binds).union(*map(declared.stores_for_query, data.queries))
-    excluded = declared.resolve_stores(*data.exclude)
-    # A query without `volume` covers every mount of its service that is not excluded.
-    queried = {name for each in data.queries if each.volume is None for name in declared.resolve_services(each.service)}
-    covered = listed | {each.name for each in mounts if each.service in queried and each.name not in excluded}
+    mounts = [*declared.mounts, *_image_volumes(declared, images)]
+    excluded = declared.resolve_stores(*declared.data.exclude)
+    covered = _covered_names(declared, mounts, excluded)
     needs_no_warning = covered | excluded | _volumes_at_system_paths(declared)
     mounts_by_service: dict[str, list[Mount]] = {}
     for mount in mounts:
         mounts_by_service.setdefault(mount.service, []).append(mount)
     # An anonymous volume inside a covered mount hides its files from a backup of that mount.
-    nested = {
-        each: outer
-        for each in mounts
-        if _is_anonymous(each) and each.name not in excluded
-        if (outer := _enclosing_mount(each, mounts_by_service[each.service]))
-        if outer.name in covered and not _is_anonymous(outer)
-    }
+    nested: dict[Mount, Mount] = {}
+    for mount in mounts:
+        if _is_anonymous(mount) and mount.name not in excluded:
+            outer = _enclosing_mount(mount, mounts_by_service[mount.service])
+            if outer and outer.name in covered and not _is_anonymous(outer):
+                nested[mount] = outer
     others = (each for each in mounts if each.name not in needs_no_warning and each not in nested)
     uncovered = [each for each in others if not _is_system_mount(each)]
     named = [each for each in uncovered if each.kind == "volume" and not _is_anonymous(each)]
+    bind_paths = (each.name for each in uncovered if each.kind == "bind")
     return UncoveredData(
-        nested,
-        sorted({each.name for each in uncovered if _is_anonymous(each)}),
-        sorted({each.name for each in named if not each.unsupported_reason}),
-        sorted({each.name for each in named if each.unsupported_reason}),
-        sorted({binds.path_to_entry(each.name, declared.drill.directory) for each in uncovered if each.kind == "bind"}),
+        nested_anonymous_volumes=nested,
+        anonymous_volumes=sorted({each.name for each in uncovered if _is_anonymous(each)}),
+        named_volumes=sorted({each.name for each in named if not each.unsupported_reason}),
+        remote_volumes=sorted({each.name for each in named if each.unsupported_reason}),
+        binds=sorted({binds.path_to_entry(path, declared.drill.directory) for path in bind_paths}),
     )
+
+
+def _covered_names(declared: DeclaredData, mounts: Collection[Mount], excluded: Collection[str]) -> set[str]:
+    """Return the names of the stores (volumes and bind mounts) that `data:` lists or queries."""
+    data = declared.data
+    listed = declared.resolve_stores(*data.volumes, *data.binds).union(*map(declared.stores_for_query, data.queries))
+    # A query without `volume` covers every mount of its service that is not excluded.
+    queried = {name for each in data.queries if each.volume is None for name in declared.resolve_services(each.service)}
+    return listed | {each.name for each in mounts if each.service in queried and each.name not in excluded}
 
 
 def _image_volumes(declared: DeclaredData, images: ImageSources) -> Iterator[Mount]:
@@ -107,9 +110,10 @@ def _image_volumes(declared: DeclaredData, images: ImageSources) -> Iterator[Mou
     services = {
         f"{stack}_{name}": service for stack, each in declared.stacks.items() for name, service in each.services.items()
     }
-    paths = images.volume_paths({str(each["image"]) for each in services.values() if each.get("image")})
+    paths_by_image = images.volume_paths({str(each["image"]) for each in services.values() if each.get("image")})
     for name, service in services.items():
-        for path in sorted({*map(_normalize_path, paths.get(str(service.get("image")), ()))} - _mount_targets(service)):
+        volume_paths = {_normalize_path(each) for each in paths_by_image.get(str(service.get("image")), ())}
+        for path in sorted(volume_paths - _mount_targets(service)):
             yield Mount("volume", anonymous_volume_name(name, path), name, target=path)
 
 
@@ -146,6 +150,6 @@ def _is_anonymous(mount: Mount) -> bool:
 
 def _is_system_mount(mount: Mount) -> bool:
     if mount.kind != "bind":
-        return _is_anonymous(mount) and bool(_SCRATCH.fullmatch(mount.target))
-    only_reads_system_files = mount.read_only and _READ_FROM_SYSTEM.fullmatch(mount.name)
+        return _is_anonymous(mount) and bool(_TEMPORARY_PATH.fullmatch(mount.target))
+    only_reads_system_files = mount.read_only and _READ_ONLY_SYSTEM_PATH.fullmatch(mount.name)
     return bool(mount.unsupported_reason or only_reads_system_files or _SOCKET.fullmatch(mount.name))

@@ -18,7 +18,7 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 # The length of a step's output that reports show, from its end.
 OUTPUT_TAIL_BYTES = 4000
 _MAX_MATCH_BYTES = 64_000
-_FILES = files("swarmdrill._internal.pipeline") / "on_machines"
+_SCRIPTS = files("swarmdrill._internal.pipeline") / "on_machines"
 _UNITS = ("swarmdrill-step@.service", "swarmdrill-watch@.service")
 # Step files are in memory, to survive a full disk. Watcher files and a copy of each exit status are on disk,
 # to survive a reboot.
@@ -29,20 +29,20 @@ _WANTS_DIR = "/etc/systemd/system/multi-user.target.wants"
 _RESERVED_LOG_SIZE = "1MiB"
 # The output of `systemctl is-system-running` during a shutdown or a boot.
 _STOPPING = "stopping"
-_TRANSITIONS = {_STOPPING, "initializing", "starting"}
+_SHUTDOWN_OR_BOOT_STATES = {_STOPPING, "initializing", "starting"}
 # The watchers that run on every swarm node.
 WATCHERS = ("watch-engine", "free-networks")
-_numbers = count(1)
+_step_numbers = count(1)
 
 
 def install_units(machine: Machine) -> None:
     for name in _UNITS:
-        machine.shell.quietly(f"cat > /etc/systemd/system/{name}", (_FILES / name).read_text(encoding="utf-8"))
+        machine.shell.quietly(f"cat > /etc/systemd/system/{name}", (_SCRIPTS / name).read_text(encoding="utf-8"))
     machine.shell.quietly(f"mkdir -p {_WANTS_DIR}; install -d -m 0700 {_DISK_DIR}; systemctl daemon-reload")
 
 
 def next_step_name() -> str:
-    return str(next(_numbers))
+    return str(next(_step_numbers))
 
 
 def upload_script(machine: Machine, name: str, script: str, stdin: str) -> None:
@@ -114,12 +114,12 @@ def _poll_step_end(machine: Machine, unit: str, name: str) -> Answer[list[str]]:
     try:
         state = machine.shell.quietly(_state_command(unit, name)).split()
     except MachineUnreachable as error:
-        # An interruption removes the lab. This thread must not outlive it for the rest of the step's timeout.
+        # Ctrl-C removes the lab's directory. This thread must then stop, not poll for the rest of the step's timeout.
         if not machine.remote.ssh_config.parent.exists():
             raise
         return NotYet(summarize_error(error))
     # While systemd does not answer, the unit has no state.
-    has_ended = bool({"inactive", "failed"} & set(state)) and not _TRANSITIONS & set(state)
+    has_ended = bool({"inactive", "failed"} & set(state)) and not _SHUTDOWN_OR_BOOT_STATES & set(state)
     return Done(state) if has_ended else NotYet(message("it is still running"))
 
 
@@ -130,13 +130,15 @@ def _parse_result(state: Sequence[str]) -> tuple[int, Message]:
     """
     if state[-1].isdigit():
         return int(state[-1]), NO_MESSAGE
-    return 1, message("its shell was killed") if "uploaded" in state else message("the machine rebooted while it ran")
+    if "uploaded" in state:
+        return 1, message("its shell was killed")
+    return 1, message("the machine rebooted while it ran")
 
 
 def start_watcher(machine: Machine, name: str, stdin: str = "") -> None:
     """Start or restart a watcher: a script in `on_machines` that also starts at boot. Its output is logged."""
-    program, path, unit = (_FILES / name).read_text(encoding="utf-8"), f"{_DISK_DIR}/{name}", f"swarmdrill-watch@{name}"
-    machine.shell.quietly(f"cat > {path}.py", program)
+    path, unit = f"{_DISK_DIR}/{name}", f"swarmdrill-watch@{name}"
+    machine.shell.quietly(f"cat > {path}.py", (_SCRIPTS / name).read_text(encoding="utf-8"))
     machine.shell.quietly(
         f"set -e; cat > {path}.input; rm -f {path}.output; touch {path}.output; "
         f"fallocate --keep-size --length={_RESERVED_LOG_SIZE} {path}.output || true; "

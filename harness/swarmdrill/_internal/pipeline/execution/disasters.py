@@ -57,7 +57,8 @@ class DisasterTarget:
     @property
     def manager(self) -> Machine:
         """The machine through which the swarm is managed: the leader, while there is one."""
-        return (*self.roles.machines_for("leader"), *self.roles.cluster.managers)[0]
+        candidates = self.roles.machines_for("leader") or self.roles.cluster.managers
+        return candidates[0]
 
     @cached_property
     def running_machines(self) -> Cluster:
@@ -96,7 +97,7 @@ def _lose_worker(target: DisasterTarget) -> MachineRoles:
     data = target.data.baseline if target.data else DataBaseline()
 
     def count_listed_and_all_stores(worker: Machine) -> tuple[int, int]:
-        stores = [each for each in data.stores if any(one.machine == worker.name for one in data.original_copies(each))]
+        stores = [each for each in data.stores if worker.name in (copy.machine for copy in data.original_copies(each))]
         return sum(each.is_listed for each in stores), len(stores)
 
     lost = max(target.roles.cluster.workers, key=count_listed_and_all_stores)
@@ -143,7 +144,8 @@ def _apply_bad_update(target: DisasterTarget) -> MachineRoles:
     modes = {each.name: each.fields["Spec"]["Mode"] for each in target.state.beginning("service/")}
     for name in names:
         is_job = not {"Replicated", "Global"} & modes[name].keys()
-        argv = ("--detach", "--no-resolve-image", f"--image={NO_SUCH_IMAGE}", *(() if is_job else at_once), name)
+        rollout_options = () if is_job else at_once
+        argv = ("--detach", "--no-resolve-image", f"--image={NO_SUCH_IMAGE}", *rollout_options, name)
         engine.docker("service", "update", *argv, why=why).or_raise()
     poll = partial(_poll_services_down, target, names)
     target.running_machines.wait(message("no service runs its original image"), poll, seconds=DISASTER_SECONDS)
@@ -206,18 +208,18 @@ def _empty_registry(target: DisasterTarget) -> None:
 
 
 def _machine_loss_disaster(
-    victims: Callable[[MachineRoles], Sequence[Machine]], *, renamed: bool = False
+    choose_machines: Callable[[MachineRoles], Sequence[Machine]], *, renamed: bool = False
 ) -> Callable[[DisasterTarget], MachineRoles]:
-    """Return a disaster that replaces the `victims` with empty machines, under new names if `renamed`."""
+    """Return a disaster that replaces the chosen machines with empty ones, under new names if `renamed`."""
 
     def destroy(target: DisasterTarget) -> MachineRoles:
-        lost = victims(target.roles)
+        lost = choose_machines(target.roles)
         if not lost:
             raise UsageProblem(message("no manager is eligible for this disaster"))
         # New names continue the numbering: manager4, manager5 and so on after three managers.
-        first = len(target.roles.cluster.managers) + 1
-        successors = {each.name: f"manager{n}" if renamed else each.name for n, each in enumerate(lost, first)}
-        return boot_replacements(target.roles, successors)
+        first_number = len(target.roles.cluster.managers) + 1
+        new_names = {each.name: f"manager{n}" if renamed else each.name for n, each in enumerate(lost, first_number)}
+        return boot_replacements(target.roles, new_names)
 
     return destroy
 

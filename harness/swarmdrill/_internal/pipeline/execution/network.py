@@ -42,7 +42,8 @@ def isolate(section: LabSection, lab: Lab) -> None:
     if not section.is_isolated or (lab.directory / _ALLOWED_NAMES_FILE).exists():
         return
     provider, plan = registry.provider_of_lab(lab), lab.plan()
-    if (why := why_isolation_unsupported(section, provider)) or not isinstance(provider, IsolatingProvider):
+    why = why_isolation_unsupported(section, provider)
+    if why or not isinstance(provider, IsolatingProvider):
         raise UsageProblem(why)
     entries = [Destination.parse(each) for each in section.allow]
     addresses = {each.host: each.resolve(gateway_address(plan)) for each in entries}
@@ -72,15 +73,15 @@ def describe_blocked_connections(lab: Lab, stacks: Mapping[str, ComposeFile]) ->
         return []
     plan = lab.plan()
     sources: dict[str, set[str]] = {}  # the names of the nodes that tried to reach each target
-    nodes = {node.address: node.name for node in plan.nodes}
+    node_names = {node.address: node.name for node in plan.nodes}
     images = (str(service.get("image")) for stack in stacks.values() for service in stack.services.values())
     registries = {registry_of(image).partition(":")[0] for image in images}
-    for each in provider.blocked(plan):
-        if each.protocol != "dns" or not (_INTERNAL_NAME.fullmatch(each.target) or each.target in registries):
-            sources.setdefault(f"{each.target} ({each.protocol})", set()).add(nodes.get(each.source, each.source))
-    lines = [
-        message("blocked: {target} from {nodes:,}", target=key, nodes=sorted(each)) for key, each in sources.items()
-    ]
+    for attempt in provider.blocked(plan):
+        is_routine_name = _INTERNAL_NAME.fullmatch(attempt.target) or attempt.target in registries
+        if not (attempt.protocol == "dns" and is_routine_name):
+            source = node_names.get(attempt.source, attempt.source)
+            sources.setdefault(f"{attempt.target} ({attempt.protocol})", set()).add(source)
+    lines = [message("blocked: {target} from {nodes:,}", target=each, nodes=sorted(sources[each])) for each in sources]
     if len(lines) > _MAX_LISTED:
         lines[_MAX_LISTED:] = [message("blocked: {count} more destinations", count=len(lines) - _MAX_LISTED)]
     return [*lines, HOW_TO_ALLOW] if lines else []

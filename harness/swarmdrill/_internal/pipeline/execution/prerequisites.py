@@ -30,7 +30,7 @@ from swarmdrill._internal.pipeline.stacks.substitutes import STAND_IN
 
 LOAD_SECONDS = 300
 PLACEHOLDER = "swarmdrill-placeholder"
-_PACKAGES = "/var/cache/swarmdrill-tools"
+_DEB_DIR = "/var/cache/swarmdrill-tools"
 
 
 def pack(files: Iterable[tuple[Path, str]], *, follow_links: bool = True) -> str:
@@ -55,8 +55,8 @@ def install_packages(names: Sequence[str], cluster: Cluster, nodes: Sequence[Mac
 
     def install(node: Machine) -> None:
         if files[node.name]:
-            unpack(node, pack((each, each.name) for each in files[node.name]), _PACKAGES)
-            line = f"DEBIAN_FRONTEND=noninteractive apt-get install --yes {_PACKAGES}/*.deb && rm -r {_PACKAGES}"
+            unpack(node, pack((each, each.name) for each in files[node.name]), _DEB_DIR)
+            line = f"DEBIAN_FRONTEND=noninteractive apt-get install --yes {_DEB_DIR}/*.deb && rm -r {_DEB_DIR}"
             node.run(line, timeout=LOAD_SECONDS)
 
     with trace.phase("install the packages {names:,}", names=names):
@@ -90,7 +90,7 @@ def supplied_binds(
     """Return each `external.binds` entry that `create_binds` creates, and whether it also gets files."""
     binds = _binds_by_entry(drill, stacks, excluded_paths)
     # A directory's `content` includes the directory itself.
-    return {entry: len(each.content) > int(each.is_directory) for entry, each in binds.items()}
+    return {entry: len(bind.content) > (1 if bind.is_directory else 0) for entry, bind in binds.items()}
 
 
 def create_binds(
@@ -115,12 +115,14 @@ def create_binds(
     content = pack({path: str(path) for bind in binds for path in bind.content}.items(), follow_links=False)
     lines = ["set -e"]
     for bind in sorted(binds, key=lambda each: each.path):
-        path, options = shlex.quote(str(bind.path)), "-d -m 777" if bind.is_directory else "-D -m 666 /dev/null"
+        path = shlex.quote(str(bind.path))
+        options = "-d -m 777" if bind.is_directory else "-D -m 666 /dev/null"
         lines.append(f"[ -e {path} ] || {{ rm -f {path}; install {options} {path}; }}")
 
     def create(node: Machine) -> None:
         unpack(node, content, "/")
-        if (result := node.run("\n".join(lines), check=False)).exit_status:
+        result = node.run("\n".join(lines), check=False)
+        if result.exit_status:
             text = message("{name}: {why}", name=node, why=result.stderr.strip())
             raise drill.file.error_at(("external", "binds"), text)
 
@@ -144,7 +146,7 @@ def load_images_and_volumes(
     archives = {file: image for image in images if (file := _export_image(image, cluster.lab, drill.drill))}
     archives |= {drill.resolve_path(each): "" for each in drill.drill.images}
     why = message("load the stack's images")
-    # A stand-in service runs the built-in image in place of its own.
+    # A stand-in is a service that runs the lab's built-in image in place of its own.
     has_stand_ins = any(stack.adaptation.stand_ins for stack in stacks.values())
 
     def load(node: Machine) -> None:
@@ -154,14 +156,14 @@ def load_images_and_volumes(
         if has_stand_ins:
             node.engine.docker("tag", WORKLOAD_IMAGE, STAND_IN, why=why).or_raise()
         for file, image in archives.items():
-            # The other nodes pull this image from the lab's registry.
-            if drill.drill.servers.hosts_image(image) and "@" not in image and node != publisher:
+            is_pinned_by_digest = "@" in image
+            if drill.drill.servers.hosts_image(image) and not is_pinned_by_digest and node != publisher:
                 continue
             reply = node.engine.docker("load", "--quiet", "--input", str(file), why=why, timeout=LOAD_SECONDS)
             if not reply.done:
                 raise UsageProblem(message("{file} cannot be loaded: {why}", file=image or file, why=reply.text))
             # `docker load` drops digests, so tag the image by the id that ends its output.
-            if "@" in image:
+            if is_pinned_by_digest:
                 node.engine.docker("tag", reply.stdout.split()[-1], pinned_tag(image), why=why).or_raise()
         for name in interpolated_externals(drill.drill, stacks).volumes:
             _run_docker(node, "volume", "create", "--", name)

@@ -75,7 +75,7 @@ class PythonProcedure:
             except (Exception, SystemExit) as problem:
                 failures = _failures_by_machine(problem)
         ended = time.time()
-        results = failures or {"": CommandExit(0, NO_MESSAGE, "")}
+        results = failures or {"": CommandExit(exit_code=0, interruption=NO_MESSAGE, output_tail="")}
         runs = [StepRun(phase, machine, step, result, began, ended) for machine, result in results.items()]
         self._runner.runs += runs
         return tuple(runs)
@@ -94,7 +94,8 @@ def _call_allowing_clean_exit(action: Callable[[], object]) -> object:
 def _failures_by_machine(problem: BaseException) -> Mapping[str, CommandExit]:
     """Return the failures by machine, or under an empty name if none is involved. Re-raises a lab failure."""
     causes = problem.causes if isinstance(problem, errors.MachineErrors) else {"": problem}
-    if exhausted := [each for each in causes.values() if isinstance(each, OSError) and each.errno in _HOST_EXHAUSTED]:
+    os_errors = (each for each in causes.values() if isinstance(each, OSError))
+    if exhausted := [each for each in os_errors if each.errno in _EXHAUSTION_ERRNOS]:
         raise errors.LabBroken(message("operating system error: {problem}", problem=exhausted[0])) from problem
     lab_errors = (each for each in causes.values() if isinstance(each, (errors.LabBroken, errors.HarnessError)))
     if any(not isinstance(each, _CAUSED_BY_PROCEDURES) for each in lab_errors):
@@ -104,23 +105,23 @@ def _failures_by_machine(problem: BaseException) -> Mapping[str, CommandExit]:
 
 def _as_command_exit(problem: BaseException) -> CommandExit:
     if isinstance(problem, CommandTimeout):
-        return CommandExit(None, summarize_error(problem), "")
+        return CommandExit(exit_code=None, interruption=summarize_error(problem), output_tail="")
     if isinstance(problem, errors.SwarmdrillError):
-        return CommandExit(1, NO_MESSAGE, str(summarize_error(problem)))
-    return CommandExit(1, NO_MESSAGE, f"{type(problem).__name__}: {problem}")
+        return CommandExit(exit_code=1, interruption=NO_MESSAGE, output_tail=str(summarize_error(problem)))
+    return CommandExit(exit_code=1, interruption=NO_MESSAGE, output_tail=f"{type(problem).__name__}: {problem}")
 
 
 # The kinds of LabBroken that a procedure can cause by itself.
 _CAUSED_BY_PROCEDURES = (CommandFailed, CommandTimeout, errors.UnfaithfulCopy)
 # A Python procedure runs on this host, which can run out of these resources.
-_HOST_EXHAUSTED = (errno.ENOSPC, errno.EDQUOT, errno.ENOMEM, errno.EMFILE)
+_EXHAUSTION_ERRNOS = (errno.ENOSPC, errno.EDQUOT, errno.ENOMEM, errno.EMFILE)
 
 
 def _rekey_for_replacements(backup: Backup, roles: MachineRoles) -> Backup:
     """Return the backup with each replaced machine's entries under the name of its replacement."""
-    renamed = {new: former for new, (former, _) in roles.predecessors.items()}
-    old_name_of = {machine.name: renamed.get(machine.name, machine.name) for machine in roles.cluster.managers}
-    manifests = {new: backup.manifests[former] for new, former in old_name_of.items() if former in backup.manifests}
+    old_names = {new_name: old_name for new_name, (old_name, _address) in roles.predecessors.items()}
+    names = {manager.name: old_names.get(manager.name, manager.name) for manager in roles.cluster.managers}
+    manifests = {new: backup.manifests[old] for new, old in names.items() if old in backup.manifests}
     return replace(backup, manifests=manifests)
 
 

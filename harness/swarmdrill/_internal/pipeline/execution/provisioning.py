@@ -57,8 +57,7 @@ def provision(
         def prepare(machine: Machine) -> None:
             install_units(machine)
             if roles.cluster.hypervisor.there:  # the lab runs on VMs
-                # A VM's clock stood still while it was a snapshot. Set it before the watchers (background scripts that
-                # record what happens on the node) log any times.
+                # A VM's clock stood still while it was a snapshot. Set it before the watcher scripts log any times.
                 clock.sync_with_host(machine)
             unpack(machine, carried, steps.PROCEDURE_DIRECTORY)
             network.configure_name_resolution(roles.cluster.lab, machine)
@@ -129,8 +128,8 @@ def deploy(drill: Drill, stacks: Mapping[str, ComposeFile], roles: MachineRoles,
             result = steps.run_shell_line(roles.client, line, environment, timeout=DEPLOY_SECONDS)
             if result.exit_code != 0:
                 why = result.interruption or result.output_tail.strip()
-                error = UsageProblem if result.exit_code is None else StackRefused
-                raise error(message("stack {name} cannot be deployed: {why}", name=name, why=why))
+                error_class = UsageProblem if result.exit_code is None else StackRefused
+                raise error_class(message("stack {name} cannot be deployed: {why}", name=name, why=why))
 
 
 def _copy_stack(drill: Drill, compose: ComposeFile, client: Machine, *, host_mode_ports: bool) -> list[str]:
@@ -142,12 +141,14 @@ def _copy_stack(drill: Drill, compose: ComposeFile, client: Machine, *, host_mod
     # A missing file gets a placeholder that starts with `#`: secrets must not be empty, and env files ignore it.
     missing = {name: path for path, name in paths.items() if not path.is_file()}
     generated = {STACKS_DIRECTORY + name: f"#{prerequisites.PLACEHOLDER}-{path.name}" for name, path in missing.items()}
-    files, model = [STACKS_DIRECTORY + _absolute(each.path) for each in compose.sources], compose.adaptation.model
+    files = [STACKS_DIRECTORY + _absolute(each.path) for each in compose.sources]
+    model = compose.adaptation.model  # the resolved stack with the lab's changes
     # Deploy the resolved model if the original files would give other settings, bind paths or variables here.
     uses_shell_variables = _SHELL_VARIABLES & {*compose.variables}
     if model and (model != compose.file.data or drill.external.binds or generated or uses_shell_variables):
         # The model includes the override files, so it overwrites the first file and is deployed alone.
-        files, generated[files[0]] = files[:1], render(model, STACKS_DIRECTORY)
+        generated[files[0]] = render(model, STACKS_DIRECTORY)
+        files = files[:1]
     elif host_mode_ports and not model:
         generated[files[0]] = compose.to_host_mode_yaml()
     for name, text in generated.items():

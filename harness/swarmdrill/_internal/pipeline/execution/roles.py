@@ -18,18 +18,15 @@ LEADER_WAIT_SECONDS, ANSWER_SECONDS = 30, 2
 
 @dataclass(frozen=True)
 class MachineRoles:
-    """The machines' roles at one moment. `leader` is empty if the managers report none. `predecessors` maps each
-    renamed replacement machine to the name and address of the machine that it replaces.
-
-    `replacement_names` has all replacements, renamed or not. `any_follower` runs the steps with `on: any-follower`.
-    """
+    """The machines' roles at one moment."""
 
     cluster: Cluster
-    client: Machine
-    leader: str = ""
-    any_follower: str = ""
+    client: Machine  # the machine outside the swarm from which it is managed
+    leader: str = ""  # empty if the managers report none
+    any_follower: str = ""  # the manager that runs the steps with `on: any-follower`
+    # For each replacement machine with a new name: the name and address of the machine that it replaces.
     predecessors: Mapping[str, tuple[str, str]] = field(default_factory=dict)
-    replacement_names: frozenset[str] = frozenset()
+    replacement_names: frozenset[str] = frozenset()  # all replacement machines, renamed or not
 
     @classmethod
     def from_cluster(cls, cluster: Cluster, client: Machine, any_follower: str = "") -> "MachineRoles":
@@ -41,13 +38,14 @@ class MachineRoles:
 
     def with_replacements(self, cluster: Cluster, client: Machine, successors: Mapping[str, str]) -> "MachineRoles":
         """Move the roles to replacement machines. `successors` maps old names to new ones."""
+        renames = [(old, new) for old, new in successors.items() if new != old]
         return MachineRoles(
             cluster,
             client,
-            successors.get(self.leader, self.leader),
-            successors.get(self.any_follower, self.any_follower),
-            {new: (old, self.cluster.machine(old).address) for old, new in successors.items() if new != old},
-            frozenset(successors.values()),
+            leader=successors.get(self.leader, self.leader),
+            any_follower=successors.get(self.any_follower, self.any_follower),
+            predecessors={new: (old, self.cluster.machine(old).address) for old, new in renames},
+            replacement_names=frozenset(successors.values()),
         )
 
     @property

@@ -50,13 +50,14 @@ def hosted_images(drill: Drill, stacks: Mapping[str, ComposeFile]) -> list[str]:
 
 def find_server_errors(drill: LoadedDrill, stacks: Mapping[str, ComposeFile]) -> Iterator[Message]:
     """Yield an error for each setting that would keep the servers or the disaster `registry-lost` from working."""
-    spec, has_all_stacks = drill.drill, len(stacks) == len(drill.drill.all_stacks)
+    spec = drill.drill
+    has_all_stacks = len(stacks) == len(spec.all_stacks)
     if Disaster.REGISTRY_LOST in spec.disasters and has_all_stacks and not hosted_images(spec, stacks):
         text = message("registry-lost needs servers.registry, and a service that runs a tagged image from that host")
         yield drill.file.error_at(("disasters",), text).message
-    allowed = {each.partition(":")[0] for each in spec.lab.allow}
+    allowed_hosts = {each.partition(":")[0] for each in spec.lab.allow}
     for kind, (name, _) in spec.servers.endpoints.items():
-        if name in allowed:
+        if name in allowed_hosts:
             text = message(
                 "{name} is also in lab.allow, which leads to the real server. Remove one of them.", name=name
             )

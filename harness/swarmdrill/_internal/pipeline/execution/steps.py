@@ -72,10 +72,11 @@ class StepRunner:
         for step in steps:
             targets = roles.machines_for(step.on)
             machines = [machine for machine in targets if machine.name not in failed_machines]
-            if only is not None and not (machines := [each for each in machines if each in only]):
-                continue
-            if not machines:
+            if only is not None:
+                machines = [machine for machine in machines if machine in only]
+            elif not machines:
                 self.add_remark(_why_skipped(step, targets))
+            if not machines:
                 continue
             with trace.phase("{machines:,}: {line}", machines=machines, line=title_of(step)):
                 runs = self._run_step(phase, step, machines, roles)
@@ -99,7 +100,7 @@ class StepRunner:
             return list(roles.cluster.on_each(run, machines).values())
         runs = []
         for number, machine in enumerate(machines):
-            if number and step.order == "rolling":
+            if number > 0 and step.order == "rolling":
                 self._wait_ready(roles, machine)
             runs.append(self._run_on_machine(phase, step, roles, current_leader(roles.cluster), machine))
         return runs
@@ -153,11 +154,12 @@ def run_shell_line(
     try:
         status, problem, output = run_script(machine, name, timeout)
     except MachineUnreachable as error:  # nothing is known of the step after its start
-        status, problem, output, lost_connection = None, summarize_error(error), "", True
+        status, problem, output = None, summarize_error(error), ""
+        lost_connection = True
     error_output = output
     if len(output.encode(errors="replace")) >= OUTPUT_TAIL_BYTES:  # the first errors may lie before this tail
         error_output = ""
-        with suppress(LabBroken):  # the step's result stands without them
+        with suppress(LabBroken):  # the step's result is valid without its error lines
             error_output = search_output(machine, name, ERROR_PATTERN)
     output, error_output = _mask_variables(output, variables), _mask_variables(error_output, variables)
     trace.emit_command_finished(
@@ -175,8 +177,8 @@ def run_shell_line(
 def _mask_variables(output: str, variables: Mapping[str, str]) -> str:
     """Replace each secret variable's value, and each line of a value that has several, by the variable's name."""
     for variable, value in variables.items():
-        for part in filter(str.strip, dict.fromkeys([value, *value.splitlines()])):
-            if _SECRET_NAME.search(variable):
+        if _SECRET_NAME.search(variable):
+            for part in filter(str.strip, dict.fromkeys([value, *value.splitlines()])):
                 output = output.replace(part, f"${variable}")
     return output
 

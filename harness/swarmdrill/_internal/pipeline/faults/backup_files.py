@@ -1,6 +1,4 @@
-"""Examine the lists of files at a backup's destination. Choose the files to damage in a test, and detect leftovers of a
-failed backup that could make a retention policy delete a good backup.
-"""
+"""Choose the backup files to damage in a test, and detect leftovers that could make retention delete a good backup."""
 
 from collections.abc import Sequence
 from pathlib import PurePosixPath
@@ -22,8 +20,9 @@ def choose_files_to_damage(backup: Sequence[StoredFile], listing: Listing = froz
     copies_of_largest = [each for each in by_size if each.digest == by_size[0].digest]
     archives = [each for each in by_size if each.size >= _ARCHIVE_BYTES or each in copies_of_largest]
     everything = [*by_size, *sorted(each for each in listing - {*backup} if each.size)]
-    file_sets = {len(files): files for files in (copies_of_largest, archives, by_size, everything)}
-    return [*file_sets.values()]
+    # Each set contains the one before it, so two sets of the same length have the same files.
+    sets_by_length = {len(files): files for files in (copies_of_largest, archives, by_size, everything)}
+    return list(sets_by_length.values())
 
 
 def may_displace(good_backup: Sequence[StoredFile], before: Listing, after: Listing) -> bool:

@@ -1,6 +1,4 @@
-"""Run the user's backup under each injected fault, such as a full disk, and again after the fault has ended. The files
-that the backups leave are saved, so that a later stage can test restoring from them.
-"""
+"""Run the user's backup under each injected fault, and again after it. Save the files for the later restore tests."""
 
 import time
 from collections.abc import Sequence
@@ -55,9 +53,7 @@ class SwarmContents:
 
 @dataclass(frozen=True)
 class GoodBackup:
-    """A backup that worked. `contents` is what it holds, `files` is everything in the backup destinations after it ran,
-    and `new_files` are the files that this backup wrote.
-    """
+    """A backup that worked. `files` is everything in the destinations after it, and `new_files` those that it wrote."""
 
     contents: SwarmContents
     files: SavedFiles
@@ -66,14 +62,12 @@ class GoodBackup:
 
 @dataclass(frozen=True)
 class PendingRestore:
-    """A restore that remains to be tested, from the `files` that a backup under a fault left in the destinations.
-    `expected_contents` is what that backup should have saved. `last_good` is the last backup that worked before it.
-    """
+    """A restore that remains to be tested, after a backup under a fault."""
 
-    files: SavedFiles
-    expected_contents: SwarmContents
-    last_good: GoodBackup
-    stopped_services: Sequence[str]
+    files: SavedFiles  # what that backup left in the destinations
+    expected_contents: SwarmContents  # what it should have saved
+    last_good: GoodBackup  # the last backup that worked before it
+    stopped_services: Sequence[str]  # the services that were down while it ran
 
 
 class BackupRunner:
@@ -88,20 +82,19 @@ class BackupRunner:
         self._deployment, self._context = deployment, deployment.context
         self._destinations, self._operator = destinations, operator
         self._backup_number = 0
-        # When the last backup ended, and the destinations' files at that time.
-        self._ended_at, self._listing = time.time(), destinations.list_files()
+        self._last_backup_ended_at = time.time()
+        self._listing = destinations.list_files()  # as the last backup left them
         self.good_backups: list[GoodBackup] = []
         self.triggers: dict[Point, Trigger] = {}
         self.needs_triggers = False
-        self._before_faults: GoodBackup | None = None
+        self._backup_before_faults: GoodBackup | None = None
         self.blocked: Message = NO_MESSAGE
-        self.is_swarm_running, self._is_last_backup_good = True, False
+        self.is_swarm_running = True
+        self._is_last_backup_good = False
         self._last_fault: Fault | None = None
 
     def run_without_fault(self) -> tuple[BackupObservation, tuple[Message, ...]]:
-        """Change the data and run a backup. Return its observation, and any lab failures that could explain a bad
-        result.
-        """
+        """Change the data and run a backup. Return its observation, and any lab failures that may explain a bad one."""
         first_run = len(self._context.step_runner.runs)
         backup = self._run_normal_backup(self.change_data())
         return backup, find_lab_failures(self._context, assess_backup(backup).failures, first_run)
@@ -113,7 +106,7 @@ class BackupRunner:
         Raises NotApplicable, or LabBroken or ConditionNotMet if the fault cannot be caused.
         """
         first_run = len(self._context.step_runner.runs)
-        self._before_faults = self._before_faults or self.good_backups[-1]
+        self._backup_before_faults = self._backup_before_faults or self.good_backups[-1]
         for _ in range(_MAX_SIGNAL_ATTEMPTS):
             restore_point = self.change_data()
             injection, backup = self._repeat_under_fault(fault, inject)
@@ -135,22 +128,22 @@ class BackupRunner:
         next_backup = self._run_normal_backup(restore_point)
         pending = None
         if files:
-            pending = PendingRestore(
-                files, self._snapshot_contents(restore_point), last_good, injection.stopped_services
-            )
+            contents = self._snapshot_contents(restore_point)
+            pending = PendingRestore(files, contents, last_good, injection.stopped_services)
         # An incremental backup has nothing to write if the one under the fault had already copied everything.
         causes = {each.cause for each in assess_backup(next_backup).failures}
-        was_idle = bool(backup.new_files) and causes == {Cause.STALE_BACKUP}
-        if was_idle:
+        wrote_nothing = bool(backup.new_files) and causes == {Cause.STALE_BACKUP}
+        if wrote_nothing:
             next_backup = self._run_normal_backup(self.change_data())
-        failures = [*(backup.swarm.assess().failures if backup.swarm else ()), *assess_backup(next_backup).failures]
-        doubts = find_lab_failures(self._context, failures, first_run)
-        trial = FaultTrial(fault, injection.effect, "", doubts, injection.blocks_every_write, backup, next_backup)
-        return replace(trial, had_idle_backup=was_idle), pending
+        swarm_failures = backup.swarm.assess().failures if backup.swarm else ()
+        doubts = find_lab_failures(self._context, [*swarm_failures, *assess_backup(next_backup).failures], first_run)
+        trial = FaultTrial(fault, effect=injection.effect, doubts=doubts, backup=backup, next_backup=next_backup)
+        return replace(trial, blocks_every_write=injection.blocks_every_write, had_idle_backup=wrote_nothing), pending
 
     def repair_swarm(self, trial: FaultTrial) -> None:
         """Repair the swarm if a trial's last backup has left it damaged."""
-        self._last_fault, backup = trial.fault, trial.next_backup or trial.backup
+        self._last_fault = trial.fault
+        backup = trial.next_backup or trial.backup
         if backup and backup.swarm and backup.swarm.assess().problems:
             self._operator.repair(backup.swarm.observation)
             self.is_swarm_running = not check_running(self._deployment, time.time()).assess().problems
@@ -158,9 +151,7 @@ class BackupRunner:
             self.blocked = message("The swarm could not be repaired after {fault}", fault=trial.fault.value)
 
     def recover_backup_procedure(self) -> bool:
-        """If the last backup failed, put the last good backup's files back and run the backup again. Return whether
-        more faults can be tested.
-        """
+        """After a failed backup, put the last good files back and retry. Return whether more faults can be tested."""
         if self._last_fault and not self.blocked and not self._is_last_backup_good:
             self._destinations.put_back(self.good_backups[-1].files)
             self._listing = self._destinations.list_files()
@@ -173,23 +164,25 @@ class BackupRunner:
     @property
     def live_contents(self) -> SwarmContents:
         """The swarm's contents since the last `change_data`."""
-        return SwarmContents(self._point, self._context.data_tracker)
+        return SwarmContents(self._restore_point, self._context.data_tracker)
 
     def change_data(self) -> RestorePoint:
         """Change the data and the swarm's state, so that an old backup cannot pass for the next one."""
-        context, self._backup_number = self._context, self._backup_number + 1
+        context = self._context
+        self._backup_number += 1
         context.refresh_roles()
         context.data_tracker.before_backup(context.roles, self._backup_number, is_healthy=True)
-        is_written = partial(context.monitor.poll_write_since, self._ended_at)
-        context.cluster.wait(message("a write succeeds after the last backup"), is_written, seconds=_WRITE_SECONDS)
+        poll_write = partial(context.monitor.poll_write_since, self._last_backup_ended_at)
+        context.cluster.wait(message("a write succeeds after the last backup"), poll_write, seconds=_WRITE_SECONDS)
         leader = wait_for_leader(context.cluster)
-        # Forget the monitor's timed writes that an earlier restore has removed.
+        # The monitor keeps creating configs (`timed_writes`). Forget those that an earlier restore has removed.
         written = {each.name for each in context.monitor.timed_writes}
         context.monitor.discard_writes(written - {*list_object_names(leader.engine, "config")})
         state, now = read_user_objects(leader).without(context.ignored_fields), time.time()
-        context.journal.backups.append(TakenBackup(state, now, now, {}))  # no files; `read_restore_point` reads it
-        self._point = read_restore_point(self._deployment)
-        return self._point
+        # `read_restore_point` takes the state from the journal's last backup.
+        context.journal.backups.append(TakenBackup(state, started_at=now, ended_at=now, machine_backups={}))
+        self._restore_point = read_restore_point(self._deployment)
+        return self._restore_point
 
     def _repeat_under_fault(self, fault: Fault, inject: Injector) -> tuple[Injection, BackupObservation]:
         """Run the backup under a fault. Repeat it while each failed run leaves new files beside the last good backup,
@@ -220,14 +213,14 @@ class BackupRunner:
             # In production the next backup comes a night later, and not while Swarm is still restarting tasks.
             with suppress(ConditionNotMet):
                 wait_for_reactions(self._context.cluster, self._deployment.baseline)
-        return injection, self._observe(steps, began, checks_swarm=not is_killed)
+        return injection, self._observe_backup(steps, began, checks_swarm=not is_killed)
 
     def _run_normal_backup(self, point: RestorePoint) -> BackupObservation:
         before, began = self._listing, time.time()
         watcher = watching(self._deployment, self._destinations) if self.needs_triggers else nullcontext(Activity())
         with trace.phase("backup without a fault"), watcher as activity:
             steps = self._run_steps()
-        backup = self._observe(steps, began)
+        backup = self._observe_backup(steps, began)
         if not assess_backup(backup).problems:
             self.triggers |= activity.triggers()
             self._add_good_backup(point, before)
@@ -246,9 +239,11 @@ class BackupRunner:
         ]
         return summarize_steps(context.step_runner.run("backup", steps, context.roles, only=others), not_run)
 
-    def _observe(self, steps: StepResults, began: float, *, checks_swarm: bool = True) -> BackupObservation:
-        before, self._listing, self._ended_at = self._listing, self._destinations.list_files(), time.time()
-        swarm, self._is_last_backup_good = None, False
+    def _observe_backup(self, steps: StepResults, began: float, *, checks_swarm: bool = True) -> BackupObservation:
+        before, self._listing = self._listing, self._destinations.list_files()
+        self._last_backup_ended_at = time.time()
+        self._is_last_backup_good = False  # until `_add_good_backup`
+        swarm = None
         if checks_swarm:
             with trace.phase("wait until the swarm runs after the backup"):
                 swarm = check_running(self._deployment, began)
@@ -257,16 +252,17 @@ class BackupRunner:
         if self._destinations.why_unknown:
             return BackupObservation(steps, swarm=swarm)
         is_unchanged = bool(self.good_backups) and self._listing == self.good_backups[-1].files.listing
-        return BackupObservation(steps, len(find_new_files(self._listing, before)), is_unchanged, swarm)
+        new_files = find_new_files(self._listing, before)
+        return BackupObservation(steps, new_files=len(new_files), is_unchanged=is_unchanged, swarm=swarm)
 
     def _snapshot_contents(self, point: RestorePoint) -> SwarmContents:
         return SwarmContents(point, self._context.data_tracker.fork())
 
     def _add_good_backup(self, point: RestorePoint, before: Listing) -> None:
         # Only the newest good backup and the one before the faults are ever restored.
-        if self.good_backups and self.good_backups[-1] is not self._before_faults:
+        if self.good_backups and self.good_backups[-1] is not self._backup_before_faults:
             self.good_backups[-1].files.delete_archives()
-        files, self._is_last_backup_good = self._destinations.save(self._listing), True
-        self.good_backups.append(
-            GoodBackup(self._snapshot_contents(point), files, find_new_files(self._listing, before))
-        )
+        files = self._destinations.save(self._listing)
+        self._is_last_backup_good = True
+        new_files = find_new_files(self._listing, before)
+        self.good_backups.append(GoodBackup(self._snapshot_contents(point), files, new_files))

@@ -42,13 +42,11 @@ Listing = frozenset[StoredFile]
 
 @dataclass(frozen=True)
 class SavedFiles:
-    """A copy of the backup destinations at one moment, stored as archives on this host. By machine, `keep` has the
-    paths under `keep:` in drill.yaml, and `servers` has the files of the lab's servers.
-    """
+    """A copy of the backup destinations at one moment, stored as archives on this host."""
 
     listing: Listing
-    keep: Mapping[str, transfer.MachineBackup]
-    servers: Mapping[str, transfer.MachineBackup]
+    keep: Mapping[str, transfer.MachineBackup]  # the paths under `keep:` in drill.yaml, by machine
+    servers: Mapping[str, transfer.MachineBackup]  # the files of the lab's servers, by machine
 
     def delete_archives(self) -> None:
         """Free this host's disk. The files can no longer be put back."""
@@ -66,17 +64,20 @@ def find_new_files(listing: Listing, earlier: Listing) -> list[StoredFile]:
 def _resolve_paths(machine: Machine, paths: Sequence[str]) -> list[str]:
     """Return the paths without symbolic links, and without those that lie inside another."""
     resolved = machine.shell.quietly(f"readlink -mz -- {shlex.join(paths)}").split("\0")[:-1] if paths else []
-    return sorted({each for each in resolved if not {*map(str, PurePosixPath(each).parents)} & {*resolved}})
+    unique = set(resolved)
+    return sorted(path for path in unique if unique.isdisjoint(map(str, PurePosixPath(path).parents)))
 
 
 class Destinations:
     """The destinations of one drill. If their files cannot be known, `paths` is empty and `why_unknown` says why."""
 
     def __init__(self, context: DrillContext) -> None:
-        self._context, self._numbers = context, count(1)
+        self._context = context
+        self._save_numbers = count(1)
         self._resolved: dict[tuple[str, tuple[str, ...]], list[str]] = {}
         self.why_unknown = _why_unknown(context)
-        drill, paths = context.drill, dict[DestinationKind, Sequence[str]]()
+        drill = context.drill
+        paths: dict[DestinationKind, Sequence[str]] = {}
         if drill.keep:
             paths["keep"] = drill.keep
         if drill.servers.sftp:
@@ -92,20 +93,20 @@ class Destinations:
         """Return a machine's resolved destination paths, of one `kind` or of all. They need not exist."""
         is_client = machine == self._context.roles.client
         kinds = (each for each in self.paths if kind in (None, each) and (is_client or each == "keep"))
-        key = machine.name, tuple(path for each in kinds for path in self.paths[each])
-        if key not in self._resolved:
-            self._resolved[key] = _resolve_paths(machine, key[1])
-        return self._resolved[key]
+        paths = tuple(path for each in kinds for path in self.paths[each])
+        if (machine.name, paths) not in self._resolved:
+            self._resolved[machine.name, paths] = _resolve_paths(machine, paths)
+        return self._resolved[machine.name, paths]
 
     def list_files(self) -> Listing:
         """List every file with the digest of its content."""
         roles = self._context.roles
         if "s3" in self.paths:
-            _run_backup_files(roles.client, "pull", s3.FILER_URL, S3_MIRROR)
+            _run_files_script(roles.client, "pull", s3.FILER_URL, S3_MIRROR)
 
         def list_machine(machine: Machine) -> list[StoredFile]:
             paths = self.paths_on(machine)
-            rows = json.loads(_run_backup_files(machine, "list", *paths)) if paths else []
+            rows = json.loads(_run_files_script(machine, "list", *paths)) if paths else []
             return [StoredFile(self._original_name(machine), *row) for row in rows]
 
         return frozenset().union(*roles.cluster.on_each(list_machine, roles.all_machines).values())
@@ -113,7 +114,7 @@ class Destinations:
     def save(self, listing: Listing) -> SavedFiles:
         """Download the files, whose `listing` has just been read."""
         roles, keep = self._context.roles, self._context.drill.keep
-        directory = roles.cluster.lab.directory / "kept" / f"fault-{next(self._numbers)}"
+        directory = roles.cluster.lab.directory / "kept" / f"fault-{next(self._save_numbers)}"
         on_servers = [path for kind, paths in self.paths.items() if kind != "keep" for path in paths]
         return SavedFiles(
             listing,
@@ -123,7 +124,8 @@ class Destinations:
 
     def put_back(self, saved: SavedFiles) -> None:
         """Make the destinations hold exactly the `saved` files."""
-        roles, changed = self._context.roles, {each.machine for each in self.list_files() ^ saved.listing}
+        roles = self._context.roles
+        changed_names = {each.machine for each in self.list_files() ^ saved.listing}
 
         def put_back_on(machine: Machine) -> None:
             # Directories are emptied, not replaced, because containers may have them mounted.
@@ -133,32 +135,32 @@ class Destinations:
                 if copy := copies.get(self._original_name(machine)):
                     transfer.upload(machine, copy, ())
 
-        roles.cluster.on_each(
-            put_back_on, [each for each in roles.all_machines if self._original_name(each) in changed]
-        )
-        if roles.client.name in changed:
-            self._push_objects()
+        changed_machines = [each for each in roles.all_machines if self._original_name(each) in changed_names]
+        roles.cluster.on_each(put_back_on, changed_machines)
+        if roles.client.name in changed_names:
+            self._push_s3_mirror()
 
     def truncate(self, stored_files: Sequence[StoredFile]) -> list[int]:
         """Cut off half of each file's content, and return their new sizes. Raises LabBroken."""
         for machine in self._context.roles.all_machines:
             paths = [each.path for each in stored_files if each.machine == self._original_name(machine)]
             for start in range(0, len(paths), _PATHS_PER_COMMAND):
-                _run_backup_files(machine, "truncate", *paths[start : start + _PATHS_PER_COMMAND])
-        self._push_objects()
+                _run_files_script(machine, "truncate", *paths[start : start + _PATHS_PER_COMMAND])
+        self._push_s3_mirror()
         sizes = {(each.machine, each.path): each.size for each in self.list_files()}
         for file in stored_files:
             if sizes.get((file.machine, file.path), file.size) >= file.size:
                 raise LabBroken(message("{path} could not be truncated", path=file.path))
         return [sizes[each.machine, each.path] for each in stored_files]
 
-    def _push_objects(self) -> None:
+    def _push_s3_mirror(self) -> None:
         if "s3" in self.paths:
-            _run_backup_files(self._context.roles.client, "push", s3.FILER_URL, S3_MIRROR)
+            _run_files_script(self._context.roles.client, "push", s3.FILER_URL, S3_MIRROR)
 
     def _original_name(self, machine: Machine) -> str:
-        """Return the machine's name before any disaster. `predecessors` has a renamed one's old name and address."""
-        return self._context.roles.predecessors.get(machine.name, (machine.name, ""))[0]
+        """Return the machine's name before any disaster."""
+        old_names = {new_name: old_name for new_name, (old_name, _address) in self._context.roles.predecessors.items()}
+        return old_names.get(machine.name, machine.name)
 
 
 def _why_unknown(context: DrillContext) -> Message:
@@ -172,7 +174,7 @@ def _why_unknown(context: DrillContext) -> Message:
     return NO_MESSAGE
 
 
-def _run_backup_files(machine: Machine, *arguments: str) -> str:
+def _run_files_script(machine: Machine, *arguments: str) -> str:
     program = (files("swarmdrill._internal.pipeline") / "on_machines" / "backup-files").read_text(encoding="utf-8")
     command = f"cat > {_PROGRAM} && python3 -IS {_PROGRAM} {shlex.join(arguments)}"
     return machine.shell.quietly(command, program, timeout=transfer.COPY_SECONDS)

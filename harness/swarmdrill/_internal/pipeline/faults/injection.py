@@ -1,6 +1,4 @@
-"""Define the interface for injecting a fault into a backup. An `Injector` returns a context manager, and the fault
-lasts for the duration of its `with` block.
-"""
+"""Define how a fault is injected into a backup: it lasts for the `with` block of an `Injector`'s context manager."""
 
 from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
@@ -12,11 +10,11 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 
 @dataclass
 class Injection:
-    """An active fault. `effect` is the evidence that the fault took effect, and `miss_reason` says why the backup
-    finished without being hit. If the fault is a signal sent to the backup, both are set only when the `with` block
-    ends.
+    """An active fault. For a signal, `effect` and `miss_reason` are set only when the `with` block ends.
 
     Args:
+        effect: the evidence that the fault took effect.
+        miss_reason: why the backup finished without being hit.
         missed_a_write: whether the signal came too late for a file that was being written, so that a retry may hit it.
         blocks_every_write: whether the fault leaves the backup no place to write to.
         node_down: the machine on which no step can run.

@@ -38,17 +38,16 @@ exec {runc} "$@"
 
 
 def plan_node_outage(deployment: Deployment, operator: Operator) -> list[Injector]:
-    """Return an injector (a function that applies a fault) that takes one node down. Of the nodes that the swarm can
-    do without, choose the one that runs the most services with data. Raises NotApplicable.
-    """
+    """Plan the outage of the dispensable node that runs the most services with data. Raises NotApplicable."""
     roles = deployment.context.roles
     followers = roles.machines_for("followers") if len(roles.cluster.managers) >= _MIN_MANAGERS_TO_LOSE_ONE else ()
-    spare = [*roles.cluster.workers, *(each for each in followers if each.name != roles.any_follower)]
-    if not spare:
+    dispensable = [*roles.cluster.workers, *(each for each in followers if each.name != roles.any_follower)]
+    if not dispensable:
         raise NotApplicable(message("It needs a worker, or three managers"))
-    holders = _data_holders(deployment, listed_only=True)
-    services = {node: [name for name, nodes in holders.items() if node.name in nodes] for node in spare}
-    if not (candidates := [node for node in spare if all(_is_pinned(deployment, each) for each in services[node])]):
+    nodes_by_service = _nodes_by_data_service(deployment, listed_only=True)
+    services = {node: [name for name, nodes in nodes_by_service.items() if node.name in nodes] for node in dispensable}
+    candidates = [node for node in dispensable if all(_is_pinned(deployment, each) for each in services[node])]
+    if not candidates:
         raise NotApplicable(message("Swarm would move a service away from its data. Pin the service to its node."))
     # Without data, a manager is the better test: it has a state to back up.
     node = max(candidates, key=lambda each: (len(services[each]), each in followers))
@@ -57,22 +56,25 @@ def plan_node_outage(deployment: Deployment, operator: Operator) -> list[Injecto
 
 def plan_service_outage(deployment: Deployment, operator: Operator) -> list[Injector]:
     """Choose a service that holds data, preferring one that is queried, as a database is. Raises NotApplicable."""
-    listed, holders = _data_holders(deployment, listed_only=True), _data_holders(deployment, listed_only=False)
-    if not holders:
+    with_listed_data = _nodes_by_data_service(deployment, listed_only=True)
+    with_any_data = _nodes_by_data_service(deployment, listed_only=False)
+    if not with_any_data:
         raise NotApplicable(message("No running service holds data"))
     data = deployment.context.data_tracker.baseline
-    anonymous = {each.service for each in data.stores if each.is_anonymous and each.is_listed}
-    if not (candidates := [each for each in listed or holders if _is_pinned(deployment, each)]):
+    with_anonymous_volume = {each.service for each in data.stores if each.is_anonymous and each.is_listed}
+    pinned = [each for each in with_listed_data or with_any_data if _is_pinned(deployment, each)]
+    if not pinned:
         raise NotApplicable(message("Swarm would move a service away from its data. Pin the service to its node."))
-    if not (candidates := [each for each in candidates if each not in anonymous]):
+    candidates = [each for each in pinned if each not in with_anonymous_volume]
+    if not candidates:
         raise NotApplicable(message("Stopping the service would lose the data in its anonymous volume"))
     queried = {each.service for each in data.queries.values()}
     service = max(candidates, key=lambda each: each in queried)
     return [partial(_service_down, deployment, operator, service)]
 
 
-def _data_holders(deployment: Deployment, *, listed_only: bool) -> dict[str, set[str]]:
-    """Return the nodes of each long-running service that mounts a volume or listed bind mount, or is queried."""
+def _nodes_by_data_service(deployment: Deployment, *, listed_only: bool) -> dict[str, set[str]]:
+    """Return the nodes of each long-running service that is queried, or mounts a volume or a bind under `data:`."""
     data, services = deployment.context.data_tracker.baseline, deployment.baseline.services or {}
     stores = {
         each.name
@@ -94,9 +96,8 @@ def _is_pinned(deployment: Deployment, service: str) -> bool:
     eligible_node_count = 0
     for node in state.beginning("node/"):
         labels = {LABEL + key: value for key, value in (node.fields["Spec"].get("Labels") or {}).items()}
-        eligible_node_count += all(
-            each.is_satisfied_by(node.name, {"node.id": node.id, **labels}) for each in constraints
-        )
+        if all(each.is_satisfied_by(node.name, {"node.id": node.id, **labels}) for each in constraints):
+            eligible_node_count += 1
     return "Global" in spec["Mode"] or eligible_node_count <= 1
 
 
@@ -109,7 +110,8 @@ def _node_down(deployment: Deployment, operator: Operator, node: Machine) -> Ite
     # Reject, as the network does when a host is off. Dropping would only make every client wait for its timeout.
     rules = [f"-N {_CHAIN}", f"-A {_CHAIN} -p tcp --tcp-flags RST RST -j ACCEPT"]
     rules += [f"-A {_CHAIN} -p tcp -j REJECT --reject-with tcp-reset", f"-A {_CHAIN} -j DROP"]
-    node.run(" && ".join(f"iptables -w {each}" for each in (*rules, *(f"-I {each}" for each in jumps))), why=why)
+    rules += [f"-I {jump}" for jump in jumps]
+    node.run(" && ".join(f"iptables -w {rule}" for rule in rules), why=why)
     node.stop_docker()
     others = roles.cluster.of_machines([each for each in roles.cluster.machines if each != node])
 

@@ -52,12 +52,12 @@ class TrialResult:
         skipped = [trial.skipped, *(each.detail for each in results.values() if each.status is CheckStatus.NOT_CHECKED)]
         return cls(
             trial.fault,
-            {name: each.status for name, each in results.items()},
-            trial.effect,
-            tuple(map(FaultFinding.from_reason, judged.violations)),
-            tuple(dict.fromkeys(filter(None, skipped))),
-            judged.doubts,
-            bool(trial.backup.steps.failures) if trial.backup else None,
+            properties={name: each.status for name, each in results.items()},
+            effect=trial.effect,
+            findings=tuple(map(FaultFinding.from_reason, judged.violations)),
+            not_checked=tuple(dict.fromkeys(filter(None, skipped))),
+            unknown_causes=judged.doubts,
+            backup_failed=bool(trial.backup.steps.failures) if trial.backup else None,
         )
 
 
@@ -81,17 +81,15 @@ class FaultReport:
     def from_judgement(
         cls, judgement: FaultJudgement, disaster: StoredDisaster, assumptions: Sequence[str] = ()
     ) -> "FaultReport":
-        trials = tuple(map(TrialResult.from_judgement, judgement.trials))
-        findings = tuple(dict.fromkeys(map(FaultFinding.from_reason, judgement.failures)))
         return cls(
             judgement.verdict,
             disaster,
-            trials,
-            findings,
-            judgement.doubts,
-            tuple(assumptions),
-            judgement.not_exercised,
-            judgement.unproven,
+            trials=tuple(map(TrialResult.from_judgement, judgement.trials)),
+            findings=tuple(dict.fromkeys(map(FaultFinding.from_reason, judgement.failures))),
+            unknown_causes=judgement.doubts,
+            assumptions=tuple(assumptions),
+            not_exercised=judgement.not_exercised,
+            unproven=judgement.unproven,
         )
 
     def table(self) -> dict[Fault, dict[Property, CheckStatus]]:
@@ -99,17 +97,17 @@ class FaultReport:
         rows = {}
         for fault in dict.fromkeys(each.fault for each in self.trials):
             trials = [each for each in self.trials if each.fault is fault]
-            rows[fault] = {name: _combine(fault, name, trials) for name in Property}
+            rows[fault] = {name: _worst_status(fault, name, trials) for name in Property}
         return rows
 
 
-def _combine(fault: Fault, name: Property, trials: Sequence[TrialResult]) -> CheckStatus:
+def _worst_status(fault: Fault, name: Property, trials: Sequence[TrialResult]) -> CheckStatus:
     # `safe-restore` applies only to a damaged backup, and the other properties only to the other faults.
     if (fault is Fault.BACKUP_DAMAGED) != (name is Property.SAFE_RESTORE):
         return CheckStatus.NOT_APPLICABLE
     statuses = [each.properties[name] for each in trials if each.properties]
     statuses += [CheckStatus.UNKNOWN for each in trials if each.unknown_causes and not each.properties]
-    return max(statuses, key=[*CheckStatus].index, default=CheckStatus.NOT_CHECKED)
+    return max(statuses, key=[*CheckStatus].index, default=CheckStatus.NOT_CHECKED)  # the enum lists the worst last
 
 
 @dataclass(frozen=True, config=_STRICT)

@@ -1,6 +1,4 @@
-"""Repair the swarm between two fault tests as an operator would, so that one fault's damage is not
-blamed on the next.
-"""
+"""Repair the swarm between two fault tests as an operator would, so that the next is not blamed for old damage."""
 
 from collections.abc import Collection, Sequence
 from contextlib import suppress
@@ -42,9 +40,7 @@ class Operator:
             self.start_engines(self._context.cluster.machines)
 
     def restart_abandoned(self, services: Collection[str]) -> None:
-        """Restart those of the `services` that Swarm may not restart by itself because of their restart policy. Do
-        nothing if the swarm has no leader.
-        """
+        """Restart those `services` whose restart policy may leave them down. Do nothing if there is no leader."""
         baseline, cluster = self._deployment.baseline.services or {}, self._context.cluster
         abandoned = [name for name, each in baseline.items() if name in services and not each.always_restarts]
         abandoned = [name for name in abandoned if baseline[name].mode != "job" and not baseline[name].completed]

@@ -48,12 +48,12 @@ from swarmdrill._internal.pipeline.settle_wait import wait_until_settled
 _SWARM_CHECKS = (*RUNNING_CHECKS, check_registry, checks.check_secrets, checks.check_identities)
 _CONTENT_CHECKS = tuple(map(checks.check_id, (checks.check_objects, check_data)))
 # Each tuple starts with the disaster that leaves the most to restore. None stands for a custom disaster.
-_DESTROY_DATA = (Disaster.VOLUMES_LOST, Disaster.WORKER_LOST, None)
-_DESTROY_STATE = (
+_DATA_LOSSES = (Disaster.VOLUMES_LOST, Disaster.WORKER_LOST, None)
+_STATE_LOSSES = (
     *(Disaster.STACK_REMOVED, Disaster.ALL_MANAGERS_LOST, Disaster.SWARM_LEFT),
     *(Disaster.SECRETS_REMOVED, Disaster.NEW_MACHINES),
 )
-_OTHERS = (Disaster.REGISTRY_LOST, Disaster.BAD_UPDATE, Disaster.QUORUM_LOST, Disaster.ONE_MANAGER_LOST)
+_MINOR_LOSSES = (Disaster.REGISTRY_LOST, Disaster.BAD_UPDATE, Disaster.QUORUM_LOST, Disaster.ONE_MANAGER_LOST)
 _Generations = Mapping[Generation, SwarmContents]
 _Expectations = Mapping[Generation, tuple[Baseline, DataTracker]]
 
@@ -64,8 +64,8 @@ def choose_disaster(request: DrillRequest) -> DisasterName:
     """
     drill = request.drill.drill
     has_data = drill.data.volumes or drill.data.binds or drill.data.queries
-    partial_losses = (*_DESTROY_DATA, *_DESTROY_STATE) if has_data else (*_DESTROY_STATE, *_DESTROY_DATA)
-    order = (Disaster.EVERYTHING_LOST, *partial_losses, *_OTHERS)
+    partial_losses = (*_DATA_LOSSES, *_STATE_LOSSES) if has_data else (*_STATE_LOSSES, *_DATA_LOSSES)
+    order = (Disaster.EVERYTHING_LOST, *partial_losses, *_MINOR_LOSSES)
     disasters = request.disasters or drill.disaster_names
     return min(disasters, key=lambda each: order.index(each if isinstance(each, Disaster) else None))
 
@@ -98,18 +98,18 @@ class RestoreRunner:
         self._destinations.put_back(files)
         damaged_data = self._cause_disaster(generations["live"])
         with trace.phase("copy the backup back to the nodes"):
-            # Pass the saved files as the journal's last backup. Its start and end times (0, 0) are not used.
-            backup = TakenBackup(generations["live"].point.state, 0, 0, files.keep)
-            assumptions = prepare_machines_for_restore(
-                replace(context, journal=Journal(backups=[backup]), data_tracker=damaged_data)
-            )
-        self.assumptions = assumptions if self.assumptions is None else self.assumptions
+            # Pass the saved files as the journal's last backup. Its times are not used.
+            backup = TakenBackup(generations["live"].point.state, started_at=0, ended_at=0, machine_backups=files.keep)
+            restore_context = replace(context, journal=Journal(backups=[backup]), data_tracker=damaged_data)
+            assumptions = prepare_machines_for_restore(restore_context)
+        if self.assumptions is None:
+            self.assumptions = assumptions
         wait_until_settled(context.cluster, self._deployment.baseline)
         expected = self._build_expectations(generations, damaged_data)
         first_run, began = len(context.step_runner.runs), time.time()
         steps = self._run_steps()
         self._operator.restart_abandoned(stopped_services)  # those that Swarm may not restart by itself
-        return self._with_doubts(self._observe(steps, began, expected, accepted), accepted, first_run)
+        return self._add_lab_failures(self._observe(steps, began, expected, accepted), accepted, first_run)
 
     def restore_in_place(self, generations: _Generations) -> RestoreObservation:
         """Restore on the running swarm, whose contents are the `live` generation, and watch what is stopped."""
@@ -119,7 +119,7 @@ class RestoreRunner:
             steps = self._run_steps()
         accepted = AS_BEFORE if steps.failures else AS_ANY_BACKUP  # a failed restore must change nothing
         restore = replace(self._observe(steps, began, expected, accepted), stopped=activity.stops())
-        return self._with_doubts(restore, accepted, first_run)
+        return self._add_lab_failures(restore, accepted, first_run)
 
     def recover(self, files: SavedFiles, generations: _Generations) -> bool:
         """Restore a good backup on a swarm that a failed restore has left behind. Return whether that worked."""
@@ -147,10 +147,9 @@ class RestoreRunner:
         return damaged_data
 
     def _build_expectations(self, generations: _Generations, damaged_data: DataTracker) -> _Expectations:
-        """Return the baseline and the data tracker of each generation. Generations that have the same restore point
-        share both.
-        """
-        context, by_point = self._context, dict[int, tuple[Baseline, DataTracker]]()
+        """Return each generation's baseline and data tracker. Generations with the same restore point share both."""
+        context = self._context
+        by_point: dict[int, tuple[Baseline, DataTracker]] = {}
         for contents in generations.values():
             if id(contents.point) not in by_point:
                 tracker = damaged_data.fork(expecting=contents.data)
@@ -167,7 +166,8 @@ class RestoreRunner:
         self, steps: StepResults, began: float, expected: _Expectations, accepted: Collection[Generation]
     ) -> RestoreObservation:
         stable_seconds = max(self._context.drill.judge.stable_for or 0, STABLE_SECONDS)
-        baseline = replace(expected["live"][0], stable_seconds=stable_seconds)
+        live_baseline, _tracker = expected["live"]
+        baseline = replace(live_baseline, stable_seconds=stable_seconds)
         observer = replace(create_quick_observer(self._deployment, began), read_data=lambda _: DataState())
         with trace.phase("check the restored swarm"):
             # A failed step has decided the result. The swarm is then observed only for the evidence.
@@ -180,22 +180,22 @@ class RestoreRunner:
     def _compare_contents(
         self, seen: Observation, expected: _Expectations, accepted: Collection[Generation]
     ) -> dict[Generation, Checkpoint]:
-        """Compare the objects and data with each generation. Retry until they match an accepted one or time runs out,
-        because a database may still be loading.
-        """
-        cluster, contents = self._context.cluster, dict[Generation, Checkpoint]()
+        """Compare objects and data with each generation. Retry until an accepted one matches: databases load slowly."""
+        cluster = self._context.cluster
+        contents: dict[Generation, Checkpoint] = {}
         observer = replace(create_quick_observer(self._deployment, time.time()), read_data=lambda _: DataState())
-        attempts = iter([seen])  # the first poll reuses `seen`
+        unused_observations = iter([seen])  # the first poll reuses `seen`
+        accepted_first = [name for name in dict.fromkeys([*accepted, *expected]) if name in expected]
 
         def poll() -> Answer[None]:
-            observation = next(attempts, None) or observer.add_details(observer.observe_basics())
+            observation = next(unused_observations, None) or observer.add_details(observer.observe_basics())
             contents.clear()
-            # Try the accepted generations first, and stop as soon as every part matches one.
-            for name in filter(expected.__contains__, dict.fromkeys([*accepted, *expected])):
+            for name in accepted_first:
                 baseline, tracker = expected[name]
                 with_data = replace(observation, data=tracker.create_reader(cluster)(observation))
                 contents[name] = Checkpoint(message("restore"), baseline, with_data, _CONTENT_CHECKS)
-                if not (problems := assess_contents(contents, accepted).problems):
+                problems = assess_contents(contents, accepted).problems
+                if not problems:  # every part of the swarm matches an accepted generation
                     return Done(None)
             return NotYet(join_messages(problems))
 
@@ -203,7 +203,7 @@ class RestoreRunner:
             cluster.wait(message("the objects and data are back"), poll, seconds=QUERY_SECONDS)
         return contents
 
-    def _with_doubts(
+    def _add_lab_failures(
         self, restore: RestoreObservation, accepted: Collection[Generation], first_run: int
     ) -> RestoreObservation:
         """Return `restore` with its `doubts`: lab failures that could explain a bad result since step `first_run`."""

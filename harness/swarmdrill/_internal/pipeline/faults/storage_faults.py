@@ -25,7 +25,7 @@ _ROOM_BYTES, _SMALL_BACKUP_BYTES = 2 * _PAGE_BYTES, 16 * _PAGE_BYTES
 # An overlay sends every write to a tiny file system in memory. Deleting an old backup frees none of it. The old files
 # are copied to the node's disk first, because a container node's root is as deep a stack of overlays as Linux allows.
 _LOWER, _UPPER = "/var/lib/swarmdrill-engine/full", "/run/swarmdrill-full"
-_FILL = f"""set -e
+_MOUNT_FULL_OVERLAY = f"""set -e
 mkdir -p {_LOWER} {_UPPER}
 lower=$(mktemp -d -p {_LOWER}) upper=$(mktemp -d -p {_UPPER})
 cp -a "$path/." "$lower"
@@ -39,7 +39,7 @@ mount -t overlay -o "$layers,metacopy=on,redirect_dir=on" full "$path" || mount 
 """
 _UNMOUNT = 'umount --lazy "$path"'
 _CLEAN_UP = f"umount --lazy {_UPPER}/* 2>/dev/null; rm -rf {_UPPER} {_LOWER}"
-_PROTECT = 'mount --bind "$path" "$path" && mount -o remount,bind,ro "$path"'
+_MOUNT_READ_ONLY = 'mount --bind "$path" "$path" && mount -o remount,bind,ro "$path"'
 _TRY_WRITE = (
     f'LC_ALL=C dd if=/dev/zero of="$path/.swarmdrill-probe" bs={_ROOM_BYTES + _PAGE_BYTES} count=1 2>&1; '
     'rm -f "$path/.swarmdrill-probe" 2>/dev/null; true'
@@ -48,53 +48,49 @@ _Directories = Mapping[Machine, Sequence[str]]
 
 
 class _MountTargets(NamedTuple):
-    """The backup `directories` over which a fault can mount a file system, and the reasons why others are `skipped`.
-    `is_every_destination` is true if the backup has no other destination.
-    """
+    """The backup `directories` over which a fault can mount a file system, and the reasons why others are `skipped`."""
 
     directories: _Directories
     skipped: Sequence[Message]
-    is_every_destination: bool
+    is_every_destination: bool  # true if the backup has no other destination
 
 
 def plan_full_destinations(
     context: DrillContext, destinations: Destinations, newest: Sequence[StoredFile]
 ) -> list[Injector]:
-    """Return the injectors (functions that apply a fault) that fill each kind of backup destination. `newest` has the
-    last backup's files. Raises NotApplicable.
-    """
+    """Return the injectors that fill each destination. `newest` has the last backup's files. Raises NotApplicable."""
     room = _ROOM_BYTES if max((each.size for each in newest), default=0) > _SMALL_BACKUP_BYTES else 0
     injectors: list[Injector] = []
-    for kind in _kinds(destinations):
+    for kind in _destination_kinds(destinations):
         if kind == "s3":
             injectors.append(partial(_fill_buckets, context, destinations))
             continue
         targets = _find_mount_targets(context, destinations, kind)
         if targets.directories:
             injectors.append(partial(_fill_directories, destinations, targets, room))
-        injectors += (partial(_skip, reason) for reason in targets.skipped)
+        injectors += (partial(_raise_not_applicable, reason) for reason in targets.skipped)
     return injectors
 
 
 def plan_unavailable_destinations(context: DrillContext, destinations: Destinations) -> list[Injector]:
     """Return the injectors that make each kind of destination unreachable or read-only. Raises NotApplicable."""
     injectors: list[Injector] = []
-    for kind in _kinds(destinations):
+    for kind in _destination_kinds(destinations):
         if kind != "keep":
             injectors.append(partial(_block_server, context, destinations, kind))
             continue
         targets = _find_mount_targets(context, destinations, kind)
         if targets.directories:
             injectors.append(partial(_make_directories_read_only, targets))
-        injectors += (partial(_skip, reason) for reason in targets.skipped)
+        injectors += (partial(_raise_not_applicable, reason) for reason in targets.skipped)
     return injectors
 
 
-def _skip(reason: Message) -> NoReturn:
+def _raise_not_applicable(reason: Message) -> NoReturn:
     raise NotApplicable(reason)
 
 
-def _kinds(destinations: Destinations) -> list[DestinationKind]:
+def _destination_kinds(destinations: Destinations) -> list[DestinationKind]:
     if destinations.why_unknown:
         raise NotApplicable(destinations.why_unknown)
     return [*destinations.paths]
@@ -114,14 +110,14 @@ def _find_mount_targets(context: DrillContext, destinations: Destinations, kind:
                 directories.setdefault(machine, []).append(path)
     if not (directories or skipped):
         skipped.append(message("No keep path exists on any machine"))
-    return _MountTargets(directories, [*dict.fromkeys(skipped)], len(destinations.paths) == 1 and not skipped)
+    is_every_destination = len(destinations.paths) == 1 and not skipped
+    return _MountTargets(directories, list(dict.fromkeys(skipped)), is_every_destination)
 
 
 def _why_unmountable(machine: Machine, path: PurePosixPath, *, has_engine: bool) -> Message:
     """Return why a fault must not mount anything over `path`; empty if it may.
 
-    The mount must not hide files of Docker or the system. A running container that already uses the path would not see
-    the mount.
+    A mount must not hide files of Docker or the system, and a container that already uses the path would not see it.
     """
     data_root = machine.data_root()
     if any(PurePosixPath(each).is_relative_to(path) for each in (f"{data_root}/swarm", "/run", "/etc", "/root/.ssh")):
@@ -144,8 +140,8 @@ def _run_on_path(machine: Machine, path: str, script: str) -> str:
 
 
 @contextmanager
-def _mounted(directories: _Directories, mount: str, expected_error: str) -> Iterator[list[Message]]:
-    """Mount something over each directory, and confirm that a write fails with the `expected_error`."""
+def _mount_over(directories: _Directories, mount: str, expected_error: str) -> Iterator[list[Message]]:
+    """Run the `mount` script on each directory, and confirm that writes fail. Yield a description of each place."""
     with ExitStack() as mounts:
         for machine, paths in directories.items():
             mounts.callback(machine.shell.quietly, _CLEAN_UP)
@@ -154,18 +150,17 @@ def _mounted(directories: _Directories, mount: str, expected_error: str) -> Iter
                 mounts.callback(_run_on_path, machine, path, _UNMOUNT)
                 if expected_error not in _run_on_path(machine, path, _TRY_WRITE):
                     raise LabBroken(message("{path} on {machine} still accepts writes", path=path, machine=machine))
-        places = {path: [each for each in directories if path in directories[each]] for path in _all_paths(directories)}
-        yield [message("{path} on {machines:,}", path=path, machines=machines) for path, machines in places.items()]
-
-
-def _all_paths(directories: _Directories) -> list[str]:
-    return sorted({path for paths in directories.values() for path in paths})
+        places = []
+        for path in sorted({path for paths in directories.values() for path in paths}):
+            machines = [machine for machine, paths in directories.items() if path in paths]
+            places.append(message("{path} on {machines:,}", path=path, machines=machines))
+        yield places
 
 
 @contextmanager
 def _fill_directories(destinations: Destinations, targets: _MountTargets, room: int) -> Iterator[Injection]:
     before = destinations.list_files()
-    with _mounted(targets.directories, f"room={room}\n{_FILL}", "No space left on device") as places:
+    with _mount_over(targets.directories, f"room={room}\n{_MOUNT_FULL_OVERLAY}", "No space left on device") as places:
         effect = message("A test write to {places:;} failed: no space left on device", places=places)
         yield Injection(effect, blocks_every_write=targets.is_every_destination)
         listing = destinations.list_files()
@@ -177,7 +172,7 @@ def _fill_directories(destinations: Destinations, targets: _MountTargets, room: 
 
 @contextmanager
 def _make_directories_read_only(targets: _MountTargets) -> Iterator[Injection]:
-    with _mounted(targets.directories, _PROTECT, "Read-only file system") as places:
+    with _mount_over(targets.directories, _MOUNT_READ_ONLY, "Read-only file system") as places:
         effect = message("A test write to {places:;} failed: read-only file system", places=places)
         yield Injection(effect, blocks_every_write=targets.is_every_destination)
 

@@ -1,7 +1,4 @@
-"""Watch what a backup or restore does on every machine, and interrupt or kill a backup with a signal. The signal is
-sent at a point that an earlier backup was seen to reach: stopping a service or an engine, or writing or deleting a
-file.
-"""
+"""Watch a backup or restore on every machine, and signal a backup at a `Point` that an earlier backup reached."""
 
 import json
 import signal
@@ -33,14 +30,12 @@ _SURVIVOR_SECONDS = 60
 
 @dataclass(frozen=True)
 class Trigger:
-    """The point of a backup at which to send `signal`. If the point is "write", `machine` is the address of the machine
-    that writes, and `ordinal` says which of the files that it writes sets off the signal.
-    """
+    """The point of a backup at which to send `signal`. The last two fields apply only to the point "write"."""
 
     point: Point
     signal: int = 0
-    machine: str | None = None
-    ordinal: int = 0
+    machine: str | None = None  # the address of the machine that writes
+    ordinal: int = 0  # the position, among the files that the machine writes, of the one that sets off the signal
 
 
 @dataclass
@@ -53,9 +48,7 @@ class Activity:
         return sorted((each for each in self.events if each["event"] in kinds), key=lambda each: each["at"])
 
     def triggers(self) -> dict[Point, Trigger]:
-        """Return a trigger for each point that was reached. The "write" trigger targets the largest file, so that it
-        does not fire on a lock file or a log.
-        """
+        """Return a trigger for each point that was reached. "write" targets the largest file, not a lock or a log."""
         points: tuple[Point, ...] = ("service", "engine", "delete")
         triggers = {each: Trigger(each) for each in points if self.of_kind(each)}
         if written := [each for each in self.of_kind("summary") if each["ordinal"]]:
@@ -99,20 +92,20 @@ def watching(deployment: Deployment, destinations: Destinations, trigger: Trigge
             "data_root": machine.data_root(),
             "address": machine.address,
             "peers": [each.address for each in roles.all_machines],
-            "trigger": trigger and asdict(trigger),
+            "trigger": asdict(trigger) if trigger else None,
         }
         start_watcher(machine, _WATCHER, json.dumps(config))
-        _wait_for_event(machine, "ready", 1)
+        _wait_for_event(machine, "ready", count=1)
 
     def finish(machine: Machine) -> list[Mapping[str, Any]]:
-        events = _summarize(machine)
+        events = _events_with_summary(machine)
         stop_watcher(machine, _WATCHER)
         return [{**each, "machine": machine.name, "address": machine.address} for each in events]
 
     def why_busy(machine: Machine) -> Message:
         text = message("the backup's processes still run on {machine}", machine=machine)
         has_job = machine.shell.quietly("systemctl list-jobs --no-legend docker.service").strip()
-        return text if has_job or _summarize(machine)[-1].get("survivors") else NO_MESSAGE
+        return text if has_job or _events_with_summary(machine)[-1].get("survivors") else NO_MESSAGE
 
     roles.cluster.on_each(start, roles.all_machines)
     yield activity
@@ -120,27 +113,27 @@ def watching(deployment: Deployment, destinations: Destinations, trigger: Trigge
         with suppress(ConditionNotMet):
             what = message("the signalled backup has ended")
             roles.cluster.wait_for_each(what, why_busy, seconds=_SURVIVOR_SECONDS, machines=roles.all_machines)
-    activity.events += (
-        each for events in roles.cluster.on_each(finish, roles.all_machines).values() for each in events
-    )
+    for events in roles.cluster.on_each(finish, roles.all_machines).values():
+        activity.events += events
 
 
 def _read_events(machine: Machine) -> list[Mapping[str, Any]]:
     return [json.loads(line) for line in read_watcher_log(machine, _WATCHER) if line.startswith("{")]
 
 
-def _summarize(machine: Machine) -> Sequence[Mapping[str, Any]]:
-    """Ask a watcher for a summary, and return its events with only that summary, which comes last."""
-    earlier = sum(each["event"] == "summary" for each in _read_events(machine))
+def _events_with_summary(machine: Machine) -> Sequence[Mapping[str, Any]]:
+    """Ask a watcher for a summary, and return its events, ending in that summary and without earlier ones."""
+    earlier_summaries = [each for each in _read_events(machine) if each["event"] == "summary"]
     machine.shell.quietly(f"systemctl kill --kill-who=main --signal=USR1 swarmdrill-watch@{_WATCHER}")
-    events = sorted(_wait_for_event(machine, "summary", earlier + 1), key=lambda each: each["event"] == "summary")
-    return [*(each for each in events if each["event"] != "summary"), events[-1]]
+    events = _wait_for_event(machine, "summary", count=len(earlier_summaries) + 1)
+    summaries = [each for each in events if each["event"] == "summary"]
+    return [*(each for each in events if each["event"] != "summary"), summaries[-1]]
 
 
-def _wait_for_event(machine: Machine, kind: str, number: int) -> Sequence[Mapping[str, Any]]:
+def _wait_for_event(machine: Machine, kind: str, count: int) -> Sequence[Mapping[str, Any]]:
     def poll() -> Answer[Sequence[Mapping[str, Any]]]:
         events = _read_events(machine)
-        has_answered = sum(each["event"] == kind for each in events) >= number
+        has_answered = sum(each["event"] == kind for each in events) >= count
         return Done(events) if has_answered else NotYet(message("it is still running"))
 
     what = message("the backup watcher answers on {machine}", machine=machine)
@@ -153,11 +146,11 @@ def plan_signals(
     """Return an injector for each point that a good backup was seen to reach. Raises NotApplicable."""
     if not triggers:
         raise NotApplicable(message("The backup was not seen to stop anything, or to write to a known destination"))
-    return [partial(_signalled, deployment, destinations, triggers, point, number) for point in triggers]
+    return [partial(_signal_at_point, deployment, destinations, triggers, point, number) for point in triggers]
 
 
 @contextmanager
-def _signalled(
+def _signal_at_point(
     deployment: Deployment,
     destinations: Destinations,
     triggers: Mapping[Point, Trigger],

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Sequence
 from swarmdrill._internal.pipeline.monitoring.monitor import NODE_SEPARATOR, Sample, Samples, find_outages
 from swarmdrill._internal.pipeline.monitoring.probe_counts import combine_samples
 
-Period = tuple[float, float]
+Period = tuple[float, float]  # start and end, in Unix time
 # The resolution of an HTTP outage. A slower response, with no other response meanwhile, is an outage too.
 RESOLUTION_SECONDS = 0.2
 
@@ -23,11 +23,10 @@ def samples_of(samples: Samples, probe: str) -> Samples:
 def service_outages(samples: Samples, probe: str, since: float, until: float) -> list[Period]:
     """Return the periods in which every node failed the probe or kept its requests waiting."""
     probe_samples = samples_of(samples, probe)
-    combined = combine_samples(probe_samples, {probe: 1})
+    combined = combine_samples(probe_samples, required_responses={probe: 1})
     periods = find_outages(combined, since, min(until, combined[-1].at)) if combined else []
-    passed = (
-        each for answers in probe_samples.values() for each in answers if each.passed and since <= each.at < until
-    )
+    all_samples = (sample for series in probe_samples.values() for sample in series)
+    passed = (each for each in all_samples if each.passed and since <= each.at < until)
     # Add the stalls: a request was outstanding, and no node answered for longer than the resolution.
     requests = ((each.at + each.delay_seconds, each.duration_seconds) for each in passed)
     responses = sorted((sent_at + seconds, sent_at) for sent_at, seconds in requests)
@@ -41,13 +40,14 @@ def service_outages(samples: Samples, probe: str, since: float, until: float) ->
 
 
 def merge_periods(periods: Iterable[Period]) -> list[Period]:
-    joined: list[Period] = []
+    merged: list[Period] = []
     for began, ended in sorted(periods):
-        if joined and began < joined[-1][1]:
-            joined[-1] = joined[-1][0], max(ended, joined[-1][1])
+        if merged and began < merged[-1][1]:  # it begins before the previous period ends
+            previous_began, previous_ended = merged.pop()
+            merged.append((previous_began, max(ended, previous_ended)))
         else:
-            joined.append((began, ended))
-    return joined
+            merged.append((began, ended))
+    return merged
 
 
 def find_unobserved_periods(samples: Sequence[Sample], since: float, until: float) -> list[Period]:
@@ -55,4 +55,4 @@ def find_unobserved_periods(samples: Sequence[Sample], since: float, until: floa
     # Treat each unobserved sample as a failure, so that `find_outages` finds the gaps.
     gaps = find_outages([Sample(each.at, "" if each.was_observed else "gap") for each in samples], since, until)
     known = find_outages(samples, since, until)
-    return [gap for gap in gaps if not any(began <= gap[0] < ended for began, ended in known)]
+    return [(start, end) for start, end in gaps if not any(began <= start < ended for began, ended in known)]

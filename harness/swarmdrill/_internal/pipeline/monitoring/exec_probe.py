@@ -15,14 +15,15 @@ def run(cluster: Cluster, probe: Probe, services: Collection[str]) -> tuple[str,
     problem, has_run = f"no container of {probe.service} runs", False
     for machine in cluster.machines:
         try:
-            for each in [each for each in list_task_containers(machine) if each.service in services]:
-                argv = ("exec", each.container_id, "sh", "-c", str(probe.exec))
+            containers = [each for each in list_task_containers(machine) if each.service in services]
+            for container in containers:
+                argv = ("exec", container.container_id, "sh", "-c", str(probe.exec))
                 # Do not record the output, which may be a secret.
                 reply = machine.engine.docker(*argv, why=why, recorded=False)
                 if reply.done and probe.accepts_response(reply.stdout):
                     return "", True
                 failure = "returned unexpected output" if reply.done else f"says {short_error(reply.stderr)}"
-                problem, has_run = f"{each.container_id[:12]} on {machine.name} {failure}", True
+                problem, has_run = f"{container.container_id[:12]} on {machine.name} {failure}", True
         except DaemonError as error:
             problem = f"{machine.name} says {short_error(error.stderr)}"
     return problem, has_run

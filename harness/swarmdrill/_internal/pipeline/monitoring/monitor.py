@@ -1,8 +1,7 @@
 """Monitor a drill in the background: poll the leader, run the user's probes, and write marks.
 A mark is a config that is created every few seconds. The marks that a restore loses measure the data loss.
 
-The monitor uses an extra engine socket, because a request to /run/docker.sock would make systemd start a stopped
-engine.
+It uses an extra engine socket, because a request to /run/docker.sock would make systemd start a stopped engine.
 """
 
 import json
@@ -133,18 +132,15 @@ class Monitor:
     _network_probe_names: list[str] = field(default_factory=list)
     _network_samples: dict[str, list[Sample]] = field(default_factory=dict)
     _network_probes_started_at: float = 0.0
-    # The manager through which marks are written: the one that last named a leader.
-    _write_manager: Machine | None = None
+    _write_manager: Machine | None = None  # writes the marks; the manager that last named a leader
     _mark_numbers: Iterator[int] = field(default_factory=lambda: count(1))
-    _previous_samples: Samples = field(default_factory=dict)
-    # A sample passes if all nodes were ready.
-    readiness_samples: list[Sample] = field(default_factory=list)
+    _previous_samples: Samples = field(default_factory=dict)  # from before the network probes were restarted
+    readiness_samples: list[Sample] = field(default_factory=list)  # each passes if all nodes were ready
     # The time and the ids of the user's running tasks, from `watch_tasks` on.
     task_samples: list[tuple[float, frozenset[str]]] = field(default_factory=list)
     # For each probe with `status: baseline`, the HTTP statuses that it returned before the first backup.
     baseline_statuses: dict[Probe, list[int]] = field(default_factory=dict)
-    # The timeout of a network probe, in seconds.
-    timeout_seconds: float = ANSWER_SECONDS
+    timeout_seconds: float = ANSWER_SECONDS  # for a network probe
     # Separate from `_write_lock`, so that a hanging mark delays no restart of the probe service.
     _restart_lock: threading.Lock = field(default_factory=threading.Lock)
 
@@ -168,7 +164,8 @@ class Monitor:
     def _run_probe_restarts(self) -> None:
         restarter = ProbeRestarter()
         while not self._stop_event.wait(TASK_SECONDS * self.interval_factor):
-            if (manager := self._write_manager) and self._restart_lock.acquire(blocking=False):
+            manager = self._write_manager
+            if manager and self._restart_lock.acquire(blocking=False):
                 try:
                     with suppress(LabBroken, DaemonError):
                         restarter.poll(self.cluster, manager)
@@ -181,7 +178,8 @@ class Monitor:
 
     def sample_tasks(self) -> None:
         """Record which of the user's tasks run now, according to each node's own engine."""
-        running, why = set[str](), message("list the node's task containers")
+        running: set[str] = set()
+        why = message("list the node's task containers")
         for machine in self.cluster.machines:
             with suppress(LabBroken, DaemonError):
                 rows = machine.engine.listed(CONTAINERS, _TASK_FILTER, why=why, timeout=ANSWER_SECONDS).rows()
@@ -215,7 +213,8 @@ class Monitor:
         # One (series name, probe, URL) per target. The `ask-pages` script on the client requests them in a loop.
         pages = []
         for probe in (each for each in self.probes if each.url):
-            for machine in self.cluster.machines if "{node}" in probe.url else self.cluster.machines[:1]:
+            machines = self.cluster.machines if "{node}" in probe.url else self.cluster.machines[:1]
+            for machine in machines:
                 series = f"{self.probe_names[probe]}{NODE_SEPARATOR}{machine.name}"
                 pages.append((series, probe, probe.url.replace("{node}", machine.address)))
         self._network_probe_names = [name for name, _, _ in pages]
@@ -256,15 +255,15 @@ class Monitor:
         last_activity_at = max([self._network_probes_started_at, *latest_times])
         if self._network_probe_names and last_activity_at < time.time() - SILENCE_SECONDS * self.interval_factor:
             raise LabBroken(message("{machine} has stopped sending HTTP probes", machine=self.client))
-        oldest = time.time() - COMMAND_SILENCE_SECONDS * self.interval_factor
-        if stale := [name for name, answers in self.exec_samples.items() if samples[name] and answers[-1].at < oldest]:
+        cutoff = time.time() - COMMAND_SILENCE_SECONDS * self.interval_factor
+        if stale := [name for name, answers in self.exec_samples.items() if samples[name] and answers[-1].at < cutoff]:
             raise LabBroken(message("{probes:,} can no longer be probed", probes=stale))
         return samples
 
     def poll_write_since(self, timestamp: float) -> Answer[None]:
         """Return Done if a mark requested at or after `timestamp` (Unix time) has been written, else NotYet."""
-        is_made = any(each.requested_at >= timestamp for each in self.timed_writes)
-        return Done(None) if is_made else NotYet(message("no manager accepts a new config"))
+        is_written = any(each.requested_at >= timestamp for each in self.timed_writes)
+        return Done(None) if is_written else NotYet(message("no manager accepts a new config"))
 
     def discard_writes(self, names: Collection[str]) -> None:
         """Drop the named marks, which a restore was expected to remove."""
@@ -281,12 +280,12 @@ class Monitor:
         """Return the samples of the current machines, by probe and target."""
         # Read only new lines: a wait polls twice a second, and each second adds twenty.
         lines_read = sum(map(len, self._network_samples.values()))
-        for line in read_watcher_log(self.client, "ask-pages", lines_read) if self._network_probe_names else ():
-            # The fields: due time, index of the target, delay and duration in seconds, and `good` or the error.
-            at, number, late, took, result = line.split(" ", 4)
-            answer = Sample(float(at), "" if result == "good" else result, float(late), float(took))
-            # Insert in order of time, because responses arrive out of order.
-            insort(self._network_samples[self._network_probe_names[int(number)]], answer, key=attrgetter("at"))
+        new_lines = read_watcher_log(self.client, "ask-pages", lines_read) if self._network_probe_names else ()
+        for line in new_lines:
+            due_at, target_index, delay, duration, result = line.split(" ", 4)
+            sample = Sample(float(due_at), "" if result == "good" else result, float(delay), float(duration))
+            series = self._network_samples[self._network_probe_names[int(target_index)]]
+            insort(series, sample, key=attrgetter("at"))  # responses arrive out of order
         return {name: [*answers] for name, answers in {**self._network_samples, **self.exec_samples}.items()}
 
     def _poll_leader(self) -> None:
@@ -314,7 +313,8 @@ class Monitor:
 
     def _find_manager(self) -> tuple[Machine | None, str, float]:
         """Return the first manager that reports a leader, the error if none does, and the time of the request."""
-        problem, began, unreachable = "no manager is available", time.time(), 0
+        problem, began = "no manager is available", time.time()
+        unreachable_count = 0
         for machine in self.cluster.managers:
             sent_at = time.time()
             why = message("check that the swarm can be managed")
@@ -324,15 +324,16 @@ class Monitor:
                 problem = str(summarize_error(error))
                 continue
             except LabBroken:
-                unreachable += 1
+                unreachable_count += 1
                 continue
             if any(node["ManagerStatus"] == "Leader" for node in nodes):
                 ready = sum(node["Status"] == "Ready" for node in nodes) >= len(self.cluster.machines)
                 self.readiness_samples.append(Sample(time.time(), "" if ready else "some nodes are not ready"))
                 return machine, "", sent_at
             problem = f"{machine.name} has no leader"
-        # If most managers were unreachable, nothing is known: they may have a quorum among themselves.
-        return None, NOT_OBSERVED if unreachable > len(self.cluster.managers) // 2 else problem, began
+        if unreachable_count > len(self.cluster.managers) // 2:
+            problem = NOT_OBSERVED  # the unreachable managers may have a quorum among themselves
+        return None, problem, began
 
     def _write_mark(self, machine: Machine) -> None:
         # A failed write may still have created the config, so names are never reused.
@@ -343,16 +344,13 @@ class Monitor:
             self.timed_writes.append(TimedWrite(name, began, time.time()))
 
     def _run_exec_probes(self, probes: Sequence[Probe]) -> None:
-        """Run the exec probes in their services' containers.
-
-        A service without a container is polled more often, which is cheap and times its return. Pauses are scaled to
-        spare emulated machines.
-        """
-        due, scale = dict.fromkeys(probes, 0.0), max(self.cluster.clock.seconds(1), self.interval_factor)
+        """Run the exec probes. Poll a service without a container more often, which is cheap and times its return."""
+        due_at = dict.fromkeys(probes, 0.0)
+        scale = max(self.cluster.clock.seconds(1), self.interval_factor)  # longer pauses spare emulated machines
         while not self._stop_event.wait(EXEC_POLL_SECONDS * scale):
-            for probe in (each for each in probes if due[each] <= time.monotonic()):
+            for probe in (each for each in probes if due_at[each] <= time.monotonic()):
                 sent_at, has_run = time.time(), True
                 with suppress(LabBroken):
                     problem, has_run = exec_probe.run(self.cluster, probe, self.resolve_service(str(probe.service)))
                     self.exec_samples.setdefault(self.probe_names[probe], []).append(Sample(sent_at, problem))
-                due[probe] = time.monotonic() + (EXEC_SECONDS * scale if has_run else 0)
+                due_at[probe] = time.monotonic() + (EXEC_SECONDS * scale if has_run else 0)

@@ -30,7 +30,8 @@ def port_of(probe: Probe) -> int:
 def find_published_port(probe: Probe, stacks: Mapping[str, ComposeFile]) -> PublishedPort | None:
     """Return the published port that a probe targets, with its service's full name, or None."""
     for stack, compose in stacks.items():
-        if compose.tcp_ports_by_number and (port := compose.tcp_ports_by_number.get(port_of(probe))):
+        port = compose.tcp_ports_by_number.get(port_of(probe)) if compose.tcp_ports_by_number else None
+        if port:
             return PublishedPort(f"{stack}_{port.service}", port.first, port.last, port.mesh)
     return None
 
@@ -77,13 +78,13 @@ def find_probe_errors(
 
 def read_image_ids(cluster: Cluster, running: RunningContainers) -> dict[str, str]:
     """Return the ids of the images that the user's tasks run, by image name."""
-    ids, why = dict[str, str](), message("list the tasks' images")
+    ids: dict[str, str] = {}
     user_containers = [each for each in running.containers if not each.service.startswith(OWN_NAME_PREFIX)]
     for machine in cluster.machines:
         if containers := [each for each in user_containers if each.machine == machine.name]:
             argv = ("inspect", "--format={{.Config.Image}} {{.Image}}", *(each.container_id for each in containers))
             # Ignore the exit status: Docker fails for a container that has exited, but still prints the others.
-            lines = machine.engine.docker(*argv, why=why).stdout.splitlines()
+            lines = machine.engine.docker(*argv, why=message("list the tasks' images")).stdout.splitlines()
             ids |= {name: id_ for name, _, id_ in (line.partition(" ") for line in lines) if id_}
     return ids
 
@@ -144,8 +145,8 @@ def poll_probes(samples: Samples, required_responses: Mapping[str, int]) -> Answ
     latest = {name: answers[-1] for name, answers in samples.items() if answers}
     if _has_required_responses(latest, required_responses):
         return Done(None)
-    bad = [message("{name}: {why}", name=name, why=each.error) for name, each in latest.items() if not each.passed]
-    return NotYet(join_messages(bad[:3], if_empty=message("no probe was answered")))
+    errors = [message("{name}: {why}", name=name, why=each.error) for name, each in latest.items() if not each.passed]
+    return NotYet(join_messages(errors[:3], if_empty=message("no probe was answered")))
 
 
 def combine_samples(samples: Samples, required_responses: Mapping[str, int]) -> list[Sample]:
@@ -154,6 +155,6 @@ def combine_samples(samples: Samples, required_responses: Mapping[str, int]) -> 
     series = []
     for _, name, sample in sorted((each.at, name, each) for name, answers in samples.items() for each in answers):
         latest[name] = sample
-        good = _has_required_responses(latest, required_responses)
-        series.append(replace(sample, error="" if good else sample.error or "the probe fails on other nodes"))
+        error = sample.error or "the probe fails on other nodes"
+        series.append(replace(sample, error="" if _has_required_responses(latest, required_responses) else error))
     return series

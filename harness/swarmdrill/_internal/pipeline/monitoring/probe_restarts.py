@@ -24,7 +24,7 @@ FIRST_PAUSE_SECONDS, LONGEST_PAUSE_SECONDS = 5, 20
 _CALL_SECONDS = 10
 # A task joins its networks while it is `preparing`, and these states lead up to that (swarmkit, api/types.proto).
 _JOINING_STATES = ("new", "pending", "assigned", "accepted", "preparing")
-_CURRENT_STATES = ("ready", "running")
+_ACTIVE_DESIRED_STATES = ("ready", "running")
 _WHY = message("restart the tasks of {name}", name=PROBE_SERVICE)
 
 
@@ -41,7 +41,7 @@ class ProbeRestarter:
     def poll(self, cluster: Cluster, manager: Machine) -> None:
         """Replace the missing tasks, unless another task is joining a network. Raises DaemonError or LabBroken."""
         tasks = _list_tasks(manager, {"service": PROBE_SERVICE})
-        current = [each for each in tasks if each["DesiredState"] in _CURRENT_STATES]
+        current = [each for each in tasks if each["DesiredState"] in _ACTIVE_DESIRED_STATES]
         nodes_with_task = {each.get("NodeID") for each in current}
         # Usually every machine has a task, which saves listing the nodes.
         nodes = _list_nodes(manager) if len(nodes_with_task) < len(cluster.machines) else ()
@@ -49,7 +49,7 @@ class ProbeRestarter:
         if eligible <= nodes_with_task:  # no task is missing
             self._missing_since, self._were_joins_finished = None, False
             if self._is_rolling_back:
-                # Swarm would restart the tasks itself until the rollback ends, which can take an update.
+                # Until the rollback has ended, Swarm would restart the tasks itself. An update ends the rollback.
                 _update_without_change(manager)
                 self._is_rolling_back = False
             if all(each["Status"]["State"] == "running" for each in current):
@@ -104,6 +104,6 @@ def _is_joining(task: Document) -> bool:
     """Whether a task is about to join an overlay network. One with an error, such as "no suitable node", is not."""
     status = task["Status"]
     drivers = (each["Network"].get("DriverState", {}).get("Name") for each in task.get("NetworksAttachments") or ())
-    is_starting = task["DesiredState"] in _CURRENT_STATES and status["State"] in _JOINING_STATES
+    is_starting = task["DesiredState"] in _ACTIVE_DESIRED_STATES and status["State"] in _JOINING_STATES
     # A new task has no attachments yet.
     return is_starting and not status.get("Err") and (status["State"] == "new" or "overlay" in drivers)

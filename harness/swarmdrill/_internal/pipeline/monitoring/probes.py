@@ -1,6 +1,6 @@
 """Adapt the user's probes, which test their services, to the lab.
-A stand-in is a stub server that replaces a service's real image, so a probe cannot expect the real content from it.
 
+A stand-in is a stub server that replaces a service's real image, so a probe cannot expect the real content from it.
 A probe with `status: baseline` must keep returning the HTTP status that it returned before the first backup.
 """
 
@@ -74,8 +74,8 @@ def pin_statuses(monitor: Monitor) -> list[Message]:
         urls = sorted({probe.url.replace("{node}", each.address) for each in monitor.cluster.machines})
         request = {"once": urls, "headers": probe.headers, "timeout": monitor.timeout_seconds}
         output = run_watcher_once(monitor.client, "ask-pages", json.dumps(request))
-        good = sorted({each for each in map(int, output.split()) if each < HTTPStatus.INTERNAL_SERVER_ERROR})
-        return Done(good) if good else NotYet(message("no probe was answered"))
+        statuses = sorted({each for each in map(int, output.split()) if each < HTTPStatus.INTERNAL_SERVER_ERROR})
+        return Done(statuses) if statuses else NotYet(message("no probe was answered"))
 
     for probe in (each for each in monitor.probes if each.status == "baseline"):
         what = message("{probe} answers without a server error", probe=probe.name)

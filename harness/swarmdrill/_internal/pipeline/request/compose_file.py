@@ -31,27 +31,21 @@ class PublishedPort:
 
 @dataclass(frozen=True)
 class Adaptation:
-    """The changes that let a stack run in a lab. `model` is the changed stack, or None if it was not adapted.
-    `substitutions` are messages that describe the changes.
+    """The changes that let a stack run in a lab."""
 
-    `stand_ins` are the services whose image a stub server replaces. The nodes get `host_images` from the host's Docker.
-    """
-
-    model: Mapping[str, Any] | None = None
-    substitutions: tuple[Message, ...] = ()
-    stand_ins: frozenset[str] = frozenset()
-    host_images: frozenset[str] = frozenset()
+    model: Mapping[str, Any] | None = None  # the changed stack, or None if it was not adapted
+    substitutions: tuple[Message, ...] = ()  # the changes, described for the user
+    stand_ins: frozenset[str] = frozenset()  # the services whose image a stub server replaces
+    host_images: frozenset[str] = frozenset()  # the images that the nodes get from the host's Docker
 
 
 class ComposeFile:
-    """A stack's Compose document and its variables. `sources` are the original YAML files that the document came from.
-    `adaptation` has the changes with which a lab deploys it.
-    """
+    """A stack's Compose document and its variables."""
 
     def __init__(self, file: YamlFile, variables: Mapping[str, str]) -> None:
         self.file, self.variables = file, variables
-        self.sources: tuple[YamlFile, ...] = (file,)
-        self.adaptation = Adaptation()
+        self.sources: tuple[YamlFile, ...] = (file,)  # the YAML files that the document came from
+        self.adaptation = Adaptation()  # the changes with which a lab deploys it
 
     @property
     def services(self) -> Mapping[str, Any]:
@@ -77,10 +71,11 @@ class ComposeFile:
                 return None
             mesh, udp = port.get("mode", "ingress") != "host", port.get("protocol") == "udp"
             return PublishedPort(service, int(first), int(last or first), mesh, udp)
-        if not (match := _SHORT_PORT.fullmatch(self.filled(port))):
+        match = _SHORT_PORT.fullmatch(self.filled(port))
+        if not match:
             return None
-        udp = (match[4] or "").lower() == "udp"
-        return PublishedPort(service, int(match[1]), int(match[2] or match[1]), mesh=True, udp=udp)
+        first, last, _target, protocol = match.groups(default="")
+        return PublishedPort(service, int(first), int(last or first), mesh=True, udp=protocol.lower() == "udp")
 
     def filled(self, value: object) -> str:
         """Return the value as text, with the stack's variables interpolated."""

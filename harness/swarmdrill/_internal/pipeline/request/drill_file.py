@@ -185,7 +185,7 @@ class LabSection(_Section):
 
     @field_validator("allow")
     @classmethod
-    def _has_destinations(cls, entries: list[str]) -> list[str]:
+    def _validate_allow_entries(cls, entries: list[str]) -> list[str]:
         for each in entries:
             Destination.parse(each)
         return entries
@@ -427,17 +427,14 @@ class Drill(_Section):
     lab: LabSection = LabSection()
     client: ClientSection = ClientSection()
     servers: Servers = Servers()
-    # Paths of image archives (`docker save`) to load on the nodes.
-    images: list[str] = []
+    images: list[str] = []  # paths of image archives (`docker save`) to load on the nodes
     logins: list[Login] = []
-    # Files and directories, such as scripts, to copy to /opt/procedure on the machines.
-    carry: list[str] = []
+    carry: list[str] = []  # files and directories, such as scripts, to copy to /opt/procedure on the machines
     variables: _Variables = {}
     external: External = External()
     provision: list[Step] = []
     """Steps that set up a machine. They run before `prepare`, and again on every replacement machine."""
-    # Steps that run once, before the stacks are deployed.
-    prepare: list[Step] = []
+    prepare: list[Step] = []  # steps that run once, before the stacks are deployed
     procedure: str | None = None
     """A Python class instead of the steps `backup` and `restore`: `file.py:Class`, or its name among the entry points
     `swarmdrill.procedures`."""
@@ -489,7 +486,7 @@ class Drill(_Section):
         return self
 
     @model_validator(mode="after")
-    def _can_be_measured(self) -> "Drill":
+    def _requires_probes_for_outage_target(self) -> "Drill":
         if self.targets.service_outage is not None and not self.probes:
             raise ValueError("the target service_outage needs probes")
         return self
@@ -544,11 +541,14 @@ class LoadedDrill:
         drill = self.drill
         if drill.stack is not None:
             yield ("stack",), drill.stack
-        yield from ((("stacks", number, "file"), each.file) for number, each in enumerate(drill.stacks))
         for number, stack in enumerate(drill.stacks):
-            yield from ((("stacks", number, "overrides", at), each) for at, each in enumerate(stack.overrides))
-        for name, paths in (("images", drill.images), ("carry", drill.carry)):
-            yield from (((name, number), each) for number, each in enumerate(paths))
+            yield ("stacks", number, "file"), stack.file
+        for number, stack in enumerate(drill.stacks):
+            for index, override in enumerate(stack.overrides):
+                yield ("stacks", number, "overrides", index), override
+        for key, paths in (("images", drill.images), ("carry", drill.carry)):
+            for index, path in enumerate(paths):
+                yield (key, index), path
 
 
 def read_drill(path: Path, *, check_files: bool = True) -> LoadedDrill:
@@ -556,8 +556,8 @@ def read_drill(path: Path, *, check_files: bool = True) -> LoadedDrill:
     file = read_yaml(path)
     if not isinstance(file.data, dict):
         raise file.error_at((), message("not a drill file: expected YAML keys, starting with `version: 1`"))
-    parts = (*_SETUP_MODELS, *_PROCEDURE_MODELS, Servers, SftpServer, S3Server)
-    drill = LoadedDrill(file, validate_yaml(file, Drill, parts, _is_text_field, empty_fields=_find_empty_values(file)))
+    models = (*_SETUP_MODELS, *_PROCEDURE_MODELS, Servers, SftpServer, S3Server)
+    drill = LoadedDrill(file, validate_yaml(file, Drill, models, _is_text_field, empty_fields=_find_empty_values(file)))
     if check_files:
         drill.require_files()
     return drill
@@ -579,9 +579,7 @@ def _is_text_field(key_path: tuple[str | int, ...]) -> bool:
 
 
 def _find_empty_values(file: YamlFile) -> Iterator[tuple[str | int, ...]]:
-    """Yield the path of each key without a value, which would count as omitted. Also yield each probe's blank
-    `contains` or `exec`, which would always pass.
-    """
+    """Yield the key path of each missing value (it would count as omitted) and blank probe check (it always passes)."""
     for where, text in file.texts.items():
         if str(where[0]).startswith("x-"):
             continue

@@ -34,7 +34,8 @@ def load_python_procedure(drill: LoadedDrill, by_name: ByName) -> ProcedureClass
 
     Raises UsageProblem, with the drill's line, if the class does not exist or cannot be instantiated.
     """
-    if (name := drill.drill.procedure) is None:
+    name = drill.drill.procedure
+    if name is None:
         return None
     file, _, class_name = name.rpartition(":")
     try:

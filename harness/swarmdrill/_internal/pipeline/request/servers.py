@@ -50,7 +50,7 @@ class RegistryServer(_Section):
     @field_validator("host")
     @classmethod
     def _is_private(cls, host: str) -> str:
-        if not {".", ":"} & {*host} or f".{host}".endswith(".docker.io"):
+        if ("." not in host and ":" not in host) or f".{host}".endswith(".docker.io"):
             raise ValueError("Docker looks for such images on Docker Hub; use a name such as registry.example.com")
         return host
 
@@ -101,6 +101,7 @@ class Servers(_Section):
 
     @property
     def endpoints(self) -> dict[str, tuple[str, int]]:
+        """The host name and port of each server, by its key."""
         urls = {
             "registry": urlsplit(f"https://{self.registry.host}") if self.registry else None,
             "sftp": urlsplit(f"ssh://{self.sftp.host}") if self.sftp else None,

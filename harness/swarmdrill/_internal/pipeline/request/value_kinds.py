@@ -21,7 +21,7 @@ _CONSTRAINT = (
 )
 # Each row has Compose keys, the pattern of a valid value, and placeholders to try. The later placeholders are for a
 # variable that is only part of the value: `256` for `${SIZE}M`.
-_TABLE: tuple[tuple[str, str, tuple[str, ...]], ...] = (
+_VALUE_RULES: tuple[tuple[str, str, tuple[str, ...]], ...] = (
     ("replicas parallelism max_attempts retries max_replicas_per_node soft hard nofile nproc", r"-?\d+", ("1",)),
     ("cpus max_failure_ratio", r"\d*\.?\d+", ("1",)),
     (
@@ -49,8 +49,8 @@ _TABLE: tuple[tuple[str, str, tuple[str, ...]], ...] = (
     ("domainname container_name restart stop_signal network_mode", ".*", ()),
     ("working_dir", "(/.*)?", ()),
 )
-_KINDS = {key: (pattern, examples) for keys, pattern, examples in _TABLE for key in keys.split()}
-_DRIVERS = {"networks": "overlay", "volumes": "local"}
+_RULES_BY_KEY = {key: (pattern, examples) for keys, pattern, examples in _VALUE_RULES for key in keys.split()}
+_DEFAULT_DRIVERS = {"networks": "overlay", "volumes": "local"}
 # A placeholder must not turn a bind mount's source into one of these system directories.
 _SYSTEM_ROOT = re.compile(r"/+((bin|boot|dev|etc|home|lib|opt|root|run|srv|sys|tmp|usr|var)/*)?")
 
@@ -87,44 +87,54 @@ class Slot:
         """The key directly below the service, such as `ports`; empty outside `services`."""
         return str(self.key_path[2]) if self.key_path[0] == "services" and len(self.key_path) > 2 else ""
 
+    @property
+    def _is_mount(self) -> bool:
+        return self._service_key == "volumes" and self.key in ("volumes", "source", "target")
+
+    @property
+    def _is_object_reference(self) -> bool:
+        return self._service_key in MAX_NAME_LENGTHS and self.key in (self._service_key, "source")
+
     def accepts(self, value: str) -> bool:
         """Return whether a stack with this value can be deployed."""
         if self.is_object_name:
             kind = str(self.key_path[0])
             pattern = r"([A-Za-z0-9][\w.{} -]+)?" if kind == "volumes" else r"([A-Za-z0-9][\w.-]*(?<![_.-]))?"
             return len(value) <= MAX_NAME_LENGTHS[kind] and bool(re.fullmatch(pattern, value))
-        if self._service_key == "volumes" and self.key in ("volumes", "source", "target"):
+        if self._is_mount:
             return self._accepts_mount(value)
-        if self._service_key in MAX_NAME_LENGTHS and self.key in (self._service_key, "source"):
+        if self._is_object_reference:
             return value in self.declared_keys[self._service_key]
         if self.key in ("file", "env_file"):
             return os.path.isfile(self.file.path.parent / value)  # noqa: PTH113 # Path raises for a long name
         if self.is_bind_device_path:
             return _is_data_path(value) and value.startswith("/")
-        return re.fullmatch(self._pattern_and_examples()[0], value) is not None
+        pattern, _ = self._pattern_and_examples()
+        return re.fullmatch(pattern, value) is not None
 
     def candidates(self, prefix: str, suffix: str, word: str, port: int) -> Iterator[str]:
         """Yield possible values for VAR in `prefix${VAR}suffix`, the likeliest first.
 
         Names and paths are built from `word`, and ports from `port`, which must be free.
         """
-        if self._service_key in MAX_NAME_LENGTHS and self.key in (self._service_key, "source"):
+        if self._is_object_reference:
             yield from self._completions(prefix, suffix)
         if self._service_key == "ports" and self.key in ("ports", "published", "target"):
             yield from (str(port), "127.0.0.1", f"{port}:{port}", "tcp")
-        is_path = self.key in ("volumes", "source", "target") and self._service_key == "volumes"
-        if (is_path or self.is_bind_device_path or self.key == "working_dir") and prefix[-1:] in ("", ":"):
+        is_path = self._is_mount or self.is_bind_device_path or self.key == "working_dir"
+        if is_path and (not prefix or prefix.endswith(":")):
             if prefix.count(":") > 1:  # the MODE of SOURCE:TARGET:MODE
                 yield "rw"
             else:
                 yield f"/srv/{word}" if suffix[:1] in ("", "/", ":") else f"/srv/{word}/"
         if self.key == "constraints" and prefix:
             yield "manager" if "node.role" in prefix else word
-        yield from (*self._pattern_and_examples()[1], word, SHORTEST_PLACEHOLDER)
+        _, examples = self._pattern_and_examples()
+        yield from (*examples, word, SHORTEST_PLACEHOLDER)
 
     def _pattern_and_examples(self) -> tuple[str, tuple[str, ...]]:
         if self.key == "driver":
-            return ".*", (_DRIVERS.get(str(self.key_path[0]), "json-file"),)
+            return ".*", (_DEFAULT_DRIVERS.get(str(self.key_path[0]), "json-file"),)
         if self.key_path[2:] == ("deploy", "mode"):
             return "((replicated|global)(-job)?)?", ("replicated",)
         if self.key == "mode":
@@ -133,7 +143,7 @@ class Slot:
         if self._service_key == "ports" and self.key != "protocol":
             mapping = rf"(({_ADDRESS}?:)?({_PORTS})?:)?" if self.key == "ports" else ""
             return rf"{mapping}{_PORTS}(/(?i:tcp|udp|sctp)?)?", ()
-        return _KINDS.get(self.key, (".+", ()))
+        return _RULES_BY_KEY.get(self.key, (".+", ()))
 
     def _accepts_mount(self, value: str) -> bool:
         """Check a mount's `source` or `target`, or the short syntax `[SOURCE:]TARGET[:MODE]`."""
@@ -144,8 +154,9 @@ class Slot:
         source, *rest = value.split(":")
         if not rest:
             return value.startswith("/")
-        has_source = source in self.declared_keys["volumes"] or _is_data_path(source) or source == rest[0]
-        return has_source and rest[0].startswith("/") and all(rest) and "/" not in "".join(rest[1:])
+        target, *modes = rest
+        has_source = source in self.declared_keys["volumes"] or _is_data_path(source) or source == target
+        return has_source and target.startswith("/") and all(mode and "/" not in mode for mode in modes)
 
     def _completions(self, prefix: str, suffix: str) -> Iterator[str]:
         """Yield the values that make `prefix + value + suffix` name a declared network, volume, secret or config."""

@@ -10,7 +10,9 @@ from swarmdrill._internal.base.documents.yaml_file import YamlFile
 from swarmdrill._internal.pipeline.request.value_kinds import SHORTEST_PLACEHOLDER, Slot, declared_objects
 
 # What `docker stack deploy` interpolates: `$NAME`, `${NAME}`, `${NAME:-default}`, `${NAME:?error}`. `$$` is a dollar.
-_VARIABLE = re.compile(r"\$(?:\$|\{([A-Za-z_]\w*)(?:(:?[-?])([^}]*))?\}|([A-Za-z_]\w*))", re.ASCII)
+_VARIABLE = re.compile(
+    r"\$(?:\$|\{(?P<braced>[A-Za-z_]\w*)(?:(?P<operator>:?[-?])(?P<default>[^}]*))?\}|(?P<bare>[A-Za-z_]\w*))", re.ASCII
+)
 # Docker accepts any text below these keys, including an empty one.
 FREE_TEXT = frozenset({"environment", "labels", "command", "entrypoint", "test", "build", "options", "driver_opts"})
 _FIRST_PORT = 18000
@@ -47,7 +49,7 @@ def interpolate(text: str, values: Mapping[str, str]) -> str:
     def fill(match: re.Match[str]) -> str:
         if match[0] == "$$":
             return "$"
-        name, operator, default = match[1] or match[4], match[2], match[3]
+        name, operator, default = match["braced"] or match["bare"], match["operator"], match["default"]
         if operator == ":-":
             return values.get(name) or default
         return values.get(name, default if operator == "-" else "")
@@ -60,8 +62,9 @@ def find_uses(files: Iterable[YamlFile]) -> Iterator[VariableUse]:
     for file in files:
         for where, text in file.texts.items():
             for match in _VARIABLE.finditer(text):
-                if name := match[1] or match[4]:
-                    yield VariableUse(name, match[2] or "", file, where, text[: match.start()], text[match.end() :])
+                if name := match["braced"] or match["bare"]:
+                    prefix, suffix = text[: match.start()], text[match.end() :]
+                    yield VariableUse(name, match["operator"] or "", file, where, prefix, suffix)
             # A list entry `- NAME`, or a key `NAME:` without a value, takes the variable of that name.
             if where[2:-1] == ("environment",):
                 has_no_value = text in ("", "~", "null")
@@ -78,13 +81,13 @@ def choose_placeholders(files: Iterable[YamlFile], values: Mapping[str, str]) ->
     # Start with a first guess. Names have a length limit, so they start as short as possible.
     chosen = {each.name: SHORTEST_PLACEHOLDER if each.is_object_name else candidates[each.name][0] for each in needed}
     # Choose in two passes: variables can form one value together, so each choice depends on the others.
-    known = dict(values)
+    known = ChainMap(chosen, dict(values))
     for variable in needed * 2:
-        chosen.pop(variable.name, None)
-        if variable.needs_placeholder(others := ChainMap(chosen, known)):
-            name = variable.name
-            error_counts = {each: variable.invalid_uses(others.new_child({name: each})) for each in candidates[name]}
-            chosen[name] = min(error_counts, key=error_counts.__getitem__)
+        name = variable.name
+        chosen.pop(name, None)
+        if variable.needs_placeholder(known):
+            errors = {each: variable.count_invalid_uses(known.new_child({name: each})) for each in candidates[name]}
+            chosen[name] = min(errors, key=errors.__getitem__)
     return chosen
 
 
@@ -109,9 +112,9 @@ class _Variable:
         if any(use.lacks_required_value(values) for use in self.uses):
             return True
         becomes_empty = self.name not in values and any(not use.operator for use, _ in self.slots)
-        return becomes_empty and self.invalid_uses(values) > 0
+        return becomes_empty and self.count_invalid_uses(values) > 0
 
-    def invalid_uses(self, values: Mapping[str, str]) -> int:
+    def count_invalid_uses(self, values: Mapping[str, str]) -> int:
         return sum(not slot.accepts(interpolate(use.file.texts[use.key_path], values)) for use, slot in self.slots)
 
     def candidates(self, values: Mapping[str, str], port: int) -> list[str]:
@@ -127,10 +130,11 @@ class _Variable:
 
 
 def _collect_variables(files: Sequence[YamlFile]) -> Iterator[_Variable]:
-    by_name, declared = dict[str, list[VariableUse]](), declared_objects(files)
+    declared = declared_objects(files)
+    uses_by_name: dict[str, list[VariableUse]] = {}
     for use in find_uses(files):
-        by_name.setdefault(use.name, []).append(use)
-    for name, used in by_name.items():
-        slots = ((use, Slot(use.file, use.key_path, declared)) for use in used)
+        uses_by_name.setdefault(use.name, []).append(use)
+    for name, uses in uses_by_name.items():
+        slots = ((use, Slot(use.file, use.key_path, declared)) for use in uses)
         restricted = [(use, slot) for use, slot in slots if slot.is_bind_device_path or not use.is_free_text]
-        yield _Variable(name, used, restricted)
+        yield _Variable(name, uses, restricted)

@@ -12,7 +12,7 @@ from swarmdrill._internal.base import locations
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
 
 MAX_MEGABYTES, MAX_FILES = 20, 5000
-_SKIPPED = (".git", locations.STATE_DIRECTORY_NAME)
+_IGNORED_NAMES = (".git", locations.STATE_DIRECTORY_NAME)
 # Names that suggest a file rather than a directory.
 _FILE_NAME = re.compile(r".+\.[A-Za-z]\w+|\.env|\.ht\w+|.*file|localtime|timezone|machine-id|os-release")
 # The paths below /dev that are not devices.
@@ -23,15 +23,12 @@ _DEVICE_DIRECTORY = re.compile(
 
 @dataclass(frozen=True)
 class Bind:
-    """A bind mount's source path on every node. `content` lists the project's files and directories to copy there.
-
-    `substitution` tells the user how the lab's copy differs from the original, if it does.
-    """
+    """A bind mount's source path on every node."""
 
     path: Path
     is_directory: bool
-    content: tuple[Path, ...] = ()
-    substitution: Message = NO_MESSAGE
+    content: tuple[Path, ...] = ()  # the project's files and directories to copy there
+    substitution: Message = NO_MESSAGE  # tells the user how the lab's copy differs from the original, if it does
 
 
 def entry_to_path(entry: str, project: Path) -> Path:
@@ -46,15 +43,14 @@ def path_to_entry(path: str, project: Path) -> str:
 
 
 def bind_entry(path: str, target: str, project: Path) -> str:
-    """Return the `external.binds` entry for a mount. The entry of a directory ends in `/`. For a path that is not found
-    in the project, guess from the source's and the target's names whether it is a directory.
-    """
+    """Return the `external.binds` entry for a mount. The entry of a directory ends in `/`."""
     entry = path_to_entry(path, project)
     if entry.startswith(".") and Path(path).exists():
         return f"{entry}/" if Path(path).is_dir() else entry
     if is_device(path):
         return entry
-    return entry if all(_FILE_NAME.fullmatch(Path(each).name) for each in (path, target)) else f"{entry}/"
+    looks_like_file = all(_FILE_NAME.fullmatch(Path(each).name) for each in (path, target))
+    return entry if looks_like_file else f"{entry}/"
 
 
 def is_device(path: str) -> bool:
@@ -67,8 +63,10 @@ def read_bind(entry: str, project: Path) -> Bind:
     is_inside = not entry.startswith("/") and path.is_relative_to(root)
     is_inside_without_links = is_inside and Path(os.path.realpath(path)) == root.resolve() / path.relative_to(root)
     if not is_inside_without_links or not path.exists():
-        return Bind(path, entry.endswith("/"), (), _describe_empty_bind(entry))
-    content, size, skipped = list[Path](), 0, list[str]()
+        return Bind(path, is_directory=entry.endswith("/"), substitution=_describe_empty_bind(entry))
+    content: list[Path] = []
+    skipped: list[str] = []
+    size = 0
     for each in _walk(path):
         if not each.is_symlink() and not (os.access(each, os.R_OK) and (each.is_file() or each.is_dir())):
             skipped.append(each.name)
@@ -82,9 +80,9 @@ def read_bind(entry: str, project: Path) -> Bind:
                 megabytes=MAX_MEGABYTES,
                 files=MAX_FILES,
             )
-            return Bind(path, path.is_dir(), (), text)
+            return Bind(path, is_directory=path.is_dir(), substitution=text)
     text = message("bind mount {path}: copied without {names:,}", path=entry, names=skipped) if skipped else NO_MESSAGE
-    return Bind(path, path.is_dir(), tuple(content), text)
+    return Bind(path, is_directory=path.is_dir(), content=tuple(content), substitution=text)
 
 
 def _describe_empty_bind(entry: str) -> Message:
@@ -99,7 +97,7 @@ def _walk(path: Path) -> Iterator[Path]:
     yield path
     if not path.is_symlink() and path.is_dir() and os.access(path, os.R_OK | os.X_OK):
         for each in sorted(path.iterdir()):
-            if each.name not in _SKIPPED:
+            if each.name not in _IGNORED_NAMES:
                 yield from _walk(each)
 
 

@@ -22,10 +22,10 @@ _ALLOWED_VALUES = {
     ("deploy", "restart_policy", "condition"): ("any", "on-failure", "none"),
 }
 _MIN_MEMORY_BYTES = 4 << 20
-_MAX_NAME = 63
+_MAX_SERVICE_NAME_LENGTH = 63
 _MAX_KIB = {"secrets": 500, "configs": 1000}
-_LOCAL_LOGS = ("json-file", "local", "none", "journald", "syslog")
-_REMOTE_LOGS = ("awslogs", "fluentd", "gcplogs", "gelf", "logentries", "splunk")
+_LOCAL_LOG_DRIVERS = ("json-file", "local", "none", "journald", "syslog")
+_REMOTE_LOG_DRIVERS = ("awslogs", "fluentd", "gcplogs", "gelf", "logentries", "splunk")
 
 
 def find_deploy_errors(name: str, stack: ResolvedStack) -> Iterator[Message]:
@@ -39,8 +39,9 @@ def find_deploy_errors(name: str, stack: ResolvedStack) -> Iterator[Message]:
         if not service.get("image"):
             text = message("service {name} has no image. Add one: Swarm does not build images.", name=key)
             yield stack.with_location(where, text)
-        if len(full_name := f"{name}_{key}") > _MAX_NAME:
-            yield stack.with_location(where, _name_too_long_error(full_name, _MAX_NAME))
+        full_name = f"{name}_{key}"
+        if len(full_name) > _MAX_SERVICE_NAME_LENGTH:
+            yield stack.with_location(where, _name_too_long_error(full_name, _MAX_SERVICE_NAME_LENGTH))
         references = [(kind, used) for kind in OBJECT_KINDS for used in referenced_keys(service, kind)]
         for kind, used in references:
             if used not in defined[kind]:
@@ -52,11 +53,12 @@ def find_deploy_errors(name: str, stack: ResolvedStack) -> Iterator[Message]:
     yield from _long_name_errors(name, stack)
     for kind in ("secrets", "configs"):
         for key, each in defined[kind].items():
-            if (file := Path(each.get("file", ""))).is_file() and not file.stat().st_size:
+            file = Path(each.get("file", ""))
+            if file.is_file() and not file.stat().st_size:
                 text = message("{file} is empty, which Swarm rejects. Give it content.", file=file)
                 yield stack.with_location((kind, key), text)
-            elif file.is_file() and file.stat().st_size >= (limit := _MAX_KIB[kind]) * 1024:
-                text = message("{file} must be smaller than {limit} KiB.", file=file, limit=limit)
+            elif file.is_file() and file.stat().st_size >= _MAX_KIB[kind] * 1024:
+                text = message("{file} must be smaller than {limit} KiB.", file=file, limit=_MAX_KIB[kind])
                 yield stack.with_location((kind, key), text)
 
 
@@ -69,7 +71,8 @@ def _long_name_errors(name: str, stack: ResolvedStack) -> Iterator[Message]:
         for key in sorted(used | created):
             each = objects.get(key, {})
             default_name = key if each.get("external") else f"{name}_{key}"
-            if len(full_name := str(each.get("name") or default_name)) > limit:
+            full_name = str(each.get("name") or default_name)
+            if len(full_name) > limit:
                 yield stack.with_location((kind, key, "name"), _name_too_long_error(full_name, limit))
 
 
@@ -82,9 +85,8 @@ def find_missing_images(
 ) -> Iterator[Message]:
     """Yield an error for each of the `services` (by default all) whose image is not available."""
     for name, service in stack.services.items():
-        if services is not None and name not in services:
-            continue
-        if (image := str(service.get("image") or "")) and images.source_of(image) is Source.MISSING:
+        image = str(service.get("image") or "")
+        if image and (services is None or name in services) and images.source_of(image) is Source.MISSING:
             text = message(
                 "The image {image} is not available. Pull it, list an archive under images, "
                 "or set lab.registry or lab.stand_in (--registry, --stand-in).",
@@ -111,11 +113,13 @@ def find_scheduling_errors(stack: ResolvedStack, lab: LabTraits) -> Iterator[Mes
             yield stack.with_location(("services", name, "deploy", "placement"), text)
         if lab.image_sources.use_stand_ins or placement.never_runs(service, lab.nodes):
             continue
-        if (driver := section(service, "logging").get("driver")) and driver not in (*_LOCAL_LOGS, *_REMOTE_LOGS):
+        driver = section(service, "logging").get("driver")
+        if driver and driver not in (*_LOCAL_LOG_DRIVERS, *_REMOTE_LOG_DRIVERS):
             yield stack.with_location(("services", name, "logging"), _missing_plugin_error(driver))
         for key in referenced_keys(service, "volumes"):
             volume = section(stack.file.data, "volumes", key)
-            if (driver := volume.get("driver") or "local") != "local":
+            driver = volume.get("driver") or "local"
+            if driver != "local":
                 yield stack.with_location(("volumes", key), _missing_plugin_error(driver))
             elif lab.is_sealed and needs_remote_storage(volume):
                 text = message("The lab cannot reach the storage of {name}. Use --stand-in or lab.allow.", name=key)
@@ -152,7 +156,8 @@ def find_port_conflicts(stacks: Mapping[str, ResolvedStack]) -> Iterator[Message
     for name, stack in stacks.items():
         for port in (each for each in stack.ports() if each.mesh):
             service = f"{name}_{port.service}"
-            if (owner := owners.setdefault((port.first, port.udp), service)) != service:
+            owner = owners.setdefault((port.first, port.udp), service)
+            if owner != service:
                 text = message(
                     "{service} already publishes port {port}. Choose another.", service=owner, port=port.first
                 )
@@ -177,7 +182,8 @@ def find_bind_warnings(
 ) -> Iterator[Message]:
     """Yield a warning for each missing bind path that may be harmless: a node may have it, or no task mounts it."""
     mounted = _mounted_paths(stacks, nodes)
-    for need, entry in (each for each in _missing_externals(drill, stacks) if each[0].kind == "binds"):
+    missing_binds = ((need, entry) for need, entry in _missing_externals(drill, stacks) if need.kind == "binds")
+    for need, entry in missing_binds:
         if binds.may_exist_on_some_nodes(entry):
             text = message("{name} may not exist in the lab. To be sure, add it to external.binds.", name=entry)
             yield need.stack.with_location(need.key_path, text)
@@ -221,15 +227,18 @@ def rejected_settings(name: str, service: Model) -> Iterator[tuple[KeyPath, Mess
     if not re.fullmatch(r"[\w-]*[A-Za-z0-9]", name):
         yield (), message("Rename {name}: a service name may contain only letters, digits, - and _.", name=name)
     for where, choices in _ALLOWED_VALUES.items():
-        if (value := section(service, *where[:-1]).get(where[-1])) and value not in choices:
+        value = section(service, *where[:-1]).get(where[-1])
+        if value and value not in choices:
             yield where, message("Swarm rejects {value}. Use one of {choices:,}.", value=str(value), choices=choices)
     if placement.is_global(service) and "replicas" in service["deploy"]:
         yield ("deploy", "replicas"), message("A global service has no replicas. Remove that key.")
     # Check only the last path component without its tag or digest: hosts and tags may have capitals.
-    if re.search("[A-Z]", re.split("[:@]", str(service.get("image", "")).rpartition("/")[2])[0]):
+    last_component = str(service.get("image", "")).split("/")[-1]
+    if re.match("[^:@]*[A-Z]", last_component):
         yield ("image",), message("An image's repository name must be lowercase.")
     for number, mount in enumerate(service.get("volumes") or ()):
-        if re.match("[A-Za-z]:/", target := str(mount.get("target"))):
+        target = str(mount.get("target"))
+        if re.match("[A-Za-z]:/", target):
             yield ("volumes", number), message("Docker reads a one-letter volume name as a Windows drive. Rename it.")
         elif not target.startswith("/"):
             yield ("volumes", number), message("A mount's target must be an absolute path.")

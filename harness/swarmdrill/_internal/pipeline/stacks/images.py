@@ -41,17 +41,13 @@ class Source(Enum):
 
 @dataclass
 class ImageSources:
-    """The places from which a lab can get images. `registry` allows pulls from a registry, and `use_stand_ins` allows a
-    stub server to replace a missing image.
+    """The places from which a lab can get images."""
 
-    `archived_names` has the canonical names in the drill's image archives, and `archived_volumes` their VOLUME paths.
-    """
-
-    archived_names: Collection[str]
+    archived_names: Collection[str]  # the canonical names of the images in the drill's archives
     host: Host
-    registry: bool = False
-    use_stand_ins: bool = False
-    archived_volumes: Mapping[str, Sequence[str]] = field(default_factory=dict)
+    registry: bool = False  # whether the nodes may pull from a registry
+    use_stand_ins: bool = False  # whether a stub server replaces each image that is in no archive
+    archived_volumes: Mapping[str, Sequence[str]] = field(default_factory=dict)  # the archived images' VOLUME paths
 
     def source_of(self, image: str) -> Source:
         """Return the source from which the nodes get this image."""
@@ -110,7 +106,8 @@ def canonical_image(image: str) -> str:
 def registry_of(image: str) -> str:
     """Return the registry's host, with its port."""
     first, slash, _ = canonical_image(image).partition("/")
-    return first if slash and ({".", ":"} & {*first} or first == "localhost") else _HUB
+    is_host = "." in first or ":" in first or first == "localhost"
+    return first if slash and is_host else _HUB
 
 
 def is_lab_registry(registry: str) -> bool:
@@ -170,7 +167,8 @@ def pull(images: Iterable[str], host: Host, logins: Sequence[Login], environment
     by_registry = {registry_of(f"{each.registry.split('://')[-1]}/image"): each for each in logins}
     for image in images:
         with TemporaryDirectory() as config:
-            if login := by_registry.get(server := registry_of(image)):
+            server = registry_of(image)
+            if login := by_registry.get(server):
                 auth = b64encode(f"{login.username}:{environment[login.password_env]}".encode()).decode()
                 auths = {f"https://index.{_HUB}/v1/" if server == _HUB else server: {"auth": auth}}
                 Path(config, "config.json").write_text(json.dumps({"auths": auths}), encoding="utf-8")
