@@ -23,134 +23,162 @@ from swarmdrill._internal.commands.upgrade.request import UpgradeRequest
 from swarmdrill._internal.judge.attribution import difference_finding
 from swarmdrill._internal.pipeline.request.drill_file import read_drill
 
-FOUR = ("20.10.5", "20.10.24", "26.1.5", "28.5.2")
-ROSTER = SwarmSize(2, 0)
-BY_BACKUP = RollbackResult(RollbackMethod.BACKUP, 2, True, "")
+FOUR_VERSIONS = ("20.10.5", "20.10.24", "26.1.5", "28.5.2")
+SWARM_SIZE = SwarmSize(managers=2, workers=0)
+ROLLBACK_FROM_BACKUP = RollbackResult(RollbackMethod.BACKUP, after=2, works=True, found="")
 
 
 def upgrade_outcome(
-    first: dict[str, Any] | None = None, last: dict[str, Any] | None = None, **changed: Any
+    first_step: dict[str, Any] | None = None, last_step: dict[str, Any] | None = None, **overrides: Any
 ) -> UpgradeOutcome:
     """Return the outcome of a successful two-step upgrade, with the given changes.
 
-    `first` and `last` override fields of the two steps. A step's check fields (`ingress`, `members`, `serving`,
-    `discovery`) hold the failure, or "" if the check passed. `changed` overrides the results: `way_back` has the
-    rollbacks, `changes` the differences in the swarm's state, and `silent` the targets whose monitoring stopped.
+    `first_step` and `last_step` override fields of the two steps. A step's check fields (`ingress`, `members`,
+    `serving`, `discovery`) hold the failure, or "" if the check passed. In `overrides`, `way_back` has the rollbacks,
+    `changes` the differences in the swarm's state, and `silent` the targets whose monitoring stopped.
     """
     healthy_step = {"ingress": "", "calls": [Call("promote", "manager1")]}
     fields = {
-        "request": UpgradeRequest(VERSIONS, ROSTER.parse_moves("follower1,leader")),
-        "roster": ROSTER,
-        "steps": [step(**healthy_step | (first or {})), step(**healthy_step | (last or {}))],
-        "way_back": [RollbackResult(RollbackMethod.ENGINES, 2, True, "", read=True), BY_BACKUP],
+        "request": UpgradeRequest(VERSIONS, SWARM_SIZE.parse_moves("follower1,leader")),
+        "roster": SWARM_SIZE,
+        "steps": [step(**healthy_step | (first_step or {})), step(**healthy_step | (last_step or {}))],
+        "way_back": [
+            RollbackResult(RollbackMethod.ENGINES, after=2, works=True, found="", read=True),
+            ROLLBACK_FROM_BACKUP,
+        ],
     }
-    return decided(done(**fields | changed))
+    return decided(done(**fields | overrides))
 
 
-def engines(*, read: bool | None) -> list[RollbackResult]:
+def failed_downgrade(*, read: bool | None) -> list[RollbackResult]:
     """Return a failed rollback by downgrade, and a successful one from the backup.
 
     `read` is whether the old engines loaded every object, or None if that is unknown.
     """
-    return [RollbackResult(RollbackMethod.ENGINES, 2, False, "refused", read=read), BY_BACKUP]
+    return [
+        RollbackResult(RollbackMethod.ENGINES, after=2, works=False, found="refused", read=read),
+        ROLLBACK_FROM_BACKUP,
+    ]
 
 
 # An outcome that shows each bug, by its id. E4: the old engine cannot read the upgraded state.
-WITH_BUG = {
-    "E4": upgrade_outcome(way_back=engines(read=False)),
-    "moby#35941": upgrade_outcome({"ingress": "not joined"}),
+OUTCOME_BY_BUG = {
+    "E4": upgrade_outcome(way_back=failed_downgrade(read=False)),
+    "moby#35941": upgrade_outcome(first_step={"ingress": "not joined"}),
     "moby#36712": upgrade_outcome(steps=[step(problem="docker does not start")]),
-    "moby#38124": upgrade_outcome({"calls": [Call("promote", "manager1", "no leader")]}),
-    "swarmsible#11": upgrade_outcome({"members": "the id of manager1 is listed for manager2"}),
+    "moby#38124": upgrade_outcome(first_step={"calls": [Call("promote", "manager1", problem="no leader")]}),
+    "swarmsible#11": upgrade_outcome(first_step={"members": "the id of manager1 is listed for manager2"}),
     "swarmkit#2284": upgrade_outcome(compared=False, changes=[difference_finding(message("nobody manages the swarm"))]),
     "moby#38014": upgrade_outcome(changes=[difference_finding(message("service/oom is another one"))]),
-    "moby#47331": upgrade_outcome(last={"serving": "host-bits does not run"}),
+    "moby#47331": upgrade_outcome(last_step={"serving": "host-bits does not run"}),
 }
 
 
 class TestReportedBugs:
-    @pytest.mark.parametrize("trouble", REPORTED_BUGS, ids=lambda each: each.id)
-    def test_bug_is_reported_only_when_it_occurs(self, trouble: Any) -> None:
-        for variant in trouble.variants:
-            assert find_reproduced(upgrade_outcome(), variant)[trouble.id] is False
-            assert find_reproduced(WITH_BUG[trouble.id], variant)[trouble.id] is True
+    @pytest.mark.parametrize("bug", REPORTED_BUGS, ids=lambda each: each.id)
+    def test_bug_is_reported_only_when_it_occurs(self, bug: Any) -> None:
+        for variant in bug.variants:
+            assert find_reproduced(upgrade_outcome(), variant)[bug.id] is False
+            assert find_reproduced(OUTCOME_BY_BUG[bug.id], variant)[bug.id] is True
 
     @pytest.mark.parametrize(
-        "found",
+        "outcome",
         [
-            upgrade_outcome({"discovery": "manager1 does not find web"}),
-            upgrade_outcome(way_back=engines(read=True)),
-            upgrade_outcome(way_back=engines(read=None)),
-            upgrade_outcome({"calls": [Call("scale", "manager1", "refused")]}),
-            upgrade_outcome(last={"ingress": "not joined", "calls": [Call("promote", "manager1", "no leader")]}),
-            upgrade_outcome(last={"serving": "web does not run"}),
+            upgrade_outcome(first_step={"discovery": "manager1 does not find web"}),
+            upgrade_outcome(way_back=failed_downgrade(read=True)),
+            upgrade_outcome(way_back=failed_downgrade(read=None)),
+            upgrade_outcome(first_step={"calls": [Call("scale", "manager1", problem="refused")]}),
+            upgrade_outcome(
+                last_step={"ingress": "not joined", "calls": [Call("promote", "manager1", problem="no leader")]}
+            ),
+            upgrade_outcome(last_step={"serving": "web does not run"}),
+        ],
+        ids=[
+            "discovery fails",
+            "downgrade fails after reading the state",
+            "downgrade fails for an unknown reason",
+            "another command is refused",
+            "symptoms in the wrong step",
+            "another service is down",
         ],
     )
-    def test_unrelated_fault_matches_no_reported_bug(self, found: UpgradeOutcome) -> None:
-        assert not any(seen for variant in Variant for seen in find_reproduced(found, variant).values())
+    def test_unrelated_fault_matches_no_reported_bug(self, outcome: UpgradeOutcome) -> None:
+        for variant in Variant:
+            assert not any(find_reproduced(outcome, variant).values())
 
-    def test_untested_bug_has_no_verdict(self) -> None:
-        # The upgrade stopped before the other bugs could show.
-        assert find_reproduced(WITH_BUG["moby#36712"], Variant.LEADER_FIRST) == {"moby#36712": True}
-        # Monitoring stopped, so the drill is undecided.
+
+class TestUntestedBugs:
+    """A bug that the drill could not have shown is left out of the result, rather than reported as absent."""
+
+    def test_stopped_upgrade_tests_only_the_bug_that_stopped_it(self) -> None:
+        assert find_reproduced(OUTCOME_BY_BUG["moby#36712"], Variant.LEADER_FIRST) == {"moby#36712": True}
+
+    def test_drill_whose_monitoring_stopped_tests_no_bug(self) -> None:
         assert find_reproduced(upgrade_outcome(silent=["the page"]), Variant.LEADER_FIRST) == {}
-        # The upgrade itself lost an object, so the failed rollback proves nothing.
-        lost = upgrade_outcome(
-            changes=[difference_finding(message("config/page is lost"))], way_back=engines(read=False)
-        )
-        assert "E4" not in find_reproduced(lost, Variant.LEADER_LAST)
-        # This bug needs the leader to be upgraded first.
+
+    def test_failed_downgrade_proves_nothing_if_the_upgrade_lost_an_object(self) -> None:
+        lost_config = difference_finding(message("config/page is lost"))
+        outcome = upgrade_outcome(changes=[lost_config], way_back=failed_downgrade(read=False))
+        assert "E4" not in find_reproduced(outcome, Variant.LEADER_LAST)
+
+    def test_bug_that_needs_the_leader_upgraded_first_is_not_tested_in_another_order(self) -> None:
         assert "swarmsible#11" not in find_reproduced(upgrade_outcome(), Variant.LEADER_LAST)
-        # In this variant, only E4 applies to a downgrade.
-        assert find_reproduced(replace(upgrade_outcome(), versions=VERSIONS[::-1]), Variant.LEADER_LAST) == {
-            "E4": False
-        }
+
+    def test_downgrade_with_the_leader_last_tests_only_whether_the_old_engine_reads_the_state(self) -> None:
+        downgrade = replace(upgrade_outcome(), versions=VERSIONS[::-1])
+        assert find_reproduced(downgrade, Variant.LEADER_LAST) == {"E4": False}
 
 
-def pair(found: UpgradeOutcome | str, before: str = "26.1.5") -> DrilledPair:
-    """Return the record of an upgrade drill from version `before` to 28.5.2. `found` is the drill's outcome, or a
-    string that says why there is none.
-    """
-    return record.build_record(PlannedPair(before, "28.5.2", Variant.LEADER_LAST), "abc", found)
+def make_record(outcome: UpgradeOutcome | str, from_version: str = "26.1.5") -> DrilledPair:
+    """Return the record of an upgrade drill to 28.5.2. A string as `outcome` says why the drill has no outcome."""
+    return record.build_record(PlannedPair(from_version, "28.5.2", Variant.LEADER_LAST), "abc", outcome)
 
 
 def test_page_shows_every_stored_outcome(tmp_path: Path) -> None:
-    record.append_records([pair(upgrade_outcome()), pair(WITH_BUG["moby#35941"])], tmp_path / "kept.json")
-    record.append_records([pair("the lab broke"), pair(WITH_BUG["E4"], "20.10.24")], tmp_path / "kept.json")
-    records = record.read_records(tmp_path / "kept.json")
+    records_file = tmp_path / "records.json"
+    record.append_records([make_record(upgrade_outcome()), make_record(OUTCOME_BY_BUG["moby#35941"])], records_file)
+    record.append_records(
+        [make_record("the lab broke"), make_record(OUTCOME_BY_BUG["E4"], from_version="20.10.24")], records_file
+    )
+    records = record.read_records(records_file)
     text = page.update_page(f"{page.BEGIN}\n{page.END}\n", records)
     assert "| 20.10.24 | 28.5.2 | ✓ GO 1 of 1 | packages replaced | 0.0 s | 0.4 s | 0 of 1 |" in text
     assert "| 26.1.5 | 28.5.2 | ✓ GO 1 of 3, ✗ NO-GO 1 of 3, ? UNKNOWN 1 of 3 |" in text
     assert "| sometimes: 1 of 3 drills across 2 version pairs | 26.1.5 to 28.5.2, leader last |" in text
-    assert all(
-        words in text for words in ("not joined", "the lab broke", "without a restore failed: refused", "| not tried |")
-    )
-    marks = [each.text for each in ElementTree.fromstring(page.picture(records)).iter() if each.text in {*"✓✗?"}]
-    assert "".join(marks) == "✓" + "✓✗?" + "✓✗?", "one pair, the other, and the legend"
+    for phrase in ("not joined", "the lab broke", "without a restore failed: refused", "| not tried |"):
+        assert phrase in text
+    svg = ElementTree.fromstring(page.picture(records))
+    symbols = [element.text for element in svg.iter() if element.text in ("✓", "✗", "?")]
+    assert "".join(symbols) == "✓" + "✓✗?" + "✓✗?", "the drill from 20.10.24, the three from 26.1.5, and the legend"
 
 
 def test_only_drills_without_a_decision_are_repeated() -> None:
-    one = PlannedPair("26.1.5", "28.5.2", Variant.LEADER_LAST)
-    records = [pair(WITH_BUG["moby#35941"]), pair("the lab broke")]
+    planned = PlannedPair("26.1.5", "28.5.2", Variant.LEADER_LAST)
+    records = [make_record(OUTCOME_BY_BUG["moby#35941"]), make_record("the lab broke")]
     assert [each.verdict for each in records] == [Decision.NO_GO, Decision.UNKNOWN]
-    assert (missing_drills([one], records), missing_drills([one, one], records)) == ([], [one])
+    # The NO-GO counts as one finished drill of this pair, and the UNKNOWN does not count.
+    assert missing_drills([planned], records) == []
+    assert missing_drills([planned, planned], records) == [planned]
 
 
 def test_nightly_fails_on_an_undecided_drill_but_not_on_a_no_go(tmp_path: Path) -> None:
-    records = [pair(upgrade_outcome()), pair(WITH_BUG["moby#35941"]), pair("the lab broke")]
+    records = [make_record(upgrade_outcome()), make_record(OUTCOME_BY_BUG["moby#35941"]), make_record("the lab broke")]
     junit.write(tmp_path / "upgrades.xml", [*map(as_junit_case, records)])
-    # Two passed, one failed, none skipped.
-    assert runner.count_tests(tmp_path / "upgrades.xml") == Counts(2, 1, 0)
+    assert runner.count_tests(tmp_path / "upgrades.xml") == Counts(passed=2, failed=1, skipped=0)
 
 
-def test_three_trials_cover_every_order_of_every_pair(tmp_path: Path) -> None:
+def test_three_trials_cover_every_order_of_every_pair() -> None:
     # 12 ordered pairs of versions, each with 3 upgrade orders.
-    assert len({*plans.plan_standard_drills(FOUR, 3)}) == 36
-    bug_drills = [*plans.plan_bug_drills(FOUR)]
+    assert len({*plans.plan_standard_drills(FOUR_VERSIONS, 3)}) == 36
+
+
+def test_bug_drills_cover_the_other_variants_and_have_prepare_steps(tmp_path: Path) -> None:
+    bug_drills = [*plans.plan_bug_drills(FOUR_VERSIONS)]
     assert {each.variant for each in bug_drills} == {*Variant} - {*plans.ORDERS}
-    for each in bug_drills:
-        # `words` are the command's arguments.
-        assert read_drill(Path(each.words(tmp_path)[-1].removeprefix("--drill="))).drill.prepare
+    for planned in bug_drills:
+        *_, drill_option = planned.words(tmp_path)  # the command's arguments
+        drill_file = Path(drill_option.removeprefix("--drill="))
+        assert read_drill(drill_file).drill.prepare
 
 
 def test_page_matches_the_stored_records() -> None:

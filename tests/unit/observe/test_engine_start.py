@@ -15,7 +15,7 @@ PANIC = 'level=panic msg="tocommit(9) is out of range" module=raft\n'
 NODE = {"ID": "n1", "Hostname": "manager1", "Status": "Ready", "Availability": "Active"}
 
 
-def start(*, alive: bool, log: str = "", error: str = "", leads: bool = True) -> EngineStartResult:
+def start_outcome(*, alive: bool, log: str = "", error: str = "", leads: bool = True) -> EngineStartResult:
     """Return the start outcome of a fake engine with these properties."""
 
     def run(line: str) -> CommandResult:
@@ -26,27 +26,31 @@ def start(*, alive: bool, log: str = "", error: str = "", leads: bool = True) ->
     engine = FakeEngine("manager1")
     engine.knows("info", json.dumps({"LocalNodeState": "error" if error else "active", "Error": error}))
     engine.lists("node ls", {**NODE, "ManagerStatus": "Leader" if leads else "Unreachable"})
-    victim = machine("manager1", engine, run)
-    return wait_for_start_outcome(cluster(victim), victim, LogMark({victim: 0}))
+    manager = machine("manager1", engine, run)
+    return wait_for_start_outcome(cluster(manager), manager, LogMark({manager: 0}))
 
 
 def test_ready_engine_has_neither_panic_nor_error() -> None:
-    result = start(alive=True, log=PANIC)
-    assert (result.failed, result) == (False, EngineStartResult())
+    result = start_outcome(alive=True, log=PANIC)
+    assert not result.failed
+    assert result == EngineStartResult()
 
 
 def test_exited_engine_reports_its_last_panic() -> None:
-    result = start(alive=False, log=f'level=panic msg="another"\n{PANIC}')
-    assert (result.failed, result.panic, result.error) == (True, "tocommit(9) is out of range", "")
+    result = start_outcome(alive=False, log=f'level=panic msg="another"\n{PANIC}')
+    assert result.failed
+    assert result.panic == "tocommit(9) is out of range"
+    assert result.error == ""
 
 
 def test_swarm_error_is_not_a_panic() -> None:
-    result = start(alive=True, error="cannot read the list of tasks")
-    assert (result.failed, result.panic) == (True, "")
+    result = start_outcome(alive=True, error="cannot read the list of tasks")
+    assert result.failed
+    assert result.panic == ""
     assert "manager1 reports swarm state error: cannot read the list of tasks" in result.describe()
 
 
 @pytest.mark.parametrize(("alive", "why"), [(False, "is not running"), (True, "leader none")])
 def test_wait_times_out_without_a_leader_panic_or_swarm_error(alive: bool, why: str) -> None:
     with pytest.raises(ConditionNotMet, match=why):
-        start(alive=alive, leads=False)
+        start_outcome(alive=alive, leads=False)

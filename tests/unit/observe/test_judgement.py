@@ -30,7 +30,7 @@ from swarmdrill._internal.observe.assertions import (
 from swarmdrill._internal.reports.results.claims import all_claims
 
 # Claims that the registry expects to hold, to be refuted, and to vary.
-HOLDS, WRONG, VARIES = "D1", "E1", "R1"
+TRUE_CLAIM, FALSE_CLAIM, VARYING_CLAIM = "D1", "E1", "R1"
 OBSERVED = message("what was seen")
 EXPECTED = message("what was expected")
 DISK_FULL = message("manager2 has 0 MB left on its disk")
@@ -68,7 +68,7 @@ def health_check() -> FakeHealthCheck:
 
 
 def test_sample_claims_have_the_assumed_expectations() -> None:
-    expected = [all_claims()[claim].expected_outcome("26.1.5") for claim in (HOLDS, WRONG, VARIES)]
+    expected = [all_claims()[claim].expected_outcome("26.1.5") for claim in (TRUE_CLAIM, FALSE_CLAIM, VARYING_CLAIM)]
     assert expected == [Outcome.HELD, Outcome.REFUTED, Outcome.VARIED]
 
 
@@ -85,19 +85,19 @@ class TestIntermediateResult:
 class TestExpectedOutcomes:
     def test_known_wrong_claim_may_be_refuted(self, outcomes: list[Outcome]) -> None:
         with use_judgement(Judgement()):
-            expect((WRONG,), EXPECTED, holds=False, observed=OBSERVED)
+            expect((FALSE_CLAIM,), EXPECTED, holds=False, observed=OBSERVED)
         assert outcomes == [Outcome.REFUTED]
 
     def test_claim_with_a_varying_outcome_may_hold_or_be_refuted(self, outcomes: list[Outcome]) -> None:
         with use_judgement(Judgement()):
             for holds in (True, False):
-                expect((VARIES,), EXPECTED, holds=holds, observed=OBSERVED)
+                expect((VARYING_CLAIM,), EXPECTED, holds=holds, observed=OBSERVED)
         assert outcomes == [Outcome.HELD, Outcome.REFUTED]
 
     def test_unexpectedly_held_claim_fails_the_scenario_at_its_end(self, outcomes: list[Outcome]) -> None:
         def scenario() -> None:
-            expect((WRONG,), EXPECTED, holds=True, observed=OBSERVED)
-            expect((HOLDS,), EXPECTED, holds=True, observed=OBSERVED)
+            expect((FALSE_CLAIM,), EXPECTED, holds=True, observed=OBSERVED)
+            expect((TRUE_CLAIM,), EXPECTED, holds=True, observed=OBSERVED)
 
         with pytest.raises(ClaimUnexpectedlyHeld, match="E1 held") as end, use_judgement(Judgement()):
             scenario()
@@ -106,8 +106,8 @@ class TestExpectedOutcomes:
 
     def test_unexpectedly_refuted_claim_fails_at_once(self, outcomes: list[Outcome]) -> None:
         def scenario() -> None:
-            expect((WRONG,), EXPECTED, holds=True, observed=OBSERVED)
-            expect((HOLDS, VARIES), EXPECTED, holds=False, observed=OBSERVED)
+            expect((FALSE_CLAIM,), EXPECTED, holds=True, observed=OBSERVED)
+            expect((TRUE_CLAIM, VARYING_CLAIM), EXPECTED, holds=False, observed=OBSERVED)
             raise AssertionError("the scenario continued")
 
         with pytest.raises(ClaimRefuted, match="D1 refuted"), use_judgement(Judgement()):
@@ -116,12 +116,12 @@ class TestExpectedOutcomes:
 
     def test_unexpected_outcome_outside_a_scenario_raises_at_once(self) -> None:
         with pytest.raises(ClaimUnexpectedlyHeld, match="E1 held"):
-            expect((WRONG,), EXPECTED, holds=True, observed=OBSERVED)
+            expect((FALSE_CLAIM,), EXPECTED, holds=True, observed=OBSERVED)
 
     def test_failed_expecting_block_ends_the_scenario_even_if_refutation_is_expected(
         self, outcomes: list[Outcome]
     ) -> None:
-        for claim in (WRONG, VARIES):
+        for claim in (FALSE_CLAIM, VARYING_CLAIM):
             with pytest.raises(ClaimRefuted), use_judgement(Judgement()), expecting((claim,), EXPECTED):
                 raise ConditionNotMet(OBSERVED)
         assert outcomes == [Outcome.REFUTED] * 2
@@ -129,7 +129,7 @@ class TestExpectedOutcomes:
     def test_expectation_depends_on_the_scenarios_engine_version(self) -> None:
         recorded = []
         for engine in ("20.10.24", "26.1.5"):
-            with use_judgement(Judgement(engine)):
+            with use_judgement(Judgement(engine_version=engine)):
                 recorded.append(expected_claim_outcome("swarmkit#2959"))
         assert recorded == [Outcome.REFUTED, Outcome.HELD]
         assert expected_claim_outcome("swarmkit#2959") is Outcome.HELD, "outside a scenario, no engine version applies"
@@ -148,7 +148,7 @@ class TestUnhealthyLab:
             pytest.raises(LabBroken, match="is unhealthy, so there is no verdict: manager2 has 0 MB left"),
             use_judgement(Judgement(find_lab_problems=health_check)),
         ):
-            expect((HOLDS,), EXPECTED, holds=holds, observed=OBSERVED)
+            expect((TRUE_CLAIM,), EXPECTED, holds=holds, observed=OBSERVED)
         assert outcomes == [Outcome.UNKNOWN]
 
     @pytest.mark.parametrize("holds", [True, False])
@@ -159,7 +159,7 @@ class TestUnhealthyLab:
         with (
             pytest.raises(LabBroken, match="manager2"),
             use_judgement(Judgement(find_lab_problems=health_check)),
-            expecting((HOLDS,), EXPECTED),
+            expecting((TRUE_CLAIM,), EXPECTED),
         ):
             require(EXPECTED, holds=holds, observed=OBSERVED)
         assert outcomes == [Outcome.UNKNOWN]
@@ -177,7 +177,7 @@ class TestUnhealthyLab:
     ) -> None:
         def scenario() -> None:
             try:
-                expect((HOLDS,), EXPECTED, holds=False, observed=OBSERVED)
+                expect((TRUE_CLAIM,), EXPECTED, holds=False, observed=OBSERVED)
             finally:
                 health_check.problems = DISK_FULL
 
@@ -190,7 +190,7 @@ class TestUnhealthyLab:
         with (
             pytest.raises(LabBroken, match="gone"),
             use_judgement(Judgement(find_lab_problems=health_check)),
-            expecting((HOLDS,), EXPECTED),
+            expecting((TRUE_CLAIM,), EXPECTED),
         ):
             raise LabBroken(message("manager1 is gone"))
         assert outcomes == [Outcome.UNKNOWN]
@@ -210,7 +210,7 @@ class TestAssertionOrigin:
         with (
             pytest.raises(ClaimRefuted, match="one is not two"),
             use_judgement(Judgement()),
-            expecting((HOLDS,), EXPECTED),
+            expecting((TRUE_CLAIM,), EXPECTED),
         ):
             self.make_failing_function(tmp_path)()  # type: ignore[operator]
         assert outcomes == [Outcome.REFUTED]
@@ -221,7 +221,7 @@ class TestAssertionOrigin:
         with (
             pytest.raises(HarnessError, match="one is not two"),
             use_judgement(Judgement()),
-            expecting((HOLDS,), EXPECTED),
+            expecting((TRUE_CLAIM,), EXPECTED),
         ):
             self.make_failing_function(folder)()  # type: ignore[operator]
         assert outcomes == [Outcome.UNKNOWN]
@@ -231,8 +231,8 @@ class TestScenarioObligations:
     def test_suppressed_refutation_still_fails_the_scenario(self) -> None:
         def scenario() -> None:
             with suppress(AssertionError):
-                expect((HOLDS,), EXPECTED, holds=False, observed=OBSERVED)
-            with suppress(AssertionError), expecting((VARIES,), EXPECTED):
+                expect((TRUE_CLAIM,), EXPECTED, holds=False, observed=OBSERVED)
+            with suppress(AssertionError), expecting((VARYING_CLAIM,), EXPECTED):
                 raise ConditionNotMet(OBSERVED)
 
         with pytest.raises(ClaimRefuted, match=r"D1 refuted.*R1 refuted"), use_judgement(Judgement()):
@@ -241,17 +241,17 @@ class TestScenarioObligations:
     def test_at_least_one_verdict_is_required(self) -> None:
         with (
             pytest.raises(HarnessError, match="without a verdict on D1"),
-            use_judgement(Judgement(claims_to_check=(HOLDS,))),
+            use_judgement(Judgement(claims_to_check=(TRUE_CLAIM,))),
         ):
             require(EXPECTED, holds=True, observed=OBSERVED)
-        with use_judgement(Judgement(claims_to_check=(HOLDS, VARIES))):
-            expect((VARIES,), EXPECTED, holds=True, observed=OBSERVED)
+        with use_judgement(Judgement(claims_to_check=(TRUE_CLAIM, VARYING_CLAIM))):
+            expect((VARYING_CLAIM,), EXPECTED, holds=True, observed=OBSERVED)
 
     @pytest.mark.parametrize("holds", [True, False])
     def test_verdict_on_an_undeclared_claim_is_an_error(self, outcomes: list[Outcome], *, holds: bool) -> None:
         with (
             pytest.raises(HarnessError, match="a verdict on E1, which"),
-            use_judgement(Judgement(declared_claims=(HOLDS,))),
+            use_judgement(Judgement(declared_claims=(TRUE_CLAIM,))),
         ):
-            expect((WRONG,), EXPECTED, holds=holds, observed=OBSERVED)
+            expect((FALSE_CLAIM,), EXPECTED, holds=holds, observed=OBSERVED)
         assert outcomes == []

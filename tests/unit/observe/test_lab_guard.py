@@ -9,7 +9,6 @@ import pytest
 
 from fakes.clock import FakeClock
 from fakes.cluster import cluster as cluster_of, machine as machine_of
-from fakes.simulator.daemon import Daemon
 from fakes.simulator.lab import simulated_lab
 from fakes.simulator.machine_failures import MachineFailure
 from fakes.simulator.simulation import Simulation
@@ -24,13 +23,26 @@ from swarmdrill._internal.observe.lab_guard import find_engine_crashes, find_lab
 
 
 @pytest.fixture
-def simulated(fake_time: FakeClock) -> tuple[Simulation, Cluster]:
-    """The simulation of a swarm with three managers, and the cluster that the code under test sees."""
+def simulation_and_cluster(fake_time: FakeClock) -> tuple[Simulation, Cluster]:
     return simulated_lab(fake_time)
 
 
-def test_healthy_lab_has_no_problems(simulated: tuple[Simulation, Cluster]) -> None:
-    assert find_lab_problems(simulated[1]) == ""
+@pytest.fixture
+def simulation(simulation_and_cluster: tuple[Simulation, Cluster]) -> Simulation:
+    """The simulation of a swarm with three managers, in which tests cause failures."""
+    simulation, _ = simulation_and_cluster
+    return simulation
+
+
+@pytest.fixture
+def cluster(simulation_and_cluster: tuple[Simulation, Cluster]) -> Cluster:
+    """The simulated swarm as the code under test sees it."""
+    _, cluster = simulation_and_cluster
+    return cluster
+
+
+def test_healthy_lab_has_no_problems(cluster: Cluster) -> None:
+    assert find_lab_problems(cluster) == ""
 
 
 @pytest.mark.parametrize(
@@ -46,43 +58,44 @@ def test_healthy_lab_has_no_problems(simulated: tuple[Simulation, Cluster]) -> N
     ],
 )
 def test_each_machine_failure_is_reported(
-    simulated: tuple[Simulation, Cluster], failure: MachineFailure, expected: str
+    simulation: Simulation, cluster: Cluster, failure: MachineFailure, expected: str
 ) -> None:
-    simulation, cluster = simulated
     simulation.die("manager2", failure)
     assert str(find_lab_problems(cluster)).startswith(expected)
 
 
-def test_engine_that_was_killed_and_restarted_is_reported(simulated: tuple[Simulation, Cluster]) -> None:
+def test_engine_that_was_killed_and_restarted_is_reported(simulation: Simulation, cluster: Cluster) -> None:
     """Socket activation or its unit can restart a killed engine, which then looks healthy."""
-    simulation, cluster = simulated
+    daemon = simulation.daemons["manager2"]
     # A restart after a clean stop or the engine's own panic is no problem of the lab.
-    for end in (Daemon.stop, lambda engine, now: engine.panic("tocommit(9) is out of range", now)):
-        end(simulation.daemons["manager2"], simulation.now)
-        simulation.daemons["manager2"].start(simulation.now)
-        assert find_lab_problems(cluster) == ""
-    simulation.daemons["manager2"].kill(simulation.now)
-    simulation.daemons["manager2"].start(simulation.now)
+    daemon.stop(simulation.now)
+    daemon.start(simulation.now)
+    assert find_lab_problems(cluster) == ""
+    daemon.panic("tocommit(9) is out of range", simulation.now)
+    daemon.start(simulation.now)
+    assert find_lab_problems(cluster) == ""
+
+    daemon.kill(simulation.now)
+    daemon.start(simulation.now)
     assert str(find_lab_problems(cluster)).startswith("manager2's engine exited and was restarted")
 
 
-def test_wrong_clock_is_reported(simulated: tuple[Simulation, Cluster]) -> None:
-    simulated[0].daemons["manager3"].ahead = 3600
-    assert str(find_lab_problems(simulated[1])) == "manager3's clock is 3600 s off"
+def test_wrong_clock_is_reported(simulation: Simulation, cluster: Cluster) -> None:
+    simulation.daemons["manager3"].ahead = 3600
+    assert str(find_lab_problems(cluster)) == "manager3's clock is 3600 s off"
 
 
-def test_every_unhealthy_machine_is_reported(simulated: tuple[Simulation, Cluster]) -> None:
-    simulation, cluster = simulated
+def test_every_unhealthy_machine_is_reported(simulation: Simulation, cluster: Cluster) -> None:
     simulation.die("manager1", MachineFailure.NO_IMAGE)
     simulation.die("manager3", MachineFailure.FULL_DISK)
     assert [line.split()[0] for line in str(find_lab_problems(cluster)).split("; ")] == ["manager1", "manager3"]
 
 
-def test_missing_image_is_ignored_if_the_lab_pulls_images(simulated: tuple[Simulation, Cluster]) -> None:
-    simulated[0].die("manager2", MachineFailure.NO_IMAGE)
+def test_missing_image_is_ignored_if_the_lab_pulls_images(simulation: Simulation, cluster: Cluster) -> None:
+    simulation.die("manager2", MachineFailure.NO_IMAGE)
     # The machines come without the workload image, and pull it from a registry.
-    simulated[1].brings_workload = False
-    assert find_lab_problems(simulated[1]) == ""
+    cluster.brings_workload = False
+    assert find_lab_problems(cluster) == ""
 
 
 FaultAction = Callable[[Cluster, Machine], None]
@@ -91,25 +104,34 @@ FaultAction = Callable[[Cluster, Machine], None]
 @pytest.mark.parametrize(
     ("inject", "repair"),
     [
-        pytest.param(lambda _, m: m.stop_docker(), lambda _, m: m.start_docker(), id="its engine, stopped"),
-        pytest.param(lambda c, m: engines.kill_engines(c, [m]), lambda _, m: m.start_docker(), id="its engine, killed"),
-        pytest.param(lambda c, m: engines.kill_engines(c, [m]), lambda _, m: m.wipe_engine(), id="its engine, wiped"),
         pytest.param(
-            lambda _, m: disks.fill_disk(m, "/var/lib/docker", free_megabytes=1),
-            lambda _, m: disks.free_disk(m, "/var/lib/docker"),
+            lambda _, machine: machine.stop_docker(),
+            lambda _, machine: machine.start_docker(),
+            id="its engine, stopped",
+        ),
+        pytest.param(
+            lambda cluster, machine: engines.kill_engines(cluster, [machine]),
+            lambda _, machine: machine.start_docker(),
+            id="its engine, killed",
+        ),
+        pytest.param(
+            lambda cluster, machine: engines.kill_engines(cluster, [machine]),
+            lambda _, machine: machine.wipe_engine(),
+            id="its engine, wiped",
+        ),
+        pytest.param(
+            lambda _, machine: disks.fill_disk(machine, "/var/lib/docker", free_megabytes=1),
+            lambda _, machine: disks.free_disk(machine, "/var/lib/docker"),
             id="room on its disk",
         ),
         pytest.param(
-            lambda c, _: clock.shift_clocks(c, days=9),
-            lambda c, _: list(map(clock.sync_with_host, c.machines)),
+            lambda cluster, _: clock.shift_clocks(cluster, days=9),
+            lambda cluster, _: list(map(clock.sync_with_host, cluster.machines)),
             id="time",
         ),
     ],
 )
-def test_injected_fault_is_not_reported(
-    simulated: tuple[Simulation, Cluster], inject: FaultAction, repair: FaultAction
-) -> None:
-    cluster = simulated[1]
+def test_injected_fault_is_not_reported(cluster: Cluster, inject: FaultAction, repair: FaultAction) -> None:
     victim = cluster.managers[1]
     inject(cluster, victim)
     assert victim.taken != set()
@@ -130,16 +152,14 @@ def test_injected_fault_is_not_reported(
     ],
 )
 def test_injected_fault_does_not_excuse_another(
-    simulated: tuple[Simulation, Cluster], fault: InjectedFault, failure: MachineFailure
+    simulation: Simulation, cluster: Cluster, fault: InjectedFault, failure: MachineFailure
 ) -> None:
-    simulation, cluster = simulated
     cluster.managers[1].taken.add(fault)
     simulation.die("manager2", failure)
     assert str(find_lab_problems(cluster)).startswith("manager2")
 
 
-def test_powered_off_machine_is_skipped(simulated: tuple[Simulation, Cluster]) -> None:
-    simulation, cluster = simulated
+def test_powered_off_machine_is_skipped(simulation: Simulation, cluster: Cluster) -> None:
     cluster.managers[1].taken.add(InjectedFault.POWER)
     simulation.die("manager2", MachineFailure.UNREACHABLE)
     assert find_lab_problems(cluster) == ""
@@ -148,17 +168,14 @@ def test_powered_off_machine_is_skipped(simulated: tuple[Simulation, Cluster]) -
 class TestExitedEngine:
     """An engine that logged its own fatal error shows Docker's behaviour. One that exited silently was killed."""
 
-    def problems(self, state: str, log: str, answer: str = "") -> str:
-        """Return the problems of a machine whose docker unit is in `state` and has this log.
-
-        `answer` is the engine's reply to a ping.
-        """
+    def problems(self, state: str, log: str, ping_reply: str = "") -> str:
+        """Return the problems of a machine whose docker unit is in `state` and has this log."""
 
         def run(command: str) -> CommandResult:
             if "systemctl show" in command:
                 # One line each: unit state, ping reply, free MB, Unix time, whether the image exists, unexpected
                 # restarts, unreachable addresses.
-                return CommandResult(0, f"{state}\n{answer}\n9000\n{clock.time.time():.0f}\nimage\n0\n\n", "", 0.0)
+                return CommandResult(0, f"{state}\n{ping_reply}\n9000\n{clock.time.time():.0f}\nimage\n0\n\n", "", 0.0)
             return CommandResult(0, log, "", 0.0)
 
         return str(find_lab_problems(cluster_of(machine_of("manager1", run=run))))
@@ -189,9 +206,12 @@ class TestExitedEngine:
         assert self.problems(state, "") == ""
 
     def test_running_engine_must_answer(self) -> None:
-        late = "curl: (28) Operation timed out"
-        assert self.problems("loaded active", "", "OK") == ""
-        assert self.problems("loaded active", "", late) == f"manager1's engine does not answer: {late}"
+        timeout_error = "curl: (28) Operation timed out"
+        assert self.problems("loaded active", log="", ping_reply="OK") == ""
+        assert (
+            self.problems("loaded active", log="", ping_reply=timeout_error)
+            == f"manager1's engine does not answer: {timeout_error}"
+        )
 
 
 @pytest.mark.parametrize(
@@ -204,6 +224,7 @@ class TestExitedEngine:
         ("unexpected EOF", "fatal error: runtime: out of memory", False),
         ("unexpected EOF", "all is well", False),
     ],
+    ids=["closed after a panic", "reset after a panic", "timeout", "killed by the drill", "out of memory", "no panic"],
 )
 def test_a_crash_is_found_after_the_socket_started_the_engine_again(
     stderr: str, earlier_log: str, crashed: bool

@@ -14,6 +14,12 @@ from swarmdrill._internal.observe import leadership
 from swarmdrill._internal.observe.leadership import LeaderWatch
 
 
+def mark_with_logs(logs: dict[str, str]) -> LogMark:
+    """Return a `LogMark` after which each named machine's engine has logged the given text."""
+    machines = [machine(name, run=lambda _, text=text: CommandResult(0, text, "", 0.0)) for name, text in logs.items()]
+    return LogMark(dict.fromkeys(machines, 0))
+
+
 class TestLeaderless:
     @staticmethod
     def watch(*logs: str, ahead: float = 0) -> LeaderWatch:
@@ -45,50 +51,44 @@ class TestLeaderless:
     def test_watch_starts_at_the_machines_time_and_log_position(self) -> None:
         # The machine's log has 12 bytes, and its clock shows half a second after NOON.
         manager = machine(
-            "manager1", run=lambda line: CommandResult(0, "12" if "wc" in line else "1795508400.5", "", 0.0)
+            "manager1", run=lambda command: CommandResult(0, "12" if "wc" in command else f"{NOON + 0.5}", "", 0.0)
         )
         watch = LeaderWatch.start([manager])
-        assert (watch.start_times, watch.log_mark.positions) == ({"manager1": NOON + 0.5}, {manager: 12})
+        assert watch.start_times == {"manager1": NOON + 0.5}
+        assert watch.log_mark.positions == {manager: 12}
 
 
-def mark_after_start(*ends: tuple[int, int]) -> LogMark:
-    """Return a `LogMark` for managers that each logged one start; `ends` has each one's last Raft (term, index)."""
-    template = "newRaft {} [peers: [], term: 9, commit: 5, applied: 0, lastindex: {}, lastterm: {}]"
-    logs = {f"manager{number}": line(template.format(A, index, term)) for number, (term, index) in enumerate(ends, 1)}
-    return mark_with_logs(logs)
-
-
-def mark_with_logs(logs: dict[str, str]) -> LogMark:
-    return LogMark(
-        {machine(name, run=lambda _, text=text: CommandResult(0, text, "", 0.0)): 0 for name, text in logs.items()}
-    )
+def start_line(term: int, index: int) -> str:
+    """Return the line that an engine logs when Raft starts with a log that ends at this term and index."""
+    return line(f"newRaft {A} [peers: [], term: 9, commit: 5, applied: 0, lastindex: {index}, lastterm: {term}]")
 
 
 class TestElectionDependentEntries:
     @pytest.mark.parametrize(
-        ("ends", "entries"),
+        ("log_ends", "undecided_count"),
         [
-            ([(3, 40), (3, 40), (3, 40)], 0),
-            ([(3, 20), (3, 40), (3, 40)], 0),  # a manager that is behind cannot win
-            ([(3, 20), (3, 33), (3, 40)], 7),
-            ([(3, 40), (3, 33), (3, 20)], 7),
-            ([(2, 90), (3, 33), (3, 40)], 7),  # the term takes precedence
-            ([(3, 1), (3, 2), (3, 30), (3, 31), (3, 35)], 5),
-            ([(3, 1), (3, 30), (3, 31), (3, 35)], 4),  # a majority of four is three
+            pytest.param([(3, 40), (3, 40), (3, 40)], 0, id="equal logs"),
+            pytest.param([(3, 20), (3, 40), (3, 40)], 0, id="a manager that is behind cannot win"),
+            pytest.param([(3, 20), (3, 33), (3, 40)], 7, id="the middle manager can win"),
+            pytest.param([(3, 40), (3, 33), (3, 20)], 7, id="the order of managers is irrelevant"),
+            pytest.param([(2, 90), (3, 33), (3, 40)], 7, id="the term takes precedence"),
+            pytest.param([(3, 1), (3, 2), (3, 30), (3, 31), (3, 35)], 5, id="five managers"),
+            pytest.param([(3, 1), (3, 30), (3, 31), (3, 35)], 4, id="a majority of four is three"),
         ],
     )
     def test_counts_entries_that_only_some_possible_winners_have(
-        self, ends: list[tuple[int, int]], entries: int
+        self, log_ends: list[tuple[int, int]], undecided_count: int
     ) -> None:
-        assert leadership.count_undecided_entries(mark_after_start(*ends)) == entries
+        """`log_ends` has the (term, index) of each manager's last Raft entry."""
+        logs = {f"manager{number}": start_line(term, index) for number, (term, index) in enumerate(log_ends, 1)}
+        assert leadership.count_undecided_entries(mark_with_logs(logs)) == undecided_count
 
     def test_only_the_first_raft_start_in_a_log_counts(self) -> None:
-        first, later = (mark_after_start((3, index)).since()["manager1"] for index in (40, 50))
+        first, later = start_line(term=3, index=40), start_line(term=3, index=50)
         mark = mark_with_logs({"manager1": f"{first}\n{later}", "manager2": first, "manager3": first})
         assert leadership.count_undecided_entries(mark) == 0
 
     def test_log_without_a_start_is_a_broken_lab(self) -> None:
+        mark = mark_with_logs({"manager1": start_line(term=3, index=4), "manager2": ""})
         with pytest.raises(LabBroken, match="manager2's engine log does not show Raft starting"):
-            leadership.count_undecided_entries(
-                mark_with_logs({"manager1": mark_after_start((3, 4)).since()["manager1"], "manager2": ""})
-            )
+            leadership.count_undecided_entries(mark)

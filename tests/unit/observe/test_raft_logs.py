@@ -20,6 +20,7 @@ from swarmdrill._internal.lab.workload import objects
 from swarmdrill._internal.observe import raft_logs
 
 NAMES = ("manager1", "manager2", "manager3")
+LAST_INDEX = 20  # of the logs in the `logs` fixture
 Logs = dict[str, LogBuilder]
 
 
@@ -36,11 +37,17 @@ def cluster(logs: Logs, monkeypatch: pytest.MonkeyPatch) -> Cluster:
     def write(engine: FakeEngine, name: str, _: str) -> None:
         assert engine.name == "manager1"
         for log in logs.values():
-            if (index := log.read().last_index) >= 20:
-                log.entry(index + 1, 2, len(name))
+            last_index = log.read().last_index
+            if last_index >= LAST_INDEX:
+                log.entry(last_index + 1, 2, len(name))  # index, term and size
 
     monkeypatch.setattr(objects, "create_config", write)
     return cluster_with_logs(logs)
+
+
+def lagging_log() -> LogBuilder:
+    """Return a log with only the first 10 of the leader's entries."""
+    return LogBuilder().entries(1, range(1, 11))
 
 
 def cluster_with_logs(logs: Mapping[str, LogBuilder]) -> Cluster:
@@ -72,14 +79,16 @@ def engine(name: str) -> FakeEngine:
 
 def test_managers_with_the_same_log_are_alike(cluster: Cluster) -> None:
     comparison = raft_logs.compare_settled_logs(cluster)
-    assert (comparison.alike, comparison.fate, comparison.leader) == (True, ReplicaFate.ALIKE, "manager1")
-    assert [log.last_index for log in comparison.logs.values()] == [21, 21, 21]
+    assert comparison.alike
+    assert comparison.fate is ReplicaFate.ALIKE
+    assert comparison.leader == "manager1"
+    assert [log.last_index for log in comparison.logs.values()] == [21, 21, 21], "the comparison added an entry"
     assert "manager2's log: 21 entries up to term 2" in comparison.describe()
 
 
 def test_manager_that_receives_no_entries_is_frozen(cluster: Cluster, logs: Logs) -> None:
     """It still reports itself reachable, and its API returns the leader's state."""
-    logs["manager3"] = LogBuilder().entries(1, range(1, 11))
+    logs["manager3"] = lagging_log()
     comparison = raft_logs.compare_settled_logs(cluster)
     assert comparison.fates == {
         "manager1": ReplicaFate.ALIKE,
@@ -93,7 +102,7 @@ def test_manager_that_receives_no_entries_is_frozen(cluster: Cluster, logs: Logs
 
 def test_wait_for_matching_logs_fails_for_a_frozen_manager(cluster: Cluster, logs: Logs) -> None:
     assert "manager1's log" in raft_logs.wait_for_matching_logs(cluster)
-    logs["manager3"] = LogBuilder().entries(1, range(1, 11))
+    logs["manager3"] = lagging_log()
     with pytest.raises(ConditionNotMet, match=f"manager3: {ReplicaFate.FROZEN}"):
         raft_logs.wait_for_matching_logs(cluster)
 
@@ -115,7 +124,8 @@ def test_a_leader_that_commits_nothing_is_stuck(cluster: Cluster, monkeypatch: p
 
 def test_write_is_retried_after_a_lost_leader(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
     """A new leader can be replaced at once: docs/results/20261221T030933Z-docker-26.1.5-202d18.json."""
-    create, refusals = objects.create_config, ["rpc error: code = Unknown desc = node lost leader status"]
+    create = objects.create_config
+    refusals = ["rpc error: code = Unknown desc = node lost leader status"]
 
     def refuse_once(engine: FakeEngine, *arguments: str) -> None:
         if refusals:
@@ -137,11 +147,11 @@ def test_any_other_refusal_is_an_error(cluster: Cluster, monkeypatch: pytest.Mon
 
 def test_replicated_log_is_a_prefix_of_every_intact_log(cluster: Cluster, logs: Logs) -> None:
     newest = raft_logs.wait_for_replicated_log(cluster)
-    assert newest.last_index == 20
+    assert newest.last_index == LAST_INDEX
     comparison = raft_logs.compare_settled_logs(cluster)
     assert comparison.all_continue(newest)
     assert not comparison.none_continues(newest)
-    logs["manager2"] = LogBuilder().entries(1, range(1, 11))
+    logs["manager2"] = lagging_log()
     comparison = raft_logs.compare_settled_logs(cluster)
     assert not comparison.all_continue(newest)
     logs |= {name: LogBuilder().entries(1, range(1, 11)).entries(3, range(11, 15)) for name in NAMES}
@@ -149,12 +159,16 @@ def test_replicated_log_is_a_prefix_of_every_intact_log(cluster: Cluster, logs: 
 
 
 def test_a_manager_that_lags_for_a_moment_is_waited_for(logs: Logs) -> None:
-    behind = LogBuilder().entries(1, range(1, 11))
-    reads = [behind, behind]
-    machines = [fake.machine(name, engine(name), serve_log(logs, name)) for name in NAMES if name != "manager3"]
-    late = fake.machine("manager3", engine("manager3"), lambda _: (reads.pop() if reads else logs["manager3"]).listed())
-    # Long enough for a third read.
-    assert raft_logs.wait_for_replicated_log(fake.cluster(*machines, late, clock=fake.Clock(1))).last_index == 20
+    first_two_reads = [lagging_log(), lagging_log()]
+
+    def read_lagging_manager(_: str) -> CommandResult:
+        log = first_two_reads.pop() if first_two_reads else logs["manager3"]
+        return log.listed()
+
+    up_to_date = [fake.machine(name, engine(name), serve_log(logs, name)) for name in ("manager1", "manager2")]
+    lagging = fake.machine("manager3", engine("manager3"), read_lagging_manager)
+    cluster = fake.cluster(*up_to_date, lagging, clock=fake.Clock(1))  # unscaled timeouts allow a third read
+    assert raft_logs.wait_for_replicated_log(cluster).last_index == LAST_INDEX
 
 
 def test_log_is_read_again_if_the_first_read_cut_off_records(logs: Logs) -> None:
@@ -170,7 +184,9 @@ def test_log_is_read_again_if_the_first_read_cut_off_records(logs: Logs) -> None
         )
 
     log = raft_logs.read_raft_log(fake.machine("manager1", run=answer))
-    assert (log.last_index, log.torn_write_location, len(commands)) == (20, "", 2)
+    assert log.last_index == LAST_INDEX
+    assert log.torn_write_location == ""
+    assert len(commands) == 2
 
 
 def truncated_segment(name: str, beginning: bytes) -> str:
@@ -180,8 +196,9 @@ def truncated_segment(name: str, beginning: bytes) -> str:
 
 def test_damaged_log_is_read_again_before_the_lab_is_blamed() -> None:
     """A read can catch a record half-written."""
-    good, bad = LogBuilder().entries(1, [1, 2]), LogBuilder().entries(1, [1, 5])
-    reads = [bad, good]
+    intact = LogBuilder().entries(1, [1, 2])
+    with_gap = LogBuilder().entries(1, [1, 5])
+    reads = [with_gap, intact]
     assert raft_logs.read_raft_log(fake.machine("manager1", run=lambda _: reads.pop(0).listed())).last_index == 2
     with pytest.raises(LabBroken, match=r"manager1.s log cannot be read: .*entry 5 follows entry 1"):
-        raft_logs.read_raft_log(fake.machine("manager1", run=lambda _: bad.listed()))
+        raft_logs.read_raft_log(fake.machine("manager1", run=lambda _: with_gap.listed()))

@@ -10,55 +10,61 @@ from swarmdrill._internal.backup.raft.model import ReplicaFate, StartOutcome
 from swarmdrill._internal.observe.restart_analysis import Restart
 from swarmdrill._internal.observe.state_markers import ManagerState
 
-# The arguments of StartPosition are: time, Raft id, term, commit index, last index, last term.
+
+def start_position(*, last_index: int, last_term: int = 3, commit: int = 30, time: float = 0) -> StartPosition:
+    """Return the position of a manager that started at `time` in term 3, with a Raft log that ends as given."""
+    return StartPosition(time, raft_id="", term=3, commit=commit, last_index=last_index, last_term=last_term)
+
+
 EQUAL_LOGS = Restart(
-    {name: StartPosition(0, name, 3, 40, 40, 3) for name in ("manager1", "manager2", "manager3")}, None
+    positions={name: start_position(last_index=40, commit=40) for name in ("manager1", "manager2", "manager3")},
+    first_candidate=None,
 )
 
 
 def test_restored_follower_usually_panics_and_the_newest_state_wins() -> None:
-    """manager2 is restored while manager1 leads."""
-    allowed = EQUAL_LOGS.predict_single_restore("manager1", "manager2")
-    assert allowed.usual_outcomes == {StartOutcome(ManagerState.NEWEST, ReplicaFate.PANIC)}
-    assert allowed.possible_outcomes == {
+    prediction = EQUAL_LOGS.predict_single_restore(leader="manager1", restored_manager="manager2")
+    assert prediction.usual_outcomes == {StartOutcome(ManagerState.NEWEST, ReplicaFate.PANIC)}
+    assert prediction.possible_outcomes == {
         StartOutcome(ManagerState.NEWEST, ReplicaFate.PANIC),
         StartOutcome(ManagerState.NEWEST, ReplicaFate.ALIKE),
     }
-    assert "tocommit(41) is out of range [lastIndex(40)]" in allowed.reasoning
+    assert "tocommit(41) is out of range [lastIndex(40)]" in prediction.reasoning
 
 
 def test_restored_leader_usually_causes_no_panic() -> None:
-    allowed = EQUAL_LOGS.predict_single_restore("manager1", "manager1")
-    assert allowed.possible_states == {ManagerState.NEWEST}
-    assert StartOutcome(ManagerState.NEWEST, ReplicaFate.PANIC) not in allowed.usual_outcomes
+    prediction = EQUAL_LOGS.predict_single_restore(leader="manager1", restored_manager="manager1")
+    assert prediction.possible_states == {ManagerState.NEWEST}
+    assert StartOutcome(ManagerState.NEWEST, ReplicaFate.PANIC) not in prediction.usual_outcomes
 
 
 def test_last_index_and_term_classify_a_manager_as_newest_or_old() -> None:
-    newest = LogBuilder().entries(3, range(1, 41)).read()
-    log_ends = {"one": (41, 3), "two": (40, 3), "three": (39, 3), "four": (50, 2)}
-    positions = {name: StartPosition(0, name, 3, 30, index, term) for name, (index, term) in log_ends.items()}
-    expected = {
-        "one": ManagerState.NEWEST,
-        "two": ManagerState.NEWEST,
-        "three": ManagerState.OLD,
-        "four": ManagerState.OLD,
+    newest_log = LogBuilder().entries(3, range(1, 41)).read()  # ends at index 40 in term 3
+    positions = {
+        "longer": start_position(last_index=41),
+        "equal": start_position(last_index=40),
+        "shorter": start_position(last_index=39),
+        "longer in an older term": start_position(last_index=50, last_term=2),
     }
-    assert Restart(positions, None).states_by_manager(newest) == expected
+    assert Restart(positions, first_candidate=None).states_by_manager(newest_log) == {
+        "longer": ManagerState.NEWEST,
+        "equal": ManagerState.NEWEST,
+        "shorter": ManagerState.OLD,
+        "longer in an older term": ManagerState.OLD,
+    }
 
 
 @pytest.mark.parametrize(
-    ("times", "expected"),
-    [
-        ((10.0, 10.2, 11.0), "at the same time"),
-        ((11.6, 10.2, 11.0), "1.5 s after"),
-        ((9.0, 10.2, 11.0), "1.0 s before"),
-    ],
+    ("start_time", "expected"), [(10.0, "at the same time"), (11.6, "1.5 s after"), (9.0, "1.0 s before")]
 )
-def test_factors_record_when_the_manager_with_the_newest_log_started(times: tuple[float, ...], expected: str) -> None:
-    """`times` are the managers' start times. The first manager has the newest log."""
-    positions = {str(time): StartPosition(time, "", 3, 30, 30, 3) for time in times}
-    positions[str(times[0])] = StartPosition(times[0], "", 3, 30, 40, 3)
-    factors = Restart(positions, str(times[0])).trial_factors(dict.fromkeys(positions, ManagerState.OLD))
+def test_factors_record_when_the_manager_with_the_newest_log_started(start_time: float, expected: str) -> None:
+    """Its start is compared with the earliest start of the others, at 10.2, and the difference is rounded to 0.5 s."""
+    positions = {
+        "newest": start_position(last_index=40, time=start_time),
+        "old, early": start_position(last_index=30, time=10.2),
+        "old, late": start_position(last_index=30, time=11.0),
+    }
+    factors = Restart(positions, first_candidate="newest").trial_factors(dict.fromkeys(positions, ManagerState.OLD))
     assert factors["Raft began on the newest log"] == expected
 
 

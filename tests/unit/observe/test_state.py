@@ -4,7 +4,6 @@
 selects objects by `kind/name`.
 """
 
-import copy
 import json
 
 import pytest
@@ -37,13 +36,14 @@ def swarm() -> SampleSwarm:
 
 @pytest.fixture
 def state(swarm: SampleSwarm, fake_engine: FakeEngine) -> ClusterState:
+    """The state of the sample swarm before the test changes it."""
     return read_cluster_state(swarm.tell(fake_engine))
 
 
 class TestReading:
     """Reading retries if an object disappears or there is no leader."""
 
-    gone = "Error response from daemon: network k0 not found"
+    NOT_FOUND = "Error response from daemon: network k0 not found"
 
     def test_every_object_is_read(self, state: ClusterState) -> None:
         assert [(str(each), each.id) for each in state.objects] == [
@@ -80,7 +80,7 @@ class TestReading:
         swarm.configs[0]["Spec"]["Data"] = "/w=="
         assert read_cluster_state(swarm.tell(fake_engine)).beginning("config/")[0].fields["Spec"]["Data"] == "/w=="
 
-    @pytest.mark.parametrize("stderr", [gone, LEADERLESS])
+    @pytest.mark.parametrize("stderr", [NOT_FOUND, LEADERLESS], ids=["object removed", "no leader"])
     def test_transient_errors_are_retried(self, state: ClusterState, fake_engine: FakeEngine, stderr: str) -> None:
         fake_engine.fails(stderr, times=2)
         assert read_cluster_state(fake_engine) == state
@@ -93,7 +93,7 @@ class TestReading:
         assert read_cluster_state(fake_engine) == state
 
     def test_persistent_error_times_out(self, state: ClusterState, fake_engine: FakeEngine) -> None:
-        fake_engine.fails(self.gone)
+        fake_engine.fails(self.NOT_FOUND)
         with pytest.raises(ConditionNotMet, match="the state cannot be read in full: network k0 not found"):
             read_cluster_state(fake_engine)
         with pytest.raises(ConditionNotMet, match="network k0 not found"):
@@ -132,11 +132,11 @@ class TestWaitForSameState:
     ) -> None:
         swarm.nodes[1]["Description"]["Engine"]["EngineVersion"] = "28.5.2"
 
-        def part(whole: ClusterState) -> ClusterState:
+        def without_versions(whole: ClusterState) -> ClusterState:
             return whole.without(VERSION_SPECIFIC_FIELDS)
 
         assert wait_for_same_state(swarm.tell(fake_engine), state) != state
-        assert wait_for_same_state(fake_engine, part(state), part) == part(state)
+        assert wait_for_same_state(fake_engine, without_versions(state), without_versions) == without_versions(state)
 
 
 class TestWaitUntilDetected:
@@ -154,32 +154,37 @@ class TestObjectsWithTheSameName:
     """Objects with the same name do not hide each other's loss or change."""
 
     @pytest.fixture
-    def twins(self, swarm: SampleSwarm, fake_engine: FakeEngine) -> ClusterState:
+    def state_with_duplicates(self, swarm: SampleSwarm, fake_engine: FakeEngine) -> ClusterState:
+        """The state after adding a second network called mesh, and a second node called manager2."""
         swarm.networks.append({**network(), "Id": "k2"})
         swarm.nodes.append(node("n3", "manager2", "10.213.0.13"))
         return read_cluster_state(swarm.tell(fake_engine))
 
-    def test_both_are_read(self, twins: ClusterState) -> None:
-        assert [each.id for each in twins.beginning("network/mesh")] == ["k1", "k2"]
-        assert [each.id for each in twins.beginning("node/manager2")] == ["n2", "n3"]
+    def test_both_are_read(self, state_with_duplicates: ClusterState) -> None:
+        assert [each.id for each in state_with_duplicates.beginning("network/mesh")] == ["k1", "k2"]
+        assert [each.id for each in state_with_duplicates.beginning("node/manager2")] == ["n2", "n3"]
 
     @pytest.mark.parametrize("lost", [0, 1])
     def test_loss_of_one_is_reported(
-        self, swarm: SampleSwarm, twins: ClusterState, fake_engine: FakeEngine, lost: int
+        self, swarm: SampleSwarm, state_with_duplicates: ClusterState, fake_engine: FakeEngine, lost: int
     ) -> None:
         del swarm.networks[lost]
-        assert describe_differences(twins, read_cluster_state(swarm.tell(fake_engine))) == (
+        assert describe_differences(state_with_duplicates, read_cluster_state(swarm.tell(fake_engine))) == (
             f"lost network/mesh (k{lost + 1})",
         )
 
-    def test_change_of_one_is_reported(self, swarm: SampleSwarm, twins: ClusterState, fake_engine: FakeEngine) -> None:
+    def test_change_of_one_is_reported(
+        self, swarm: SampleSwarm, state_with_duplicates: ClusterState, fake_engine: FakeEngine
+    ) -> None:
         swarm.nodes[2]["Spec"]["Availability"] = "pause"
-        assert describe_differences(twins, read_cluster_state(swarm.tell(fake_engine))) == (
+        assert describe_differences(state_with_duplicates, read_cluster_state(swarm.tell(fake_engine))) == (
             "node/manager2 Spec.Availability: was active, is pause",
         )
 
-    def test_new_one_is_reported(self, swarm: SampleSwarm, state: ClusterState, twins: ClusterState) -> None:
-        assert describe_differences(state, twins) == ("new network/mesh (k2)", "new node/manager2 (n3)")
+    def test_new_one_is_reported(
+        self, swarm: SampleSwarm, state: ClusterState, state_with_duplicates: ClusterState
+    ) -> None:
+        assert describe_differences(state, state_with_duplicates) == ("new network/mesh (k2)", "new node/manager2 (n3)")
 
 
 class TestChanges:
@@ -193,8 +198,8 @@ class TestChanges:
         monkeypatch.setattr(trace, "TRACE", trace.Trace())
         events: list[Event] = []
         trace.TRACE.subscribe(events.append)
-        long = "x" * 300
-        swarm.networks[0] |= {"Attachable": False, "Internal": False, "Labels": {"layer": long}, "Scope": "local"}
+        long_label = "x" * 300
+        swarm.networks[0] |= {"Attachable": False, "Internal": False, "Labels": {"layer": long_label}, "Scope": "local"}
         swarm.secrets.clear()
         after = read_cluster_state(swarm.tell(fake_engine))
         line = summarize_changes(state, after)
@@ -204,7 +209,7 @@ class TestChanges:
         assert observation.text.splitlines() == [
             "network/mesh Attachable: was true, is false",
             "network/mesh Internal: was true, is false",
-            f"network/mesh Labels.layer: was data, is {long}",
+            f"network/mesh Labels.layer: was data, is {long_label}",
             "network/mesh Scope: was swarm, is local",
             "lost secret/pw (p1)",
         ]
@@ -229,30 +234,37 @@ class TestQueries:
         assert read_cluster_state(swarm.tell(fake_engine)).vxlan_ids() == ("4097", "4097", "none")
         assert VXLAN in network()["Options"]
 
-    def test_excluding_members_ignores_only_their_status_and_tasks(
+
+class TestExcludedMembers:
+    """`without_members` ignores the status and the tasks of the named nodes, and nothing else."""
+
+    def test_status_of_an_excluded_node_is_ignored(
         self, swarm: SampleSwarm, state: ClusterState, fake_engine: FakeEngine
     ) -> None:
-        before = copy.deepcopy(swarm)
-        # The status of the excluded node is ignored.
-        swarm.nodes[1]["Status"]["State"] = "unknown"
-        del swarm.nodes[1]["ManagerStatus"]
+        _, manager2 = swarm.nodes
+        manager2["Status"]["State"] = "unknown"
+        del manager2["ManagerStatus"]
         after = read_cluster_state(swarm.tell(fake_engine))
         assert after.without_members(["manager2"]) == state.without_members(["manager2"])
-        # Its labels and the status of other nodes are still compared.
-        swarm.nodes[1]["Spec"]["Labels"] = {}
-        swarm.nodes[0]["Status"]["State"] = "down"
-        differences = describe_differences(
-            state.without_members(["manager2"]),
-            read_cluster_state(swarm.tell(fake_engine)).without_members(["manager2"]),
-        )
-        assert differences == (
+
+    def test_its_labels_and_the_status_of_other_nodes_are_compared(
+        self, swarm: SampleSwarm, state: ClusterState, fake_engine: FakeEngine
+    ) -> None:
+        manager1, manager2 = swarm.nodes
+        manager2["Status"]["State"] = "unknown"
+        del manager2["ManagerStatus"]
+        manager2["Spec"]["Labels"] = {}
+        manager1["Status"]["State"] = "down"
+        after = read_cluster_state(swarm.tell(fake_engine))
+        assert describe_differences(state.without_members(["manager2"]), after.without_members(["manager2"])) == (
             "node/manager1 Status.State: was ready, is down",
             'node/manager2 Spec.Labels: was {"zone": "north"}, is nothing',
         )
-        # A global task on the excluded node is ignored.
-        before.tasks[1] |= {"Slot": "", "NodeID": "n2"}
-        with_task = read_cluster_state(before.tell(fake_engine)).without_members(["manager2"])
-        assert with_task.beginning("service/")[0].fields["Tasks"] == {"1": "running"}
+
+    def test_global_task_on_an_excluded_node_is_ignored(self, swarm: SampleSwarm, fake_engine: FakeEngine) -> None:
+        swarm.tasks[1] |= {"Slot": "", "NodeID": "n2"}  # the second replica becomes a global task on manager2
+        (service,) = read_cluster_state(swarm.tell(fake_engine)).without_members(["manager2"]).beginning("service/")
+        assert service.fields["Tasks"] == {"1": "running"}
 
 
 def test_field_with_dots_in_its_name_can_be_ignored(state: ClusterState) -> None:
@@ -264,7 +276,8 @@ def test_recreated_object_is_equal_if_its_id_is_ignored(
     swarm: SampleSwarm, state: ClusterState, fake_engine: FakeEngine
 ) -> None:
     swarm.secrets[0]["ID"] = "p2"
-    recreated, ids = read_cluster_state(swarm.tell(fake_engine)), [Field("secret", "ID", "is another one")]
+    recreated = read_cluster_state(swarm.tell(fake_engine))
+    id_fields = [Field("secret", "ID", "is another one")]
     assert recreated != state
-    assert recreated.without(ids) == state.without(ids)
-    assert describe_differences(state.without(ids), recreated.without(ids)) == ()
+    assert recreated.without(id_fields) == state.without(id_fields)
+    assert describe_differences(state.without(id_fields), recreated.without(id_fields)) == ()

@@ -1,27 +1,37 @@
 """Classification of why a task's container exited, from the engine's records."""
 
-from unittest.mock import Mock
-
 import pytest
 
+from fakes.cluster import machine
+from swarmdrill._internal.lab.machines.ssh import CommandResult
 from swarmdrill._internal.observe.tasks import _parse_container
 
 # Unix times of the engine's start: before the container started, and after it exited.
-LONG_AGO, LATER = 1, 4_000_000_000
+BEFORE_START, AFTER_EXIT = 1, 4_000_000_000
 
 
 @pytest.mark.parametrize(
     ("exit_code", "was_stopped", "failed_checks", "engine_started", "ending"),
     [
-        (0, False, 0, LONG_AGO, "completed"),
-        (0, False, 1, LONG_AGO, "completed"),
-        (1, False, 0, LONG_AGO, "other"),
-        (0, True, 0, LONG_AGO, "other"),
-        (0, True, 2, LONG_AGO, "unhealthy"),
-        (0, True, 2, LATER, "interrupted"),
+        (0, False, 0, BEFORE_START, "completed"),
+        (0, False, 1, BEFORE_START, "completed"),
+        (1, False, 0, BEFORE_START, "other"),
+        (0, True, 0, BEFORE_START, "other"),
+        (0, True, 2, BEFORE_START, "unhealthy"),
+        (0, True, 2, AFTER_EXIT, "interrupted"),
+    ],
+    ids=[
+        "exit 0",
+        "exit 0 despite a failed health check",
+        "exit 1",
+        "stopped while healthy",
+        "stopped while unhealthy",
+        "went down with its engine",
     ],
 )
-def test_exited_container_is_classified(exit_code, was_stopped, failed_checks, engine_started, ending):
+def test_exited_container_is_classified(
+    exit_code: int, was_stopped: bool, failed_checks: int, engine_started: int, ending: str
+) -> None:
     labels = {"task.name": "api.1.t", "service.name": "api", "task.id": "t"}
     inspected = {
         "Config": {"Labels": {f"com.docker.swarm.{key}": value for key, value in labels.items()}},
@@ -37,5 +47,6 @@ def test_exited_container_is_classified(exit_code, was_stopped, failed_checks, e
         },
     }
     # The machine prints grep's status (1 if the container was stopped manually), then the time of the engine's start.
-    machine = Mock(**{"shell.quietly.return_value": f"{int(was_stopped)}\n{engine_started}\n"})
-    assert _parse_container(machine, inspected, clock_offset=0).exit_reason == ending
+    output = f"{int(was_stopped)}\n{engine_started}\n"
+    worker = machine("worker1", run=lambda _: CommandResult(0, output, "", 0.0))
+    assert _parse_container(worker, inspected, clock_offset=0).exit_reason == ending

@@ -106,7 +106,6 @@ def treat_crash_as_failure() -> Iterator[None]:
 
 
 def third_party_assertion_error(problem: BaseException) -> HarnessError:
-    """Return the error for an assertion that failed in a library or another installed package."""
     return HarnessError(
         message(
             "an assertion failed outside the scenario: {problem} ({place}); in your own package, use `expect` or "
@@ -142,25 +141,25 @@ def _judge(claims: tuple[str, ...], expected: Message, observed: Message, outcom
     _record_verdict(claims, expected, observed, outcome)
     if outcome is Outcome.UNKNOWN:
         return
-    surprising = [id_ for id_ in claims if expected_claim_outcome(id_) not in (outcome, Outcome.VARIED)]
+    unexpected_claims = [id_ for id_ in claims if expected_claim_outcome(id_) not in (outcome, Outcome.VARIED)]
     evidence = message("Expected: {expected}. Observed: {observed}", expected=expected, observed=observed)
     if not claims and outcome is Outcome.REFUTED:
         raise _record_unexpected_verdict(ClaimRefuted(evidence))
-    if not surprising:
+    if not unexpected_claims:
         return
-    surprise = message("{claims:,} {outcome}. {evidence}", claims=surprising, outcome=outcome, evidence=evidence)
+    text = message("{claims:,} {outcome}. {evidence}", claims=unexpected_claims, outcome=outcome, evidence=evidence)
     if outcome is Outcome.REFUTED:
-        raise _record_unexpected_verdict(ClaimRefuted(surprise))
-    error = _record_unexpected_verdict(ClaimUnexpectedlyHeld(surprise))
+        raise _record_unexpected_verdict(ClaimRefuted(text))
+    error = _record_unexpected_verdict(ClaimUnexpectedlyHeld(text))
     if _judgement.get(None) is None:  # outside a scenario, nothing would raise it later
         raise error
 
 
-def _record_unexpected_verdict(surprise: VerdictError) -> VerdictError:
+def _record_unexpected_verdict(error: VerdictError) -> VerdictError:
     """Store and return the error, so that it fails the scenario at its end even if the scenario catches it."""
     if (judgement := _judgement.get(None)) is not None:
-        judgement.unexpected_verdicts.append(surprise)
-    return surprise
+        judgement.unexpected_verdicts.append(error)
+    return error
 
 
 def _record_verdict(claims: tuple[str, ...], expected: Message, observed: Message, outcome: Outcome) -> None:
@@ -202,8 +201,9 @@ def check_lab_if_negative(result: tuple[bool, Message]) -> tuple[bool, Message]:
 
     Use it where a scenario continues either way. Raises LabBroken if the check finds the lab unhealthy.
     """
-    if not result[0]:
-        require_conclusive_result(result[1])
+    succeeded, evidence = result
+    if not succeeded:
+        require_conclusive_result(evidence)
     return result
 
 

@@ -40,8 +40,9 @@ def find_panics(log: str) -> tuple[str, ...]:
 
 def poll_start_outcome(machine: Machine, mark: LogMark) -> Answer[EngineStartResult]:
     """Return `Done` once the engine has panicked since `mark`, reports a swarm error, or is a ready manager."""
-    alive, panics = bool(dockerd_pids(machine)), find_panics(mark.on(machine))
-    if not alive:
+    is_running = bool(dockerd_pids(machine))
+    panics = find_panics(mark.on(machine))
+    if not is_running:
         if panics:
             return Done(EngineStartResult(panic=panics[-1]))
         return NotYet(message("Docker is not running on {machine}", machine=machine))
@@ -49,7 +50,6 @@ def poll_start_outcome(machine: Machine, mark: LogMark) -> Answer[EngineStartRes
     if state.matches("error"):
         return Done(EngineStartResult(error=state.describe()))
     view = read_manager_view(machine.engine)
-    # `has_well`: there is a leader, and this node is ready and reachable.
     return Done(EngineStartResult()) if view.has_well(machine.name) else NotYet(view.describe())
 
 

@@ -82,23 +82,23 @@ def read_health(cluster: Cluster, deliberate_faults: Collection[MachineFault] = 
 
     The faults that the scenario injected (`Machine.taken`) and `deliberate_faults` are marked as intended.
     """
-    powered = [each for each in cluster.machines if InjectedFault.POWER not in each.taken]
+    powered_on = [each for each in cluster.machines if InjectedFault.POWER not in each.taken]
 
     def read(machine: Machine) -> MachineHealth:
         injected = [_AS_MACHINE_FAULT[each] for each in machine.taken]
         faults = frozenset({*deliberate_faults, *injected})
         try:
-            health = _read_machine_health(machine, [each.address for each in powered if each != machine])
+            health = _read_machine_health(machine, [each.address for each in powered_on if each != machine])
         except LabBroken as problem:
             return MachineHealth(machine.name, faults, unreachable=summarize_error(problem))
         return replace(health, intended=faults, missing_image=health.missing_image if cluster.brings_workload else "")
 
-    return LabHealth(tuple(cluster.on_each(read, powered).values()))
+    return LabHealth(tuple(cluster.on_each(read, powered_on).values()))
 
 
-def _read_machine_health(machine: Machine, others: Sequence[str]) -> MachineHealth:
-    """Run `_HEALTH_SCRIPT` and parse its output. `others` are the addresses that the machine should reach."""
-    script = f"others='{' '.join(others)}'{_HEALTH_SCRIPT}"
+def _read_machine_health(machine: Machine, peer_addresses: Sequence[str]) -> MachineHealth:
+    """Run `_HEALTH_SCRIPT` and parse its output. The machine should reach all `peer_addresses`."""
+    script = f"others='{' '.join(peer_addresses)}'{_HEALTH_SCRIPT}"
     before = time.time()
     result = machine.run(script, why=message("check the lab's health"), timeout=COMMAND_SECONDS)
     after = time.time()

@@ -44,14 +44,14 @@ def find_engine_crashes(cluster: Cluster, problem: LabBroken) -> Message:
     Raises LabBroken if an engine's log cannot be read.
     """
     # An engine that the scenario stopped or killed has not crashed.
-    untouched = {each.name: each for each in cluster.machines if InjectedFault.ENGINE not in each.taken}
+    unstopped_machines = {each.name: each for each in cluster.machines if InjectedFault.ENGINE not in each.taken}
     crashes = []
     for cause in problem.causes.values() if isinstance(problem, MachineErrors) else [problem]:
-        if not isinstance(cause, DaemonSilent) or cause.machine not in untouched:
+        if not isinstance(cause, DaemonSilent) or cause.machine not in unstopped_machines:
             return NO_MESSAGE
-        machine = untouched[cause.machine]
-        # Take the logs of the engine's last two runs. The empty string stands in for a missing earlier one.
-        *_, previous_log, latest_log = "", *machine.engine_log(0).split(STARTUP_LINE)
+        machine = unstopped_machines[cause.machine]
+        *earlier_logs, latest_log = machine.engine_log(0).split(STARTUP_LINE)  # one log for each run of the engine
+        previous_log = earlier_logs[-1] if earlier_logs else ""
         # Socket activation restarts the engine on the next request, so the crash may be in the previous run. Look there
         # if the latest run has no fatal line and the connection was refused or closed (`is_gone`).
         engine_exit = classify_exit(latest_log)

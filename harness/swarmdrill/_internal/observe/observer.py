@@ -59,7 +59,7 @@ _IGNORED_FIELDS = (
     Field("node", "Status", "is compared by who is a member"),
     Field("node", "Description", "is the machine's, which may be a new one"),
 )
-# Prints one line each: the time, whether dockerd runs, whether a Raft log exists, and the path of a state directory
+# Prints one line each: the time, 0 if dockerd runs, 0 if a Raft log (WAL) exists, and the path of a state directory
 # nested in the real one. The node certificate follows.
 _HOST_SCRIPT = f"""
 echo "${{EPOCHREALTIME/,/.}}"
@@ -85,11 +85,11 @@ def read_user_objects(manager: Machine) -> ClusterState:
 def read_node_ids(cluster: Cluster) -> Mapping[str, str]:
     """Return the node id in each machine's certificate, for the machines that have one."""
     command = f"cat {FIND_DATA_ROOT}/swarm/{identity.CERTIFICATE_FILE} 2>/dev/null || true"
-    node_ids = cluster.on_each(lambda machine: _node_id(machine.shell.quietly(command)), cluster.machines)
+    node_ids = cluster.on_each(lambda machine: _parse_node_id(machine.shell.quietly(command)), cluster.machines)
     return {name: id_ for name, id_ in node_ids.items() if id_}
 
 
-def _node_id(certificate: str) -> str:
+def _parse_node_id(certificate: str) -> str:
     try:
         return identity.read_identity(certificate.encode()).node_id
     except identity.PARSE_ERRORS:
@@ -110,15 +110,16 @@ def _read_machine(machine: Machine) -> _MachineStatus:
     is_manager = machine.node.role == "manager"
     try:
         before = time.time()
-        clock, running_status, log_status, nested, certificate = machine.shell.quietly(_HOST_SCRIPT).split("\n", 4)
+        clock, dockerd_status, wal_status, nested, certificate = machine.shell.quietly(_HOST_SCRIPT).split("\n", 4)
         # The offset is 0 if the machine's time lies between the start and the end of the call.
         offset = float(clock) - min(max(float(clock), before), time.time())
-        host = MachineReport(is_manager, running=running_status == "0", node_id=_node_id(certificate), nested=nested)
+        node_id = _parse_node_id(certificate)
+        host = MachineReport(is_manager, running=dockerd_status == "0", node_id=node_id, nested=nested)
         view = read_manager_view(machine.engine) if is_manager and host.running else ManagerView(machine.name)
     except LabBroken as problem:
         return _MachineStatus(MachineReport(is_manager, running=None, error=summarize_error(problem)))
     host = replace(host, leader=next((node.id for node in view.nodes if node.leader), ""), error=view.error)
-    return _MachineStatus(host, view.nodes, offset, has_raft_log=log_status == "0")
+    return _MachineStatus(host, view.nodes, offset, has_raft_log=wal_status == "0")
 
 
 @dataclass
@@ -136,7 +137,7 @@ class SchedulingTest:
         if nodes.keys() <= self._passed_nodes:
             return ""
         try:
-            tasks = self._tasks(manager)
+            tasks = self._list_tasks(manager)
         except DaemonError as problem:
             return short_error(problem.stderr)
         self._passed_nodes |= {each["NodeID"] for each in tasks if each["Status"]["State"] == "complete"}
@@ -148,7 +149,7 @@ class SchedulingTest:
         error = next(filter(None, errors), message("the task has not started"))
         return message("{machine}: {line}", machine=nodes[pending[0]], line=error)
 
-    def _tasks(self, manager: Machine) -> Sequence[Document]:
+    def _list_tasks(self, manager: Machine) -> Sequence[Document]:
         """Return the test service's tasks, after creating the service if it does not exist yet."""
         why = message("test that a new task can be scheduled")
         if not self._is_created:
@@ -213,10 +214,11 @@ class Observer:
             # None marks the registry as not read yet; `add_details` reads it.
             observation = replace(self._read_membership(), registry=None if self.read_registry else {})
             if observation.leader:
-                by_name = self._read_section("services", partial(self._read_services, observation))
-                observation = replace(observation, services=by_name)
+                summaries = self._read_section("services", partial(self._read_services, observation))
+                observation = replace(observation, services=summaries)
             if observation.services is not None:
-                ids = {each.name: observation.hosts[each.name].node_id for each in self._answering(observation)}
+                machines = self._responsive_machines(observation)
+                ids = {each.name: observation.hosts[each.name].node_id for each in machines}
                 observation = replace(observation, unmanaged=self.task_reader.unmanaged_containers(ids, self._tasks))
             if observation.leader and not self.read_only:
                 leader = self.cluster.machine(observation.leader)
@@ -226,8 +228,7 @@ class Observer:
             probes = self._read_section("probes", self.read_probes)
             return replace(observation, probes=probes, unread=dict(self._read_errors))
 
-    def _answering(self, observation: Observation) -> list[Machine]:
-        """Return the machines whose engines run and report no error."""
+    def _responsive_machines(self, observation: Observation) -> list[Machine]:
         hosts = observation.hosts
         return [each for each in self.cluster.machines if hosts[each.name].running and not hosts[each.name].error]
 
@@ -237,18 +238,18 @@ class Observer:
             return basics
         leader = self.cluster.machine(basics.leader)
         with trace.hiding_command_output(), trace.polling():
-            basics = replace(basics, raft=self._read_section("raft", partial(self._compare_logs, basics)))
+            result = replace(basics, raft=self._read_section("raft", partial(self._compare_logs, basics)))
             if self.probe_service:
-                basics = replace(
-                    basics,
+                result = replace(
+                    result,
                     state=self._read_section("state", lambda: read_user_objects(leader).without(self.ignored_fields)),
-                    marks=self._read_section("marks", partial(_marker_configs, leader)),
+                    marks=self._read_section("marks", partial(_list_marker_configs, leader)),
                     unrestored=self._read_section("unrestored", self.read_unrestored) or {},
                     registry=self._read_section("registry", self.read_registry) if self.read_registry else {},
                 )
-                basics = self._test_workload(basics, self.probe_service)
-                basics = replace(basics, data=self._read_section("data", partial(self.read_data, basics)))
-        return replace(basics, unread=dict(self._read_errors))
+                result = self._test_workload(result, self.probe_service)
+                result = replace(result, data=self._read_section("data", partial(self.read_data, result)))
+        return replace(result, unread=dict(self._read_errors))
 
     def _read_section(self, section: str, read: Callable[[], T]) -> T | None:
         """Return `read()`, or None after recording why the section could not be read."""
@@ -292,19 +293,20 @@ class Observer:
         def read_containers(machine: Machine) -> list[Container]:
             return self.task_reader.read_running_containers(machine, self._machines[machine.name].clock_offset)
 
-        running = self.cluster.on_each(read_containers, self._answering(observation))
+        running = self.cluster.on_each(read_containers, self._responsive_machines(observation))
         self._running_containers = [each for containers in running.values() for each in containers]
-        by_name = {}
-        for each in self._services:
-            name, tasks = each["Spec"]["Name"], [task for task in self._tasks if task["ServiceID"] == each["ID"]]
+        summaries = {}
+        for service in self._services:
+            name = service["Spec"]["Name"]
+            tasks = [task for task in self._tasks if task["ServiceID"] == service["ID"]]
             if name == PROBE_SERVICE or not name.startswith(OWN_PREFIX):
-                by_name[name] = self.task_reader.summarize_service(
-                    each["Spec"], tasks, self._running_containers, self.started_at, self._created_at
+                summaries[name] = self.task_reader.summarize_service(
+                    service["Spec"], tasks, self._running_containers, self.started_at, self._created_at
                 )
-        if self.recreate_probe_service and PROBE_SERVICE not in by_name:
+        if self.recreate_probe_service and PROBE_SERVICE not in summaries:
             engine.docker("network", "create", "--driver=overlay", PROBE_SERVICE, why=why)  # it may still exist
             services.create(leader, PROBE_SERVICE, everywhere=True, networks=[PROBE_SERVICE])
-        return by_name
+        return summaries
 
     def _test_workload(self, observation: Observation, probe: ProbeService) -> Observation:
         """Add the mounted secrets, service discovery and network paths of the eligible nodes to `observation`."""
@@ -321,7 +323,7 @@ class Observer:
         contents = self._read_section("contents", partial(hash_mounted_files, eligible, running, self._tasks))
         paths = None
         # Routes spread by the same gossip as names, so traffic cannot work before discovery does.
-        if discovery == "":
+        if discovery == "":  # tested, and no problem found
             paths = self._read_section("paths", partial(self._test_traffic, observation, eligible, running))
         return replace(observation, contents=contents, discovery=discovery, paths=paths)
 
@@ -349,7 +351,7 @@ class Observer:
         return "" if comparison.alike else comparison.describe()
 
 
-def _marker_configs(manager: Machine) -> tuple[str, ...]:
+def _list_marker_configs(manager: Machine) -> tuple[str, ...]:
     """Return the names of the configs that the drill created to detect lost writes."""
     configs = list_object_names(manager.engine, "config")
     return tuple(sorted(name for name in configs if name.startswith(f"{OWN_PREFIX}mark-")))

@@ -10,10 +10,9 @@ DATA_PATH_PORT = 4789
 
 
 def listening_ports(machine: Machine) -> frozenset[int]:
-    """Return the TCP ports that are listening on the machine."""
     result = machine.run("ss --listening --tcp --numeric --no-header", why=message("list the listening ports"))
-    # State, queues, and then the local address: `LISTEN 0 4096 *:2377 *:*` (ss(8)).
-    return frozenset(int(line.split()[3].rpartition(":")[2]) for line in result.stdout.splitlines())
+    addresses = (line.split()[3] for line in result.stdout.splitlines())  # as in `LISTEN 0 4096 *:2377 *:*` (ss(8))
+    return frozenset(int(address.split(":")[-1]) for address in addresses)
 
 
 def data_path_port(machine: Machine) -> int:

@@ -26,8 +26,7 @@ from swarmdrill._internal.lab.workload.objects import create_config_with_retry
 from swarmdrill._internal.observe.assertions import expect
 
 LOG_MATCH_SECONDS = 30
-# A read can catch a record half-written.
-_READ_ATTEMPTS = 3
+_READ_ATTEMPTS = 3  # a read can catch a record half-written
 
 
 @dataclass(frozen=True)
@@ -96,9 +95,9 @@ def read_raft_log(machine: Machine, directory: str = SWARM_DIR) -> RaftLog:
 def compare_logs(cluster: Cluster, leader: Machine, managers: Sequence[Machine]) -> LogComparison:
     """Compare the managers' logs with the leader's, which is read before and after them because it keeps growing."""
     before = read_raft_log(leader)
-    logs = cluster.on_each(read_raft_log, [machine for machine in managers if machine != leader])
+    follower_logs = cluster.on_each(read_raft_log, [machine for machine in managers if machine != leader])
     after = read_raft_log(leader)
-    logs = {machine.name: logs.get(machine.name, after) for machine in managers}
+    logs = {machine.name: follower_logs.get(machine.name, after) for machine in managers}
     fates = {
         name: ReplicaFate.ALIKE if name == leader.name else compare_with_leader(log, before, after)
         for name, log in logs.items()
@@ -156,7 +155,8 @@ def expect_newest(cluster: Cluster, newest: RaftLog) -> LogComparison:
     and LabBroken if the lab is unhealthy.
     """
     comparison = compare_settled_logs(cluster)
-    evidence, has_newest = comparison.describe(), comparison.all_continue(newest)
+    evidence = comparison.describe()
+    has_newest = comparison.all_continue(newest)
     expect(("D6",), message("every manager's own log has all of the newest state"), holds=has_newest, observed=evidence)
     expect_matching_logs(comparison)
     return comparison
@@ -167,7 +167,8 @@ def expect_matching_logs(comparison: LogComparison) -> None:
 
     Raises ClaimRefuted, for no particular claim, if a log neither matches the leader's nor is merely behind it.
     """
-    evidence, is_acceptable = comparison.describe(), comparison.fate in (ReplicaFate.ALIKE, ReplicaFate.FROZEN)
+    evidence = comparison.describe()
+    is_acceptable = comparison.fate in (ReplicaFate.ALIKE, ReplicaFate.FROZEN)
     what = message("every manager's log matches the leader's or is only behind it")
     expect((), what, holds=is_acceptable, observed=evidence)
     expect(("R2",), message("all managers hold the same log"), holds=comparison.alike, observed=evidence)
@@ -192,9 +193,8 @@ def wait_for_replicated_log(cluster: Cluster) -> RaftLog:
 
     These entries survive on every manager even if all stop at once. Raises ConditionNotMet after 30 s (scaled).
     """
-    leader = cluster.leader()
     what = message("all managers hold the same log")
-    return cluster.wait(what, partial(_poll_logs_match, cluster, leader), seconds=LOG_MATCH_SECONDS)
+    return cluster.wait(what, partial(_poll_logs_match, cluster, cluster.leader()), seconds=LOG_MATCH_SECONDS)
 
 
 def _poll_logs_match(cluster: Cluster, leader: Machine) -> Answer[RaftLog]:

@@ -1,6 +1,4 @@
-"""Analyze a restart of all managers: where each one's Raft log ended, which manager first stood for election, and which
-outcomes the Raft model predicts.
-"""
+"""Analyze a restart of all managers from their engine logs, and predict its outcomes with the Raft model."""
 
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
@@ -34,12 +32,10 @@ StateNames = Mapping[str, str]
 
 @dataclass(frozen=True)
 class Restart:
-    """One restart of all managers: each manager's Raft log position at its last start, each manager's election events,
-    and the name of the manager that first stood for election.
-    """
+    """One restart of all managers. The mappings are by manager name."""
 
-    positions: Mapping[str, StartPosition]
-    first_candidate: str | None
+    positions: Mapping[str, StartPosition]  # where the Raft log ended at the manager's last start
+    first_candidate: str | None  # the manager that first stood for election
     elections: Mapping[str, Sequence[ElectionEvent]] = field(default_factory=dict)
 
     def format_timeline(self, newest_log: RaftLog, *leaders: str) -> str:
@@ -71,8 +67,8 @@ class Restart:
         advanced = replace(leader_log, last_index=leader_log.last_index + 1, commit=leader_log.last_index + 1)
         restored = replace(logs[restored_manager], state_name=ManagerState.OLD)
         logs = dict.fromkeys(logs, advanced) | {restored_manager: restored}
-        # The last argument is the index up to which the leader believes that the manager's log matches its own.
-        return predict_live_restore(logs, leader, [restored_manager], {restored_manager: advanced.last_index})
+        acknowledged_indexes = {restored_manager: advanced.last_index}
+        return predict_live_restore(logs, leader, restored=[restored_manager], match_indexes=acknowledged_indexes)
 
     def trial_factors(self, state_names: StateNames) -> Mapping[Message, Message]:
         """Return trial conditions that may explain an outcome: first candidate, start order, gap between logs."""
@@ -90,16 +86,16 @@ class Restart:
 
 
 def _describe_head_start(positions: Collection[StartPosition]) -> Message:
-    """Compare the earliest start among the managers with the newest Raft log to the earliest start among the other
-    managers. Describe the difference, rounded to 0.5 s.
+    """Describe, to 0.5 s, how much earlier the first manager with the newest Raft log started than the first without.
 
     A manager that starts earlier also campaigns that much earlier, because all pick their timeouts the same way.
     """
     newest = max(map(_log_end, positions))
-    older = [position.time for position in positions if _log_end(position) != newest]  # the others' start times
-    if not older:
+    newest_starts = [position.time for position in positions if _log_end(position) == newest]
+    other_starts = [position.time for position in positions if _log_end(position) != newest]
+    if not other_starts:
         return message("as on all others")
-    seconds = round(2 * (min(position.time for position in positions if _log_end(position) == newest) - min(older))) / 2
+    seconds = round(2 * (min(newest_starts) - min(other_starts))) / 2
     if not seconds:
         return message("at the same time")
     if seconds < 0:

@@ -65,18 +65,18 @@ def wait_for_same_state(
     Use it after a restart, when nodes report and tasks are placed gradually. `part` selects the part of the state that
     is compared and returned.
     """
-    last: list[ClusterState] = []  # holds the most recent read, if any
+    reads: list[ClusterState] = []
 
     def is_same(state: ClusterState) -> bool:
-        last[:] = [part(state)]
-        return last[0] == before
+        reads.append(part(state))
+        return reads[-1] == before
 
     try:
         _read_until(engine, is_same)
     except ConditionNotMet:
-        if not last:
+        if not reads:
             raise
-    return last[0]
+    return reads[-1]
 
 
 def _read_until(
@@ -106,9 +106,8 @@ def _read_state(engine: Engine) -> ClusterState:
         objects.append(_parse_object("node", node["Description"].get("Hostname", ""), node))
     task_states = _read_desired_task_states(engine, why)
     for service in listing.inspect_objects(engine, "service", why=why):
-        objects.append(
-            _parse_object("service", service["Spec"]["Name"], {**service, "Tasks": task_states.get(service["ID"])})
-        )
+        with_tasks = {**service, "Tasks": task_states.get(service["ID"])}
+        objects.append(_parse_object("service", service["Spec"]["Name"], with_tasks))
     for kind, endpoint in (("secret", SECRETS), ("config", CONFIGS)):
         documents = engine.listed(endpoint.full_documents, why=why).documents()
         objects += [_parse_object(kind, each["Spec"]["Name"], _decode_data(each)) for each in documents]
@@ -124,8 +123,7 @@ def _read_networks(engine: Engine, why: Message) -> tuple[Any, ...]:
     api/server/router/network, getNetworksList).
     """
     networks = listing.inspect_objects(engine, "network", "--no-trunc", *SWARM_NETWORKS, why=why)
-    # Listing nodes fails without a leader.
-    engine.listed(NODES, why=why).or_raise()
+    engine.listed(NODES, why=why).or_raise()  # fails without a leader
     current_ids = engine.docker("network", "ls", "--quiet", "--no-trunc", *SWARM_NETWORKS, why=why).or_raise().split()
     if {each["Id"] for each in networks} != set(current_ids):
         # The words "no such" make `_try_read` start over.
@@ -182,20 +180,19 @@ def compare_states(before: ClusterState, after: ClusterState) -> tuple[Differenc
     Objects are matched by kind and id, and the rest by name, so that a recreated object is compared with its original.
     """
     changes: list[Difference] = []
-    common_ids = {(each.kind, each.id) for each in before.objects} & {(each.kind, each.id) for each in after.objects}
+    before_ids = {(each.kind, each.id) for each in before.objects}
     after_by_id = {(each.kind, each.id): each for each in after.objects}
-    unmatched = [each for each in after.objects if (each.kind, each.id) not in common_ids]
+    unmatched = [each for each in after.objects if (each.kind, each.id) not in before_ids]
     for original in before.objects:
-        counterpart = after_by_id.get((original.kind, original.id)) or next(
-            (each for each in unmatched if str(each) == str(original)), None
-        )
+        same_name = (each for each in unmatched if str(each) == str(original))
+        counterpart = after_by_id.get((original.kind, original.id)) or next(same_name, None)
         if counterpart in unmatched:
             unmatched.remove(counterpart)
         if counterpart is None:
-            changes.append(Difference(str(original), "", original.id, None))
+            changes.append(Difference(str(original), path="", before=original.id, after=None))
         else:
             changes += find_differences(str(original), original.fields, counterpart.fields)
-    return (*changes, *(Difference(str(each), "", None, each.id) for each in unmatched))
+    return (*changes, *(Difference(str(each), path="", before=None, after=each.id) for each in unmatched))
 
 
 def summarize_changes(before: ClusterState, after: ClusterState) -> Message:

@@ -32,7 +32,6 @@ def list_state_files(machine: Machine) -> tuple[str, ...]:
 
 
 def filter_raft_files(paths: Iterable[str]) -> tuple[str, ...]:
-    """Return the paths that are in the Raft directory, such as WAL segments and snapshots."""
     return tuple(path for path in paths if path.startswith(f"{RAFT_DIRECTORY}/"))
 
 

@@ -115,12 +115,11 @@ def _read_shown_state(cluster: Cluster, machine: Machine) -> ManagerState:
     except ConditionNotMet as problem:
         trace.observe(message("unresponsive manager"), message_from_error(problem))
         return ManagerState.SILENT
-    old, newest = BACKED_UP in names, NEWEST in names
-    if old and newest:
+    if BACKED_UP in names and NEWEST in names:
         return ManagerState.BOTH
-    if old:
+    if BACKED_UP in names:
         return ManagerState.OLD
-    return ManagerState.NEWEST if newest else ManagerState.NEITHER
+    return ManagerState.NEWEST if NEWEST in names else ManagerState.NEITHER
 
 
 def _poll_config_list(machine: Machine) -> Answer[tuple[str, ...]]:

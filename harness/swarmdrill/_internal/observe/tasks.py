@@ -18,7 +18,7 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import CAT_ENGINE_LOGS, Machine
 
 _ALL_CONTAINERS = replace(CONTAINERS.full_documents, resource="/containers/json?all=1")
-_LABEL = "com.docker.swarm."
+_TASK_ID_LABEL, _SERVICE_LABEL = "com.docker.swarm.task.id", "com.docker.swarm.service.name"
 _ENDED_STATES = ("complete", "shutdown", "failed", "rejected", "orphaned", "remove")
 _DEFAULT_GRACE_SECONDS = 10
 # The log line of a fully started engine. A container that exits while this is the latest event was not interrupted.
@@ -67,8 +67,7 @@ class TaskReader:
     # The ids of the tasks that were ever seen failed, and of those ever seen with a health check that had not passed.
     _failed: set[str] = field(default_factory=set)
     _unhealthy: set[str] = field(default_factory=set)
-    # By service name.
-    _longest_run_seconds: dict[str, float] = field(default_factory=dict)
+    _longest_run_seconds: dict[str, float] = field(default_factory=dict)  # by service name
     # Machine -> task id -> service, for every running container, healthy or not.
     _running: dict[str, dict[str, str]] = field(default_factory=dict)
     # By task id: when its container was first seen without a live task (monotonic), and its stop grace period.
@@ -79,21 +78,21 @@ class TaskReader:
         """Return the machine's running, healthy task containers. Raises DaemonError or LabBroken."""
         why = message("list the node's task containers")
         listed = machine.engine.listed(_ALL_CONTAINERS, why=why).documents()
-        of_tasks = (each for each in listed if f"{_LABEL}task.id" in (each["Labels"] or {}))
-        containers = [each for each in of_tasks if each["State"] in ("running", "exited")]
-        labels = (each["Labels"] for each in containers if each["State"] == "running")
-        self._running[machine.name] = {each[f"{_LABEL}task.id"]: each[f"{_LABEL}service.name"] for each in labels}
-        for id_ in [each["Id"] for each in containers if (each["Id"], each["State"]) not in self._inspected_containers]:
-            reply = machine.engine.listed(
-                ListEndpoint(f"container inspect {id_}", f"/containers/{id_}/json", {}), why=why
-            )
-            for each in reply.documents() if reply.done else ():  # it may have been removed meanwhile
-                container = _parse_container(machine, each, clock_offset)
-                self._inspected_containers[each["Id"], each["State"]["Status"]] = container
+        task_containers = (each for each in listed if _TASK_ID_LABEL in (each["Labels"] or {}))
+        containers = [each for each in task_containers if each["State"] in ("running", "exited")]
+        running_labels = (each["Labels"] for each in containers if each["State"] == "running")
+        self._running[machine.name] = {each[_TASK_ID_LABEL]: each[_SERVICE_LABEL] for each in running_labels}
+        new_ids = [each["Id"] for each in containers if (each["Id"], each["State"]) not in self._inspected_containers]
+        for id_ in new_ids:
+            endpoint = ListEndpoint(f"container inspect {id_}", f"/containers/{id_}/json", {})
+            reply = machine.engine.listed(endpoint, why=why)
+            for document in reply.documents() if reply.done else ():  # it may have been removed meanwhile
+                container = _parse_container(machine, document, clock_offset)
+                self._inspected_containers[document["Id"], document["State"]["Status"]] = container
         healthy = [each for each in containers if not re.search("unhealthy|health: starting", each["Status"])]
-        self._unhealthy |= {each["Labels"][f"{_LABEL}task.id"] for each in containers if each not in healthy}
-        running_ids = (each["Id"] for each in healthy if each["State"] == "running")
-        return list(filter(None, (self._inspected_containers.get((id_, "running")) for id_ in running_ids)))
+        self._unhealthy |= {each["Labels"][_TASK_ID_LABEL] for each in containers if each not in healthy}
+        running_keys = ((each["Id"], "running") for each in healthy if each["State"] == "running")
+        return [self._inspected_containers[key] for key in running_keys if key in self._inspected_containers]
 
     def unmanaged_containers(
         self, node_ids: Mapping[str, str], tasks: Sequence[Document]
@@ -137,8 +136,8 @@ class TaskReader:
         crashed = [each for each in recent if each.exit_reason == "other" and each.task_id in self._failed]
         unhealthy = [each for each in recent if each.exit_reason == "unhealthy"]
         errors = [each["Status"].get("Err") for each in sorted(tasks, key=lambda each: each["CreatedAt"], reverse=True)]
-        starting = {each["ID"] for each in scheduled if each["Status"]["State"] == "starting"}
-        if unhealthy or starting & self._unhealthy:
+        starting_ids = {each["ID"] for each in scheduled if each["Status"]["State"] == "starting"}
+        if unhealthy or starting_ids & self._unhealthy:
             errors.insert(0, message("its health check has not passed"))
         # Report a task in state New explicitly: it has no error of its own, and an older task's error would mislead.
         if any(each["Status"]["State"] == "new" for each in scheduled):
@@ -146,8 +145,8 @@ class TaskReader:
         always_restarts = policy.get("Condition", "any") == "any" and not policy.get("MaxAttempts")
         completed = [each for each in ended if each.exit_reason == "completed"]
         return Service(
-            "replicated" if "Replicated" in mode else "global" if "Global" in mode else "job",
-            mode["Replicated"].get("Replicas", 0) if "Replicated" in mode else len(scheduled),
+            mode="replicated" if "Replicated" in mode else "global" if "Global" in mode else "job",
+            wanted=mode["Replicated"].get("Replicas", 0) if "Replicated" in mode else len(scheduled),
             always_restarts=always_restarts,
             restart_delay=policy.get("Delay", 5e9) / 1e9,  # nanoseconds; Docker's default is 5 s
             scheduled=len(scheduled),
@@ -173,18 +172,19 @@ def _parse_container(machine: Machine, inspected: Document, clock_offset: float)
     """Build a `Container` from `docker inspect` output. If it has exited, work out why from the machine's files."""
     config, state = inspected["Config"], inspected["State"]
     # A task's name is SERVICE.SLOT.ID. A global service's has the node id instead of a slot.
-    slot = config["Labels"][f"{_LABEL}task.name"].split(".")[-2]
+    slot = config["Labels"]["com.docker.swarm.task.name"].split(".")[-2]
     networks = (inspected["NetworkSettings"]["Networks"] or {}).values()
+    exposed_ports = config.get("ExposedPorts") or ()
     container = Container(
-        machine.name,
-        config["Labels"][f"{_LABEL}service.name"],
-        config["Labels"][f"{_LABEL}task.id"],
-        slot if slot.isdigit() else machine.name,
-        state["Pid"],
-        {each["NetworkID"]: each["IPAddress"] for each in networks if each["IPAddress"]},
-        tuple(int(each[:-4]) for each in config.get("ExposedPorts") or () if re.fullmatch(r"\d+/tcp", each)),
-        str(PurePosixPath(inspected["HostnamePath"]).parent),
-        datetime.fromisoformat(state["StartedAt"]).timestamp() - clock_offset,
+        machine=machine.name,
+        service=config["Labels"][_SERVICE_LABEL],
+        task_id=config["Labels"][_TASK_ID_LABEL],
+        slot=slot if slot.isdigit() else machine.name,
+        pid=state["Pid"],
+        addresses={each["NetworkID"]: each["IPAddress"] for each in networks if each["IPAddress"]},
+        ports=tuple(int(each.removesuffix("/tcp")) for each in exposed_ports if re.fullmatch(r"\d+/tcp", each)),
+        directory=str(PurePosixPath(inspected["HostnamePath"]).parent),
+        started_at=datetime.fromisoformat(state["StartedAt"]).timestamp() - clock_offset,
     )
     if state["Status"] != "exited" or container.service.startswith(OWN_PREFIX):
         return container
@@ -194,9 +194,9 @@ def _parse_container(machine: Machine, inspected: Document, clock_offset: float)
     grep_status, pid_file_time, *log = machine.shell.quietly(f"{grep}; echo $?; {_ENGINE_EVENTS_SCRIPT}").splitlines()
     stop_requested = grep_status != "0"  # grep succeeds only if the container exited by itself
     # Use the engine's last event before the exit or, if there is none, the time of its PID file.
-    earlier = [line for line in log if 0 < log_timestamp(line) <= finished]
-    if earlier:
-        engine_was_up = _ENGINE_READY_LINE in earlier[-1]
+    earlier_events = [line for line in log if 0 < log_timestamp(line) <= finished]
+    if earlier_events:
+        engine_was_up = _ENGINE_READY_LINE in earlier_events[-1]
     else:
         engine_was_up = pid_file_time.isdigit() and int(pid_file_time) < finished
     container = replace(container, finished_at=finished - clock_offset)
@@ -217,7 +217,7 @@ def hash_mounted_files(
     """
     specs = {each["ID"]: each["Spec"].get("ContainerSpec") or {} for each in tasks}
 
-    def read(machine: Machine) -> list[tuple[str, str]]:
+    def read_name_hash_pairs(machine: Machine) -> list[tuple[str, str]]:
         names = {}  # `kind/name`, by the path of the mounted file
         for container in (each for each in running if each.machine == machine.name):
             for kind in ("Secret", "Config") if container.service.startswith(OWN_PREFIX) else ("Secret",):
@@ -228,5 +228,8 @@ def hash_mounted_files(
         sums = {path: hmac_digest(checksum) for checksum, _, path in (line.partition("  ") for line in lines)}
         return [(name, sums.get(path, "")) for path, name in names.items()]
 
-    hashes = sorted({pair for pairs in cluster.on_each(read, cluster.machines).values() for pair in pairs})
-    return {name: tuple(value for other, value in hashes if other == name) for name, _ in hashes}
+    pairs_by_machine = cluster.on_each(read_name_hash_pairs, cluster.machines)
+    hashes: dict[str, tuple[str, ...]] = {}
+    for name, digest in sorted({pair for pairs in pairs_by_machine.values() for pair in pairs}):
+        hashes[name] = (*hashes.get(name, ()), digest)
+    return hashes

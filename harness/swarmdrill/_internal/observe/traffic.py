@@ -16,6 +16,7 @@ from swarmdrill._internal.observe.health import DISCARD_PORT
 from swarmdrill._internal.observe.tasks import Container
 
 _REPLY_SECONDS = 1
+_HOST_NAMESPACE_PID = 1  # the init process, which is in the machine's own network namespace
 # A path to test (its `works` is filled in later), the PID whose network namespace it starts in, and the target address
 # and port.
 _PlannedPath = tuple[NetworkPath, int, str, int]
@@ -84,12 +85,11 @@ def _ingress_paths(
     cluster: Cluster, source_machine: str, containers: Sequence[Container], vip_services: Sequence[Document]
 ) -> Iterator[_PlannedPath]:
     """Yield the paths from `source_machine` to each running service's ingress ports on every machine."""
-    running = {each.service for each in containers}
-    for service in (each for each in vip_services if each["Spec"]["Name"] in running):
+    running_services = {each.service for each in containers}
+    for service in (each for each in vip_services if each["Spec"]["Name"] in running_services):
         for port in _tcp_ports(service):
             if port.get("PublishMode") == "ingress":
                 name = f"{service['Spec']['Name']}:{port['TargetPort']}"
                 for target in cluster.machines:
                     path = NetworkPath("ingress", "ingress", source_machine, target.name, name, works=False)
-                    # PID 1 selects the machine's own network namespace.
-                    yield path, 1, target.address, port["PublishedPort"]
+                    yield path, _HOST_NAMESPACE_PID, target.address, port["PublishedPort"]

@@ -34,7 +34,8 @@ def accepted_changes(drill: Drill) -> Iterator[NotChecked]:
 
 def find_accept_errors(drill: LoadedDrill, stacks: Mapping[str, ComposeFile]) -> Iterator[Message]:
     """Yield an error for each entry that names an unknown service, or something that is not a field."""
-    services = {each for name, stack in stacks.items() for key in stack.services for each in (key, f"{name}_{key}")}
+    services = {service for stack in stacks.values() for service in stack.services}
+    services |= {f"{stack_name}_{service}" for stack_name, stack in stacks.items() for service in stack.services}
     # Setup steps, or a stack that could not be read, may add services that are unknown here.
     knows_all_services = not drill.drill.has_setup_steps and len(stacks) == len(drill.drill.all_stacks)
     for number, (kind, name, path) in enumerate(map(_parse_entry, drill.drill.judge.accept)):

@@ -57,15 +57,15 @@ def run_backup(
     """
     context = deployment.context
     cluster, journal = context.cluster, context.journal
-    first_finding = len(journal.findings)
+    first_finding_index = len(journal.findings)
     context.refresh_roles()
-    passed_last_check = not any(each.assess().failures for each in journal.checkpoints[-1:])
+    passed_last_check = not journal.checkpoints or not journal.checkpoints[-1].assess().failures
     is_damaged = any(each.cause is Cause.CHANGED_THE_SWARM for each in earlier)
     context.data_tracker.before_backup(context.roles, backup_number, is_healthy=passed_last_check)
     paths = context.drill.keep if download else ()  # `keep` lists the paths to which the backup writes
     directory = cluster.lab.directory / "kept" / str(backup_number)
     old_files = cluster.on_each(partial(transfer.list_files, paths=paths), context.roles.all_machines) if paths else {}
-    # The steps of `data.change` have run since `state_before` was read.
+    # `state_before` is out of date if `before_backup` has just run `data.change` steps.
     before = state_before if state_before and not context.drill.data.change else _read_state(context)
     began = time.time()
     with trace.phase("backup {number}", number=backup_number):
@@ -82,7 +82,7 @@ def run_backup(
     if observation.leader:
         after = observation.state or _read_state(context)
         journal.findings += find_backup_side_effects(before, after, backup_number)
-    return BackupResult(backup, journal.findings[first_finding:], bool(observation.leader), after)
+    return BackupResult(backup, journal.findings[first_finding_index:], bool(observation.leader), state_after=after)
 
 
 def _read_state(context: DrillContext) -> ClusterState:
@@ -129,11 +129,13 @@ def checking_backups(context: DrillContext, activity: backup_checks.EngineActivi
     """
     journal, keep_paths, last_backup = context.journal, context.drill.keep, context.journal.backups[-1]
     managers = [machine.name for machine in context.cluster.managers]
-    copies, machines = last_backup.machine_backups, context.roles.all_machines if keep_paths else ()
+    copies = last_backup.machine_backups
+    machines = context.roles.all_machines if keep_paths else ()
     if keep_paths:
         journal.findings += backup_checks.check_new_data_written(copies, state_expected=context.requires_same_ids)
         journal.findings += backup_checks.check_keep_paths(keep_paths, copies, machines)
-    with in_background(partial(on_each, lambda each: transfer.inspect_copy(copies[each.name]), machines)) as inspection:
+    inspect_copies = partial(on_each, lambda machine: transfer.inspect_copy(copies[machine.name]), machines)
+    with in_background(inspect_copies) as inspection:
         try:
             yield
         finally:

@@ -36,15 +36,14 @@ _REQUESTS_PER_SECOND_WITHOUT_TARGETS = 5
 
 @dataclass(frozen=True)
 class DrillRequest:
-    """A drill to run, with its Compose files by stack name. `as_host` publishes every port in host mode. `coded` is the
-    user's Python procedure, if the drill has one instead of shell steps.
+    """A drill to run, with its Compose files by stack name. `coded` is None if the procedure is shell steps.
 
     Only the process that runs the lab fills in `coded` and `environment`, which contains passwords.
     """
 
     drill: LoadedDrill
     stacks: Mapping[str, ComposeFile]
-    as_host: bool = False
+    as_host: bool = False  # publish every port in host mode
     coded: ProcedureClass | None = None
     environment: Mapping[str, str] = field(default_factory=dict, repr=False)
     disasters: Sequence[DisasterName] = ()
@@ -116,7 +115,6 @@ class DrillContext:
 
     @property
     def roles(self) -> MachineRoles:
-        """The machines' current roles."""
         return self.current_roles.roles
 
     @property
@@ -126,7 +124,6 @@ class DrillContext:
 
     @property
     def drill(self) -> Drill:
-        """The parsed contents of drill.yaml."""
         return self.request.drill.drill
 
     @property

@@ -37,9 +37,9 @@ def test_brief_description_shows_the_differing_part_of_long_values() -> None:
 
 
 def test_lost_or_new_object_has_no_path() -> None:
-    assert Difference("secret/pw", "", "p1", None).describe_briefly() == "lost secret/pw (p1)"
-    assert Difference("secret/pw", "", None, "p1").describe() == "new secret/pw (p1)"
-    assert str(Difference("secret/pw", "", None, "p1")) == "secret/pw"
+    assert Difference("secret/pw", path="", before="p1", after=None).describe_briefly() == "lost secret/pw (p1)"
+    assert Difference("secret/pw", path="", before=None, after="p1").describe() == "new secret/pw (p1)"
+    assert str(Difference("secret/pw", path="", before=None, after="p1")) == "secret/pw"
 
 
 @pytest.mark.parametrize(
@@ -55,18 +55,21 @@ def test_lost_or_new_object_has_no_path() -> None:
     ],
 )
 def test_difference_matches_its_parent_fields_and_subfields(field: str, is_affected: bool) -> None:
-    assert Difference("service/web", "Spec.Ports[0]", 1, 2).affects_field(field) == is_affected
+    assert Difference("service/web", "Spec.Ports[0]", before=1, after=2).affects_field(field) == is_affected
 
 
 def test_lost_object_does_not_match_its_individual_fields() -> None:
-    lost = Difference("service/web", "", "s1", None)
+    lost = Difference("service/web", path="", before="s1", after=None)
     assert lost.affects_field("service/web")
     assert not lost.affects_field("service/web Spec")
 
 
 def test_reordered_mounts_are_equal_but_swapped_sources_are_not() -> None:
-    def service(*mounts: str) -> object:
-        """Return a normalized service. The mount "a/x" has the source `a` and the target `/x`."""
-        return without_fields((), "service", {"Mounts": [{"Source": each[0], "Target": each[1:]} for each in mounts]})
+    def service(*mounts: tuple[str, str]) -> object:
+        """Return a service with these (source, target) mounts, normalized for comparison."""
+        document = {"Mounts": [{"Source": source, "Target": target} for source, target in mounts]}
+        return without_fields((), "service", document)
 
-    assert service("a/x", "b/y") == service("b/y", "a/x") != service("b/x", "a/y")
+    original = service(("a", "/x"), ("b", "/y"))
+    assert service(("b", "/y"), ("a", "/x")) == original
+    assert service(("b", "/x"), ("a", "/y")) != original

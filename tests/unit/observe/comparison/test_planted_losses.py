@@ -13,8 +13,11 @@ from swarmdrill._internal.lab.swarm.replies import EngineRefused
 from swarmdrill._internal.observe.comparison import planted_losses
 from swarmdrill._internal.observe.comparison.planted_losses import PlantedLoss, expect_detected, run_docker_commands
 
-# The fields that must differ, the commands that plant the loss, and those that undo it.
-DRAIN = PlantedLoss(("node/manager2 Spec.Availability",), ("node update drain",), ("node update active",))
+DRAIN = PlantedLoss(
+    fields=("node/manager2 Spec.Availability",),
+    plant_commands=("node update drain",),
+    undo_commands=("node update active",),
+)
 
 
 def on_command(engine: FakeEngine, swarm: SampleSwarm, command: str, change: Callable[[], object]) -> None:
@@ -32,14 +35,9 @@ def on_command(engine: FakeEngine, swarm: SampleSwarm, command: str, change: Cal
 def swarm(fake_engine: FakeEngine) -> SampleSwarm:
     """A swarm whose second node can be drained and activated."""
     swarm = SampleSwarm()
-    for state in ("drain", "active"):
-        spec = swarm.nodes[1]["Spec"]
-        on_command(
-            fake_engine,
-            swarm,
-            f"node update {state}",
-            lambda state=state, spec=spec: spec.update(Availability=state),  # type: ignore[misc]
-        )
+    spec = swarm.nodes[1]["Spec"]
+    on_command(fake_engine, swarm, "node update drain", lambda: spec.update(Availability="drain"))
+    on_command(fake_engine, swarm, "node update active", lambda: spec.update(Availability="active"))
     swarm.tell(fake_engine)
     return swarm
 
@@ -61,18 +59,18 @@ def test_loss_that_is_not_undone_fails_unless_its_field_is_declared_unrestorable
 ) -> None:
     swarm.nodes[1]["Spec"]["Labels"] = {"count": "0"}
 
-    def count() -> None:
+    def increment_label() -> None:
         labels = swarm.nodes[1]["Spec"]["Labels"]
         labels["count"] = str(int(labels["count"]) + 1)
 
-    on_command(fake_engine, swarm, "node label", count)
-    permanent = PlantedLoss(("node/manager2 Spec.Labels",), ("node label",))
+    on_command(fake_engine, swarm, "node label", increment_label)
+    permanent = PlantedLoss(fields=("node/manager2 Spec.Labels",), plant_commands=("node label",))
     with pytest.raises(ConditionNotMet, match=r"same again; observed: node/manager2 Spec\.Labels\.count"):
         expect_detected(machine("manager1", fake_engine), permanent)
-    remains = PlantedLoss(
+    declared_unrestorable = PlantedLoss(
         permanent.fields, permanent.plant_commands, unrestorable_fields=(Field("node", "Spec.Labels", "is counted"),)
     )
-    assert "Spec.Labels.count: was" in expect_detected(machine("manager1", fake_engine), remains)
+    assert "Spec.Labels.count: was" in expect_detected(machine("manager1", fake_engine), declared_unrestorable)
 
 
 def test_refused_command_raises(fake_engine: FakeEngine) -> None:

@@ -27,4 +27,7 @@ def test_joins_are_sorted_by_time_and_exclude_the_node_itself() -> None:
 
 
 def test_join_is_described_relative_to_the_start() -> None:
-    assert GossipJoin(141.5, "worker1", "manager1").describe(100) == "  41.5 s worker1 discovers manager1"
+    assert (
+        GossipJoin(time=141.5, machine="worker1", peer="manager1").describe(since=100)
+        == "  41.5 s worker1 discovers manager1"
+    )

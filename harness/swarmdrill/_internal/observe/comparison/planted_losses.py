@@ -13,9 +13,6 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.observe import state
 from swarmdrill._internal.observe.assertions import require
 
-# An object that is removed and recreated gets a new id and creation time.
-_RECREATED = "belongs to a recreated object"
-
 
 @dataclass(frozen=True)
 class PlantedLoss:
@@ -33,24 +30,31 @@ class PlantedLoss:
     @classmethod
     def combine(cls, losses: Sequence["PlantedLoss"]) -> "PlantedLoss":
         """Combine losses into one. They must not undo each other, because each field must still be detected."""
-        rows = [(each.fields, each.plant_commands, each.undo_commands, each.unrestorable_fields) for each in losses]
-        # Concatenate the tuples of each column.
-        fields, plant_commands, undo_commands, unrestorable = (sum(column, ()) for column in zip(*rows, strict=True))
-        return cls(fields, plant_commands, undo_commands, unrestorable)
+        return cls(
+            fields=tuple(field for loss in losses for field in loss.fields),
+            plant_commands=tuple(command for loss in losses for command in loss.plant_commands),
+            undo_commands=tuple(command for loss in losses for command in loss.undo_commands),
+            unrestorable_fields=tuple(field for loss in losses for field in loss.unrestorable_fields),
+        )
 
 
 _CREATE = "service create --detach --no-resolve-image --replicas 0"
 _SECRET_FILE, _OTHER_FILE = "/etc/hostname", "/etc/hosts"
 _NETWORK = "network create --driver overlay --subnet 10.214.9.0/24"
-# These objects run no tasks: only the managers' state is compared.
-# `IMMUTABLE_OBJECT_LOSSES` refers by index to the commands that create the objects called `spare`.
+# For each kind of immutable object, the command that creates one called `spare`, which no service uses.
+_CREATE_SPARE = {
+    "secret": f"secret create --label of=web spare {_SECRET_FILE}",
+    "config": f"config create --label of=web spare {_SECRET_FILE}",
+    "network": f"{_NETWORK} --gateway 10.214.9.1 --attachable --internal --opt encrypted --label layer=data spare",
+}
+# Creates the objects that the losses below change. The services run no tasks: only the managers' state is compared.
 SETUP_COMMANDS = (
     f"secret create used {_SECRET_FILE}",
     f"config create used {_SECRET_FILE}",
-    f"secret create --label of=web spare {_SECRET_FILE}",
-    f"config create --label of=web spare {_SECRET_FILE}",
+    _CREATE_SPARE["secret"],
+    _CREATE_SPARE["config"],
     "network create --driver overlay --subnet 10.214.8.0/24 mesh",
-    f"{_NETWORK} --gateway 10.214.9.1 --attachable --internal --opt encrypted --label layer=data spare",
+    _CREATE_SPARE["network"],
     f"{_CREATE} --name kept --env A=1 --user root --container-label part=web --label tier=front --health-cmd true "
     "--mount type=volume,source=data,target=/data --secret used --config source=used,target=/used "
     "--constraint node.role==manager --limit-memory 64M --restart-condition any --log-driver json-file "
@@ -75,8 +79,8 @@ def _service_loss(service: str, field: str, plant: str, undo: str, *other_fields
 _TASK = "Spec.TaskTemplate"
 _CONTAINER = f"{_TASK}.ContainerSpec"
 # `--publish-rm` matches a port by its protocol and mode too (docker/cli, service/update.go).
-_PORT = "--publish-add published=8090,target=80"
-_SECOND_PORT = "--publish-add published=8091,target=81"
+_ADD_FIRST_PORT = "--publish-add published=8090,target=80"
+_ADD_SECOND_PORT = "--publish-add published=8091,target=81"
 SERVICE_LOSSES = (
     _service_loss("kept", f"{_CONTAINER}.Env", "--env-rm A", "--env-add A=1"),
     _service_loss("kept", f"{_CONTAINER}.Args", "--args 'sleep 1'", "--args 'sleep 2'"),
@@ -103,14 +107,14 @@ SERVICE_LOSSES = (
     _service_loss(
         "published",
         "Spec.EndpointSpec.Ports[0].Protocol",
-        f"--publish-rm 80 {_PORT},protocol=udp",
-        f"--publish-rm target=80,protocol=udp {_PORT}",
+        f"--publish-rm 80 {_ADD_FIRST_PORT},protocol=udp",
+        f"--publish-rm target=80,protocol=udp {_ADD_FIRST_PORT}",
     ),
     _service_loss(
         "published",
         "Spec.EndpointSpec.Ports[1].PublishMode",
-        f"--publish-rm 81 {_SECOND_PORT},mode=host",
-        f"--publish-rm target=81,mode=host {_SECOND_PORT}",
+        f"--publish-rm 81 {_ADD_SECOND_PORT},mode=host",
+        f"--publish-rm target=81,mode=host {_ADD_SECOND_PORT}",
     ),
     _service_loss("listed", f"{_TASK}.Networks", "--network-rm mesh", "--network-add mesh"),
     _service_loss("scaled", "Spec.Mode.Replicated.Replicas", "--replicas 1", "--replicas 0", "Tasks"),
@@ -128,26 +132,23 @@ SERVICE_LOSSES = (
 )
 
 
-def _recreation_loss(kind: str, fields: Sequence[str], create_original: str, create_altered: str) -> PlantedLoss:
+def _recreation_loss(kind: str, fields: Sequence[str], create_altered: str) -> PlantedLoss:
     """Return a loss for an immutable object called `spare`, which is removed and recreated with other options."""
     regenerated_fields = ("ID", "Id", "CreatedAt", f"Options.{VXLAN_ID_OPTION}")
     return PlantedLoss(
         tuple(f"{kind}/spare {field}" for field in fields),
         (f"{kind} rm spare", create_altered),
-        (f"{kind} rm spare", create_original),
-        tuple(Field(kind, each, _RECREATED) for each in regenerated_fields),
+        (f"{kind} rm spare", _CREATE_SPARE[kind]),
+        tuple(Field(kind, each, "belongs to a recreated object") for each in regenerated_fields),
     )
 
 
 IMMUTABLE_OBJECT_LOSSES = (
-    _recreation_loss("secret", ["ID", "Spec.Labels"], SETUP_COMMANDS[2], f"secret create spare {_SECRET_FILE}"),
-    _recreation_loss(
-        "config", ["ID", "Spec.Labels", "Spec.Data"], SETUP_COMMANDS[3], f"config create spare {_OTHER_FILE}"
-    ),
+    _recreation_loss("secret", ["ID", "Spec.Labels"], f"secret create spare {_SECRET_FILE}"),
+    _recreation_loss("config", ["ID", "Spec.Labels", "Spec.Data"], f"config create spare {_OTHER_FILE}"),
     _recreation_loss(
         "network",
         ["Attachable", "Internal", "Options.encrypted", "IPAM.Config[0].Gateway", "Labels"],
-        SETUP_COMMANDS[5],
         f"{_NETWORK} --gateway 10.214.9.254 spare",
     ),
 )
@@ -177,8 +178,7 @@ def node_losses(name: str) -> tuple[PlantedLoss, ...]:
     """Return the losses to plant on a node, which must have the label `zone`."""
 
     def loss(field: str, plant: str, undo: str) -> PlantedLoss:
-        commands = (f"node update {plant} {name}",), (f"node update {undo} {name}",)
-        return PlantedLoss((f"node/{name} {field}",), *commands)
+        return PlantedLoss((f"node/{name} {field}",), (f"node update {plant} {name}",), (f"node update {undo} {name}",))
 
     return (
         loss("Spec.Availability", "--availability drain", "--availability active"),

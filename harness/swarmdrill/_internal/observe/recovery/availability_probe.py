@@ -62,9 +62,9 @@ class AvailabilityProbe:
         with time_recovery(self.cluster, self.service, what, managers_unlocked=True) as recovery:
             recovery.unlock_again = reopen
             yield
-        what = message(  # from here on, `what` is the statement to judge, no longer the block's action
+        statement = message(
             "after an unlock, Docker rejects every task on the overlay network as if the node were not in a swarm"
         )
         holds = bool(recovery.restarted_after_unlock) if recovery.is_ready else None
-        expect(("moby#34864",), what, holds=holds, observed=recovery.describe())
+        expect(("moby#34864",), statement, holds=holds, observed=recovery.describe())
         expect_served((), recovery)

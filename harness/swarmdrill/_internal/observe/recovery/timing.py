@@ -116,16 +116,16 @@ class RestartTimer:
             started_at = min(span.began for span in machine_spans)
         managers = {machine.name for machine in self._cluster.managers}
         manager_spans = [span for span in machine_spans if span.machine in managers] or machine_spans
-        stopped = max([started_at, *(span.ended for span in manager_spans if span.what == _STOP)])
-        copied = max(stopped, *(span.began for span in manager_spans if span.what == _START))
-        started = max(copied, *(span.ended for span in manager_spans if span.what == _START))
-        swarm_spans = [Span(_STOP, started_at, stopped), Span(_COPY, stopped, copied), Span(_START, copied, started)]
-        return [*machine_spans, *swarm_spans]
+        stop_end = max([started_at, *(span.ended for span in manager_spans if span.what == _STOP)])
+        copy_end = max(stop_end, *(span.began for span in manager_spans if span.what == _START))
+        start_end = max(copy_end, *(span.ended for span in manager_spans if span.what == _START))
+        stop_and_copy = [Span(_STOP, started_at, stop_end), Span(_COPY, stop_end, copy_end)]
+        return [*machine_spans, *stop_and_copy, Span(_START, copy_end, start_end)]
 
     def elected_at(self, now: float) -> float:
         """Return the time at which the last restarted manager had a leader, or `now` if a log does not show it."""
         managers = self._started_machines(self._cluster.managers)
-        return max((self._logged_at(each, ElectionKind.ELECTED, now) or now for each in managers), default=now)
+        return max((self._find_event_time(each, ElectionKind.ELECTED, now) or now for each in managers), default=now)
 
     def _started_machines(self, machines: Sequence[Machine]) -> list[Machine]:
         return [machine for machine in machines if machine.name in self._commands[START_REASON]]
@@ -137,21 +137,21 @@ class RestartTimer:
             stop_began, stop_ended = self._commands[STOP_REASON][name]
             yield Span(_STOP, stop_began, stop_ended, name)
             yield Span(_COPY, stop_ended, start_began, name)
-        yield Span(_START, start_began, self._logged_at(machine, ElectionKind.START, now) or start_ended, name)
+        yield Span(_START, start_began, self._find_event_time(machine, ElectionKind.START, now) or start_ended, name)
 
-    def _logged_at(self, machine: Machine, kind: ElectionKind, now: float) -> float | None:
+    def _find_event_time(self, machine: Machine, kind: ElectionKind, now: float) -> float | None:
         """Return the time of the engine's last event of this kind, or None if there is none or its clock was moved."""
         if InjectedFault.CLOCK in machine.taken:
             return None
         events = events_since_last_start(parse_raft_events(self.log_mark.on(machine)))
         times = [event.time for event in events if event.kind == kind]
-        starting, _ = self._commands[START_REASON][machine.name]
-        # A virtual machine's clock can differ a little from ours.
-        return min(max(times[-1], starting), now) if times else None
+        start_began, _ = self._commands[START_REASON][machine.name]
+        # Clamp the time, because a virtual machine's clock can differ a little from this host's.
+        return min(max(times[-1], start_began), now) if times else None
 
 
 class Recovery:
-    """Times the phases of one recovery. It gets engine stops and starts from trace events, and polls for the rest.
+    """Times the phases of one recovery. It is a trace subscriber for engine stops and starts, and polls the rest.
 
     A manager counts as started when its log shows Raft starting: systemctl returns only once there is a leader.
     `cleaned_machines` are the machines that needed the workaround for libnetwork#1765, and `restarted_after_unlock`
@@ -165,19 +165,16 @@ class Recovery:
         self.action, self.managers_unlocked = action, managers_unlocked
         self.unlock_again: UnlockCallback | None = None
         self.unfinished_phase: UnfinishedPhase | None = None
-        # Which machines could not resolve which tasks at the first attempt.
-        self.initial_problems = NO_MESSAGE
+        self.initial_problems = NO_MESSAGE  # the tasks that each machine could not resolve at the first attempt
         self.cleaned_machines: tuple[Machine, ...] = ()
         self.restarted_after_unlock: tuple[Machine, ...] = ()
-        # A span without a machine applies to the whole swarm.
-        self.spans: list[Span] = []
+        self.spans: list[Span] = []  # a span without a machine applies to the whole swarm
         self._gossip_time_text = message("an unknown time")
         self._cluster, self._service = cluster, service
         self._restart_timer = RestartTimer(cluster)
         self._started_at = time.time()
 
     def __call__(self, event: Event) -> None:
-        """Receive a trace event, to record engine stops and starts."""
         self._restart_timer.on_event(event)
 
     @property
@@ -203,13 +200,13 @@ class Recovery:
         """
         if self._restarted_by_workaround or not self._has_finished(RecoveryPhase.RUN):
             return None
-        seconds = self._seconds_to_resolve
+        seconds = self._discovery_seconds
         return seconds is not None and seconds <= PROMPT_DISCOVERY_SECONDS
 
     @property
     def discovery_time_text(self) -> Message:
         """The time from all tasks running until every machine resolved them, or the phase that timed out."""
-        seconds = self._seconds_to_resolve
+        seconds = self._discovery_seconds
         if seconds is not None:
             return message("{seconds:.0f} s", seconds=seconds)
         if (unfinished := self.unfinished_phase) is None:
@@ -219,9 +216,9 @@ class Recovery:
         return message("not begun, {phase}: {time}", phase=unfinished.phase, time=unfinished.duration_text)
 
     @property
-    def _seconds_to_resolve(self) -> float | None:
-        found = as_message(RecoveryPhase.FOUND)
-        return next((span.seconds for span in self.spans if not span.machine and span.what == found), None)
+    def _discovery_seconds(self) -> float | None:
+        discovery = as_message(RecoveryPhase.FOUND)
+        return next((span.seconds for span in self.spans if not span.machine and span.what == discovery), None)
 
     @property
     def _restarted_by_workaround(self) -> tuple[Machine, ...]:
@@ -232,10 +229,10 @@ class Recovery:
 
     def describe(self) -> Message:
         """Describe the recovery time and any tasks that were unresolved at first, or why the recovery failed."""
-        text = stuck_networks.append_cleanup_note(self._describe(), self.cleaned_machines)
+        text = stuck_networks.append_cleanup_note(self._describe_outcome(), self.cleaned_machines)
         return stuck_networks.append_restart_note(text, self.restarted_after_unlock)
 
-    def _describe(self) -> Message:
+    def _describe_outcome(self) -> Message:
         if self.unfinished_phase:
             details = self.unfinished_phase.describe()
             return message("after {what}: users are not served; {unended}", what=self.action, unended=details)
@@ -311,7 +308,8 @@ class Recovery:
             stale = machines_stuck_with(cluster, service, stuck_networks.STALE_INTERFACE_ERROR)
             inactive_error = stuck_networks.SWARM_INACTIVE_ERROR
             inactive = machines_stuck_with(cluster, service, inactive_error) if self.managers_unlocked else ()
-            if not (stuck := _without_duplicates(*stale, *inactive)):
+            stuck = _without_duplicates(*stale, *inactive)
+            if not stuck:
                 break
             self.cleaned_machines = _without_duplicates(*self.cleaned_machines, *stale)
             self.restarted_after_unlock = _without_duplicates(*self.restarted_after_unlock, *inactive)
@@ -339,14 +337,13 @@ class Recovery:
         return max((span.ended for span in self.spans if not span.machine), default=self._started_at)
 
     def _record_phase(self, phase: RecoveryPhase, success: ProbeSuccess | None = None) -> None:
-        """Record a phase as lasting from the end of the previous phase until now. `success`, if given, has the time at
-        which the phase ended on each machine.
+        """Record a span from the end of the previous phase until now, and one for each machine in `success`.
 
         The election's end comes from the logs instead, because the timed block may have continued after it.
         """
         began, what = self._ended_at, as_message(phase)
-        for name, since in (success.since if success else {}).items():
-            self.spans.append(Span(what, began, max(since, began), name))
+        if success:
+            self.spans += [Span(what, began, max(ended, began), name) for name, ended in success.since.items()]
         ended = self._restart_timer.elected_at(time.time()) if phase is RecoveryPhase.ELECT else time.time()
         self.spans.append(Span(what, began, max(ended, began)))
 

@@ -29,6 +29,7 @@ _NORMAL_INTERVAL, _STARTUP_INTERVAL = 3, 15
 _SHORTEST_PAUSE, _LONGEST_PAUSE = 1, 4
 # The seconds between observations while every task runs, and only has to stay up.
 STABILITY_POLL_SECONDS = 2
+_NEVER = float("-inf")  # the time of something that has not happened yet
 
 
 def wait_for_recovery(
@@ -90,16 +91,16 @@ class _RecoveryPoller:
     reported_keys: Collection[str]
     started_at: float
     pause_seconds: float = 0.0
-    last_basic_observation_at: float = float("-inf")
-    last_full_observation_at: float = float("-inf")
+    last_basic_observation_at: float = _NEVER
+    last_full_observation_at: float = _NEVER
     # For each failure with a `final_after`, the time since which it has been seen without interruption.
     failing_since: dict[str, float] = field(default_factory=dict)
     pending_reason: Message = NO_MESSAGE
-    # Whether a cheap check failed when the last full observation began.
+    # Whether the basic observation had failures when the last full observation began.
     had_basic_failures: bool = False
 
     def poll(self) -> Answer[Observation]:
-        """Run the cheap checks and, less often, all of them. Return `Done` once waiting cannot change the verdict."""
+        """Judge a basic observation and, less often, a full one. Return `Done` once the verdict cannot change."""
         scaled = self.observer.cluster.clock.seconds
         # Poll sparingly, to leave the CPU to the recovering swarm.
         if time.monotonic() - self.last_basic_observation_at < self.pause_seconds:
@@ -108,16 +109,16 @@ class _RecoveryPoller:
         observation = self.observer.observe_basics()
         duration = time.monotonic() - self.last_basic_observation_at
         waited = self.last_basic_observation_at - self.started_at
-        # Pause longer if observations are slow (a busy host), or as the wait goes on.
+        # Pause for at least 5 times the observation's duration (a busy host) and 5% of the wait, within the limits.
         self.pause_seconds = min(max(scaled(_SHORTEST_PAUSE), 5 * duration, waited / 20), scaled(_LONGEST_PAUSE))
         self.on_observation(observation)
         failures = assess(self.baseline, observation, self.checks).failures
-        if failures and (remaining := self._remaining_stability_seconds(observation)):
+        remaining = self._remaining_stability_seconds(observation) if failures else 0
+        if remaining:  # the tasks only have to stay up, so poll slowly, but in time for the end of that period
             self.pause_seconds = min(max(self.pause_seconds, STABILITY_POLL_SECONDS), duration + remaining)
         # The swarm counts as starting up while all its failures can still heal.
         is_starting = bool(failures) and not self.failing_since and not any(each.final_after for each in failures)
-        # Postpone the first full observation of a swarm that is starting up.
-        if is_starting and self.last_full_observation_at == float("-inf"):
+        if is_starting and self.last_full_observation_at == _NEVER:  # postpone the first full observation
             self.last_full_observation_at = self.last_basic_observation_at - scaled(_NORMAL_INTERVAL)
         # Space full observations further apart as the wait goes on.
         full_interval = max(scaled(_STARTUP_INTERVAL if is_starting else _NORMAL_INTERVAL), waited / 30)
@@ -130,12 +131,9 @@ class _RecoveryPoller:
         self.on_observation(observation)
         assessment = assess(self.baseline, observation, self.checks)
         self.pending_reason = join_messages(assessment.problems)
-        is_over = (
-            not assessment.problems
-            or self._is_verdict_decided(assessment.failures)
-            or self._has_only_reported_losses(assessment)
-        )
-        return Done(observation) if is_over else NotYet(self.pending_reason)
+        if not assessment.problems or self._is_verdict_decided(assessment.failures):
+            return Done(observation)
+        return Done(observation) if self._has_only_reported_losses(assessment) else NotYet(self.pending_reason)
 
     def _remaining_stability_seconds(self, observation: Observation) -> float:
         """Return how long the user's tasks must still stay up, or 0 if a check also fails for another reason."""
@@ -146,7 +144,8 @@ class _RecoveryPoller:
 
     def _has_only_reported_losses(self, assessment: Assessment) -> bool:
         """Whether everything was read, and only losses that were reported earlier are still pending."""
-        return not any(each.required for each in assessment.not_checked) and all(
+        is_fully_checked = not any(each.required for each in assessment.not_checked)
+        return is_fully_checked and all(
             each.key in self.reported_keys and each.severity is Severity.LOSS and not each.final_after
             for each in assessment.failures
         )

@@ -26,12 +26,11 @@ _MISSING_PART_KEYS = (
     "{file} is truncated, so the log is incomplete",
     "the entries {first} to {last} are missing",
 )
-# Each machine's log from `on_machines/watch-engine`: seconds since the epoch, and an event such as `up` or `hot`.
+# Each machine's log from `on_machines/watch-engine`: Unix time and event (`up`, `down`, `hot` or `saw_cold_copy` copy).
 EngineActivity = Mapping[str, Sequence[tuple[float, str]]]
 
 
 def read_engine_activity(cluster: Cluster) -> EngineActivity:
-    """Return the timestamped events that each machine's engine watcher has logged, by machine name."""
     logs = cluster.on_each(lambda machine: read_watcher_log(machine, "watch-engine"), cluster.machines)
     return {name: [(float(at), event) for at, event in map(str.split, lines)] for name, lines in logs.items()}
 
@@ -41,9 +40,11 @@ def check_steps(runs: Sequence[StepRun]) -> Iterator[Reason]:
     for run in runs:
         if run.succeeded:
             continue
-        line, output = title_of(run.step), run.result.output_tail.strip().splitlines()[-_OUTPUT_LINES:]
+        line = title_of(run.step)
+        output = run.result.output_tail.strip().splitlines()[-_OUTPUT_LINES:]
         evidence = (f"$ {run.step.run.strip()}", *output)
-        if (status := run.result.exit_code) is None or run.result.interruption:
+        status = run.result.exit_code
+        if status is None or run.result.interruption:
             text = message("{phase}: `{line}`: {problem}", phase=run.phase, line=line, problem=run.result.interruption)
         else:
             text = message("{phase}: `{line}`: exit status {status}", phase=run.phase, line=line, status=status)
@@ -73,14 +74,13 @@ def check_restart_order(
 
     A running engine can lead even while it shuts down, and its newer state then wins.
     """
-    # Skip the machines whose watcher has logged nothing.
-    managers = [name for name in managers if activity.get(name)]
-    all_starts = ((at, name) for name in managers for at, event in activity.get(name, ()) if event == "up")
+    watched = [name for name in managers if activity.get(name)]  # those whose watcher has logged anything
+    all_starts = ((at, name) for name in watched for at, event in activity[name] if event == "up")
     starts = [(at, name) for at, name in all_starts if at >= restore_started_at]
     if not starts:
         return
-    at, first_started = min(starts)
-    if others := [name for name in managers if name != first_started and _was_running(activity.get(name, ()), at)]:
+    first_start_at, first_started = min(starts)
+    if others := [name for name in watched if name != first_started and _was_running(activity[name], first_start_at)]:
         text = message(
             "Docker was started on {machine} while it was still running on {others:,}",
             machine=first_started,
@@ -96,14 +96,14 @@ def check_log_positions(positions: Mapping[str, StartPosition]) -> Iterator[Reas
     """
     if len(positions) < 2:
         return
-    ahead, newest = max(positions.items(), key=lambda each: (each[1].term, each[1].commit))
-    behind = [name for name, position in positions.items() if position.last_index < newest.commit]
+    ahead = max(positions, key=lambda name: (positions[name].term, positions[name].commit))
+    behind = [name for name, position in positions.items() if position.last_index < positions[ahead].commit]
     if len(behind) > len(positions) // 2:
         text = message(
             "the backups are inconsistent: {machine}'s has {more} committed entries, and those of {others:,} have "
             "fewer",
             machine=ahead,
-            more=newest.commit,
+            more=positions[ahead].commit,
             others=behind,
         )
         yield Reason(Cause.DIFFERENT_MOMENTS, text, ahead)
@@ -111,7 +111,8 @@ def check_log_positions(positions: Mapping[str, StartPosition]) -> Iterator[Reas
 
 def _was_running(events: Sequence[tuple[float, str]], timestamp: float) -> bool:
     """Whether the engine was up just before `timestamp`. Without an earlier event, it counts as running."""
-    return [True, *(event == "up" for when, event in events if event in ("up", "down") and when < timestamp)][-1]
+    earlier_states = [event for when, event in events if event in ("up", "down") and when < timestamp]
+    return not earlier_states or earlier_states[-1] == "up"
 
 
 def check_hot_copies(
@@ -122,8 +123,8 @@ def check_hot_copies(
     This catches the hot copies that the watcher misses: those made in an engine's first seconds.
     """
     for name, content in contents.items():
-        cold = any(event == "cold" and started_at <= at <= ended_at for at, event in activity.get(name, ()))
-        if not cold and any(state.hot for state in content.state_directories):
+        saw_cold_copy = any(event == "cold" and started_at <= at <= ended_at for at, event in activity.get(name, ()))
+        if not saw_cold_copy and any(state.hot for state in content.state_directories):
             text = message("{machine}'s backup was copied while Docker was running", machine=name)
             yield Reason(Cause.HOT_COPY, text, name)
 

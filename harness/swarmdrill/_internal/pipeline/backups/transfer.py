@@ -21,8 +21,7 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.parallel import on_each
 from swarmdrill._internal.observe.state import ClusterState
 
-# The timeout for transferring one machine's files.
-COPY_SECONDS = 600
+COPY_SECONDS = 600  # the timeout for transferring one machine's files
 # Pack at low priority, because services may be restarting meanwhile and their outage is measured.
 _PACK = "nice tar --create --sparse --gzip"
 
@@ -89,11 +88,11 @@ def download(
 
 
 def _download_one(machine: Machine, paths: Sequence[str], archive: Path) -> MachineBackup:
-    quoted_paths, files = shlex.join(paths), list_files(machine, paths)
+    files = list_files(machine, paths)
     # Empty directories are kept too, because scripts test for them.
     # tar exits with 1 if a file changed while it was read, which is tolerated.
     pack = (
-        f"cd / && found=(); for path in {quoted_paths}; do "
+        f"cd / && found=(); for path in {shlex.join(paths)}; do "
         '[ ! -e "$path" ] || found+=(".$path" ".$(readlink -f "$path")"); done; [ ${#found[@]} = 0 ] || '
         f'{{ {_PACK} --file=- "${{found[@]}}" || [ $? = 1 ]; }}'
     )
@@ -115,7 +114,8 @@ def changed_paths(
     changed = {each for each in (*backup.files, *current_files) if (each.path, each.identity) not in unchanged}
     changed -= {each for path in excluded_paths for each in files_below(path, changed)}
     result = [path for path in paths if files_below(path, changed)]
-    # Files have resolved paths. A changed file outside all `paths` belongs to a path that leads through a link.
+    # Files have resolved paths, so a changed file outside all `paths` was reached through a symbolic link. Any path
+    # that seems to have no files may be that link.
     if changed - {each for path in paths for each in files_below(path, changed)}:
         result += [path for path in paths if not files_below(path, (*backup.files, *current_files))]
     return result

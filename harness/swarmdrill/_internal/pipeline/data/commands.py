@@ -49,9 +49,11 @@ def run_private_steps(
     for number, step in enumerate(steps):
         command, where = step.run, step.on
         if step.service:
-            if (service := min(declared.resolve_services(step.service))) in declared.stand_in_services:
+            service = min(declared.resolve_services(step.service))  # the preflight check allows only one match
+            if service in declared.stand_in_services:
                 continue
-            if not (tasks := [each for each in _all_containers(roles.cluster) if each.service == service]):
+            tasks = [each for each in _all_containers(roles.cluster) if each.service == service]
+            if not tasks:
                 require_healthy_lab(roles.cluster)
                 text = message("{service} has no running task", service=service)
                 raise declared.drill.file.error_at((*key_path, number), text)
@@ -59,10 +61,10 @@ def run_private_steps(
             options = [f"--env={name}" for name in variables]
             command = shlex.join(["docker", "exec", "--interactive", *options, tasks[0].id, "sh", "-c", command])
         name = (step.name or "").strip() or ".".join(map(str, (*key_path, number)))
-        named = step.model_copy(update={"run": command, "on": where, "name": name})
+        resolved_step = step.model_copy(update={"run": command, "on": where, "name": name})
         with trace.hiding_command_output():
             phase = str(key_path[1]) if key_path[0] == "data" else "disaster"
-            runs = StepRunner(variables, hide_commands=True).run(phase, [named], roles)
+            runs = StepRunner(variables, hide_commands=True).run(phase, [resolved_step], roles)
         if not all(each.succeeded for each in runs):
             require_healthy_lab(roles.cluster)
         require_steps_succeeded(runs)
@@ -70,7 +72,7 @@ def run_private_steps(
 
 def run_queries(declared: DeclaredData, cluster: Cluster, stores: Collection[Store] = ()) -> dict[str, QueryResult]:
     """Run the queries in the tasks of their services, and return the results by key. Raises LabBroken."""
-    numbers = _runnable_queries(declared)
+    numbers = _runnable_query_indexes(declared)
     running = _all_containers(cluster) if numbers else []
     return {key: each for number in numbers for key, each, _ in _run_query(declared, number, cluster, stores, running)}
 
@@ -88,19 +90,20 @@ def record_baseline_queries(
     def poll_steady(number: int, latest: dict[str, QueryResult]) -> Answer[None]:
         """Run a query twice, store its results in `latest`, and return Done if both runs agree in every task."""
         running = _all_containers(cluster)
-        first_run = [*_run_query(declared, number, cluster, stores, running)]
-        works = any(each.status == 0 and each.digest for _, each, _ in first_run)
-        second = {key: each for key, each, _ in _run_query(declared, number, cluster, stores, running)} if works else {}
-        errors.extend(error for _, _, error in first_run if error)
-        problems = {key: _why_unusable(each, second.get(key)) for key, each, _ in first_run}
+        run_query = partial(_run_query, declared, number, cluster, stores, running)
+        first_run = list(run_query())
+        has_output = any(result.status == 0 and result.digest for _, result, _ in first_run)
+        second_results = {key: result for key, result, _ in run_query()} if has_output else {}
+        errors.extend(stderr for _, _, stderr in first_run if stderr)
+        problems = {key: _why_unusable(result, second_results.get(key)) for key, result, _ in first_run}
         latest.clear()
-        for key, each, _ in first_run:
-            text = message("Before the backup on {machine}: {why}", machine=each.machine, why=problems[key])
-            latest[key] = replace(each, problem=text if problems[key] else "")
-        pending = dict.fromkeys(filter(None, problems.values()))
-        return NotYet(join_messages(pending)) if pending else Done(None)
+        for key, result, _ in first_run:
+            text = message("Before the backup on {machine}: {why}", machine=result.machine, why=problems[key])
+            latest[key] = replace(result, problem=text if problems[key] else "")
+        distinct_problems = dict.fromkeys(filter(None, problems.values()))
+        return NotYet(join_messages(distinct_problems)) if distinct_problems else Done(None)
 
-    for number in _runnable_queries(declared):
+    for number in _runnable_query_indexes(declared):
         latest: dict[str, QueryResult] = {}
         errors.clear()
         try:
@@ -126,7 +129,7 @@ def _why_unusable(result: QueryResult, repeated: QueryResult | None) -> Message:
     return NO_MESSAGE if result == repeated else message("its output keeps changing")
 
 
-def _runnable_queries(declared: DeclaredData) -> list[int]:
+def _runnable_query_indexes(declared: DeclaredData) -> list[int]:
     """Return the indexes of the queries whose service runs its real image."""
     services = (declared.resolve_services(each.service) for each in declared.data.queries)
     return [number for number, names in enumerate(services) if not names & declared.stand_in_services]
@@ -146,7 +149,8 @@ def _run_query(
     query, name = declared.data.queries[query_number], f"data.queries.{query_number}"
     service = min(declared.resolve_services(query.service))  # the preflight check allows only one match
     names = declared.stores_for_query(query)
-    default_store = min((each.name for each in stores if matches_any_name(each, names)), default=min(names, default=""))
+    matching_names = [each.name for each in stores if matches_any_name(each, names)]
+    default_store = min(matching_names or names, default="")
     oldest_first = sorted((each for each in containers if each.service == service), key=lambda each: each.created_at)
     # Keep the newest container of each slot or, for a global service, of each machine.
     tasks = {each.slot or each.machine: each for each in oldest_first}
@@ -156,8 +160,8 @@ def _run_query(
     elif query.volume is not None and not any(task_stores.values()):
         # No task mounts the query's volume, so the query reads over the network and any task (`ANY_SLOT`) will do.
         task = next(iter(tasks.values()))
-        status, output, error = _exec_in_container(cluster, task, query.exec)
-        yield name, QueryResult(default_store, service, task.machine, status, output, name, ANY_SLOT), error
+        status, digest, error = _exec_in_container(cluster, task, query.exec)
+        yield name, QueryResult(default_store, service, task.machine, status, digest, query=name, slot=ANY_SLOT), error
     else:
         runs: dict[object, tuple[int, str, str]] = {}
         for place, task in sorted(tasks.items()):
@@ -166,12 +170,13 @@ def _run_query(
             data_location = (task.machine, store_names or task.id)
             if data_location not in runs:
                 runs[data_location] = _exec_in_container(cluster, task, query.exec)
-            status, output, error = runs[data_location]
+            status, digest, error = runs[data_location]
             # With several stores, it is unknown which of these candidates holds the queried data.
             store = store_names[0] if len(store_names) == 1 else ""
             candidates = () if store else store_names
-            result = QueryResult(store, service, task.machine, status, output, name, task.slot, candidates)
-            yield name if len(tasks) == 1 else f"{name}@{place}", result, error
+            result = QueryResult(store, service, task.machine, status, digest, name, task.slot, candidates)
+            key = name if len(tasks) == 1 else f"{name}@{place}"
+            yield key, result, error
 
 
 def _exec_in_container(cluster: Cluster, task: RunningContainer, command: str) -> tuple[int, str, str]:

@@ -81,9 +81,9 @@ def _parse_mount(mount: Document) -> ContainerMount:
 def data_directory_in_layer(machine: Machine, container: str, pid: int) -> str:
     """Return the directory of a container's writable layer that holds most data files; empty if there are none."""
     changes = machine.engine.docker("diff", container, why=message("read the data")).stdout.splitlines()
-    mounted = machine.shell.quietly(f"cut -d' ' -f5 /proc/{pid}/mountinfo 2>/dev/null || true").splitlines()
-    added = (line[2:] for line in changes if line.startswith("A "))
-    paths = [each for each in added if not _TEMPORARY_FILE.fullmatch(each) and each not in mounted][:_MAX_PATHS]
+    mount_points = machine.shell.quietly(f"cut -d' ' -f5 /proc/{pid}/mountinfo 2>/dev/null || true").splitlines()
+    added = (line.removeprefix("A ") for line in changes if line.startswith("A "))
+    paths = [each for each in added if not _TEMPORARY_FILE.fullmatch(each) and each not in mount_points][:_MAX_PATHS]
     # Keep the paths that are regular files with content.
     test = f'[ ! -f "/proc/{pid}/root$path" ] || [ ! -s "/proc/{pid}/root$path" ] || echo "$path"'
     files = machine.shell.quietly(f"for path in {shlex.join(paths)}; do {test}; done").splitlines() if paths else []

@@ -8,6 +8,7 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
+from functools import partial
 
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
 from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
@@ -74,23 +75,22 @@ def matches_template(name: str, template: str) -> bool:
 
 
 def mounts_of(stacks: Mapping[str, ComposeFile]) -> Iterator[Mount]:
-    """Yield the volumes and bind mounts of every service in the stacks."""
     for stack, compose in stacks.items():
         for service, settings in compose.services.items():
             for mount in (each for each in settings.get("volumes") or () if isinstance(each, dict)):
-                source, owner = str(mount.get("source") or ""), f"{stack}_{service}"
-                target, read_only = os.path.normpath(mount.get("target") or "/"), bool(mount.get("read_only"))
+                source, target = str(mount.get("source") or ""), os.path.normpath(mount.get("target") or "/")
+                full_name = f"{stack}_{service}"
+                make_mount = partial(Mount, service=full_name, target=target, read_only=bool(mount.get("read_only")))
                 if mount["type"] == "bind":
                     why = why_bind_unsupported(source)
-                    yield Mount("bind", os.path.normpath(source), owner, (), why, target, read_only)
+                    yield make_mount("bind", os.path.normpath(source), unsupported_reason=why)
                 elif mount["type"] == "volume" and source:
                     volume = section(compose.adaptation.model or compose.file.data, "volumes", source)
                     name = str(volume.get("name") or (source if volume.get("external") else f"{stack}_{source}"))
                     aliases = source, f"{stack}_{source}"
-                    yield Mount("volume", name, owner, aliases, why_volume_unsupported(volume), target, read_only)
+                    yield make_mount("volume", name, aliases=aliases, unsupported_reason=why_volume_unsupported(volume))
                 elif mount["type"] == "volume":
-                    name = anonymous_volume_name(owner, target)
-                    yield Mount("volume", name, owner, target=target, read_only=read_only)
+                    yield make_mount("volume", anonymous_volume_name(full_name, target))
 
 
 class DeclaredData:
@@ -125,15 +125,16 @@ class DeclaredData:
             name = str(binds.entry_to_path(entry, self.drill.directory)) if entry.startswith(("/", ".")) else entry
             names |= {name} if name in self._mounts_by_name else self._names_by_alias.get(name, set())
             service, _, path = entry.partition(":/")
-            for each in self.resolve_services(service) if path else ():
-                names.add(self._mount_name_at(each, f"/{path}"))
+            if path:  # the entry has the form SERVICE:/path
+                names |= {self._mount_name_at(each, f"/{path}") for each in self.resolve_services(service)}
         return names
 
     def stores_for_query(self, query: Query) -> set[str]:
         """Return the stores that a query's `volume` names. Empty if it is unset: only a running lab can tell then."""
         if query.volume is None:
             return set()
-        if (names := self.resolve_stores(query.volume)) or not query.volume.startswith("/"):
+        names = self.resolve_stores(query.volume)
+        if names or not query.volume.startswith("/"):
             return names
         return {self._mount_name_at(each, query.volume) for each in self.resolve_services(query.service)}
 
@@ -149,10 +150,10 @@ class DeclaredData:
 
     def problems(self) -> Iterator[Message]:
         """Yield an error, with its line in drill.yaml, for each invalid entry."""
-        for where, text in self._store_problems():
-            yield self.drill.file.error_at(("data", *where), text).message
-        for where, text in self._service_problems():
-            yield self.drill.file.error_at(where, text).message
+        for key_path, text in self._store_problems():
+            yield self.drill.file.error_at(("data", *key_path), text).message
+        for key_path, text in self._service_problems():
+            yield self.drill.file.error_at(key_path, text).message
         drill = self.drill.drill
         has_volumes = any(each.kind == "volume" and not each.unsupported_reason for each in self.mounts)
         if Disaster.VOLUMES_LOST in drill.disasters and not (has_volumes or self._lists_data):
@@ -187,7 +188,7 @@ class DeclaredData:
     def _store_problems(self) -> Iterator[tuple[KeyPath, Message]]:
         """Yield the key path below `data:` and the error for each invalid store entry or ignore pattern."""
         for number, pattern in enumerate(self.data.ignore):
-            if {*pattern.strip("/")} == {"*"}:
+            if re.fullmatch(r"\*+", pattern.strip("/")):
                 yield ("ignore", number), message("This ignores every file. To skip a whole volume, use data.exclude.")
         images = {*map(canonical_image, self.images.values())}
         # Each entry as written and the stores that it matches, by key path.
@@ -199,25 +200,25 @@ class DeclaredData:
         for key in ("volumes", "binds", "exclude"):
             entries |= {(key, n): (each, self.resolve_stores(each)) for n, each in enumerate(getattr(self.data, key))}
         mounts, excluded = self._mounts_by_name, self.resolve_stores(*self.data.exclude)
-        for where, (entry, names) in entries.items():
-            list_name = where[0]
+        for key_path, (entry, names) in entries.items():
+            list_name = key_path[0]
             if list_name == "exclude" and canonical_image(entry) in images:
                 continue
-            compares_files = list_name in ("volumes", "binds")
             # Accept a name that no stack mounts: it may be an image's VOLUME, which only a lab can confirm.
-            candidates = {name: mounts.get(name) or Mount("volume", name, "") for name in names}
-            allowed = _allowed_in_list(list_name, candidates)
+            candidates = {name: mounts.get(name) or Mount("volume", name, service="") for name in names}
+            allowed = _allowed_mounts(list_name, candidates)
             matches = set(allowed)
             if not matches and names:
                 other = "binds" if list_name == "volumes" else "volumes"
-                yield where, message("Move {name} to data.{key}.", name=entry, key=other)
+                yield key_path, message("Move {name} to data.{key}.", name=entry, key=other)
             elif len(matches) != 1:
                 excludable = self.images.values() if list_name == "exclude" else ()
-                yield where, _no_unique_match_error(entry, matches, {*_allowed_in_list(list_name, mounts), *excludable})
-            elif compares_files and (why := allowed[min(matches)].unsupported_reason):
-                yield where, message("The files of {name} cannot be checked: {why}", name=entry, why=why)
+                choices = {*_allowed_mounts(list_name, mounts), *excludable}
+                yield key_path, _no_unique_match_error(entry, matches, choices)
+            elif list_name in ("volumes", "binds") and (why := allowed[min(matches)].unsupported_reason):
+                yield key_path, message("The files of {name} cannot be checked: {why}", name=entry, why=why)
             elif list_name != "exclude" and matches <= excluded:
-                yield where, message("{name} is also under data.exclude. Remove one of the two.", name=entry)
+                yield key_path, message("{name} is also under data.exclude. Remove one of the two.", name=entry)
 
     def _service_problems(self) -> Iterator[tuple[KeyPath, Message]]:
         """Yield the key path and the error for each step or query whose `service` does not match exactly one."""
@@ -228,12 +229,12 @@ class DeclaredData:
         for name, steps in drill.custom_disasters.items():
             position = drill.disaster_names.index(CustomName(name))
             services |= {("disasters", position, "steps", number): each.service for number, each in enumerate(steps)}
-        for where, service in services.items():
+        for key_path, service in services.items():
             if service is not None and len(matches := self.resolve_services(service)) != 1:
-                yield (*where, "service"), _no_unique_match_error(service, matches, {*self.images})
+                yield (*key_path, "service"), _no_unique_match_error(service, matches, {*self.images})
 
 
-def _allowed_in_list(list_name: str | int, mounts: Mapping[str, Mount]) -> dict[str, Mount]:
+def _allowed_mounts(list_name: str | int, mounts: Mapping[str, Mount]) -> dict[str, Mount]:
     """Return the mounts that a list may name: `data.volumes` takes only volumes, and `data.binds` only bind mounts."""
     kind = {"volumes": "volume", "binds": "bind"}.get(str(list_name))
     return {name: each for name, each in mounts.items() if kind in (None, each.kind)}

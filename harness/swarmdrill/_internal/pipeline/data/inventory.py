@@ -38,13 +38,15 @@ def take_inventory(state: ClusterState, declared: DeclaredData, cluster: Cluster
     mounts = [each for spec in specs.values() for each in spec.get("Mounts") or () if each.get("Source")]
     mounts = [each for each in mounts if each["Type"] in ("bind", "volume", "cluster")]
     stores = _with_policies(_find_stores(mounts, running, cluster), running, declared)
-    images: dict[str, tuple[str, ...]] = {}
+    images: dict[str, tuple[str, ...]] = {}  # the names of the services that run each image
     for service, spec in specs.items():
         # A stand-in service runs a stub. List the image from its Compose file, but not the service as running it.
         is_real = service not in declared.stand_in_services
         image = spec.get("Image", "").partition("@")[0] if is_real else declared.images[service]
-        if image:
-            images[image] = images.get(image, ()) + ((service,) if is_real else ())
+        if image and is_real:
+            images[image] = (*images.get(image, ()), service)
+        elif image:
+            images.setdefault(image, ())
     excluded = {canonical_image(each) for each in declared.data.exclude if not declared.resolve_stores(each)}
     return DataBaseline(
         tuple(sorted(stores, key=lambda each: (each.kind != "volume", each.name))),
@@ -55,12 +57,13 @@ def take_inventory(state: ClusterState, declared: DeclaredData, cluster: Cluster
 
 def _find_stores(spec_mounts: Sequence[Model], running: Sequence[RunningContainer], cluster: Cluster) -> set[Store]:
     """Return the stores of the running containers, and those that the service specs name."""
-    mounted = {(mount.kind, mount.source) for each in running for mount in each.mounts}
+    mounted = {(mount.kind, mount.source) for container in running for mount in container.mounts}
     spec_sources = {("bind" if each["Type"] == "bind" else "volume", each["Source"]) for each in spec_mounts}
     volumes: dict[str, Document] = {}
-    for machine in cluster.machines if any(kind == "volume" for kind, _ in mounted | spec_sources) else ():
-        documents = machine.engine.listed(VOLUMES, why=message("read the data")).documents()
-        volumes |= {each["Name"]: each for each in documents}
+    if any(kind == "volume" for kind, _ in mounted | spec_sources):
+        for machine in cluster.machines:
+            documents = machine.engine.listed(VOLUMES, why=message("read the data")).documents()
+            volumes |= {each["Name"]: each for each in documents}
     anonymous = {name for _, name in mounted - spec_sources if _GENERATED_NAME.fullmatch(name)}
     # List a source such as `data-{{.Task.Slot}}` itself only if no container mounts an expansion of it.
     unmounted = {
@@ -75,10 +78,9 @@ def _find_stores(spec_mounts: Sequence[Model], running: Sequence[RunningContaine
     for container in (each for each in running if each.service):
         owner = f"{container.service}.{container.slot}" if slot_counts[container.service] > 1 else container.service
         for mount in (each for each in container.mounts if each.source in anonymous):
-            (store,) = _stores_of_source("volume", mount.source, volumes)
-            place = {"service": container.service, "slot": container.slot, "target": mount.target}
-            name = anonymous_volume_name(owner, mount.target)
-            stores.add(Store("volume", name, "", "unlisted", store.unsupported, **place))
+            (volume,) = _stores_of_source("volume", mount.source, volumes)
+            store = Store("volume", anonymous_volume_name(owner, mount.target), path="", unsupported=volume.unsupported)
+            stores.add(replace(store, service=container.service, slot=container.slot, target=mount.target))
     return stores
 
 
@@ -87,15 +89,16 @@ def _stores_of_source(kind: str, source: str, volumes: Mapping[str, Document]) -
     if kind == "bind":
         path = os.path.normpath(source)
         why = message("No node has it") if "{{" in path else why_bind_unsupported(path)
-        yield Store("bind", path, path, unsupported=why)
+        yield Store("bind", name=path, path=path, unsupported=why)
         return
     matches = [each for name, each in volumes.items() if matches_template(name, source)]
     if not matches:
-        yield Store("volume", source, "", unsupported=message("No node has it"))
+        yield Store("volume", name=source, path="", unsupported=message("No node has it"))
     for each in matches:
         options = each.get("Options") or {}
         why = why_volume_unsupported({"driver": each["Driver"], "driver_opts": options})
-        yield Store("volume", each["Name"], "" if why else options.get("device") or each["Mountpoint"], unsupported=why)
+        path = "" if why else (options.get("device") or each["Mountpoint"])
+        yield Store("volume", name=each["Name"], path=path, unsupported=why)
 
 
 def require_listed_stores(stores: Collection[Store], declared: DeclaredData) -> None:
@@ -130,7 +133,8 @@ def queried_stores(
     valid = (each for each in included if not (each.kind == "bind" and each.unsupported))
     targets = {each: PurePosixPath(mounts[each].target) for each in valid if mounts[each].writable}
     # An anonymous volume inside another of these mounts counts as part of that mount.
-    nested = {each for each in targets if each.is_anonymous and {*targets.values()} & {*targets[each].parents}}
+    mount_points = set(targets.values())
+    nested = {each for each in targets if each.is_anonymous and mount_points.intersection(targets[each].parents)}
     return sorted(targets.keys() - nested, key=str)
 
 
@@ -142,13 +146,13 @@ def _with_policies(
     by_files, excluded = declared.resolve_stores(*data.volumes, *data.binds), declared.resolve_stores(*data.exclude)
     by_query = {name for query in data.queries for name in declared.stores_for_query(query)}
     # A query also covers a store that it does not name, if that is its task's only candidate.
-    implied = {
-        candidates[0]
-        for query in data.queries
-        for task in running
-        if task.service in declared.resolve_services(query.service)
-        and len(candidates := queried_stores(query, task, stores, declared)) == 1
-    }
+    implied = set()
+    for query in data.queries:
+        tasks = (each for each in running if each.service in declared.resolve_services(query.service))
+        for task in tasks:
+            candidates = queried_stores(query, task, stores, declared)
+            if len(candidates) == 1:
+                implied.add(candidates[0])
 
     def with_policy(store: Store) -> Store:
         if matches_any_name(store, by_files):
@@ -178,6 +182,7 @@ def find_objects_only_in_state(state: ClusterState | None, stacks: Collection[st
     for each in state.objects if state else ():
         labels = section(each.fields, "Spec", "Labels") or section(each.fields, "Labels")
         if each.kind == "node":
-            yield from [message("the labels of {node}", node=str(each))] if labels else ()
+            if labels:
+                yield message("the labels of {node}", node=str(each))
         elif each.name and not each.fields.get("Ingress") and labels.get("com.docker.stack.namespace") not in stacks:
             yield str(each)

@@ -1,5 +1,4 @@
-"""Compare a volume's manifests. A manifest is the sorted list of the files that one scan of the volume found. Manifests
-stay on disk, so that memory use does not grow with the size of the volume.
+"""Compare a volume's manifests: the sorted file lists of its scans, which stay on disk to keep memory use constant.
 
 The marker is a file with random content that the drill adds to a volume before each backup. A file is busy if it
 changed between two scans of the intact volume.
@@ -21,20 +20,16 @@ _SLACK_BYTES = 4096
 
 
 class _Entry(NamedTuple):
-    """A line of a manifest. `key` is a hash of the file's name. `family` is a hash of that name without numbers, which
-    groups rotated files. `born` is the file's creation time.
+    """A line of a manifest. Times are Unix times."""
 
-    `kind` is file, directory or marker, and `access` is owner and mode. `modified` and `born` are Unix times.
-    """
-
-    key: str
-    kind: str
-    access: str
+    key: str  # a hash of the file's name
+    kind: str  # file, directory or marker
+    access: str  # owner and mode
     checksum: str
     size: int
-    modified: float
-    born: float
-    family: str = ""
+    modified_at: float
+    created_at: float
+    family: str = ""  # a hash of the name without numbers, which rotated files share
 
 
 @dataclass(frozen=True)
@@ -58,8 +53,12 @@ class ReferenceManifests:
                 target.hardlink_to(manifest)
             return target
 
-        previous, damaged = (each and link(each) for each in (self.before_previous_backup, self.after_damage))
-        return ReferenceManifests(link(self.before_last_backup), previous, (*map(link, self.until_disaster),), damaged)
+        return ReferenceManifests(
+            before_last_backup=link(self.before_last_backup),
+            before_previous_backup=link(self.before_previous_backup) if self.before_previous_backup else None,
+            until_disaster=tuple(map(link, self.until_disaster)),
+            after_damage=link(self.after_damage) if self.after_damage else None,
+        )
 
 
 @dataclass(frozen=True)
@@ -72,13 +71,14 @@ class ManifestSummary:
 
 
 def summarise(manifest: Path | None) -> ManifestSummary:
-    files, written, marker_born = 0, -math.inf, -math.inf
-    for entry in (row[0] for row in _join_by_name([manifest]) if row[0]):
-        if entry.kind == "marker":
-            marker_born = entry.born
-        elif entry.kind == "file":
-            files, written = files + 1, max(written, entry.born, entry.modified)
-    return ManifestSummary(files, written, marker_born)
+    file_count, last_write_at, marker_created_at = 0, -math.inf, -math.inf
+    for (entry,) in _join_by_name([manifest]):
+        if entry and entry.kind == "marker":
+            marker_created_at = entry.created_at
+        elif entry and entry.kind == "file":
+            file_count += 1
+            last_write_at = max(last_write_at, entry.created_at, entry.modified_at)
+    return ManifestSummary(file_count, last_write_at, marker_created_at)
 
 
 def compare(reference: ReferenceManifests, manifest: Path, tasks_created_at: float) -> tuple[FileGroup, ...]:
@@ -88,13 +88,12 @@ def compare(reference: ReferenceManifests, manifest: Path, tasks_created_at: flo
     `tasks_created_at` is when the tasks using the volume were created. Files written since then are the application's.
     """
     counts, sizes = Counter[FileGroup](), dict[FileGroup, int]()
-    # The numbers of missing and of new files by family, to recognise rotation.
-    absent, added = Counter[str](), Counter[str]()
+    absent_by_family, added_by_family = Counter[str](), Counter[str]()  # to recognise rotation
     columns = [reference.before_last_backup, manifest, reference.before_previous_backup, reference.after_damage]
     rows = _join_by_name([*columns, *reference.until_disaster])
     for backed_up, current, previous_backup, after_damage, *later_scans in rows:
-        if backed_up is None and current and current.modified >= tasks_created_at:
-            added[current.family] += 1
+        if backed_up is None and current and current.modified_at >= tasks_created_at:
+            added_by_family[current.family] += 1
         # Skip files that the application deleted during the backup, which need not contain them.
         if backed_up is None or (None in later_scans and backed_up.kind != "marker"):
             continue
@@ -104,32 +103,32 @@ def compare(reference: ReferenceManifests, manifest: Path, tasks_created_at: flo
             content = _classify_content(versions, previous_backup, current)
             # A file that still has the disaster's content was not rewritten by the application.
             is_damaged = after_damage is not None and current.checksum == after_damage.checksum
-            is_rewritten = current.modified >= tasks_created_at and not is_damaged
+            is_rewritten = current.modified_at >= tasks_created_at and not is_damaged
             has_known_access = any(current.access == each.access for each in versions)
-            # `inherited`: older than the tasks. `rewritten`: modified since the tasks were created.
-            # `replaced`: rewritten with new content, or rotated. `access`: the old and new owner and mode, if changed.
             group = FileGroup(
                 backed_up.kind,
                 content,
                 busy=_changed_between_scans(versions),
-                inherited=current.born < tasks_created_at,
+                inherited=current.created_at < tasks_created_at,  # older than the tasks
                 rewritten=is_rewritten,
-                access=None if has_known_access else (backed_up.access, current.access),
+                access=None if has_known_access else (backed_up.access, current.access),  # old and new owner and mode
                 replaced=is_rewritten and backed_up.kind == "file" and content not in ("same", "earlier", "absent"),
             )
         elif backed_up.kind == "file" and backed_up.family:
-            absent[backed_up.family] += 1
+            absent_by_family[backed_up.family] += 1
         counts[group] += 1
         sizes.setdefault(group, backed_up.size)
     # A missing file was rotated, not lost, if as many new files have the same name apart from numbers.
-    if rotated := sum(number for family, number in absent.items() if added[family] >= number):
+    if rotated := sum(count for family, count in absent_by_family.items() if added_by_family[family] >= count):
         lost, rotated_away = FileGroup("file", "absent"), FileGroup("file", "absent", replaced=True)
-        counts[lost], counts[rotated_away], sizes[rotated_away] = counts[lost] - rotated, rotated, sizes[lost]
+        counts[lost] -= rotated
+        counts[rotated_away] = rotated
+        sizes[rotated_away] = sizes[lost]
     return tuple(replace(group, count=count, size=sizes[group]) for group, count in counts.items() if count)
 
 
 def _changed_between_scans(entries: Sequence[_Entry]) -> bool:
-    return len({(each.checksum, each.modified) for each in entries}) > 1
+    return len({(each.checksum, each.modified_at) for each in entries}) > 1
 
 
 def _classify_content(versions: Sequence[_Entry], earlier: _Entry | None, current: _Entry) -> Content:
@@ -138,19 +137,19 @@ def _classify_content(versions: Sequence[_Entry], earlier: _Entry | None, curren
     `versions` are the file's entries from just before the last backup until the disaster. `earlier` is its entry before
     the previous backup.
     """
-    if current.kind != versions[0].kind:
+    backed_up = versions[0]
+    if current.kind != backed_up.kind:
         return "absent"
-    if current.checksum == versions[0].checksum:
+    if current.checksum == backed_up.checksum:
         return "same"
     sizes = [each.size for each in (earlier, *versions) if each]
     # "shrunk": no scan showed the file getting smaller, yet it has lost more than the slack.
-    has_shrunk = sizes == sorted(sizes) and 0 < current.size < versions[0].size - _SLACK_BYTES
+    has_shrunk = sizes == sorted(sizes) and 0 < current.size < backed_up.size - _SLACK_BYTES
     # Report a busy file that shrank as "shrunk": "earlier" is tolerated in busy files, and would hide the loss.
     if earlier and current.checksum == earlier.checksum and not (has_shrunk and _changed_between_scans(versions)):
         return "earlier"
     if has_shrunk:
         return "shrunk"
-    # "shorter": it is smaller than in any of the `versions`.
     if current.size < min(each.size for each in versions):
         return "shorter" if current.size else "emptied"
     return "other"
@@ -161,8 +160,8 @@ def _join_by_name(manifests: Sequence[Path | None]) -> Iterator[list[_Entry | No
 
     def entries(column: int, path: Path) -> Iterator[tuple[_Entry, int]]:
         with path.open(encoding="ascii") as lines:
-            for key, kind, access, checksum, size, modified, born, *family in map(str.split, lines):
-                yield _Entry(key, kind, access, checksum, int(size), float(modified), float(born), *family), column
+            for key, kind, access, checksum, size, modified, created, *family in map(str.split, lines):
+                yield _Entry(key, kind, access, checksum, int(size), float(modified), float(created), *family), column
 
     merged = merge(*(entries(column, path) for column, path in enumerate(manifests) if path))
     for _, group in groupby(merged, key=lambda each: each[0].key):

@@ -32,7 +32,7 @@ READ_SECONDS = 1800
 _KILL_SECONDS = 30
 CHECKSUM_CACHE = "/var/lib/swarmdrill/checksums"
 # The statuses that are not errors. `unmounted` means that a task still uses a directory that has since been replaced.
-_READABLE = ("ok", "absent", "unmounted")
+_OK_STATUSES = ("ok", "absent", "unmounted")
 
 
 @dataclass(frozen=True)
@@ -85,39 +85,35 @@ class Scanner:
         self._details_by_container.update(_inspect_containers(machine, new_ids))
         paths = _store_paths(machine, self.stores, tasks)
         users = {store: [each for each in tasks if each.mount_of(store)] for store in paths}
-        owners = {
-            store: [each.id for each in store_users if (mount := each.mount_of(store)) and mount.writable]
-            or [each.id for each in store_users]
-            for store, store_users in users.items()
-        }
+        owners = {store: _find_owner_ids(store, store_users) for store, store_users in users.items()}
         markers: dict[str, str] = {}
         if stores_to_mark is not None:
             markable = (each for each in paths if each.policy == "files" and not each.inside)  # skip nested volumes
             markers = {paths[each]: f"{uuid4()}\n" for each in markable if each.name in stores_to_mark or users[each]}
-        pids = {paths[store]: [self._container_details(each).pid for each in ids] for store, ids in owners.items()}
-        compared = sorted({path for store, path in paths.items() if store.compares_files})
+        pids = {paths[store]: [self._details_of(each).pid for each in ids] for store, ids in owners.items()}
+        compared_paths = sorted({path for store, path in paths.items() if store.compares_files})
         read = partial(run_volume_files, ignore_patterns=self.ignore_patterns, markers=markers, pids=pids)
-        results = read(machine, compared, self.manifest_directory) if compared else {}
+        results = read(machine, compared_paths, self.manifest_directory) if compared_paths else {}
         for store, path in paths.items():
             status, manifest = results[path] if store.compares_files else ("ok", None)
-            error = "" if status in _READABLE else message("{machine}: {line}", machine=machine.name, line=status)
+            error = "" if status in _OK_STATUSES else message("{machine}: {line}", machine=machine.name, line=status)
             services = tuple(sorted({each.service for each in users[store]}))
             mount = users[store][0].mount_of(store) if store.is_anonymous else None
-            copy = NodeCopy(store.name, machine.name, services, status != "absent", error=error)
+            copy = NodeCopy(store.name, machine.name, services, exists=status != "absent", error=error)
             yield Scan(
-                replace(copy, volume=mount.source if mount else "", late=status == "unmounted"),
-                None if error else manifest,
-                min((self._container_details(each.id).created for each in users[store]), default=math.inf),
-                frozenset(owners[store]),
-                min((self._container_details(each).started for each in owners[store]), default=math.inf),
+                copy=replace(copy, volume=mount.source if mount else "", late=status == "unmounted"),
+                manifest=None if error else manifest,
+                tasks_created_at=min((self._details_of(each.id).created for each in users[store]), default=math.inf),
+                owners=frozenset(owners[store]),
+                started=min((self._details_of(each).started for each in owners[store]), default=math.inf),
             )
 
-    def _container_details(self, container: str) -> _ContainerDetails:
+    def _details_of(self, container: str) -> _ContainerDetails:
         return self._details_by_container.get(container, _ContainerDetails())
 
     def directories_in_layers(self, machine: Machine, scan: Scan) -> list[str]:
         """Return where the copy's owners keep data in their containers' writable layers. Raises LabBroken."""
-        pids = {id_: self._container_details(id_).pid for id_ in scan.owners}
+        pids = {id_: self._details_of(id_).pid for id_ in scan.owners}
         paths = (containers.data_directory_in_layer(machine, id_, pid) for id_, pid in pids.items())
         return sorted({*filter(None, paths)})
 
@@ -133,7 +129,8 @@ class Scanner:
         if tasks:
             machine.engine.docker("kill", *tasks, why=why)
             _wait_for_killed_containers(machine, tasks, clock)
-        return [store.name for store, path in paths.items() if results[path][0] not in _READABLE]
+        failed_paths = {path for path, (status, _) in results.items() if status not in _OK_STATUSES}
+        return [store.name for store, path in paths.items() if path in failed_paths]
 
 
 def run_volume_files(
@@ -155,7 +152,8 @@ def run_volume_files(
     request = {"paths": paths, "ignore": ignore_patterns, "markers": markers or {}, "wipe": wipe, "pids": pids or {}}
     request |= {"marker": MARKER_FILE, "cache": CHECKSUM_CACHE}
     directory.mkdir(mode=0o700, parents=True, exist_ok=True)
-    output, results = directory / machine.name, list[tuple[str, Path]]()
+    output = directory / machine.name
+    results: list[tuple[str, Path]] = []
     try:
         command = f"python3 -ISc {shlex.quote(program)}"
         machine.shell.stream(command, stdin=json.dumps(request), stdout=output, timeout=READ_SECONDS)
@@ -167,7 +165,8 @@ def run_volume_files(
             if is_status:
                 results += [(line[1:].strip(), directory / uuid4().hex) for line in group]
             else:
-                with results[-1][1].open("w", encoding="ascii") as manifest:
+                _, manifest_path = results[-1]
+                with manifest_path.open("w", encoding="ascii") as manifest:
                     manifest.writelines(group)
     for _, path in results:
         path.touch()
@@ -188,6 +187,11 @@ def _wait_for_killed_containers(machine: Machine, container_ids: Collection[str]
         raise LabBroken(problem) from None
 
 
+def _find_owner_ids(store: Store, users: Sequence[containers.RunningContainer]) -> list[str]:
+    writer_ids = [each.id for each in users if (mount := each.mount_of(store)) and mount.writable]
+    return writer_ids or [each.id for each in users]
+
+
 def _list_task_containers(machine: Machine) -> list[containers.RunningContainer]:
     return [each for each in containers.running_containers(machine) if each.service and each.mounts]
 
@@ -199,7 +203,7 @@ def _store_paths(
     anonymous = {
         store: mount.source
         for store in stores
-        for task in reversed(tasks)
+        for task in reversed(tasks)  # oldest first, so that the newest task's volume wins
         if store.is_anonymous and (mount := task.mount_of(store))
     }
     volumes = machine.engine.listed(containers.VOLUMES, why=message("read the data")).documents() if anonymous else []
@@ -212,10 +216,10 @@ def _inspect_containers(machine: Machine, container_ids: Sequence[str]) -> dict[
     """Return exact times and the PID by container. Docker's container list rounds to seconds, which is too coarse."""
     argv = ("container", "inspect", "--format={{.Id}} {{.Created}} {{.State.StartedAt}} {{.State.Pid}}", *container_ids)
     lines = machine.engine.docker(*argv, why=message("read the data")).stdout.splitlines() if container_ids else []
-    rows, parse = map(str.split, filter(None, lines)), datetime.fromisoformat
+    parse = datetime.fromisoformat
     return {
         id_: _ContainerDetails(parse(created).timestamp(), parse(started).timestamp(), int(pid))
-        for id_, created, started, pid in rows
+        for id_, created, started, pid in (line.split() for line in lines if line)
     }
 
 
@@ -230,9 +234,10 @@ def describe_originals(scans: Sequence[tuple[Store, Scan]], scanner: Scanner, cl
         # Skip the stores that drill.yaml lists: data is expected there, so it does not suggest a wrong mount.
         for store, scan in scans:
             is_candidate = store.kind == "volume" and (store.inside or not store.is_listed)
-            if is_candidate and scan.owners & empty.owners and summaries[scan.manifest].file_count:
-                # An anonymous volume starts with the image's files, so it counts only if a task wrote to it.
-                yield from [str(store)] if is_written_since_start(scan) or not store.is_anonymous else ()
+            # An anonymous volume starts with the image's files, so it counts only if a task wrote to it.
+            has_data = summaries[scan.manifest].file_count and (is_written_since_start(scan) or not store.is_anonymous)
+            if is_candidate and scan.owners & empty.owners and has_data:
+                yield str(store)
         for directory in scanner.directories_in_layers(cluster.machine(empty.copy.machine), empty):
             yield message("{path} in its container", path=directory)
 
@@ -245,4 +250,4 @@ def describe_originals(scans: Sequence[tuple[Store, Scan]], scanner: Scanner, cl
             return replace(scan.copy, elsewhere=tuple(places_with_data(scan)))
         return scan.copy
 
-    return tuple(describe(*each) for each in scans)
+    return tuple(describe(store, scan) for store, scan in scans)

@@ -34,28 +34,28 @@ from swarmdrill._internal.pipeline.data.nodes import Scan, Scanner, describe_ori
 from swarmdrill._internal.pipeline.execution.roles import MachineRoles
 from swarmdrill._internal.pipeline.request.drill_file import CustomName
 
-# Identifies a copy: the names of the store and of the node.
-_Place = tuple[str, str]
+_Place = tuple[str, str]  # identifies a copy: (store name, machine name)
+_LAST_BACKUP_NUMBER = 2  # the disaster follows the second backup
 
 
 class DataTracker:
     """Records the data before each backup, and compares the data after a restore with that `baseline`.
-
-    A disaster names the images that it destroys in `lost_images`. `before_restore` sets `is_damaged` if data was lost.
 
     A drill calls `seed` and `start` once, `before_backup` and `after_backup` around each backup, and then
     `before_restore`. A disaster may call `wipe` or `damage`.
     """
 
     def __init__(self, declared: DeclaredData, directory: Path) -> None:
-        self.baseline, self.lost_images = DataBaseline(), frozenset[str]()
-        self._declared, self._scanner = declared, Scanner((), (), declared.data.ignore, directory)
+        self.baseline = DataBaseline()
+        self.lost_images = frozenset[str]()  # set by a disaster that destroys images
+        self._declared = declared
+        self._scanner = Scanner((), (), declared.data.ignore, directory)  # `start` adds the stores and services
         self._references: dict[_Place, ReferenceManifests] = {}
         self._latest_scans: Mapping[_Place, Scan] = {}
         self._wiped: set[_Place] = set()
         self._is_active = False  # whether there is any store or query to check
         self._is_damaged_by_steps = False  # whether the steps of a custom disaster have run
-        self.is_damaged = False
+        self.is_damaged = False  # set by `before_restore` if data was lost
         # The query results before the drill wrote any data; None if it writes none.
         self._unseeded_results: Mapping[str, QueryResult] | None = None
         # The ids of the containers that were using a store when the restore began.
@@ -67,7 +67,7 @@ class DataTracker:
         if data.queries and (data.seed or data.change):
             with _private_read_step():
                 self._unseeded_results = commands.run_queries(self._declared, roles.cluster)
-        commands.run_steps(self._declared, "seed", roles, 0)
+        commands.run_steps(self._declared, "seed", roles, backup_number=0)
 
     def start(self, cluster: Cluster, observation: Observation) -> None:
         """Find the deployed swarm's stores. Raises UsageProblem if one that `data:` lists cannot be checked."""
@@ -92,13 +92,16 @@ class DataTracker:
         directory = self._scanner.manifest_directory.with_name(f"manifests-{uuid4().hex}")
         directory.mkdir(mode=0o700)
         forked = copying.copy(self)
-        forked.baseline, forked._scanner = source.baseline, replace(self._scanner, manifest_directory=directory)
+        forked.baseline = source.baseline
+        forked._scanner = replace(self._scanner, manifest_directory=directory)
         forked._references = {place: each.linked_into(directory) for place, each in source._references.items()}
         return forked
 
     def stop(self) -> None:
         """Stop checking data, after a loss that no restore will follow."""
-        self.baseline, self._scanner, self._is_active = DataBaseline(), replace(self._scanner, stores=()), False
+        self.baseline = DataBaseline()
+        self._scanner = replace(self._scanner, stores=())
+        self._is_active = False
 
     def before_backup(self, roles: MachineRoles, backup_number: int, *, is_healthy: bool) -> None:
         """Run the `data.change` steps, add a marker file to each original, and record the files and query outputs.
@@ -114,13 +117,13 @@ class DataTracker:
                 queries = commands.record_baseline_queries(self._declared, roles.cluster, self.baseline.stores)
                 self.baseline = replace(self.baseline, queries=queries, earlier=self.baseline.queries)
             self._scan(roles.cluster, marked=())  # adds a marker to each copy that a task mounts
-            store_at = {place: store for store in self._scanner.stores for place in self._originals(store)}
+            store_by_place = {place: store for store in self._scanner.stores for place in self._find_originals(store)}
             # The first scan marked only mounted copies. Scan again to mark the originals that no task mounts.
-            unmounted = [place for place in store_at if not self._latest_scans[place].copy.services]
-            if any(store_at[each].policy == "files" for each in unmounted):
-                self._scan(roles.cluster, unmounted)
-            scans = {place: self._latest_scans[place] for place in store_at if place in self._latest_scans}
-            store_scans = [(store_at[place], scan) for place, scan in scans.items()]
+            unmounted = [place for place in store_by_place if not self._latest_scans[place].copy.services]
+            if any(store_by_place[each].policy == "files" for each in unmounted):
+                self._scan(roles.cluster, marked=unmounted)
+            scans = {place: self._latest_scans[place] for place in store_by_place if place in self._latest_scans}
+            store_scans = [(store_by_place[place], scan) for place, scan in scans.items()]
             originals = describe_originals(store_scans, self._scanner, roles.cluster)
         previous = {place: each.before_last_backup for place, each in self._references.items()}
         manifests = {place: scan.manifest for place, scan in scans.items() if scan.manifest}
@@ -138,30 +141,27 @@ class DataTracker:
         local = (each for each in self.baseline.stores if not each.unsupported)
         stores = [each for each in local if each.kind == "volume" or each.is_listed]
         with trace.hiding_command_output():
-            failed = cluster.on_each(lambda each: self._scanner.wipe(each, stores, cluster.clock), cluster.machines)
-        if names := sorted({name for on_node in failed.values() for name in on_node}):
+            not_wiped = cluster.on_each(lambda each: self._scanner.wipe(each, stores, cluster.clock), cluster.machines)
+        if names := sorted({name for on_node in not_wiped.values() for name in on_node}):
             raise LabBroken(message("These volumes could not be emptied: {names:,}", names=names))
-        self._wiped = {(store.name, machine) for store in stores for machine in failed}
+        self._wiped = {(store.name, machine.name) for store in stores for machine in cluster.machines}
 
     def damage(self, cast: MachineRoles, name: str) -> None:
-        """Run the custom disaster `name` on `cast`, the machines by role. Raises UsageProblem if a step fails."""
+        """Run the custom disaster `name` on the machines. Raises UsageProblem if a step fails."""
         drill = self._declared.drill.drill
         with _private_read_step():
             self._scan(cast.cluster)
         self.after_backup()  # keep this last scan of the intact data too
         self._is_damaged_by_steps = True
         key_path = "disasters", drill.disaster_names.index(CustomName(name))
-        # The steps get BACKUP=2, because the disaster follows the second backup.
-        commands.run_private_steps(self._declared, drill.custom_disasters[name], key_path, cast, 2)
+        commands.run_private_steps(self._declared, drill.custom_disasters[name], key_path, cast, _LAST_BACKUP_NUMBER)
 
     def listed_paths(self) -> list[str]:
         """Return the paths of the stores listed under `data:`. On a new machine, only the restore may fill them."""
         return [each.path for each in self.baseline.stores if each.is_listed and each.path]
 
     def before_restore(self, roles: MachineRoles) -> DataBaseline:
-        """Return the baseline, and mark in it what cannot prove a restore. That is the data that survived the disaster,
-        and the queries whose output does not depend on the data that they are meant to check.
-        """
+        """Return the baseline, marking what cannot prove a restore: surviving data, and trivial queries."""
         results: Mapping[str, QueryResult] = {}
         if self._is_active:
             with _private_read_step():
@@ -218,12 +218,12 @@ class DataTracker:
 
     def create_reader(self, cluster: Cluster) -> Callable[[Observation], DataState]:
         """Return the function that reads the data during one recovery wait."""
-        # The last result, if it showed no damage, under the ids of the tasks that were running then.
+        # A cache of the last result, if it showed no damage. The key is the ids of the tasks that were running then.
         intact: dict[frozenset[str], DataState] = {}
 
         def read(observation: Observation) -> DataState:
             tasks = frozenset(task.id for each in (observation.services or {}).values() for task in each.running)
-            # Reuse an intact result while service discovery is broken: no observation can pass for up to a minute.
+            # While `discovery` reports a problem, no observation can pass (for up to a minute), so skip the slow read.
             if observation.discovery and tasks in intact:
                 return intact[tasks]
             state = self._read(cluster)
@@ -279,9 +279,9 @@ class DataTracker:
         is_late = bool(predates_restore) or summarise(scan.manifest).marker_created_at >= scan.started
         return replace(scan.copy, files=files, late=scan.copy.late or is_late)
 
-    def _originals(self, store: Store) -> list[_Place]:
+    def _find_originals(self, store: Store) -> list[_Place]:
         """Return the copies that a backup should save: those in use or unreadable, or else all that exist."""
-        copies = {place: each.copy for place, each in self._latest_scans.items() if place[0] == store.name}
+        copies = {place: scan.copy for place, scan in self._latest_scans.items() if scan.copy.store == store.name}
         used = [place for place, each in copies.items() if each.services or each.error]
         return used or [place for place, each in copies.items() if each.exists]
 
@@ -294,13 +294,14 @@ class DataTracker:
         if (reference := self._references.get(place)) and (manifest := self._latest_scans[place].manifest):
             self._references[place] = replace(reference, until_disaster=(*reference.until_disaster, manifest))
 
-    def _is_supplied_by_lab(self, store: Store, old: str, new: str) -> bool:
+    def _is_supplied_by_lab(self, store: Store, old_machine: str, new_machine: str) -> bool:
         """Whether the lab put a destroyed copy back itself, as a backup destination (`keep`) or by provisioning."""
-        groups = self._compare_copy(self._latest_scans[store.name, new]).files.get(old, ())
-        drill, is_listed_bind = self._declared.drill.drill, store.kind == "bind" and store.is_listed
-        is_in_keep = any(map(PurePosixPath(store.path).is_relative_to, drill.keep))
-        is_kept = is_in_keep and not drill.strict and not (is_listed_bind and not store.unsupported)
-        return is_kept or (count_files(groups) > 0 and not any(map(damage_kind, groups)))
+        groups = self._compare_copy(self._latest_scans[store.name, new_machine]).files.get(old_machine, ())
+        drill = self._declared.drill.drill
+        is_checked_bind = store.kind == "bind" and store.is_listed and not store.unsupported
+        is_in_keep = any(PurePosixPath(store.path).is_relative_to(path) for path in drill.keep)
+        is_backup_destination = is_in_keep and not drill.strict and not is_checked_bind
+        return is_backup_destination or (count_files(groups) > 0 and not any(map(damage_kind, groups)))
 
 
 def _is_trivial_query(
