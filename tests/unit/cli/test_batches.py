@@ -2,8 +2,7 @@
 commands are real; the labs' results are fake.
 
 There are three drills (`DRILLS`): blog, shop and wiki. `shard(n)` runs shard n of 2 into the directory `n`, and returns
-its exit status. Shard 1 has shop, and shard 2 the others. Exit statuses: 0 passed, 1 failed, 2 bad request, 3 no
-verdict, 130 interrupted.
+its exit status. Shard 1 has shop, and shard 2 the others. The status LAB_BROKE stands for any lack of a verdict.
 """
 
 import json
@@ -16,13 +15,16 @@ import pytest
 from fakes.drilled.batches import DRILLS, PAIRS, Verdicts, shard, three_stacks
 from fakes.drilled.certified import finding
 from swarmdrill._internal.base import programs
+from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.host import facts
 from swarmdrill._internal.judge.reasons import DrillVerdict
 from swarmdrill._internal.reports import attempts
 from swarmdrill._internal.reports.fleet import batch
 
-Printed = pytest.CaptureFixture[str]
+Capture = pytest.CaptureFixture[str]
+BLOG_DRILL, SHOP_DRILL, WIKI_DRILL = DRILLS
+DAY_SECONDS = 24 * 3600
 
 
 @pytest.fixture(autouse=True)
@@ -30,179 +32,223 @@ def verdicts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Verdicts:
     return three_stacks(tmp_path, monkeypatch)
 
 
-def test_each_stack_gets_a_certificate_whose_signature_survives_the_merge(capsys: Printed) -> None:
-    assert (shard(1), shard(2), main(["merge", "1", "2"])) == (0, 0, 0)
+def test_each_stack_gets_a_certificate_whose_signature_survives_the_merge(capsys: Capture) -> None:
+    assert shard(1) == ExitStatus.GOOD
+    assert shard(2) == ExitStatus.GOOD
+    assert main(["merge", "1", "2"]) == ExitStatus.GOOD
     # Each shard prints the partition: the assignment of jobs to shards, with its id.
     partition = f"partition {batch.read(Path('1')).shard.partition}\n  1/2: shop\n  2/2: blog, wiki\n"
     assert capsys.readouterr().out.count(partition) == 2
-    assert [main(["verify-certificate", f"reports/jobs/{name}"]) for name in ("blog", "shop", "wiki")] == [0, 0, 0]
-    assert main(["certificates", "--max-age=26h"]) == 0
+    for name in ("blog", "shop", "wiki"):
+        assert main(["verify-certificate", f"reports/jobs/{name}"]) == ExitStatus.GOOD
+    assert main(["certificates", "--max-age=26h"]) == ExitStatus.GOOD
+    # Allure keeps a separate history for each job, although the fake jobs all report the same id.
     results = Path("reports/allure-results").glob("*-result.json")
     assert len({json.loads(path.read_bytes())["historyId"] for path in results}) == 3
 
-    # The merge notices a missing shard, a repeated one, a directory that is no shard, and a changed certificate.
-    assert main(["merge", "1"]) == 3
+
+def test_merge_notices_a_missing_repeated_false_or_changed_shard(capsys: Capture) -> None:
+    assert shard(1) == ExitStatus.GOOD
+    assert shard(2) == ExitStatus.GOOD
+    assert main(["merge", "1", "2"]) == ExitStatus.GOOD
+    assert main(["merge", "1"]) == ExitStatus.LAB_BROKE
     assert "missing: wiki, from shard 2/2" in capsys.readouterr().err
     assert not batch.document_digests(Path("reports/jobs/wiki"))
-    assert main(["merge", "1", "2", "1"]) == 2
+    assert main(["merge", "1", "2", "1"]) == ExitStatus.BAD_REQUEST
     assert "shop appears twice" in capsys.readouterr().err
-    assert main(["merge", "1/jobs/shop"]) == 2
+    assert main(["merge", "1/jobs/shop"]) == ExitStatus.BAD_REQUEST
     assert "is not a shard" in capsys.readouterr().err
     Path("1/jobs/shop/certificate.json").write_text("{}")
-    assert main(["merge", "1", "2"]) == 3
+    assert main(["merge", "1", "2"]) == ExitStatus.LAB_BROKE
     assert "shop: its documents are missing or were changed" in capsys.readouterr().err
 
 
-@pytest.mark.parametrize(("verdict", "status"), [(DrillVerdict.DOES_NOT, 1), (DrillVerdict.UNKNOWN, 3)])
+@pytest.mark.parametrize(
+    ("verdict", "status"), [(DrillVerdict.DOES_NOT, ExitStatus.FAILED), (DrillVerdict.UNKNOWN, ExitStatus.LAB_BROKE)]
+)
 def test_bad_verdict_fails_the_batch_but_stops_no_other_job(
     verdicts: Verdicts, verdict: DrillVerdict, status: int
 ) -> None:
     verdicts["blog"] = verdict
-    assert (shard(1), shard(2), main(["merge", "1", "2"])) == (0, status, status)
+    assert shard(1) == ExitStatus.GOOD
+    assert shard(2) == status
+    assert main(["merge", "1", "2"]) == status
     assert batch.read(Path("2")).ended["wiki"].status == 0
 
 
 @pytest.mark.parametrize(
     # In the second run, the job's process exits with `job_exit` (-9: killed) and writes nothing.
     ("job_exit", "batch_status", "merge_status"),
-    [(130, 130, 3), (-9, 3, 3), (1, 3, 3), (0, 3, 3), (2, 2, 2)],
+    [
+        pytest.param(130, ExitStatus.INTERRUPTED, ExitStatus.LAB_BROKE, id="interrupted"),
+        pytest.param(-9, ExitStatus.LAB_BROKE, ExitStatus.LAB_BROKE, id="killed"),
+        pytest.param(1, ExitStatus.LAB_BROKE, ExitStatus.LAB_BROKE, id="failed"),
+        pytest.param(0, ExitStatus.LAB_BROKE, ExitStatus.LAB_BROKE, id="passed"),
+        pytest.param(2, ExitStatus.BAD_REQUEST, ExitStatus.BAD_REQUEST, id="rejected"),
+    ],
 )
 def test_old_certificate_does_not_count_for_a_job_that_wrote_none(
     monkeypatch: pytest.MonkeyPatch, job_exit: int, batch_status: int, merge_status: int
 ) -> None:
-    argv = ["certify", DRILLS[0], "--shard=1/1", "--reports-dir=1"]
-    assert main(argv) == 0
+    argv = ["certify", BLOG_DRILL, "--shard=1/1", "--reports-dir=1"]
+    assert main(argv) == ExitStatus.GOOD
     monkeypatch.setattr(programs, "run_in_foreground", lambda _: job_exit)
-    assert (main(argv), main(["merge", "1"])) == (batch_status, merge_status)
+    assert main(argv) == batch_status
+    assert main(["merge", "1"]) == merge_status
     assert not list(Path("reports").rglob("certificate*"))
 
 
-def test_stacks_have_separate_results_and_need_distinct_names(verdicts: Verdicts, capsys: Printed) -> None:
+def test_stacks_have_separate_results_and_need_distinct_names(verdicts: Verdicts, capsys: Capture) -> None:
     verdicts["blog"] = DrillVerdict.DOES_NOT
-    assert (main(["certify", *DRILLS[:2]]), main(["certificates", "--max-age=26h"]), main(["history"])) == (1, 1, 0)
+    assert main(["certify", BLOG_DRILL, SHOP_DRILL]) == ExitStatus.FAILED
+    assert main(["certificates", "--max-age=26h"]) == ExitStatus.FAILED
+    assert main(["history"]) == ExitStatus.GOOD
     history = Path("reports/history/history.json").read_text()
-    assert ("procedure[blog]" in history, "procedure[shop]" in history) == (True, True)
-    Path(DRILLS[1]).write_text(Path(DRILLS[0]).read_text())
-    assert main(["certify", *DRILLS]) == 2
+    assert "procedure[blog]" in history
+    assert "procedure[shop]" in history
+    Path(SHOP_DRILL).write_text(Path(BLOG_DRILL).read_text())
+    assert main(["certify", *DRILLS]) == ExitStatus.BAD_REQUEST
     assert "uses the same name" in capsys.readouterr().err
     assert not batch.document_digests(Path("reports/jobs/shop"))
 
 
-def test_missing_or_stale_shard_fails_the_merge(capsys: Printed) -> None:
+def test_missing_or_stale_shard_fails_the_merge(capsys: Capture) -> None:
     Path("2").mkdir()
-    assert (shard(1), main(["merge", "1", "2"])) == (0, 3)
+    assert shard(1) == ExitStatus.GOOD
+    assert main(["merge", "1", "2"]) == ExitStatus.LAB_BROKE
     assert 'errors="3"' in Path("reports/junit/no-verdict.xml").read_text()
-    assert (shard(2), main(["merge", "1", "2"]), list(Path("reports/junit").iterdir())) == (0, 0, [])
+    assert shard(2) == ExitStatus.GOOD
+    assert main(["merge", "1", "2"]) == ExitStatus.GOOD
+    assert list(Path("reports/junit").iterdir()) == []
+    # A shard that began a day before the other is stale, even within --max-age.
     old = batch.read(Path("2"))
-    batch.write(replace(old, began=old.began - 24 * 3600), Path("2"))
-    assert main(["merge", "1", "2", "--max-age=2d"]) == 3
+    batch.write(replace(old, began=old.began - DAY_SECONDS), Path("2"))
+    assert main(["merge", "1", "2", "--max-age=2d"]) == ExitStatus.LAB_BROKE
     assert "24 h older" in capsys.readouterr().err
 
 
 def test_stale_shards_are_missing_and_hide_no_failure(verdicts: Verdicts) -> None:
     merge = ["merge", "1", "2"]
-    assert (shard(1), shard(2)) == (0, 0)
+    assert shard(1) == ExitStatus.GOOD
+    assert shard(2) == ExitStatus.GOOD
     # A rejected rerun makes the shard's earlier result stale.
-    assert (shard(2, "--managers=x"), main(merge)) == (2, 3)
-    assert shard(2) == 0
+    assert shard(2, "--managers=x") == ExitStatus.BAD_REQUEST
+    assert main(merge) == ExitStatus.LAB_BROKE
+    assert shard(2) == ExitStatus.GOOD
     # Shards from two weeks ago count only with a larger --max-age.
-    for place in map(Path, "12"):
-        old = batch.read(place)
-        batch.write(replace(old, began=old.began - 14 * 86400, version="older"), place)
-        (place / attempts.FILE).unlink()
-    assert (main(merge), main([*merge, "--max-age=3w"])) == (2, 0)
+    for directory in (Path("1"), Path("2")):
+        old = batch.read(directory)
+        batch.write(replace(old, began=old.began - 14 * DAY_SECONDS, version="older"), directory)
+        (directory / attempts.FILE).unlink()
+    assert main(merge) == ExitStatus.BAD_REQUEST
+    assert main([*merge, "--max-age=3w"]) == ExitStatus.GOOD
     verdicts["shop"] = DrillVerdict.DOES_NOT
     # The new shard's failure outranks the other shard's absence.
-    assert (shard(1), main(merge)) == (1, 1)
+    assert shard(1) == ExitStatus.FAILED
+    assert main(merge) == ExitStatus.FAILED
 
 
-def test_shards_with_another_stack_or_commit_are_rejected(monkeypatch: pytest.MonkeyPatch, capsys: Printed) -> None:
+def test_shards_with_another_stack_or_commit_are_rejected(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
     shard(2)
     Path("wiki/compose.yaml").write_text("services: {other: {image: nginx}}\n")
-    assert (shard(1), main(["merge", "1", "2"])) == (0, 2)
+    assert shard(1) == ExitStatus.GOOD
+    assert main(["merge", "1", "2"]) == ExitStatus.BAD_REQUEST
     assert "are from different runs (wiki: " in capsys.readouterr().err
     monkeypatch.setattr(facts, "read_source_tree", lambda _: {"commit": "decade", "clean": True})
-    assert (shard(1), main(["merge", "1", "2"])) == (0, 2)
+    assert shard(1) == ExitStatus.GOOD
+    assert main(["merge", "1", "2"]) == ExitStatus.BAD_REQUEST
     assert "decade versus c0ffee" in capsys.readouterr().err
     assert not Path("reports").exists()
 
 
-def profile(*jobs: str) -> str:
+def write_profile(*jobs: str) -> str:
     """Write a profile that requires these jobs, and return the option that selects it."""
     Path("nightly.toml").write_text(f"jobs = {json.dumps(jobs)}\n")
     return "--profile=nightly.toml"
 
 
 def test_job_that_the_profile_requires_but_the_batch_lacks_fails_each_shard_and_the_merge(
-    verdicts: Verdicts, capsys: Printed
+    verdicts: Verdicts, capsys: Capture
 ) -> None:
-    argv = profile("blog", "gone")
-    assert (shard(1, argv), shard(2, argv), main(["merge", "1", "2"])) == (2, 2, 2)
-    assert capsys.readouterr().err.count("the profile requires the job gone,") == 3
-    assert all("job gone" in Path(place, "junit/no-verdict.xml").read_text() for place in ("1", "2", "reports"))
+    option = write_profile("blog", "gone")
+    assert shard(1, option) == ExitStatus.BAD_REQUEST
+    assert shard(2, option) == ExitStatus.BAD_REQUEST
+    assert main(["merge", "1", "2"]) == ExitStatus.BAD_REQUEST
+    assert capsys.readouterr().err.count("the profile requires the job gone,") == 3  # each shard and the merge
+    assert all("job gone" in Path(directory, "junit/no-verdict.xml").read_text() for directory in ("1", "2", "reports"))
     assert len(list(Path("reports").glob("jobs/*/certificate.json"))) == 3
     verdicts["shop"] = DrillVerdict.DOES_NOT
     # A failed drill outranks the missing job.
-    assert (shard(1, argv), main(["merge", "1", "2"])) == (1, 1)
+    assert shard(1, option) == ExitStatus.FAILED
+    assert main(["merge", "1", "2"]) == ExitStatus.FAILED
     # Shards with different profiles cannot be merged.
-    assert (shard(1), main(["merge", "1", "2"])) == (1, 2)
+    assert shard(1) == ExitStatus.FAILED
+    assert main(["merge", "1", "2"]) == ExitStatus.BAD_REQUEST
     assert "profile: none versus blog, gone" in capsys.readouterr().err
 
 
-def test_profile_applies_even_with_a_single_drill_file(monkeypatch: pytest.MonkeyPatch, capsys: Printed) -> None:
+def test_profile_applies_even_with_a_single_drill_file(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
     monkeypatch.setenv("SWARMDRILL_PROFILE", "nightly.toml")
-    profile("blog", "wiki")
-    assert main(["certify", DRILLS[0]]) == 2
+    write_profile("blog", "wiki")
+    assert main(["certify", BLOG_DRILL]) == ExitStatus.BAD_REQUEST
     assert "requires the job wiki" in capsys.readouterr().err
-    assert (main(["certify", *DRILLS[::2]]), main(["merge", "reports", "--reports-dir=all"])) == (0, 0)
+    assert main(["certify", BLOG_DRILL, WIKI_DRILL]) == ExitStatus.GOOD
+    assert main(["merge", "reports", "--reports-dir=all"]) == ExitStatus.GOOD
 
 
-def test_matrix_plan_puts_the_longest_pair_first_and_checks_the_profile(capsys: Printed) -> None:
-    argv = ["upgrade", "--plan", profile("26.1.5-to-20.10.5")]
-    assert main([*argv, "--from=26.1.5", "--to=28.5.2"]) == 2
+def test_matrix_plan_puts_the_longest_pair_first_and_checks_the_profile(capsys: Capture) -> None:
+    argv = ["upgrade", "--plan", write_profile("26.1.5-to-20.10.5")]
+    assert main([*argv, "--from=26.1.5", "--to=28.5.2"]) == ExitStatus.BAD_REQUEST
     assert "requires the job 26.1.5-to-20.10.5" in capsys.readouterr().out
-    assert main([*argv, "--pair=26.1.5,20.10.24", "--pair=26.1.5,20.10.5", "--shard=1/2"]) == 0
+    assert main([*argv, "--pair=26.1.5,20.10.24", "--pair=26.1.5,20.10.5", "--shard=1/2"]) == ExitStatus.GOOD
     assert "1/2: 26.1.5-to-20.10.5\n" in capsys.readouterr().out
 
 
 def test_dropped_disaster_is_detected_against_an_earlier_single_run(monkeypatch: pytest.MonkeyPatch) -> None:
     """`blog` never had that disaster, and is not compared with the certificate of `shop`."""
     monkeypatch.setattr(pytest, "main", finding(DrillVerdict.RESTORES))
-    assert main(["certify", DRILLS[1]]) == 0
-    Path(DRILLS[1]).write_text(Path(DRILLS[1]).read_text().replace(", swarm-left", ""))
-    assert main(["certify", *DRILLS[:2]]) == 1
-    assert {name: job.status for name, job in batch.read(Path("reports")).ended.items()} == {"blog": 0, "shop": 1}
-    assert main(["certificates"]) == 0
+    assert main(["certify", SHOP_DRILL]) == ExitStatus.GOOD
+    Path(SHOP_DRILL).write_text(Path(SHOP_DRILL).read_text().replace(", swarm-left", ""))
+    assert main(["certify", BLOG_DRILL, SHOP_DRILL]) == ExitStatus.FAILED
+    assert {name: job.status for name, job in batch.read(Path("reports")).ended.items()} == {
+        "blog": ExitStatus.GOOD,
+        "shop": ExitStatus.FAILED,
+    }
+    assert main(["certificates"]) == ExitStatus.GOOD
 
 
-def test_rejected_shard_in_a_used_directory_hides_no_failure(verdicts: Verdicts, capsys: Printed) -> None:
+def test_rejected_shard_in_a_used_directory_hides_no_failure(verdicts: Verdicts, capsys: Capture) -> None:
     verdicts["blog"] = DrillVerdict.DOES_NOT
-    assert (shard(1), shard(1, "--disaster=none"), shard(2), main(["merge", "1", "2"])) == (0, 2, 1, 1)
+    assert shard(1) == ExitStatus.GOOD
+    assert shard(1, "--disaster=none") == ExitStatus.BAD_REQUEST
+    assert shard(2) == ExitStatus.FAILED
+    assert main(["merge", "1", "2"]) == ExitStatus.FAILED
     assert "missing: shop, from shard 1/2" in capsys.readouterr().err
 
 
 def test_matrix_runs_each_pair_and_seed_once_and_fails_on_a_no_go(
-    monkeypatch: pytest.MonkeyPatch, capsys: Printed
+    monkeypatch: pytest.MonkeyPatch, capsys: Capture
 ) -> None:
     commands = []
 
     def job(command: Sequence[str]) -> int:
-        assert main([*command[3:], "--plan"]) == 0
+        """Check that the job's command line is valid, record it, and write an empty result."""
+        assert main([*command[3:], "--plan"]) == ExitStatus.GOOD
         # Omit `python -m swarmdrill`, and the last three options, which include the job's reports directory.
         commands.append(tuple(command[3:-3]))
         reports = Path(command[-2].removeprefix("--reports-dir="))
         reports.mkdir(parents=True)
         (reports / "upgrade.json").write_text("{}")
         is_no_go = {"--to=28.5.2", "--seed=1"} <= set(command)
-        return int(is_no_go)
+        return ExitStatus.FAILED if is_no_go else ExitStatus.GOOD
 
     monkeypatch.setattr(programs, "run_in_foreground", job)
     for number in (1, 2):
         monkeypatch.setenv("SWARMDRILL_SHARD", f"{number}/2")
         main(["upgrade", *PAIRS, "--order=random", "--trials=2", f"--reports-dir={number}"])
-    assert len(commands) == len(set(commands)) == 4
+    assert len(commands) == len(set(commands)) == 4  # two pairs, two seeds each
     capsys.readouterr()
-    assert main(["merge", "1", "2"]) == 1
+    assert main(["merge", "1", "2"]) == ExitStatus.FAILED
     assert "✗ 26.1.5-to-28.5.2-seed-1: failed" in capsys.readouterr().out
 
 
@@ -211,7 +257,7 @@ def test_matrix_runs_each_pair_and_seed_once_and_fails_on_a_no_go(
     [
         (("certify", *DRILLS, "--shard=6/5"), "as 2/5"),
         (("certify", *DRILLS, "--shard=1/4"), "more shards than jobs"),
-        (("certify", *DRILLS, DRILLS[0]), "duplicate job name blog"),
+        (("certify", *DRILLS, BLOG_DRILL), "duplicate job name blog"),
         (("certify", *DRILLS, "absent.yaml"), "absent.yaml"),
         (("certify", *DRILLS, "--profile=pytest.toml"), "pytest.toml: jobs"),
         (("upgrade", "--pair=26.1.5"), "expected two versions"),
@@ -220,9 +266,9 @@ def test_matrix_runs_each_pair_and_seed_once_and_fails_on_a_no_go(
     ],
 )
 def test_bad_input_gives_a_one_line_error_before_any_job(
-    command_line: Sequence[str], expected: str, capsys: Printed
+    command_line: Sequence[str], expected: str, capsys: Capture
 ) -> None:
-    assert main(command_line) == 2
+    assert main(command_line) == ExitStatus.BAD_REQUEST
     (line,) = capsys.readouterr().err.splitlines()
     assert expected in line
     assert not Path("reports").exists()

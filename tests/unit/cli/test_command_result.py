@@ -30,21 +30,23 @@ def sessions(tmp_path, monkeypatch):
         os.write(1, b"progress\n")
         return finding(DrillVerdict.DOES_NOT)(arguments, plugins)
 
+    def record_settings(_arguments, _options, session_settings, *_):
+        settings.append(session_settings)
+
     monkeypatch.setattr(pytest, "main", run)
-    # The settings are the third argument.
-    monkeypatch.setattr("swarmdrill._internal.cli.launcher.pytest_arguments", lambda *each: settings.append(each[2]))
+    monkeypatch.setattr("swarmdrill._internal.cli.launcher.pytest_arguments", record_settings)
     return settings
 
 
 def test_json_is_the_certificate_and_progress_goes_to_stderr(capfd):
-    assert main(["certify", "--json"]) == 1
+    assert main(["certify", "--json"]) == ExitStatus.FAILED
     output = capfd.readouterr()
     assert output.out == Path("reports/certificate.json").read_text()
     assert "progress" in output.err
 
 
 def test_quiet_prints_the_verdict_and_its_reasons(capfd):
-    assert main(["certify", "--quiet"]) == 1
+    assert main(["certify", "--quiet"]) == ExitStatus.FAILED
     output = capfd.readouterr()
     assert output.out.splitlines()[:2] == ["✗ does not restore: tar", f"  stack-removed: {REASON}"]
     assert "progress" not in output.out + output.err
@@ -52,7 +54,7 @@ def test_quiet_prints_the_verdict_and_its_reasons(capfd):
 
 
 def test_error_goes_to_the_summary_and_leaves_stdout_empty(capfd):
-    assert main(["certify", "--json", "none.yaml"]) == 2
+    assert main(["certify", "--json", "none.yaml"]) == ExitStatus.BAD_REQUEST
     assert capfd.readouterr().out == ""
     assert Path("summary.md").read_text().startswith("## ? no verdict\n\n- ")
 
@@ -61,7 +63,9 @@ def test_offline_upgrade_check_has_json_and_a_summary(capfd):
     status = main([*OFFLINE_CHECK, "--json", "--quiet"])
     output = capfd.readouterr()
     document = json.loads(output.out)
-    assert (document["exit_code"], document["target"], output.err) == (status, "27.3.1", "")
+    assert document["exit_code"] == status
+    assert document["target"] == "27.3.1"
+    assert output.err == ""
     assert "replicas" in {each["id"] for each in document["checks"] if each["result"] == "warning"}
     assert "Docker 27.3.1" in Path("summary.md").read_text().splitlines()[0]
 
@@ -71,20 +75,27 @@ def test_drill_file_holds_the_options_and_the_command_line_wins(sessions):
     Path("drill.yaml").write_text(f"{Path('drill.yaml').read_text()}trials: 3\nlab: {lab}\n")
     main(["certify"])
     main(["certify", "--trials=1", "--timeout-scale=5"])
-    assert [(each.registry, each.managers, each.repeat, each.timeout_scale) for each in sessions] == [
-        (True, 2, 3, 2),
-        (True, 2, 1, 5),
-    ]
+    from_drill_file, from_command_line = sessions
+    for settings in sessions:
+        assert settings.registry is True
+        assert settings.managers == 2
+    assert from_drill_file.repeat == 3
+    assert from_drill_file.timeout_scale == 2
+    assert from_command_line.repeat == 1
+    assert from_command_line.timeout_scale == 5
     certificate = json.loads(Path("reports/certificate.json").read_text())
     assert "ports" in certificate["lab"]
     assert any("a stand-in replaces" in each for each in certificate["substitutions"])
 
 
 def test_summary_of_a_batch_opens_with_its_worst_verdict():
+    # The first job publishes its own result, with HTML and Markdown that the summary must escape.
     command_result.publish(CommandResult("✓ restores: first", ["<img src=x> [a](b)"], details="</details>\n# no"))
     Path("job.json").write_text('{"verdict": "restores"}')
+    # Each job has its exit status and its result file, if it wrote one.
     jobs = {"first": (ExitStatus.GOOD, Path("job.json")), "second": (ExitStatus.FAILED, None)}
-    command_result.publish(result := command_result.combine_results(ExitStatus.FAILED, [], jobs))
+    result = command_result.combine_results(ExitStatus.FAILED, [], jobs)
+    command_result.publish(result)
     lines = Path("summary.md").read_text().splitlines()
     assert [line for line in lines if line.startswith("#")] == ["## ✗ a job failed", "## ✓ restores: first"]
     assert r"- &lt;img src=x> \[a\](b)" in lines

@@ -16,9 +16,14 @@ from swarmdrill._internal.judge.reasons import DrillVerdict
 
 PACKAGE = "5:26.1.5-1~debian.12~bookworm"
 SUBSTITUTION = f"Debian's build of Docker 26.1.5 instead of Docker's package {PACKAGE}"
-# `count` is how often the substitution must be stated: once if Docker's package is wanted but its repository fails.
+# The substitution must be stated once if Docker's package is wanted but its repository fails, and otherwise never.
 CASES = pytest.mark.parametrize(
-    ("engine", "repository_error", "count"), [(PACKAGE, "offline", 1), (PACKAGE, "", 0), ("26.1.5", "offline", 0)]
+    ("engine", "repository_error", "mentions"),
+    [
+        pytest.param(PACKAGE, "offline", 1, id="package unavailable"),
+        pytest.param(PACKAGE, "", 0, id="package available"),
+        pytest.param("26.1.5", "offline", 0, id="no package requested"),
+    ],
 )
 
 
@@ -30,23 +35,23 @@ def project(repository_error, tmp_path, monkeypatch):
 
 
 @CASES
-def test_certify_states_a_substitute_build_once(engine, count, monkeypatch, capsys):
+def test_certify_states_a_substitute_build_once(engine, mentions, monkeypatch, capsys):
     # Replace the lab session with one that gives this verdict.
     monkeypatch.setattr(pytest, "main", finding(DrillVerdict.RESTORES))
     assert main(["certify", DRILLS[0], f"--engine={engine}"]) == ExitStatus.GOOD
     printed = capsys.readouterr()
-    assert printed.out.count(f"substituted: {SUBSTITUTION}") == count
-    assert printed.err.count("is used instead") == count
-    assert json.loads(Path("reports/certificate.json").read_bytes())["substitutions"].count(SUBSTITUTION) == count
+    assert printed.out.count(f"substituted: {SUBSTITUTION}") == mentions
+    assert printed.err.count("is used instead") == mentions
+    assert json.loads(Path("reports/certificate.json").read_bytes())["substitutions"].count(SUBSTITUTION) == mentions
 
 
 @CASES
-def test_upgrade_states_a_substitute_build_once(engine, count, monkeypatch, capsys):
+def test_upgrade_states_a_substitute_build_once(engine, mentions, monkeypatch, capsys):
     monkeypatch.setattr(engine_choice, "require_upgradable", lambda _: None)
     monkeypatch.setattr(preflight, "run_checks", lambda *_: [])
     monkeypatch.setattr(launcher, "run_job", lambda *_: ExitStatus.FAILED)
     main(["upgrade", f"--from={engine}", "--to=28.5.2"])
     printed = capsys.readouterr()
-    assert printed.out.count(f"substituted: {SUBSTITUTION}") == count
-    assert printed.err.count("is used instead") == count
-    assert Path("reports/upgrade.json").read_text().count(SUBSTITUTION) == count
+    assert printed.out.count(f"substituted: {SUBSTITUTION}") == mentions
+    assert printed.err.count("is used instead") == mentions
+    assert Path("reports/upgrade.json").read_text().count(SUBSTITUTION) == mentions

@@ -39,12 +39,14 @@ def test_package_version_selects_dockers_build_or_says_that_debians_is_used(monk
     assert choose_version("5:26.1.5-1~debian.12~bookworm") == "26.1.5"
     assert "26.1.5 (Debian trixie) is used instead" in capsys.readouterr().err
     assert choose_version("26.1.5+docker") == "26.1.5+docker"
+    # From here on, Docker's repository has every version.
     monkeypatch.setattr(sources, "open_repository_apt", lambda *_: None)
     assert choose_version("5:26.1.5-1~debian.12~bookworm") == "26.1.5+docker"
     assert not capsys.readouterr().err
 
 
 def test_engine_from_files_is_used_for_its_version_and_as_the_nearest():
+    """An engine that the user added from package files is named after its version and a digest."""
     directory = releases.engines_directory() / "29.7.2+3fa9c1d2e4b7"
     directory.mkdir(parents=True)
     (directory / "engines.toml").write_text(f'[engine."{directory.name}"]\nsuite = "trixie"\npackages = ["docker-ce"]')
@@ -60,6 +62,7 @@ def test_engine_from_files_is_used_for_its_version_and_as_the_nearest():
         ("24.0.7", "26.1.5", "no such version"),
         ("19.03.15", "20.10.5", "20.10"),
     ],
+    ids=["newer than all", "between two", "older than all"],
 )
 def test_substitute_is_explained(version, engine, reason):
     match = match_engine(version, "")
@@ -71,20 +74,36 @@ def test_substitute_is_explained(version, engine, reason):
 @pytest.mark.parametrize(
     ("version", "engine", "warning"),
     [("26.1.5+dfsg1", "26.1.5", ""), ("24.0.7", "24.0.7", "downloads"), ("29.0.0-rc.1", "28.5.2", "instead of")],
+    ids=["built in", "downloadable", "release candidate"],
 )
 def test_drill_file_keeps_every_released_version(version, engine, warning):
     match = match_drill_engine(version)
-    assert (match.name, bool(match.warning)) == (engine, bool(warning))
+    assert match.name == engine
+    assert bool(match.warning) == bool(warning)
     assert warning in match.warning
 
 
 @pytest.mark.parametrize(
     ("engine", "ending"),
     [("29.7.2+3fa9c1d2e4b7", "succeeded"), ("28.5.2", "but on Docker 28.5.2 instead of the backup's 29.7.2")],
+    ids=["same version", "other version"],
 )
 def test_verdict_names_a_substitute(engine, ending):
     now = datetime.now(UTC)
-    backup = InspectedBackup("b", "m1", "", now, False, False, 1, "swarm", "29.7.2", None, None)
+    # Only the engine matters.
+    backup = InspectedBackup(
+        backup="b",
+        node="m1",
+        address="",
+        written=now,
+        hot=False,
+        locked=False,
+        objects=1,
+        cluster="swarm",
+        engine="29.7.2",
+        certificate_from=None,
+        certificate_until=None,
+    )
     result = Verification(BackupVerdict.GOOD, offline=False, looked=now, engine=engine, backups=[backup])
     assert list(format_result(result))[-1].endswith(ending)
 

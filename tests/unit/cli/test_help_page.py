@@ -16,7 +16,11 @@ from swarmdrill._internal.cli.help_page import ARGPARSE_MESSAGES, TranslatingFor
 from swarmdrill._internal.cli.main import SUBCOMMANDS, _build_parser, main
 from swarmdrill._internal.cli.usage import USAGES
 
-LISTED = [name for name, subcommand in SUBCOMMANDS.items() if subcommand.help]
+PUBLIC_COMMANDS = [name for name, subcommand in SUBCOMMANDS.items() if subcommand.help]
+
+
+def parser_of(command: str) -> argparse.ArgumentParser:
+    return _build_parser(command, import_module(f"swarmdrill._internal.cli.{SUBCOMMANDS[command].module}"))
 
 
 def plain_texts(parser: argparse.ArgumentParser) -> list[str]:
@@ -30,9 +34,9 @@ def plain_texts(parser: argparse.ArgumentParser) -> list[str]:
     return [text for text in texts if text and not isinstance(text, Message) and text not in builtin]
 
 
-@pytest.mark.parametrize("name", LISTED)
+@pytest.mark.parametrize("name", PUBLIC_COMMANDS)
 def test_every_help_text_is_translatable(name: str) -> None:
-    assert plain_texts(_build_parser(name, import_module(f"swarmdrill._internal.cli.{SUBCOMMANDS[name].module}"))) == []
+    assert plain_texts(parser_of(name)) == []
 
 
 def test_check_detects_plain_and_concatenated_texts() -> None:
@@ -43,7 +47,7 @@ def test_check_detects_plain_and_concatenated_texts() -> None:
     assert plain_texts(parser) == ["how long (default 3)", "plain"]
 
 
-@pytest.mark.parametrize("name", ["", *LISTED])
+@pytest.mark.parametrize("name", ["", *PUBLIC_COMMANDS])
 def test_japanese_help_fits_the_terminal(
     name: str, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -55,7 +59,7 @@ def test_japanese_help_fits_the_terminal(
     assert "このヘルプを表示して終了する" in text
     assert "--lang" in text
     assert [line for line in text.splitlines() if display_width(line) > 80] == []
-    # No characters of ambiguous width.
+    # Terminals disagree on the width of characters in Unicode's class "A" (ambiguous).
     assert {each for each in text if unicodedata.east_asian_width(each) == "A"} == set()
 
 
@@ -101,6 +105,7 @@ def test_lang_option_overrides_the_variable_which_overrides_the_locale(
 ) -> None:
     for name, value in variables.items():
         monkeypatch.setenv(name, value)
+    # Each command line fails, which gives an error message in the chosen language.
     assert main(command_line.split()) == ExitStatus.BAD_REQUEST
     assert capsys.readouterr().err.isascii() is is_english
 
@@ -117,13 +122,17 @@ def test_unknown_language_gives_a_one_line_error(
     assert capsys.readouterr().err == f"swarmdrill: {named}: choose en, ja\n"
 
 
-@pytest.mark.parametrize("name", LISTED)
+@pytest.mark.parametrize("name", PUBLIC_COMMANDS)
 def test_the_help_has_exit_codes_and_an_example_that_parses(name: str, capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit):
         main([name, "--help"])
-    example, _, codes = capsys.readouterr().out.partition("\nexample:\n")[2].partition("exit codes:")
-    parser = _build_parser(name, import_module(f"swarmdrill._internal.cli.{SUBCOMMANDS[name].module}"))
-    assert parser.parse_known_args(example.partition(" -- ")[0].split()[1:])[1] == []
+    _, _, after_heading = capsys.readouterr().out.partition("\nexample:\n")
+    example, _, codes = after_heading.partition("exit codes:")
+    # Parse the example without the program's name, and without a remote command after two dashes.
+    own_part, _, _remote_command = example.partition(" -- ")
+    _program, *argv = own_part.split()
+    _, unknown_arguments = parser_of(name).parse_known_args(argv)
+    assert unknown_arguments == []
     assert "0  success" in codes
     assert USAGES[name].settings <= {each.name for each in OPTIONS}
 
@@ -132,5 +141,6 @@ def test_an_irrelevant_option_is_hidden_but_accepted(capsys: pytest.CaptureFixtu
     with pytest.raises(SystemExit):
         main(["report", "--help"])
     shown = capsys.readouterr().out
-    assert ("--reports-dir" in shown, "--managers" in shown) == (True, False)
+    assert "--reports-dir" in shown
+    assert "--managers" not in shown
     assert _build_parser("report", None).parse_args(["report", "--managers=5"]).managers == "5"

@@ -33,6 +33,7 @@ def test_error():
     raise OSError("disk full")
 """
 # A command that launches lab.py. It deletes drill.yaml first, so the scenario can only get the drill from the job.
+# Its first argument is the number of pytest workers. It prints the job's results and errors.
 COMMAND = """
 import argparse, pathlib, sys
 from swarmdrill._internal.base.settings import Settings
@@ -54,6 +55,7 @@ UPGRADE = ["upgrade", "--from=26.1.5", "--to=28.5.2", "--drill=coded.yaml"]
 
 @pytest.fixture(autouse=True)
 def project(tmp_path, monkeypatch):
+    """Work in a project with two drills: drill.yaml has shell steps, and coded.yaml has a procedure in Python."""
     monkeypatch.chdir(tmp_path)
     Path("pytest.toml").write_text("[pytest]\n")
     write_drill(tmp_path)
@@ -72,6 +74,7 @@ def broken_lab(job, *_, **__):
 def test_results_and_errors_return_and_only_verbose_shows_pytest(options):
     Path("lab.py").write_text(SCENARIO)
     result = subprocess.run([sys.executable, "-c", COMMAND, *options], capture_output=True, text=True, check=False)
+    # `tar` is the name of the drill that `write_drill` writes.
     assert result.stdout.endswith("['tar'] ['OSError: disk full']\n"), result.stdout + result.stderr
     for noise in ("test session starts", "raise OSError", "lab.py"):
         assert (noise in result.stdout + result.stderr) == ("-v" in options)
@@ -106,8 +109,10 @@ def test_commands_that_start_together_share_one_key(tmp_path):
     start = Barrier(6)
 
     def first_use(_):
+        """Get the default key at the same moment as the other threads, and return its id."""
         start.wait()
-        return signature.key_id(signature.read_private_key(files.signing_key(None, tmp_path / "work")).public_key())
+        key_file = files.signing_key(key_path=None, state_dir=tmp_path / "work")
+        return signature.key_id(signature.read_private_key(key_file).public_key())
 
     with ThreadPoolExecutor(start.parties) as pool:
         ids = set(pool.map(first_use, range(start.parties)))

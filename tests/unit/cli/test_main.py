@@ -6,6 +6,7 @@ import os
 import subprocess
 import sys
 from pathlib import Path
+from types import ModuleType
 
 import pytest
 
@@ -31,7 +32,17 @@ OPERANDS = {
     "verify-certificate": ["certificate.dsse.json"],
 }
 # Modules that take at least 0.1 s to import.
-HEAVY = {"pytest", "pydantic", "vagrant", "asyncssh", "python_on_whales", "jinja2", "hypothesis", "cryptography"}
+HEAVY_MODULES = {
+    "pytest",
+    "pydantic",
+    "vagrant",
+    "asyncssh",
+    "python_on_whales",
+    "jinja2",
+    "hypothesis",
+    "cryptography",
+}
+# Each row has what a command's `run` returns or raises, and the resulting exit status and standard error.
 OUTCOMES = [
     (None, ExitStatus.GOOD, ""),
     (ExitStatus.FAILED, ExitStatus.FAILED, ""),
@@ -49,6 +60,10 @@ OUTCOMES = [
     (StepFailed(message("it does not end")), ExitStatus.FAILED, "swarmdrill: it does not end\n"),
     (HarnessError(message("no such step")), ExitStatus.LAB_BROKE, "swarmdrill: no such step\n"),
 ]
+
+
+def module_of(subcommand: str) -> ModuleType:
+    return importlib.import_module(f"swarmdrill._internal.cli.{SUBCOMMANDS[subcommand].module}")
 
 
 def test_exit_status_values_are_stable() -> None:
@@ -78,9 +93,7 @@ def test_every_command_maps_errors_to_exit_statuses(
             raise outcome
         return outcome
 
-    monkeypatch.setattr(
-        importlib.import_module(f"swarmdrill._internal.cli.{SUBCOMMANDS[subcommand].module}"), "run", fake_run
-    )
+    monkeypatch.setattr(module_of(subcommand), "run", fake_run)
     assert main([subcommand, *OPERANDS.get(subcommand, [])]) == status
     assert capsys.readouterr().err == stderr
 
@@ -91,9 +104,7 @@ def test_internal_error_is_not_a_verdict(monkeypatch: pytest.MonkeyPatch, capsys
     def raise_bug(*_: object) -> None:
         raise RuntimeError("never thought of")
 
-    monkeypatch.setattr(
-        importlib.import_module(f"swarmdrill._internal.cli.{SUBCOMMANDS['certify'].module}"), "run", raise_bug
-    )
+    monkeypatch.setattr(module_of("certify"), "run", raise_bug)
     assert main(["certify"]) == ExitStatus.LAB_BROKE
     shown = capsys.readouterr().err
     assert "in raise_bug" in shown, "the traceback is needed for a bug report"
@@ -104,14 +115,13 @@ def test_internal_error_is_not_a_verdict(monkeypatch: pytest.MonkeyPatch, capsys
 def test_bad_option_is_rejected_before_the_command_runs(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], subcommand: str
 ) -> None:
-    module = importlib.import_module(f"swarmdrill._internal.cli.{SUBCOMMANDS[subcommand].module}")
+    module = module_of(subcommand)
     monkeypatch.setattr(module, "run", lambda *_: pytest.fail("the command ran despite the bad option"))
     assert main([subcommand, *OPERANDS.get(subcommand, []), "--managers", "0"]) == ExitStatus.BAD_REQUEST
-    # Commands without a lab do not accept the lab settings.
-    unknown = f"unrecognized arguments: --managers 0; see `swarmdrill {subcommand} --help`"
-    reason = (
-        "--managers '0': a lab has 1, 3, 5 or 7 managers" if SUBCOMMANDS[subcommand].accepts_lab_options else unknown
-    )
+    if SUBCOMMANDS[subcommand].accepts_lab_options:
+        reason = "--managers '0': a lab has 1, 3, 5 or 7 managers"
+    else:
+        reason = f"unrecognized arguments: --managers 0; see `swarmdrill {subcommand} --help`"
     assert capsys.readouterr().err == f"swarmdrill: {reason}\n"
     if not SUBCOMMANDS[subcommand].forwards_unknown_arguments:
         assert main([subcommand, *OPERANDS.get(subcommand, []), "--no-such-option"]) == ExitStatus.BAD_REQUEST
@@ -128,6 +138,7 @@ def test_missing_command_is_a_bad_request(capsys: pytest.CaptureFixture[str], ar
 
 
 def run_swarmdrill(*argv: str, cwd: Path, program: str = "") -> str:
+    """Run swarmdrill, or the Python source `program` instead, in a new process. Return its standard output."""
     start = ["-c", program] if program else ["-m", "swarmdrill"]
     result = subprocess.run(
         [sys.executable, *start, *argv],
@@ -174,6 +185,7 @@ def test_ssh_rejects_a_remote_command_without_two_dashes(capsys: pytest.CaptureF
 
 def test_help_omits_internal_commands(tmp_path: Path) -> None:
     output = run_swarmdrill("--help", cwd=tmp_path)
+    # A command's line is indented by exactly two spaces. Options start with a dash.
     listed = {line.split()[0] for line in output.splitlines() if line.startswith("  ") and line[2].isalpha()}
     assert listed == {name for name, subcommand in SUBCOMMANDS.items() if subcommand.help}
     assert {name for name, subcommand in SUBCOMMANDS.items() if not subcommand.help} == {
@@ -186,7 +198,7 @@ def test_help_omits_internal_commands(tmp_path: Path) -> None:
     assert "--machine" not in output
 
 
-LOADED = """
+PRINT_LOADED_MODULES = """
 import atexit, sys
 from swarmdrill._internal.cli.main import main
 atexit.register(lambda: print("loaded:", *sys.modules))
@@ -198,13 +210,13 @@ main(sys.argv[1:])
     ("argv", "heavy"), [(["--help"], False), (["setup", "--help"], False), (["up", "--help"], True)]
 )
 def test_heavy_modules_are_imported_only_if_needed(tmp_path: Path, argv: list[str], heavy: bool) -> None:
-    *_, loaded = run_swarmdrill(*argv, cwd=tmp_path, program=LOADED).splitlines()
-    assert bool(HEAVY & set(loaded.split())) is heavy
+    *_, loaded = run_swarmdrill(*argv, cwd=tmp_path, program=PRINT_LOADED_MODULES).splitlines()
+    assert bool(HEAVY_MODULES & set(loaded.split())) is heavy
 
 
 def test_inspect_imports_only_cryptography(tmp_path: Path) -> None:
-    *_, loaded = run_swarmdrill("inspect", str(tmp_path), cwd=tmp_path, program=LOADED).splitlines()
-    assert HEAVY & set(loaded.split()) == {"cryptography"}
+    *_, loaded = run_swarmdrill("inspect", str(tmp_path), cwd=tmp_path, program=PRINT_LOADED_MODULES).splitlines()
+    assert HEAVY_MODULES & set(loaded.split()) == {"cryptography"}
 
 
 def test_version_works_without_a_command(tmp_path: Path) -> None:

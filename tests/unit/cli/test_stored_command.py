@@ -12,7 +12,8 @@ from swarmdrill._internal.cli.batches import command_line_option
 from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.cli.upgrades import preflight
 
-STORED = "-o=swarmdrill_command=swarmdrill"
+# The start of the pytest option through which a command passes on its own command line.
+OPTION_PREFIX = "-o=swarmdrill_command=swarmdrill"
 
 
 @pytest.mark.parametrize(
@@ -34,9 +35,9 @@ def test_command_line_is_passed_to_pytest(typed: str, tmp_path: Path, monkeypatc
     monkeypatch.setattr(preflight, "run_checks", lambda *_: [])
     monkeypatch.setattr(pytest, "main", interrupt)
     main([*typed.split(), f"--reports-dir={tmp_path / 'reports'}"])
-    assert f"{STORED} {typed}" in received
+    assert f"{OPTION_PREFIX} {typed}" in received
 
 
 def test_keys_and_host_specific_paths_are_omitted() -> None:
     typed = ["verify", UNLOCK_KEY, "--docker-host", "ssh://anna:word@vault", "--state-dir=/srv/anna", "--json"]
-    assert command_line_option(Namespace(command_line=typed)) == f"{STORED} verify 'SWMKEY-[redacted]' --json"
+    assert command_line_option(Namespace(command_line=typed)) == f"{OPTION_PREFIX} verify 'SWMKEY-[redacted]' --json"

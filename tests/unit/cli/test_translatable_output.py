@@ -2,7 +2,7 @@
 
 import ast
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 import pytest
 from jinja2 import Environment
@@ -11,23 +11,29 @@ from fakes import ROOT
 from fakes.lint import parse, walk
 
 PACKAGE = ROOT / "harness" / "swarmdrill"
-WORDS = re.compile(r"[A-Za-z]{2,},? [a-z]{2,}")
+TWO_ENGLISH_WORDS = re.compile(r"[A-Za-z]{2,},? [a-z]{2,}")
 # Allowed exceptions: the message for a Python too old to load a catalogue, and a command.
-ENGLISH = ("swarmdrill needs Python ", "make setup:")
+ALLOWED_ENGLISH = ("swarmdrill needs Python ", "make setup:")
+PLAIN_PRINTERS = ("print", "write_line", "write_sep")
 TRANSLATING_PRINTERS = ("print_message", "print_to_stderr")
 
 
 def callee_name(node: ast.AST) -> str:
-    return getattr(node.func, "attr", getattr(node.func, "id", "")) if isinstance(node, ast.Call) else ""
+    """Return `name` for a call of `name(...)` or `something.name(...)`, and "" for any other node."""
+    match node:
+        case ast.Call(func=ast.Name(id=name) | ast.Attribute(attr=name)):
+            return name
+    return ""
 
 
 def plain_words(node: ast.AST) -> Iterator[str]:
     """Yield the English literals in an expression that are not message keys. Message arguments count too."""
-    if isinstance(node, ast.Constant) and isinstance(node.value, str) and WORDS.search(node.value):
+    if isinstance(node, ast.Constant) and isinstance(node.value, str) and TWO_ENGLISH_WORDS.search(node.value):
         yield node.value
-    for each in (
-        node.keywords if isinstance(node, ast.Call) and callee_name(node) == "message" else ast.iter_child_nodes(node)
-    ):
+    children: Iterable[ast.AST] = ast.iter_child_nodes(node)
+    if isinstance(node, ast.Call) and callee_name(node) == "message":
+        children = node.keywords  # skip the key, which is the positional argument
+    for each in children:
         yield from plain_words(each)
 
 
@@ -48,22 +54,25 @@ def problems(source: str) -> Iterator[str]:
     for node in walk(parse(source)):
         if not isinstance(node, ast.Call):
             continue
-        parts = [callee_name(piece) for each in node.args for piece in pieces(each)]
-        if callee_name(node) in ("print", "write_line", "write_sep", *TRANSLATING_PRINTERS):
-            words = [text for each in node.args for text in plain_words(each)]
-            if words and words[0] not in ENGLISH:
-                yield f"{node.lineno}: no key: {words[0]}"
-            elif callee_name(node) in TRANSLATING_PRINTERS:
-                if "message" in parts and len(parts) > len(node.args):
-                    yield f"{node.lineno}: put together from pieces"
-            elif "message" in parts:
+        callee = callee_name(node)
+        argument_pieces = [piece for each in node.args for piece in pieces(each)]
+        has_message = any(callee_name(piece) == "message" for piece in argument_pieces)
+        is_concatenated = len(argument_pieces) > len(node.args)
+        if callee in (*PLAIN_PRINTERS, *TRANSLATING_PRINTERS):
+            literals = [text for each in node.args for text in plain_words(each)]
+            if literals and literals[0] not in ALLOWED_ENGLISH:
+                yield f"{node.lineno}: no key: {literals[0]}"
+            elif has_message and callee in PLAIN_PRINTERS:
                 yield f"{node.lineno}: printed without localized()"
-        elif callee_name(node) in ("localized", "translated") and "message" in parts and len(parts) > len(node.args):
+            elif has_message and is_concatenated:
+                yield f"{node.lineno}: put together from pieces"
+        elif callee in ("localized", "translated") and has_message and is_concatenated:
             yield f"{node.lineno}: put together from pieces"
 
 
 def words_of_template(source: str) -> list[str]:
     """Return the words in an HTML template that are not wrapped in `message`."""
+    # Drop Jinja's expressions, and then HTML's styles, scripts, tags and entities.
     page = "".join(text if kind == "data" else " " for _, kind, text in Environment(autoescape=True).lex(source))
     text = re.sub(r"(?s)<(style|script)\b.*?</\1>|<[^>]*>|&\w+;", " ", page)
     return [word for word in re.findall(r"\b[A-Za-z]{2,}\b", text) if word not in ("swarmdrill", "Docker", "GiB")]

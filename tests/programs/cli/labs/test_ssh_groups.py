@@ -12,7 +12,12 @@ from swarmdrill._internal.base import locations
 from swarmdrill._internal.lab.machines.lab import default_lab
 from swarmdrill._internal.lab.machines.plan import Node, Plan
 
-NODES = (Node("manager1", "manager", ""), Node("manager2", "manager", ""), Node("client", "client", ""))
+NODES = (
+    Node("manager1", role="manager", address=""),
+    Node("manager2", role="manager", address=""),
+    Node("client", role="client", address=""),
+)
+# Skip ssh's options, put the host's name in $NODE, and run the command locally.
 FAKE_SSH = """#!/bin/sh
 while [ "$1" != -- ]; do shift; done
 export NODE=$2
@@ -29,8 +34,19 @@ def lab(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "ssh").write_text(FAKE_SSH)
     (tmp_path / "ssh").chmod(0o755)
     default_lab().keep()
-    # Only the nodes matter. The rest are the id, provider, engine, network, subnet, registry, pace and machine options.
-    default_lab().store(Plan("id", "docker", "26.1.5", "net", "", False, 1.0, {}, NODES))
+    # Only the nodes matter.
+    plan = Plan(
+        id="id",
+        provider="docker",
+        engine="26.1.5",
+        network="net",
+        subnet="",
+        registry=False,
+        pace=1.0,
+        machine={},
+        nodes=NODES,
+    )
+    default_lab().store(plan)
 
 
 def ssh(*argv: str, stdin: str = "") -> "subprocess.CompletedProcess[str]":
@@ -41,7 +57,8 @@ def ssh(*argv: str, stdin: str = "") -> "subprocess.CompletedProcess[str]":
 def test_managers_run_at_the_same_time_and_share_the_input() -> None:
     wait_for_both = "touch $NODE; until [ -e manager1 ] && [ -e manager2 ]; do sleep 0.01; done"
     result = ssh("managers", "--", f"{wait_for_both}; cat", stdin="key")
-    assert (result.returncode, sorted(result.stdout.splitlines())) == (0, ["manager1 | key", "manager2 | key"])
+    assert result.returncode == 0
+    assert sorted(result.stdout.splitlines()) == ["manager1 | key", "manager2 | key"]
 
 
 def test_failure_on_one_node_is_named_and_sets_the_exit_status() -> None:
@@ -53,10 +70,12 @@ def test_failure_on_one_node_is_named_and_sets_the_exit_status() -> None:
 @pytest.mark.parametrize(("argv", "problem"), [(["all"], "need a command"), (["workers", "--", "ls"], "no workers")])
 def test_group_needs_a_command_and_members(argv: list[str], problem: str) -> None:
     result = ssh(*argv)
-    assert (result.returncode, problem in result.stderr) == (2, True)
+    assert result.returncode == 2
+    assert problem in result.stderr
 
 
 def test_endless_command_ends_quietly_when_its_output_is_closed() -> None:
     line = f"{shlex.quote(sys.executable)} -m swarmdrill ssh all -- exec yes | head -n 1"
     result = subprocess.run(line, shell=True, input="", capture_output=True, text=True, timeout=60, check=False)
-    assert (result.stdout[-5:], result.stderr) == (" | y\n", "")
+    assert result.stdout.endswith(" | y\n")
+    assert result.stderr == ""

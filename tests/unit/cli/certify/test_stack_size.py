@@ -13,7 +13,7 @@ SOURCE = str(ROOT / "harness")
 
 def stack_with(count):
     """Return a stack in which every service has its own port, variable, mounts, secret and node label."""
-    numbers = range(100, 100 + count)
+    numbers = range(100, 100 + count)  # three digits, so that all names have the same length
     services = {
         f"api{number}": {
             "image": f"example/api:${{TAG{number}:?}}",
@@ -35,13 +35,13 @@ def count_lines(argv):
     """Run a command that must succeed, and return the number of swarmdrill's lines that it executed."""
     lines = 0
 
-    def count(_frame, _event, _argument):
+    def count_event(_frame, _event, _argument):
         nonlocal lines
         lines += 1
-        return count
+        return count_event
 
     previous = sys.gettrace()
-    sys.settrace(lambda frame, *_: count if frame.f_code.co_filename.startswith(SOURCE) else None)
+    sys.settrace(lambda frame, *_: count_event if frame.f_code.co_filename.startswith(SOURCE) else None)
     try:
         assert main(argv) == 0
     finally:
@@ -53,14 +53,17 @@ def test_every_further_service_adds_the_same_work(tmp_path, monkeypatch):
     # Whether a list fits on one line of drill.yaml would change the work too.
     monkeypatch.setattr(draft, "_MAX_WIDTH", 0)
 
-    def work(count):
-        (project := tmp_path / str(count)).mkdir()
+    def executed_lines(count):
+        """Return the lines that `init` and the check each execute for a stack with `count` services."""
+        project = tmp_path / str(count)
+        project.mkdir()
         monkeypatch.chdir(project)
         Path("pytest.toml").write_text("[pytest]\n")
         Path("stack.yml").write_text(json.dumps(stack_with(count)))
         return count_lines(["init"]), count_lines(["certify", "--check", "--stand-in", "--publish-as-host"])
 
-    work(1)  # imports modules and fills caches
-    for small, medium, large in zip(work(3), work(9), work(15), strict=True):
-        # One line for each pair of services would make the difference 36.
+    executed_lines(1)  # imports modules and fills caches
+    for small, medium, large in zip(executed_lines(3), executed_lines(9), executed_lines(15), strict=True):
+        # Linear work grows equally from 3 to 9 services and from 9 to 15. One line for each pair of services would make
+        # the second increase larger by 36, so allow half of that.
         assert (large - medium) - (medium - small) < 18, (small, medium, large)

@@ -1,4 +1,4 @@
-"""`init` and `certify --check` on realistic stack files. Exit status 0 accepts the drill, and 2 refuses it.
+"""`init` and `certify --check` on realistic stack files. BAD_REQUEST means that the drill is refused.
 
 A stand-in is a small image that replaces a missing one. `external` in a drill lists what the stack needs but does not
 create. `carry` lists the files that are copied to the nodes.
@@ -10,15 +10,17 @@ from pathlib import Path
 import pytest
 
 from fakes.drilled.certified import finding
+from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.cli import launcher
 from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.judge.reasons import DrillVerdict
 from swarmdrill._internal.pipeline.request.drill_file import read_drill
 
-CHECK = ["certify", "--check", "--stand-in", "--publish-as-host"]
+CHECK_COMMAND = ["certify", "--check", "--stand-in", "--publish-as-host"]
 MINIMAL_DRILL = "version: 1\nstack: stack.yml\nbackup: [{run: ./job.sh}]\nrestore: [{run: 'true'}]\n"
-PLAIN, DEVELOPMENT = "services: {a: {image: nginx}}", "services: {a: {build: .}}"
-SWARM = "services: {a: {image: nginx, deploy: {replicas: 2}}}"
+PLAIN_STACK = "services: {a: {image: nginx}}"
+DEVELOPMENT_STACK = "services: {a: {build: .}}"
+SWARM_STACK = "services: {a: {image: nginx, deploy: {replicas: 2}}}"
 STACK_WITH_EXTERNAL_NEEDS = """\
 services:
   web:
@@ -39,7 +41,8 @@ def project(tmp_path, monkeypatch):
     Path("pytest.toml").write_text("[pytest]\n")
 
 
-def save(files):
+def write_files(files):
+    """Write each text of `files` to the path that is its key."""
     for name, text in files.items():
         Path(name).parent.mkdir(exist_ok=True)
         Path(name).write_text(text, encoding="utf-8")
@@ -47,19 +50,26 @@ def save(files):
 
 def init(files, *argv):
     """Write the files, run `swarmdrill init`, and return the generated drill."""
-    save(files)
-    assert main(["init", *argv]) == 0
+    write_files(files)
+    assert main(["init", *argv]) == ExitStatus.GOOD
     return read_drill(Path("drill.yaml")).drill
 
 
 @pytest.mark.parametrize(
     ("name", "text", "others"),
     [
-        ("docker-stack.yml", PLAIN, {"docker-compose.yml": PLAIN}),
-        ("stacks/shop.yml", PLAIN, {"compose.yaml": DEVELOPMENT}),
-        ("shop🐳.yaml", SWARM, {"compose.yaml": PLAIN, "ci.yml": "services: [docker]"}),
-        ("stack-prod.yml", SWARM, {"stack-dev.yml": SWARM}),
-        ("compose.yaml", PLAIN, {"examples/stack.yml": SWARM}),
+        ("docker-stack.yml", PLAIN_STACK, {"docker-compose.yml": PLAIN_STACK}),
+        ("stacks/shop.yml", PLAIN_STACK, {"compose.yaml": DEVELOPMENT_STACK}),
+        ("shop🐳.yaml", SWARM_STACK, {"compose.yaml": PLAIN_STACK, "ci.yml": "services: [docker]"}),
+        ("stack-prod.yml", SWARM_STACK, {"stack-dev.yml": SWARM_STACK}),
+        ("compose.yaml", PLAIN_STACK, {"examples/stack.yml": SWARM_STACK}),
+    ],
+    ids=[
+        "stack in the name",
+        "image before build",
+        "deploy section",
+        "production before development",
+        "not an example",
     ],
 )
 def test_init_finds_the_swarm_file(name, text, others):
@@ -67,21 +77,23 @@ def test_init_finds_the_swarm_file(name, text, others):
 
 
 def test_init_refuses_to_choose_between_equally_likely_stack_files(capsys):
-    save({"stack-a.yml": SWARM, "stack-b.yml": SWARM})
-    assert main(["init"]) == 2
+    write_files({"stack-a.yml": SWARM_STACK, "stack-b.yml": SWARM_STACK})
+    assert main(["init"]) == ExitStatus.BAD_REQUEST
     assert {"stack-a.yml", "stack-b.yml"} <= {*capsys.readouterr().err.split()}
     assert not Path("drill.yaml").exists()
 
 
 def test_init_pairs_an_override_with_its_base():
-    (stack,) = init({"compose.yaml": PLAIN, "swarm.yml": "services: {a: {deploy: {replicas: 2}}}"}).stacks
-    assert (stack.file, stack.overrides) == ("compose.yaml", ["swarm.yml"])
+    (stack,) = init({"compose.yaml": PLAIN_STACK, "swarm.yml": "services: {a: {deploy: {replicas: 2}}}"}).stacks
+    assert stack.file == "compose.yaml"
+    assert stack.overrides == ["swarm.yml"]
 
 
 def test_stack_is_listed_after_the_one_that_creates_its_network():
-    shop = PLAIN + "\nnetworks: {default: {external: true, name: proxy_default}}"
-    drill = init({"shop.yml": shop, "proxy.yml": PLAIN}, "shop.yml", "proxy.yml")
-    assert ([each.name for each in drill.stacks], drill.external.networks) == (["proxy", "shop"], [])
+    shop = PLAIN_STACK + "\nnetworks: {default: {external: true, name: proxy_default}}"
+    drill = init({"shop.yml": shop, "proxy.yml": PLAIN_STACK}, "shop.yml", "proxy.yml")
+    assert [each.name for each in drill.stacks] == ["proxy", "shop"]
+    assert drill.external.networks == []
 
 
 def test_init_declares_the_external_resources_that_the_check_requires():
@@ -93,19 +105,21 @@ def test_init_declares_the_external_resources_that_the_check_requires():
         "binds": ["/srv/data/", "./web.conf"],
         "variables": {"SITE": "placeholder-site"},
     }
-    assert (drill.lab.network, drill.lab.workers, drill.lab.nodes["worker1"].labels) == ("isolated", 1, {"disk": "ssd"})
-    assert main(CHECK) == 0
+    assert drill.lab.network == "isolated"
+    assert drill.lab.workers == 1
+    assert drill.lab.nodes["worker1"].labels == {"disk": "ssd"}
+    assert main(CHECK_COMMAND) == ExitStatus.GOOD
 
 
 @pytest.mark.parametrize("options", [["--check"], []])
 def test_all_problems_are_reported_at_once_with_line_numbers(options, capsys):
-    save(
+    write_files(
         {
             "stack.yml": STACK_WITH_EXTERNAL_NEEDS,
             "drill.yaml": MINIMAL_DRILL + "carry: [job.sh]\nprobes: [{tcp: '{node}:81'}]",
         }
     )
-    assert main(["certify", *options]) == 2
+    assert main(["certify", *options]) == ExitStatus.BAD_REQUEST
     lines = capsys.readouterr().err.splitlines()
     for place, fix in [
         ("stack.yml:3:", "--stand-in"),
@@ -129,7 +143,7 @@ def test_exported_values_are_used_but_never_written(monkeypatch, capsys):
     init({"stack.yml": text.replace("    secrets:", "    ports: ['${PORT}:80']\n    secrets:")})
     assert "depend on PORT" in capsys.readouterr().out
     assert not [each for each in ("7731", "hunter2") if each in Path("drill.yaml").read_text()]
-    assert main(CHECK) == 0
+    assert main(CHECK_COMMAND) == ExitStatus.GOOD
     assert "overlays: net-7731" in capsys.readouterr().out
 
 
@@ -153,41 +167,51 @@ def test_only_http_ports_get_http_probes():
     ],
 )
 def test_a_malformed_stack_is_a_bad_request(setting):
-    save({"stack.yml": f"services: {{a: {{image: x, {setting}}}}}", "drill.yaml": MINIMAL_DRILL})
-    assert main(CHECK) == 2
+    write_files({"stack.yml": f"services: {{a: {{image: x, {setting}}}}}", "drill.yaml": MINIMAL_DRILL})
+    assert main(CHECK_COMMAND) == ExitStatus.BAD_REQUEST
+
+
+def check_drill_with_script(text, mode):
+    """Check a drill that runs `job.sh`. It also carries `sourced.sh`, which is not run and need not be executable."""
+    drill = MINIMAL_DRILL + "carry: [job.sh, sourced.sh]\nlab: {network: open}"
+    write_files({"stack.yml": PLAIN_STACK, "drill.yaml": drill, "job.sh": text, "sourced.sh": ""})
+    Path("job.sh").chmod(mode)
+    assert main(CHECK_COMMAND) == ExitStatus.GOOD
 
 
 @pytest.mark.parametrize(
     ("text", "mode", "warning"),
     [
-        ("#!/bin/sh\r\n", 0o755, "CRLF"),
-        ("\ufeff#!/bin/sh\n", 0o755, "byte order"),
-        ("", 0o644, "chmod"),
-        ("", 0o755, ""),
+        pytest.param("#!/bin/sh\r\n", 0o755, "CRLF", id="Windows line endings"),
+        pytest.param("\ufeff#!/bin/sh\n", 0o755, "byte order", id="byte order mark"),
+        pytest.param("", 0o644, "chmod", id="not executable"),
     ],
 )
 def test_scripts_that_cannot_run_get_a_warning(text, mode, warning, capsys):
-    drill = MINIMAL_DRILL + "carry: [job.sh, sourced.sh]\nlab: {network: open}"
-    save({"stack.yml": PLAIN, "drill.yaml": drill, "job.sh": text, "sourced.sh": ""})
-    Path("job.sh").chmod(mode)
-    assert main(CHECK) == 0
-    assert [warning in line for line in capsys.readouterr().err.splitlines()] == [True] * bool(warning)
+    check_drill_with_script(text, mode)
+    (line,) = capsys.readouterr().err.splitlines()
+    assert warning in line
+
+
+def test_an_executable_script_gets_no_warning(capsys):
+    check_drill_with_script("", 0o755)
+    assert capsys.readouterr().err == ""
 
 
 @pytest.mark.parametrize(
-    ("more", "status", "expected"),
+    ("drill_lines", "status", "expected"),
     [
-        ("x-lab: &lab {managers: 1}\nlab: *lab", 0, "not isolated"),
-        ("lab: {allow: [host]}", 2, "allow needs network: isolated"),
-        ("lab: {network: isolated, allow: ['a -j ACCEPT']}", 2, "expected a host name"),
-        ("lab: {network: isolated, provider: virtualbox}", 2, "cannot isolate"),
-        ("lab: {nodes: {worker1: {}}}", 2, "no worker1"),
-        ("probes: [{tcp: a}, {http: 'http://a/', status: ok}]", 2, "or baseline"),
+        ("x-lab: &lab {managers: 1}\nlab: *lab", ExitStatus.GOOD, "not isolated"),
+        ("lab: {allow: [host]}", ExitStatus.BAD_REQUEST, "allow needs network: isolated"),
+        ("lab: {network: isolated, allow: ['a -j ACCEPT']}", ExitStatus.BAD_REQUEST, "expected a host name"),
+        ("lab: {network: isolated, provider: virtualbox}", ExitStatus.BAD_REQUEST, "cannot isolate"),
+        ("lab: {nodes: {worker1: {}}}", ExitStatus.BAD_REQUEST, "no worker1"),
+        ("probes: [{tcp: a}, {http: 'http://a/', status: ok}]", ExitStatus.BAD_REQUEST, "or baseline"),
     ],
 )
-def test_lab_and_probe_settings_are_validated(more, status, expected, capsys):
-    save({"stack.yml": PLAIN, "drill.yaml": MINIMAL_DRILL + more})
-    assert main(CHECK) == status
+def test_lab_and_probe_settings_are_validated(drill_lines, status, expected, capsys):
+    write_files({"stack.yml": PLAIN_STACK, "drill.yaml": MINIMAL_DRILL + drill_lines})
+    assert main(CHECK_COMMAND) == status
     assert expected in capsys.readouterr().err
 
 
@@ -195,24 +219,29 @@ def test_substitutions_are_reported_and_a_later_check_leaves_the_certificate_alo
     init({"stack.yml": STACK_WITH_EXTERNAL_NEEDS})
     monkeypatch.setattr(launcher, "pytest_arguments", lambda *_: [])
     monkeypatch.setattr(pytest, "main", finding(DrillVerdict.RESTORES))
-    assert main(["certify", "--stand-in"]) == 0
+    assert main(["certify", "--stand-in"]) == ExitStatus.GOOD
     terminal = capsys.readouterr().out
-    assert main(CHECK) == 0
+    assert main(CHECK_COMMAND) == ExitStatus.GOOD
     for text in (terminal, *(Path(f"reports/certificate.{each}").read_text() for each in ("json", "html"))):
         assert "app_web: a stand-in replaces" in text
         assert "placeholder secrets: token" in text
 
 
 # A service with a long restart delay and no published port is taken for a periodic task.
-@pytest.mark.parametrize(("delay", "ports", "exits"), [("1h0m0s", [], True), ("5s", [], False), ("2m", [80], False)])
+@pytest.mark.parametrize(
+    ("delay", "ports", "exits"),
+    [("1h0m0s", [], True), ("5s", [], False), ("2m", [80], False)],
+    ids=["long delay", "short delay", "published port"],
+)
 def test_the_stand_in_of_a_periodic_task_exits(delay, ports, exits, capsys):
     service = {"image": "x", "ports": ports, "deploy": {"restart_policy": {"delay": delay}}}
     init({"stack.yml": json.dumps({"services": {"a": service}})})
-    assert main(CHECK) == 0
+    assert main(CHECK_COMMAND) == ExitStatus.GOOD
     assert ("exits 0" in capsys.readouterr().out) == exits
 
 
 def test_init_and_the_check_name_what_a_deployment_rejects(capsys):
+    """The service `b.x` and the config `c` have eight mistakes between them. Each must be reported exactly once."""
     deploy = {
         "mode": "global",
         "replicas": 2,
@@ -224,46 +253,53 @@ def test_init_and_the_check_name_what_a_deployment_rejects(capsys):
     init({"stack.yml": json.dumps({"services": services, "configs": {"c": {"file": "big"}}}), "big": "x" * 2**20})
     Path("drill.yaml").unlink()
     warnings = capsys.readouterr().err
-    assert (main(["init"]), capsys.readouterr().err, main(CHECK)) == (0, warnings, 2)
-    for text in (warnings, capsys.readouterr().err):
+    assert main(["init"]) == ExitStatus.GOOD
+    assert capsys.readouterr().err == warnings, "a second init gives the same warnings"
+    assert main(CHECK_COMMAND) == ExitStatus.BAD_REQUEST
+    errors = capsys.readouterr().err
+    for text in (warnings, errors):
         for expected in ("Rename", "always", "no replicas", "lowercase", "absolute", "4 MiB", "can match", "1000 KiB"):
             assert text.count(expected) == 1, expected
 
 
-@pytest.mark.parametrize(("volume", "status"), [("d", 2), ("db", 0)])
-def test_a_one_letter_volume_is_refused(capsys, volume, status):
+@pytest.mark.parametrize(("volume", "is_refused"), [("d", True), ("db", False)])
+def test_a_one_letter_volume_is_refused(capsys, volume, is_refused):
     stack = {"services": {"a": {"image": "nginx", "volumes": [f"{volume}:/data"]}}, "volumes": {volume: {}}}
     init({"stack.yml": json.dumps(stack)})
-    assert (main(CHECK), "Windows drive" in capsys.readouterr().err) == (status, bool(status))
+    assert main(CHECK_COMMAND) == (ExitStatus.BAD_REQUEST if is_refused else ExitStatus.GOOD)
+    assert ("Windows drive" in capsys.readouterr().err) == is_refused
 
 
 @pytest.mark.parametrize(
-    ("reserved", "status"),
+    ("reserved", "is_refused"),
     [
-        ({"cpus": "9999"}, 2),
-        ({"memory": str(2**50)}, 2),
-        ({"generic_resources": [{"discrete_resource_spec": {"kind": "gpu", "value": 1}}]}, 2),
-        ({"cpus": "0.5", "memory": str(2**26)}, 0),
+        ({"cpus": "9999"}, True),
+        ({"memory": str(2**50)}, True),
+        ({"generic_resources": [{"discrete_resource_spec": {"kind": "gpu", "value": 1}}]}, True),
+        ({"cpus": "0.5", "memory": str(2**26)}, False),
     ],
+    ids=["too many CPUs", "too much memory", "a GPU", "fits"],
 )
-def test_reservations_must_fit_a_node(capsys, monkeypatch, reserved, status):
+def test_reservations_must_fit_a_node(capsys, monkeypatch, reserved, is_refused):
     monkeypatch.setattr("os.cpu_count", lambda: 2)
     monkeypatch.setattr("swarmdrill._internal.host.resources.read_meminfo", lambda _: 2**30)
     service = {"image": "nginx", "deploy": {"resources": {"reservations": reserved}}}
     init({"stack.yml": json.dumps({"services": {"a": service}})})
-    assert (main(["certify", "--check"]), "reserves more" in capsys.readouterr().err) == (status, bool(status))
-    assert main(CHECK) == 0
+    assert main(["certify", "--check"]) == (ExitStatus.BAD_REQUEST if is_refused else ExitStatus.GOOD)
+    assert ("reserves more" in capsys.readouterr().err) == is_refused
+    assert main(CHECK_COMMAND) == ExitStatus.GOOD
 
 
 def test_external_entries_keep_relative_paths_and_variables(monkeypatch):
     text = STACK_WITH_EXTERNAL_NEEDS.replace("public", "'net${V:-1}'").replace("./web.conf", "../web.conf")
     external = init({"stack.yml": text.replace("    secrets:", "    env_file: .env\n    secrets:")}).external
-    assert (external.binds[-1], external.files[-1]) == ("../web.conf", "./.env")
+    assert external.binds[-1] == "../web.conf"
+    assert external.files[-1] == "./.env"
     monkeypatch.setenv("V", "2")
-    assert main(CHECK) == 0
+    assert main(CHECK_COMMAND) == ExitStatus.GOOD
 
 
-STATEFUL = """\
+STATEFUL_STACK = """\
 services:
   db: {image: nginx, volumes: ["rows:/rows", "nas:/nas", "named:/named", "/var/run/docker.sock:/sock"]}
   idle: {image: nginx, volumes: ["unused:/data"], deploy: {replicas: 0}}
@@ -271,12 +307,16 @@ volumes: {rows: {}, unused: {}, named: {name: other}, nas: {driver_opts: {type: 
 """
 
 
-@pytest.mark.parametrize(("stack", "volumes"), [(STATEFUL, ["app_named", "app_rows"]), (PLAIN, [])])
+@pytest.mark.parametrize(
+    ("stack", "volumes"),
+    [(STATEFUL_STACK, ["app_named", "app_rows"]), (PLAIN_STACK, [])],
+    ids=["with volumes", "without volumes"],
+)
 def test_init_backs_up_the_local_volumes(stack, volumes):
     drill = init({"stack.yml": stack})
     assert drill.data.volumes == volumes
     assert ("everything-lost" in drill.disasters) == bool(volumes)
-    assert main(CHECK) == 0
+    assert main(CHECK_COMMAND) == ExitStatus.GOOD
 
 
 @pytest.mark.parametrize(
@@ -298,8 +338,10 @@ def test_init_backs_up_the_local_volumes(stack, volumes):
     ],
 )
 def test_invalid_data_section_is_refused_with_its_line_number(capsys, line, error):
-    save({"stack.yml": STATEFUL, "drill.yaml": f"{MINIMAL_DRILL}data:\n  exclude: [other, nginx]\n  {line}\n"})
-    assert main(["certify", "--check"]) == 2
+    write_files(
+        {"stack.yml": STATEFUL_STACK, "drill.yaml": f"{MINIMAL_DRILL}data:\n  exclude: [other, nginx]\n  {line}\n"}
+    )
+    assert main(["certify", "--check"]) == ExitStatus.BAD_REQUEST
     (problem,) = [each for each in "".join(capsys.readouterr()).splitlines() if error in each]
     assert "drill.yaml:7:" in problem
 
@@ -309,17 +351,18 @@ def test_invalid_data_section_is_refused_with_its_line_number(capsys, line, erro
     [("data: {volumes: [rows]}", "No disaster in this drill destroys"), ("disasters: [volumes-lost]", "only if data")],
 )
 def test_a_drill_that_cannot_fail_on_data_gets_a_warning(capsys, lines, warning):
-    save({"stack.yml": STATEFUL, "drill.yaml": f"{MINIMAL_DRILL}{lines}\n"})
-    assert main(CHECK) == 0
+    write_files({"stack.yml": STATEFUL_STACK, "drill.yaml": f"{MINIMAL_DRILL}{lines}\n"})
+    assert main(CHECK_COMMAND) == ExitStatus.GOOD
     assert warning in capsys.readouterr().err
 
 
-def stack_with(service, **objects):
+def stack_files_with(service, **objects):
     """Return the files of a stack with one service, `db`. `objects` are top-level keys, such as `volumes`."""
     return {"stack.yml": json.dumps({"services": {"db": {"image": "nginx", **service}}, **objects})}
 
 
 def bind_volume(device):
+    """Return the definition of a named volume that is backed by the host directory `device`."""
     return {"driver_opts": {"type": "none", "o": "bind", "device": device}}
 
 
@@ -332,64 +375,80 @@ def bind_volume(device):
         ({}, bind_volume("/mnt/rows")),
         ({}, bind_volume("${ROWS}")),
     ],
+    ids=["variable in the name", "periodic task", "job", "bound directory", "bound variable"],
 )
 def test_init_lists_every_volume_that_its_scripts_back_up(service, volume):
-    drill = init(stack_with({"volumes": ["rows:/rows"], **service}, volumes={"rows": volume}))
-    assert (drill.data.volumes, "everything-lost" in drill.disasters) == (["app_rows"], True)
-    assert main(CHECK) == 0
+    drill = init(stack_files_with({"volumes": ["rows:/rows"], **service}, volumes={"rows": volume}))
+    assert drill.data.volumes == ["app_rows"]
+    assert "everything-lost" in drill.disasters
+    assert main(CHECK_COMMAND) == ExitStatus.GOOD
 
 
 def test_the_volume_of_a_service_without_tasks_is_backed_up():
     """No task mounts the volume, so the drill cannot check it and lists no volumes. The drill still includes the
     disaster `everything-lost`, which `init` adds for stacks with volumes.
     """
-    drill = init(stack_with({"volumes": ["rows:/rows"], "deploy": {"replicas": 0}}, volumes={"rows": {}}))
-    assert (drill.data.volumes, "everything-lost" in drill.disasters) == ([], True)
+    drill = init(stack_files_with({"volumes": ["rows:/rows"], "deploy": {"replicas": 0}}, volumes={"rows": {}}))
+    assert drill.data.volumes == []
+    assert "everything-lost" in drill.disasters
 
 
 def test_bind_path_with_a_variable_passes_whether_or_not_it_is_set(monkeypatch):
-    drill = init(stack_with({"volumes": ["${ROOT}/files:/files"]}))
-    assert (drill.external.binds, drill.external.variables, main(CHECK)) == (["${ROOT}/files/"], {}, 0)
+    drill = init(stack_files_with({"volumes": ["${ROOT}/files:/files"]}))
+    assert drill.external.binds == ["${ROOT}/files/"]
+    assert drill.external.variables == {}
+    assert main(CHECK_COMMAND) == ExitStatus.GOOD
     monkeypatch.setenv("ROOT", "/mnt")
-    assert main(CHECK) == 0
+    assert main(CHECK_COMMAND) == ExitStatus.GOOD
 
 
-@pytest.mark.parametrize(("test", "exits"), [(["CMD", "ping"], False), (["NONE"], True)])
-def test_a_service_with_a_health_check_is_not_periodic(test, exits, capsys):
-    init(stack_with({"healthcheck": {"test": test}, "deploy": {"restart_policy": {"delay": "60s"}}}))
-    assert (main(CHECK), "exits 0" in capsys.readouterr().out) == (0, exits)
+@pytest.mark.parametrize(
+    ("health_check", "stand_in_exits"),
+    [(["CMD", "ping"], False), (["NONE"], True)],
+    ids=["health check", "health check disabled"],
+)
+def test_a_service_with_a_health_check_is_not_periodic(health_check, stand_in_exits, capsys):
+    init(stack_files_with({"healthcheck": {"test": health_check}, "deploy": {"restart_policy": {"delay": "60s"}}}))
+    assert main(CHECK_COMMAND) == ExitStatus.GOOD
+    assert ("exits 0" in capsys.readouterr().out) == stand_in_exits
 
 
 @pytest.mark.parametrize(("kind", "limit"), [("networks", 63), ("secrets", 64), ("configs", 64), ("volumes", 255)])
-@pytest.mark.parametrize("excess", [0, 1])
+@pytest.mark.parametrize("excess", [0, 1], ids=["at the limit", "one too long"])
 def test_every_name_has_a_length_limit(kind, limit, excess, capsys):
-    key = "n" * (limit + excess - len("app_"))
+    key = "n" * (limit + excess - len("app_"))  # Docker prefixes the key with the stack's name
     settings = {"file": "stack.yml"} if kind in ("secrets", "configs") else {}
-    init(stack_with({kind: [f"{key}:/data" if kind == "volumes" else key]}, **{kind: {key: settings}}))
-    assert main(CHECK) == (2 if excess else 0)
+    reference = f"{key}:/data" if kind == "volumes" else key
+    init(stack_files_with({kind: [reference]}, **{kind: {key: settings}}))
+    assert main(CHECK_COMMAND) == (ExitStatus.BAD_REQUEST if excess else ExitStatus.GOOD)
     assert (f"longer than {limit} characters" in capsys.readouterr().err) == bool(excess)
 
 
 def test_bound_device_is_declared_as_a_device_and_not_as_a_directory(capsys):
-    drill = init(stack_with({"volumes": ["/dev/kmsg:/dev/kmsg", "/dev/net/tun:/tun", "/dev/dri:/dev/dri"]}))
-    assert (drill.external.binds, main(CHECK)) == (["/dev/kmsg", "/dev/net/tun", "/dev/dri/"], 0)
+    drill = init(stack_files_with({"volumes": ["/dev/kmsg:/dev/kmsg", "/dev/net/tun:/tun", "/dev/dri:/dev/dri"]}))
+    assert drill.external.binds == ["/dev/kmsg", "/dev/net/tun", "/dev/dri/"]
+    assert main(CHECK_COMMAND) == ExitStatus.GOOD
     assert "device /dev/kmsg: the lab node's own" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize("text", ["09", "1e3", "0o17", "true", "null", "1.10"])
 def test_init_quotes_text_that_looks_like_another_type(text):
     service = {"deploy": {"placement": {"constraints": [f"node.labels.{text} == {text}"]}}}
-    assert init(stack_with(service)).lab.nodes["manager1"].labels == {text: text}
+    assert init(stack_files_with(service)).lab.nodes["manager1"].labels == {text: text}
 
 
 def test_init_leaves_no_drill_that_it_cannot_read(monkeypatch, capsys):
     monkeypatch.setattr("swarmdrill._internal.commands.certify.scaffold.draft.Draft.to_yaml", lambda *_: "backup: 7")
-    save({"stack.yml": PLAIN})
-    assert (main(["init"]), [*Path().glob("drill.*")]) == (2, [])
+    write_files({"stack.yml": PLAIN_STACK})
+    assert main(["init"]) == ExitStatus.BAD_REQUEST
+    assert [*Path().glob("drill.*")] == []
     assert "No drill was written" in capsys.readouterr().err
 
 
-DEPLOYS_WITHOUT_TASKS = [{"replicas": 0}, {"mode": "global", "placement": {"constraints": ["node.labels.gpu == yes"]}}]
+DEPLOYS_WITHOUT_TASKS = [
+    pytest.param({"replicas": 0}, id="no replicas"),
+    pytest.param({"mode": "global", "placement": {"constraints": ["node.labels.gpu == yes"]}}, id="no matching node"),
+]
 
 
 @pytest.mark.parametrize("deploy", DEPLOYS_WITHOUT_TASKS)
@@ -400,37 +459,46 @@ def test_a_missing_bind_is_refused_only_if_a_task_mounts_it(deploy, mount, is_sh
     mount.
     """
     services = {"idle": {"image": "nginx", "volumes": [mount], "deploy": deploy}}
-    services["web"] = {"image": "nginx", "volumes": [mount] * is_shared}
+    services["web"] = {"image": "nginx", "volumes": [mount] if is_shared else []}
     stack = {"services": services, "volumes": {"rows": bind_volume("/data/import")}}
-    save({"stack.yml": json.dumps(stack), "drill.yaml": MINIMAL_DRILL})
-    assert main(CHECK) == (2 if is_shared else 0)
+    write_files({"stack.yml": json.dumps(stack), "drill.yaml": MINIMAL_DRILL})
+    assert main(CHECK_COMMAND) == (ExitStatus.BAD_REQUEST if is_shared else ExitStatus.GOOD)
     (line,) = [each for each in capsys.readouterr().err.splitlines() if "external.binds" in each]
-    assert line.startswith("warning") != is_shared
+    is_only_a_warning = line.startswith("warning")
+    assert is_only_a_warning == (not is_shared)
 
 
 @pytest.mark.parametrize("deploy", DEPLOYS_WITHOUT_TASKS)
 def test_a_service_without_tasks_needs_no_image_plugin_or_resources(deploy, capsys):
     deploy = {**deploy, "resources": {"reservations": {"cpus": "9999"}}}
-    save(
+    write_files(
         {
-            **stack_with({"image": "absent", "logging": {"driver": "loki"}, "deploy": deploy}),
+            **stack_files_with({"image": "absent", "logging": {"driver": "loki"}, "deploy": deploy}),
             "drill.yaml": MINIMAL_DRILL,
         }
     )
-    assert main(["certify", "--check"]) == 0
+    assert main(["certify", "--check"]) == ExitStatus.GOOD
     assert "absent is not available" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(
-    ("path", "status"), [("/var/spool", 0), ("/root/.ssh", 0), ("~/.docker/config.json", 0), ("/lib64", 0), ("~/db", 2)]
+    ("path", "status"),
+    [
+        ("/var/spool", ExitStatus.GOOD),
+        ("/root/.ssh", ExitStatus.GOOD),
+        ("~/.docker/config.json", ExitStatus.GOOD),
+        ("/lib64", ExitStatus.GOOD),
+        ("~/db", ExitStatus.BAD_REQUEST),
+    ],
 )
 def test_a_path_that_nodes_may_have_gets_a_warning(path, status, capsys):
-    save({**stack_with({"volumes": [f"{path}:/mounted"]}), "drill.yaml": MINIMAL_DRILL})
-    assert main(CHECK) == status
-    assert ("may not exist in the lab" in capsys.readouterr().err) == (not status)
+    write_files({**stack_files_with({"volumes": [f"{path}:/mounted"]}), "drill.yaml": MINIMAL_DRILL})
+    assert main(CHECK_COMMAND) == status
+    assert ("may not exist in the lab" in capsys.readouterr().err) == (status == ExitStatus.GOOD)
 
 
 @pytest.mark.parametrize(("keys", "warns"), [("equals: null", True), ("equals: 'null', contains: null", False)])
 def test_a_null_expectation_gets_a_warning(keys, warns, capsys):
-    save({"stack.yml": PLAIN, "drill.yaml": f"{MINIMAL_DRILL}probes: [{{service: a, exec: ls, {keys}}}]"})
-    assert (main(CHECK), "equals is null" in capsys.readouterr().err) == (0, warns)
+    write_files({"stack.yml": PLAIN_STACK, "drill.yaml": f"{MINIMAL_DRILL}probes: [{{service: a, exec: ls, {keys}}}]"})
+    assert main(CHECK_COMMAND) == ExitStatus.GOOD
+    assert ("equals is null" in capsys.readouterr().err) == warns

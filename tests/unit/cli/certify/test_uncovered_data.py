@@ -20,10 +20,11 @@ backup: [{run: 'true'}]
 restore: [{run: 'true'}]
 """
 # The configuration of the image `pg:1`. Docker creates an anonymous volume at each of these paths that is not mounted.
-IMAGE = {"Volumes": {"/var/lib/postgresql/data/": {}, "/run/postgresql": {}}}
-# PARENT mounts `rows` one level above DATA, where the image's anonymous volume then hides the database from it.
-PARENT, DATA = "rows:/var/lib/postgresql", "/var/lib/postgresql/data"
-AMBIGUOUS_QUERY = "warning: app_db has several mounts. Name the one that it reads in volume."
+IMAGE_CONFIG = {"Volumes": {"/var/lib/postgresql/data/": {}, "/run/postgresql": {}}}
+DATA_PATH = "/var/lib/postgresql/data"
+# Mounts `rows` one level above DATA_PATH. The database then ends up in the image's anonymous volume, not in `rows`.
+PARENT_MOUNT = "rows:/var/lib/postgresql"
+AMBIGUOUS_QUERY_WARNING = "warning: app_db has several mounts. Name the one that it reads in volume."
 VOLUMES = {
     "rows": {},
     "slots": {"name": "slot-{{.Task.Slot}}"},
@@ -56,7 +57,7 @@ def project(tmp_path, monkeypatch):
     """Work in an empty project, on a host whose Docker has the image `pg:1`."""
     monkeypatch.chdir(tmp_path)
     Path("pytest.toml").write_text("[pytest]\n")
-    answers = {"images": "pg:1", "image": json.dumps(IMAGE)}
+    answers = {"images": "pg:1", "image": json.dumps(IMAGE_CONFIG)}
     monkeypatch.setattr(Host, "docker", lambda _, *words, **__: answers.get(words[0], ""))
 
 
@@ -65,19 +66,19 @@ def save_stack(mounts, image):
     Path("stack.yml").write_text(json.dumps({"services": {"db": service}, "volumes": VOLUMES}))
 
 
-def check(capsys, mounts, data, *, image="other", more=""):
+def check_warnings(capsys, mounts, data, *, image="other", extra_drill_lines=""):
     """Run `certify --check` on a service with `mounts` and a drill with these `data:` keys. Return the warnings."""
     save_stack(mounts, image)
     lines = f"data: {{{data}}}\ndisasters: [everything-lost]\nexternal: {{binds: [./conf/, /mnt/up/, /srv/app.sock]}}\n"
-    Path("drill.yaml").write_text(DRILL + lines + more)
+    Path("drill.yaml").write_text(DRILL + lines + extra_drill_lines)
     assert main(["certify", "--check", "--stand-in"]) == 0
     return capsys.readouterr().err.splitlines()
 
 
 def test_check_prints_one_warning_per_kind_of_uncovered_mount(capsys):
-    anonymous, volumes, binds = check(capsys, ALL_MOUNT_KINDS, "")
+    anonymous, volumes, binds = check_warnings(capsys, ALL_MOUNT_KINDS, data="")
     assert ": app_db:/cache. " in anonymous
-    # Stand-ins get local volumes in place of remote ones.
+    # With --stand-in, the lab replaces the images, and uses local volumes in place of remote ones.
     assert ": app_nas, app_plugin, app_rows, slot-{{.Task.Slot}}. " in volumes
     assert ": ./conf, /mnt/up. " in binds
 
@@ -93,55 +94,70 @@ def test_remote_volumes_need_a_query(capsys):
     ("data", "warnings"),
     [
         ("volumes: [rows, slots], binds: [./conf], exclude: [nas, plugin, /mnt/up, 'app_db:/cache']", []),
-        ("queries: [{service: db, exec: ls}]", [AMBIGUOUS_QUERY]),
+        ("queries: [{service: db, exec: ls}]", [AMBIGUOUS_QUERY_WARNING]),
     ],
+    ids=["listed or excluded", "query without a volume"],
 )
 def test_covered_and_excluded_data_is_not_reported_as_uncovered(capsys, data, warnings):
-    assert check(capsys, ALL_MOUNT_KINDS, data) == warnings
+    assert check_warnings(capsys, ALL_MOUNT_KINDS, data) == warnings
 
 
-@pytest.mark.parametrize(("image", "mounts"), [("pg:1", [PARENT]), ("other", [PARENT, DATA])])
+@pytest.mark.parametrize(
+    ("image", "mounts"),
+    [("pg:1", [PARENT_MOUNT]), ("other", [PARENT_MOUNT, DATA_PATH])],
+    ids=["declared by the image", "declared by the stack"],
+)
 @pytest.mark.parametrize("data", ["volumes: [rows]", "queries: [{service: db, exec: ls}]"])
 def test_warning_says_how_to_fix_an_anonymous_volume_inside_a_listed_one(capsys, image, mounts, data):
-    (line,) = [each for each in check(capsys, mounts, data, image=image) if each != AMBIGUOUS_QUERY]
-    assert f"Mount app_rows at {DATA} instead of /var/lib/postgresql," in line
+    (line,) = [each for each in check_warnings(capsys, mounts, data, image=image) if each != AMBIGUOUS_QUERY_WARNING]
+    assert f"Mount app_rows at {DATA_PATH} instead of /var/lib/postgresql," in line
 
 
 @pytest.mark.parametrize(
     ("mounts", "data"),
     [
-        ([f"rows:{DATA}"], "volumes: [rows]"),
-        ([PARENT, {"type": "tmpfs", "target": DATA}], "volumes: [rows]"),
-        ([PARENT], f"volumes: [rows], exclude: ['db:{DATA}']"),
+        ([f"rows:{DATA_PATH}"], "volumes: [rows]"),
+        ([PARENT_MOUNT, {"type": "tmpfs", "target": DATA_PATH}], "volumes: [rows]"),
+        ([PARENT_MOUNT], f"volumes: [rows], exclude: ['db:{DATA_PATH}']"),
     ],
+    ids=["named volume", "tmpfs", "excluded"],
 )
 def test_an_images_volume_can_be_mounted_or_excluded(capsys, mounts, data):
-    assert check(capsys, mounts, data, image="pg:1") == []
+    assert check_warnings(capsys, mounts, data, image="pg:1") == []
 
 
-@pytest.mark.parametrize("mount", ["rows:/var/lib/postgres", f"rows:{DATA}/base"])
+@pytest.mark.parametrize("mount", ["rows:/var/lib/postgres", f"rows:{DATA_PATH}/base"])
 def test_an_images_volume_outside_a_listed_one_gets_a_warning(capsys, mount):
-    (line,) = check(capsys, [mount], "volumes: [rows]", image="pg:1")
-    assert f"start empty in every new task: app_db:{DATA}. " in line
+    (line,) = check_warnings(capsys, [mount], "volumes: [rows]", image="pg:1")
+    assert f"start empty in every new task: app_db:{DATA_PATH}. " in line
 
 
-@pytest.mark.parametrize(("config", "mode"), [("blobs/sha256/ab", "w"), ("ab.json", "w:gz")])
+@pytest.mark.parametrize(
+    ("config", "mode"), [("blobs/sha256/ab", "w"), ("ab.json", "w:gz")], ids=["OCI layout", "compressed legacy layout"]
+)
 def test_an_archived_image_is_read(capsys, config, mode):
-    members = {config: {"config": IMAGE}, "manifest.json": [{"Config": config, "RepoTags": ["saved:1"]}]}
+    members = {config: {"config": IMAGE_CONFIG}, "manifest.json": [{"Config": config, "RepoTags": ["saved:1"]}]}
     with tarfile.open("images.tar", mode) as archive:
         for name, content in members.items():
+            text = json.dumps(content).encode()
             member = tarfile.TarInfo(name)
-            member.size = len(text := json.dumps(content).encode())
+            member.size = len(text)
             archive.addfile(member, io.BytesIO(text))
-    (line,) = check(capsys, [PARENT], "volumes: [rows]", image="docker.io/library/saved:1", more="images: [images.tar]")
-    assert f"Mount app_rows at {DATA}" in line
+    (line,) = check_warnings(
+        capsys,
+        [PARENT_MOUNT],
+        "volumes: [rows]",
+        image="docker.io/library/saved:1",
+        extra_drill_lines="images: [images.tar]",
+    )
+    assert f"Mount app_rows at {DATA_PATH}" in line
 
 
 def test_init_names_everything_that_its_steps_leave_out(capsys):
-    save_stack([PARENT, *ALL_MOUNT_KINDS], "pg:1")
+    save_stack([PARENT_MOUNT, *ALL_MOUNT_KINDS], "pg:1")
     assert main(["init"]) == 0
     hidden, anonymous, refusal, volumes = capsys.readouterr().err.splitlines()
-    assert f"Mount app_rows at {DATA}" in hidden
+    assert f"Mount app_rows at {DATA_PATH}" in hidden
     assert ": app_db:/cache. " in anonymous
     assert "DISPOSABLE_VOLUMES in swarm-backup/backup.conf" in refusal
     assert "The backup skips these mounts" in volumes

@@ -25,7 +25,7 @@ logins: [{registry: r.example, username: me, password_env: LOGIN}]
 backup: [{run: "true"}]
 restore: [{run: "true"}]
 """
-IMAGES = {"shop/app:v7", f"postgres@{DIGEST}"}
+JOB_IMAGES = {"shop/app:v7", f"postgres@{DIGEST}"}
 
 
 @pytest.fixture(autouse=True)
@@ -45,21 +45,25 @@ def project(tmp_path, monkeypatch):
         ["upgrade", "--from=26.1.5", "--to=28.5.2", "--drill=drill.yaml"],
         ["verify", "--drill=drill.yaml", "b"],
     ],
+    ids=["certify", "upgrade", "verify"],
 )
 def test_requirements_come_from_the_drill_and_its_stack(argv):
-    needs = JobRequirements(argv)
-    assert (needs.stack_variables(), needs.password_variables()) == ({"TAG", "INHERITED"}, {"LOGIN"})
-    assert (needs.images(), needs.needs_s3_server()) == (IMAGES, False)
+    job = JobRequirements(argv)
+    assert job.stack_variables() == {"TAG", "INHERITED"}
+    assert job.password_variables() == {"LOGIN"}
+    assert job.images() == JOB_IMAGES
+    assert job.needs_s3_server() is False
 
 
 @pytest.mark.parametrize(
     ("lab", "options", "expected"),
     [
-        ("registry: true", [], IMAGES | {"nginx:latest"}),
-        ("registry: false", ["--registry"], IMAGES | {"nginx:latest"}),
+        ("registry: true", [], JOB_IMAGES | {"nginx:latest"}),
+        ("registry: false", ["--registry"], JOB_IMAGES | {"nginx:latest"}),
         ("stand_in: true", [], set()),
         ("stand_in: false", ["--stand-in"], set()),
     ],
+    ids=["registry in the drill", "registry option", "stand-ins in the drill", "stand-in option"],
 )
 def test_images_depend_on_the_labs_sources(lab, options, expected):
     Path("drill.yaml").write_text(f"{DRILL}lab: {{{lab}}}\n")
@@ -67,20 +71,29 @@ def test_images_depend_on_the_labs_sources(lab, options, expected):
 
 
 def test_offline_check_needs_variables_but_no_images():
-    needs = JobRequirements(["upgrade", "--to=29.0.0", "--stack=compose.yaml"])
-    assert (needs.stack_variables(), needs.images()) == ({"TAG", "INHERITED", "MODE"}, set())
+    job = JobRequirements(["upgrade", "--to=29.0.0", "--stack=compose.yaml"])
+    assert job.stack_variables() == {"TAG", "INHERITED", "MODE"}
+    assert job.images() == set()
 
 
-@pytest.mark.parametrize("argv", [["certify", "none.yaml"], ["certify", "--trials=x"], ["verify", "backup"]])
+@pytest.mark.parametrize(
+    "argv",
+    [["certify", "none.yaml"], ["certify", "--trials=x"], ["verify", "backup"]],
+    ids=["missing drill file", "bad option", "missing backup"],
+)
 def test_bad_input_is_left_to_the_command(argv, capsys):
-    needs = JobRequirements(argv)
-    assert (needs.stack_variables(), needs.images(), capsys.readouterr().err) == (set(), set(), "")
+    job = JobRequirements(argv)
+    assert job.stack_variables() == set()
+    assert job.images() == set()
+    assert capsys.readouterr().err == ""
 
 
 def test_a_job_image_is_not_pulled_again(monkeypatch):
-    monkeypatch.setenv(images.JOB_IMAGES_VARIABLE, " ".join(IMAGES))
+    monkeypatch.setenv(images.JOB_IMAGES_VARIABLE, " ".join(JOB_IMAGES))
     sources = ImageSources((), hosts.host(), registry=True)
-    assert sources.source_of("docker.io/shop/app:v7") is sources.source_of(f"postgres:16@{DIGEST}") is Source.HOST
+    assert sources.source_of("docker.io/shop/app:v7") is Source.HOST
+    assert sources.source_of(f"postgres:16@{DIGEST}") is Source.HOST
     assert sources.source_of("shop/app:v8") is Source.REGISTRY
+    # The host keeps a job image that is pinned by digest under a tag. Other images keep their names.
     assert images.name_on_host(f"postgres@{DIGEST}", sources.host) == images.pinned_tag(DIGEST)
     assert images.name_on_host(f"redis@{DIGEST}", sources.host) == f"redis@{DIGEST}"

@@ -1,8 +1,8 @@
 """`swarmdrill clean` with a fake provider: what it removes, what it keeps and reports, and its exit status.
 
-`here` holds this checkout's labs, and `elsewhere` another checkout's. A kept lab was left running on purpose.
-The provider's `things` are the labs' resources, which `plant(lab_id, directory)` adds to. `built` is whether its node
-images still exist.
+`own_labs_dir` holds this checkout's labs, and its parent is the state directory. `other_labs_dir` holds another
+checkout's labs. A kept lab was left running on purpose. The provider's `things` are the labs' resources, which
+`plant(lab_id, directory)` adds to. `built` is whether its node images still exist.
 """
 
 import argparse
@@ -14,7 +14,7 @@ from fakes.hosts import host
 from fakes.leftover_labs import FakeProvider, install_fake_provider, make_leftover_lab
 from fakes.programs import only_shims
 from swarmdrill._internal.base.directories import hide_from_git
-from swarmdrill._internal.base.errors import UsageProblem
+from swarmdrill._internal.base.errors import ExitStatus, UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli.host import clean as clean_command
@@ -24,77 +24,84 @@ from swarmdrill._internal.lab.machines import hosts, removal
 
 
 @pytest.fixture
-def here(tmp_path: Path) -> Path:
+def own_labs_dir(tmp_path: Path) -> Path:
     return tmp_path / "here" / ".swarmdrill" / "labs"
 
 
 @pytest.fixture
-def elsewhere(tmp_path: Path) -> Path:
+def other_labs_dir(tmp_path: Path) -> Path:
     return tmp_path / "elsewhere" / "labs"
 
 
 @pytest.fixture
-def provider(tmp_path: Path, here: Path, monkeypatch: pytest.MonkeyPatch) -> FakeProvider:
+def provider(tmp_path: Path, own_labs_dir: Path, monkeypatch: pytest.MonkeyPatch) -> FakeProvider:
     # Leave the checkout, which may have its own state directory.
     monkeypatch.chdir(tmp_path)
-    return install_fake_provider(here.parent, monkeypatch)
+    return install_fake_provider(own_labs_dir.parent, monkeypatch)
 
 
 def clean(*arguments: str) -> int:
+    """Run `swarmdrill clean` with default settings, and return its exit status."""
     parser = argparse.ArgumentParser()
     clean_command.add_arguments(parser)
     return clean_command.run(parser.parse_args(arguments), Settings.read({}, lambda _: None))
 
 
-def test_down_fails_if_a_lab_has_to_stay(provider: FakeProvider, here: Path) -> None:
-    moved = make_leftover_lab(provider, here, "default", kept=True).directory.rename(here / "run-1-c0ffee")
-    assert down.run(argparse.Namespace(), Settings.read({}, lambda _: None)) == 1
+def test_down_fails_if_a_lab_has_to_stay(provider: FakeProvider, own_labs_dir: Path) -> None:
+    """A lab whose directory was moved cannot be verified as this checkout's, so it is not removed."""
+    moved = make_leftover_lab(provider, own_labs_dir, "default", kept=True).directory.rename(
+        own_labs_dir / "run-1-c0ffee"
+    )
+    assert down.run(argparse.Namespace(), Settings.read({}, lambda _: None)) == ExitStatus.FAILED
     assert moved.exists()
 
 
 class TestClean:
     @pytest.mark.usefixtures("provider")
     @pytest.mark.parametrize("is_users_file", [False, True], ids=["swarmdrill's", "the user's"])
-    def test_removes_only_its_own_gitignore(self, here: Path, is_users_file: bool) -> None:
-        here.mkdir(parents=True, exist_ok=True)
+    def test_removes_only_its_own_gitignore(self, own_labs_dir: Path, is_users_file: bool) -> None:
+        own_labs_dir.mkdir(parents=True, exist_ok=True)
         if is_users_file:
-            (here.parent / ".gitignore").write_text("*\n")
-        hide_from_git(here.parent)
-        assert (here.parent / ".gitignore").read_text().endswith("*\n")
-        assert (clean(), here.parent.exists()) == (int(is_users_file), is_users_file)
+            (own_labs_dir.parent / ".gitignore").write_text("*\n")
+        hide_from_git(own_labs_dir.parent)
+        assert (own_labs_dir.parent / ".gitignore").read_text().endswith("*\n")
+        assert clean() == (ExitStatus.FAILED if is_users_file else ExitStatus.GOOD)
+        assert own_labs_dir.parent.exists() == is_users_file
 
     def test_removes_own_labs_and_dead_labs_of_other_checkouts(
-        self, provider: FakeProvider, here: Path, elsewhere: Path, capsys: pytest.CaptureFixture[str]
+        self, provider: FakeProvider, own_labs_dir: Path, other_labs_dir: Path, capsys: pytest.CaptureFixture[str]
     ) -> None:
-        ours = [make_leftover_lab(provider, here, name, kept=True) for name in ("default", "run-1-c0ffee")]
-        dead, kept = (
-            make_leftover_lab(provider, elsewhere, "run-2-c0ffee"),
-            make_leftover_lab(provider, elsewhere, "default", kept=True),
-        )
-        assert clean() == 0
-        assert [lab.directory.exists() for lab in (*ours, dead, kept)] == [False, False, False, True]
+        ours = [make_leftover_lab(provider, own_labs_dir, name, kept=True) for name in ("default", "run-1-c0ffee")]
+        dead = make_leftover_lab(provider, other_labs_dir, "run-2-c0ffee")
+        kept = make_leftover_lab(provider, other_labs_dir, "default", kept=True)
+        assert clean() == ExitStatus.GOOD
+        assert not any(lab.directory.exists() for lab in (*ours, dead))
+        assert kept.directory.exists()
         assert [thing.lab for thing in provider.things] == [kept.id]
         assert provider.built, "the lab that stays may need the images"
         assert capsys.readouterr().err.splitlines() == [
             f"not removed: {kept.directory} is a kept lab; remove it with `swarmdrill clean --everybody`",
-            f"kept the node images, the engine and {here.parent}, because the skipped items may need them",
+            f"kept the node images, the engine and {own_labs_dir.parent}, because the skipped items may need them",
         ]
 
     def test_everybody_option_removes_kept_labs_unless_they_are_in_use(
-        self, provider: FakeProvider, here: Path, elsewhere: Path, capsys: pytest.CaptureFixture[str]
+        self, provider: FakeProvider, own_labs_dir: Path, other_labs_dir: Path, capsys: pytest.CaptureFixture[str]
     ) -> None:
-        kept, used = (make_leftover_lab(provider, elsewhere, name, kept=True) for name in ("default", "run-1-c0ffee"))
+        kept, used = (
+            make_leftover_lab(provider, other_labs_dir, name, kept=True) for name in ("default", "run-1-c0ffee")
+        )
         with used.lock():
-            assert clean("--everybody", "--labs") == 0
-        assert [lab.directory.exists() for lab in (kept, used)] == [False, True]
+            assert clean("--everybody", "--labs") == ExitStatus.GOOD
+        assert not kept.directory.exists()
+        assert used.directory.exists()
         printed = capsys.readouterr()
         assert f"remove the kept lab in {kept.directory}" in printed.out
         assert printed.err == f"not removed: {used.directory} is in use\n"
 
-    def test_fails_if_a_lab_of_this_checkout_has_to_stay(self, provider: FakeProvider, here: Path) -> None:
-        with make_leftover_lab(provider, here, "run-1-c0ffee").lock():
-            assert clean("--labs") == 1
-        assert clean() == 0
+    def test_fails_if_a_lab_of_this_checkout_has_to_stay(self, provider: FakeProvider, own_labs_dir: Path) -> None:
+        with make_leftover_lab(provider, own_labs_dir, "run-1-c0ffee").lock():
+            assert clean("--labs") == ExitStatus.FAILED
+        assert clean() == ExitStatus.GOOD
         assert not provider.built
 
     def test_lab_with_an_unverified_directory_stays_even_with_the_everybody_option(
@@ -102,7 +109,7 @@ class TestClean:
     ) -> None:
         (tmp_path / "data").mkdir()
         provider.plant("xyz", tmp_path / "data")
-        assert clean("--everybody") == 0
+        assert clean("--everybody") == ExitStatus.GOOD
         assert (tmp_path / "data").exists()
         assert len(provider.things) == 1
         assert "swarmdrill clean --lab=xyz" in capsys.readouterr().err
@@ -112,22 +119,23 @@ class TestClean:
     ) -> None:
         for lab in ("alpha", "beta", ""):
             provider.plant(lab, tmp_path / "data", f"volume of {lab}")
-        assert clean("--labs") == 0
+        assert clean("--labs") == ExitStatus.GOOD
         assert len(provider.things) == 3
         alpha, beta, nameless = capsys.readouterr().err.splitlines()
-        assert ("--lab=alpha" in alpha, "--lab=beta" in beta) == (True, True)
+        assert "--lab=alpha" in alpha
+        assert "--lab=beta" in beta
         assert nameless.endswith("it has no lab ID. Remove it by hand if nobody needs it.")
 
     def test_lab_with_an_unreachable_engine_stays_and_fails(
         self,
         provider: FakeProvider,
-        here: Path,
+        own_labs_dir: Path,
         monkeypatch: pytest.MonkeyPatch,
         capsys: pytest.CaptureFixture[str],
     ) -> None:
-        lab = make_leftover_lab(provider, here, "default", kept=True)
+        lab = make_leftover_lab(provider, own_labs_dir, "default", kept=True)
         monkeypatch.setattr(removal, "unreachable_reason", lambda _: message("the engine does not answer"))
-        assert clean() == 1
+        assert clean() == ExitStatus.FAILED
         assert lab.plan_file.exists()
         assert provider.built
         assert f"not removed: {lab.directory}: the engine does not answer" in capsys.readouterr().err
@@ -144,12 +152,12 @@ class TestClean:
         shim("docker", 'case "$2" in *gone.sock) echo nobody listens >&2; exit 1 ;; *) echo 26.1.5 ;; esac')
         for engine in ("unix:///gone.sock", "unix:///there.sock"):
             hosts.record_host(host(engine))
-        assert clean() == 0
+        assert clean() == ExitStatus.GOOD
         assert not provider.built
         (line,) = capsys.readouterr().err.splitlines()
         assert line.startswith("the engine at unix:///gone.sock does not answer, so its resources remain")
         assert line.endswith("`swarmdrill clean --docker-host=unix:///gone.sock`")
-        assert clean() == 0
+        assert clean() == ExitStatus.GOOD
         assert capsys.readouterr().err == ""
 
 
@@ -157,23 +165,26 @@ class TestFullClean:
     """The removal of daemons, images and the state directory."""
 
     def test_daemons_are_stopped_before_their_pid_files_are_removed(
-        self, provider: FakeProvider, here: Path, monkeypatch: pytest.MonkeyPatch
+        self, provider: FakeProvider, own_labs_dir: Path, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        stopped = []
-        for name, service in (("engine", clean_command.host_engine), ("hypervisor", clean_command.libvirt)):
-            record = here.parent / name / ("dockerd.pid" if name == "engine" else "libvirtd.pid")
-            record.parent.mkdir(parents=True)
-            record.touch()
+        pid_file_existed_at_stop = []
+        for service, path in (
+            (clean_command.host_engine, "engine/dockerd.pid"),
+            (clean_command.libvirt, "hypervisor/libvirtd.pid"),
+        ):
+            pid_file = own_labs_dir.parent / path
+            pid_file.parent.mkdir(parents=True)
+            pid_file.touch()
             monkeypatch.setattr(service, "started_by_us", lambda: True)
-            monkeypatch.setattr(service, "stop", lambda record=record: stopped.append(record.exists()))
-        assert clean() == 0
-        assert stopped == [True, True]
-        assert not here.parent.exists()
+            monkeypatch.setattr(service, "stop", lambda file=pid_file: pid_file_existed_at_stop.append(file.exists()))
+        assert clean() == ExitStatus.GOOD
+        assert pid_file_existed_at_stop == [True, True]
+        assert not own_labs_dir.parent.exists()
 
     def test_engine_with_foreign_containers_is_not_stopped(
         self,
         provider: FakeProvider,
-        here: Path,
+        own_labs_dir: Path,
         monkeypatch: pytest.MonkeyPatch,
         capsys: pytest.CaptureFixture[str],
     ) -> None:
@@ -185,17 +196,17 @@ class TestFullClean:
         assert "the Docker Engine that setup started has running containers: shop, database" in capsys.readouterr().err
 
     def test_engine_and_pid_file_stay_while_a_lab_may_need_them(
-        self, provider: FakeProvider, here: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+        self, provider: FakeProvider, own_labs_dir: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         """Without the pid file, no later command could stop the engine."""
-        (here.parent / "engine").mkdir(parents=True)
-        (here.parent / "engine" / "dockerd.pid").touch()
+        (own_labs_dir.parent / "engine").mkdir(parents=True)
+        (own_labs_dir.parent / "engine" / "dockerd.pid").touch()
         (tmp_path / "data").mkdir()
         provider.plant("xyz", tmp_path / "data")
         monkeypatch.setattr(clean_command.host_engine, "started_by_us", lambda: True)
         monkeypatch.setattr(clean_command.host_engine, "stop", lambda: pytest.fail("the engine was stopped"))
-        assert clean() == 0
-        assert (here.parent / "engine" / "dockerd.pid").exists()
+        assert clean() == ExitStatus.GOOD
+        assert (own_labs_dir.parent / "engine" / "dockerd.pid").exists()
 
     def test_default_state_directory_stays_if_another_is_in_use(
         self,
@@ -205,25 +216,28 @@ class TestFullClean:
     ) -> None:
         kept = make_leftover_lab(provider, tmp_path / ".swarmdrill" / "labs", "default", kept=True)
         provider.things.clear()
-        assert clean() == 0
+        assert clean() == ExitStatus.GOOD
         assert kept.plan_file.exists()
         assert "clean --state-dir=.swarmdrill`" in capsys.readouterr().err
 
     def test_foreign_file_stays_and_fails(
-        self, provider: FakeProvider, here: Path, capsys: pytest.CaptureFixture[str]
+        self, provider: FakeProvider, own_labs_dir: Path, capsys: pytest.CaptureFixture[str]
     ) -> None:
-        here.parent.mkdir(parents=True)
-        (here.parent / "thesis.txt").touch()
-        (here.parent / "docker-hosts").touch()
-        assert clean() == 1
-        assert [path.name for path in here.parent.iterdir()] == ["thesis.txt"]
-        assert f"not removed: {here.parent}/thesis.txt: it is not one of swarmdrill's files" in capsys.readouterr().err
+        own_labs_dir.parent.mkdir(parents=True)
+        (own_labs_dir.parent / "thesis.txt").touch()
+        (own_labs_dir.parent / "docker-hosts").touch()
+        assert clean() == ExitStatus.FAILED
+        assert [path.name for path in own_labs_dir.parent.iterdir()] == ["thesis.txt"]
+        assert (
+            f"not removed: {own_labs_dir.parent}/thesis.txt: it is not one of swarmdrill's files"
+            in capsys.readouterr().err
+        )
 
     def test_items_that_a_provider_keeps_are_reported(
         self, provider: FakeProvider, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
     ) -> None:
         monkeypatch.setattr(provider, "remove_built", lambda: [message("not removed: image mine")])
-        assert clean() == 0
+        assert clean() == ExitStatus.GOOD
         assert capsys.readouterr().err == "not removed: image mine\n"
 
 
@@ -232,7 +246,7 @@ class TestLabOption:
         (tmp_path / "data").mkdir()
         provider.plant("xyz", tmp_path / "data")
         provider.plant("xyzzy", tmp_path / "data")
-        assert clean("--lab=xyz") == 0
+        assert clean("--lab=xyz") == ExitStatus.GOOD
         assert [thing.lab for thing in provider.things] == ["xyzzy"]
         assert (tmp_path / "data").exists()
 
@@ -243,24 +257,24 @@ class TestLabOption:
             clean(f"--lab={lab}")
         assert len(provider.things) == 1
 
-    def test_lab_in_use_stays(self, provider: FakeProvider, here: Path) -> None:
-        lab = make_leftover_lab(provider, here, "run-1-c0ffee")
+    def test_lab_in_use_stays(self, provider: FakeProvider, own_labs_dir: Path) -> None:
+        lab = make_leftover_lab(provider, own_labs_dir, "run-1-c0ffee")
         with lab.lock(), pytest.raises(UsageProblem, match="is in use"):
             clean(f"--lab={lab.id}")
         assert len(provider.things) == 1
 
-    def test_lab_in_use_stays_even_without_a_plan(self, provider: FakeProvider, here: Path) -> None:
+    def test_lab_in_use_stays_even_without_a_plan(self, provider: FakeProvider, own_labs_dir: Path) -> None:
         """This imitates another user's lab, whose directory is unreadable."""
-        lab = make_leftover_lab(provider, here, "run-1-c0ffee")
+        lab = make_leftover_lab(provider, own_labs_dir, "run-1-c0ffee")
         lab.plan_file.unlink()
         with lab.lock(), pytest.raises(UsageProblem, match="is in use"):
             clean(f"--lab={lab.id}", "--everybody")
         assert len(provider.things) == 1
 
     def test_kept_lab_of_another_checkout_needs_the_everybody_option(
-        self, provider: FakeProvider, elsewhere: Path
+        self, provider: FakeProvider, other_labs_dir: Path
     ) -> None:
-        lab = make_leftover_lab(provider, elsewhere, "default", kept=True)
+        lab = make_leftover_lab(provider, other_labs_dir, "default", kept=True)
         with pytest.raises(UsageProblem, match="is a kept lab; add `--everybody` to remove it"):
             clean(f"--lab={lab.id}")
         # Another user's lab cannot be verified, but still counts as kept.
@@ -270,6 +284,6 @@ class TestLabOption:
             )
             with pytest.raises(UsageProblem, match="is a kept lab; add `--everybody` to remove it"):
                 clean(f"--lab={lab.id}")
-        assert clean(f"--lab={lab.id}", "--everybody") == 0
+        assert clean(f"--lab={lab.id}", "--everybody") == ExitStatus.GOOD
         assert provider.things == []
         assert lab.directory.exists()

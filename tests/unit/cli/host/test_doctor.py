@@ -16,35 +16,46 @@ from swarmdrill._internal.lab.machines import capabilities
 from swarmdrill._internal.procedures import loading
 
 
-def satisfied(name: str) -> Requirement:
-    return Requirement(name, "is there", lambda: ToolStatus("1.0"))
+def requirement(name: str, purpose: str, *, optional: bool = False) -> Requirement:
+    """Return a requirement whose own check does not matter: the tests supply the statuses."""
+    return Requirement(name, purpose, lambda: ToolStatus("1.0"), optional=optional)
 
 
-def test_tables_show_requirements_and_provider_capabilities() -> None:
-    requirements = (
-        satisfied("Python"),
-        satisfied("Vagrant"),
-        Requirement("Node.js", "reports", satisfied("").check, optional=True),
-    )
-    statuses = {
-        "Python": ToolStatus("3.11.7"),
-        "Vagrant": ToolStatus(problem="vagrant is missing"),
-        "Node.js": ToolStatus(problem="node is missing"),
-    }
-    lines = doctor.requirements_table(requirements, statuses, suggest_command("setup", "libvirt")).splitlines()
+REQUIREMENTS = (
+    requirement("Python", "is there"),
+    requirement("Vagrant", "is there"),
+    requirement("Node.js", "reports", optional=True),
+)
+STATUSES = {
+    "Python": ToolStatus("3.11.7"),
+    "Vagrant": ToolStatus(problem="vagrant is missing"),
+    "Node.js": ToolStatus(problem="node is missing"),
+}
+
+
+def test_requirements_table_marks_missing_tools_and_says_how_to_install_them() -> None:
+    lines = doctor.requirements_table(REQUIREMENTS, STATUSES, suggest_command("setup", "libvirt")).splitlines()
     assert lines[1:] == [
         "✓  Python   3.11.7              is there",
         "✗  Vagrant  vagrant is missing  is there",
         "-  Node.js  node is missing     reports",
         "run `make setup PROVIDER=libvirt` to install what is missing",
     ]
-    assert not doctor.all_requirements_met(requirements, statuses)
-    assert doctor.all_requirements_met(requirements, {**statuses, "Vagrant": ToolStatus("2.3.4")})
-    # A report has the provider's name, whether it is usable, (supported, why) by capability, and why it is unusable.
+
+
+def test_only_optional_requirements_may_be_missing() -> None:
+    assert not doctor.all_requirements_met(REQUIREMENTS, STATUSES)
+    assert doctor.all_requirements_met(REQUIREMENTS, {**STATUSES, "Vagrant": ToolStatus("2.3.4")})
+
+
+def test_providers_table_shows_missing_capabilities_with_their_reasons() -> None:
+    # Each capability maps to whether it is supported, and why.
     libvirt = capabilities.ProviderReport(
-        "libvirt", False, {"snapshots": (False, "no VMs")}, "vagrant-libvirt is missing"
+        "libvirt", usable=False, capabilities={"snapshots": (False, "no VMs")}, reason="vagrant-libvirt is missing"
     )
-    docker = capabilities.ProviderReport("docker", True, {"own clock": (False, "one kernel for all")})
+    docker = capabilities.ProviderReport(
+        "docker", usable=True, capabilities={"own clock": (False, "one kernel for all")}
+    )
     assert cli_doctor.providers_table((docker, libvirt)).splitlines()[1:] == [
         "✓  docker",
         "   ✗ own clock  one kernel for all",

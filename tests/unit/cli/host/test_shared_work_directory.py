@@ -20,7 +20,7 @@ from swarmdrill._internal.pipeline import signature
 
 
 @pytest.fixture(autouse=True)
-def shared(a_bare_host, tmp_path, monkeypatch):
+def shared_dir(a_bare_host, tmp_path, monkeypatch):
     """The work directory of a user who installed the package, and who is in the project `shop`."""
     for name in ("home", "shop", "blog", "clone"):
         (tmp_path / name).mkdir()
@@ -33,18 +33,21 @@ def shared(a_bare_host, tmp_path, monkeypatch):
     return tmp_path / "home" / ".local" / "state" / "swarmdrill"
 
 
-def settings(ini=None, **given):
-    return Settings.read(given, (ini or {}).get)
+def settings(ini=None, **options):
+    """Read the settings in the current directory, from these ini values and command-line options."""
+    return Settings.read(options, (ini or {}).get)
 
 
-def test_projects_share_a_directory_but_not_their_trends(shared, tmp_path, monkeypatch):
+def test_projects_share_a_directory_but_not_their_trends(shared_dir, tmp_path, monkeypatch):
     """Trends are the results of earlier runs that the HTML report keeps."""
-    shop, shop_trends, daemon = settings(), settings().report_trends, Daemon("dockerd", shared)
+    shop = settings()
+    shop_trends = shop.report_trends
+    daemon = Daemon("dockerd", shared_dir)
     monkeypatch.chdir(tmp_path / "blog")
-    assert shop.state_dir == settings().state_dir == locations.state_directory() == shared
+    assert shop.state_dir == settings().state_dir == locations.state_directory() == shared_dir
     assert shop_trends != settings().report_trends
-    assert daemon == Daemon("dockerd", shared), "clean must recognise the engine that setup started elsewhere"
-    assert not shared.exists()
+    assert daemon == Daemon("dockerd", shared_dir), "clean must recognise the engine that setup started elsewhere"
+    assert not shared_dir.exists()
 
 
 def test_swarmdrill_run_from_a_clone_uses_the_clones_directory_in_any_project(tmp_path, monkeypatch):
@@ -53,7 +56,9 @@ def test_swarmdrill_run_from_a_clone_uses_the_clones_directory_in_any_project(tm
     assert Daemon("dockerd", tmp_path).project_dir == tmp_path / "clone"
 
 
-@pytest.mark.parametrize(("value", "expected"), [("{}/xdg", "xdg"), ("relative", "home/.local/state")])
+@pytest.mark.parametrize(
+    ("value", "expected"), [("{}/xdg", "xdg"), ("relative", "home/.local/state")], ids=["absolute", "relative"]
+)
 def test_xdg_state_home_counts_if_it_is_absolute(tmp_path, monkeypatch, value, expected):
     monkeypatch.setenv("XDG_STATE_HOME", value.format(tmp_path))
     assert settings().state_dir == tmp_path / expected / "swarmdrill"
@@ -72,27 +77,29 @@ def test_work_directory_from_an_option_variable_or_ini_file_overrides_the_defaul
     assert settings(state_dir="option").state_dir.name == "option"
 
 
-def test_projects_existing_directory_is_used_and_falls_back_to_shared_tools(shared, monkeypatch):
-    (shared / "allure").mkdir(parents=True)
+def test_projects_existing_directory_is_used_and_falls_back_to_shared_tools(shared_dir, monkeypatch):
+    (shared_dir / "allure").mkdir(parents=True)
     local = Path.cwd() / ".swarmdrill"
     local.mkdir()
-    assert (settings().state_dir, settings().report_trends) == (local, local / "history.jsonl")
-    assert locations.tool_path("allure") == shared / "allure"
+    assert settings().state_dir == local
+    assert settings().report_trends == local / "history.jsonl"
+    assert locations.tool_path("allure") == shared_dir / "allure"
     (local / "allure").mkdir()
     assert locations.tool_path("allure") == local / "allure"
+    # A directory that the user names has no such fallback.
     monkeypatch.setenv(locations.STATE_VARIABLE, "named")
     assert locations.tool_path("allure") == Path.cwd() / "named" / "allure"
 
 
-def test_missing_lab_names_the_directory_that_has_it(shared):
-    (shared / "labs" / "default").mkdir(parents=True)
-    (shared / "labs" / "default" / "lab.json").touch()
+def test_missing_lab_names_the_directory_that_has_it(shared_dir):
+    (shared_dir / "labs" / "default").mkdir(parents=True)
+    (shared_dir / "labs" / "default" / "lab.json").touch()
     Path(".swarmdrill").mkdir()
-    with pytest.raises(UsageProblem, match=f"add --state-dir={shared}"):
+    with pytest.raises(UsageProblem, match=f"add --state-dir={shared_dir}"):
         default_lab().plan()
 
 
-def test_key_of_earlier_certificates_wins_over_a_new_project_key_and_its_loss_is_reported(shared):
+def test_key_of_earlier_certificates_wins_over_a_new_project_key_and_its_loss_is_reported(shared_dir):
     assert default_key.warn_of_key_change(settings()) == []
     # Create a key in the shared directory, and sign an earlier certificate with it.
     key = files.signing_key(None, default_key.find_key_directory(settings()))
@@ -101,7 +108,7 @@ def test_key_of_earlier_certificates_wins_over_a_new_project_key_and_its_loss_is
     (history / "1.dsse.json").write_bytes(signature.sign_envelope({}, {}, signature.read_private_key(key)))
     # Create a second key in the project.
     files.signing_key(None, Path.cwd() / ".swarmdrill")
-    assert default_key.find_key_directory(settings()) == shared
+    assert default_key.find_key_directory(settings()) == shared_dir
     assert default_key.warn_of_key_change(settings()) == []
     # Without its public half, the first key is no longer found.
     Path(f"{key}.pub").unlink()
@@ -111,21 +118,23 @@ def test_key_of_earlier_certificates_wins_over_a_new_project_key_and_its_loss_is
 
 class TestLabsOfAnotherProject:
     @pytest.fixture
-    def labs(self, shared, tmp_path, monkeypatch):
+    def labs(self, shared_dir, tmp_path, monkeypatch):
         """The labs that `shop` keeps, seen from `blog`."""
-        provider = install_fake_provider(shared, monkeypatch)
+        provider = install_fake_provider(shared_dir, monkeypatch)
         monkeypatch.delenv(locations.STATE_VARIABLE)
-        prepare_state_directory(shared)
-        files.signing_key(None, shared)  # creates the key
-        labs = [make_leftover_lab(provider, shared / "labs", name, kept=True) for name in ("default", "run-1-c0ffee")]
+        prepare_state_directory(shared_dir)
+        files.signing_key(None, shared_dir)  # creates the key
+        labs = [
+            make_leftover_lab(provider, shared_dir / "labs", name, kept=True) for name in ("default", "run-1-c0ffee")
+        ]
         monkeypatch.chdir(tmp_path / "blog")
         return labs
 
     @staticmethod
-    def clean(*arguments, **given):
+    def clean(*arguments, **options):
         parser = argparse.ArgumentParser()
         clean.add_arguments(parser)
-        return clean.run(parser.parse_args(arguments), settings(**given))
+        return clean.run(parser.parse_args(arguments), settings(**options))
 
     def test_clean_leaves_them(self, labs, capsys):
         assert self.clean() == 0
@@ -133,17 +142,20 @@ class TestLabsOfAnotherProject:
         assert "clean --everybody" in capsys.readouterr().err
 
     @pytest.mark.parametrize("how", ["in their project", "--everybody", "--state-dir", "project deleted"])
-    def test_clean_removes_them_on_request_but_not_the_key(self, labs, shared, tmp_path, monkeypatch, how):
+    def test_clean_removes_them_on_request_but_not_the_key(self, labs, shared_dir, tmp_path, monkeypatch, how):
         if how == "in their project":
             monkeypatch.chdir(tmp_path / "shop")
         if how == "project deleted":
             (tmp_path / "shop").rmdir()
         arguments = [how] if how == "--everybody" else []
-        assert self.clean(*arguments, state_dir=str(shared) if how == "--state-dir" else None) == 0
+        state_dir = str(shared_dir) if how == "--state-dir" else None
+        assert self.clean(*arguments, state_dir=state_dir) == 0
         assert not any(each.directory.exists() for each in labs)
-        assert (shared / files.DEFAULT_KEY_PATH).exists()
+        assert (shared_dir / files.DEFAULT_KEY_PATH).exists()
 
     def test_down_removes_only_the_default_lab(self, labs, tmp_path, capsys):
         assert down.run(argparse.Namespace(), settings()) == 0
-        assert [each.kept for each in labs] == [False, True]
+        default, other = labs
+        assert not default.kept
+        assert other.kept
         assert f"belongs to {tmp_path / 'shop'}" in capsys.readouterr().err

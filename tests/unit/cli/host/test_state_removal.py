@@ -48,40 +48,48 @@ def state(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return directory
 
 
-def remove() -> list[Message]:
-    """Empty the state directory under the removal lock, as `clean` does. The alarm catches a self-deadlock."""
-    before = signal.signal(signal.SIGALRM, lambda *_: pytest.fail("the removal waits for a lock that it holds"))
+def remove_state() -> list[Message]:
+    """Empty the state directory under the removal lock, as `clean` does. Return a line for each thing that stays.
+
+    The alarm catches a self-deadlock.
+    """
+    previous_handler = signal.signal(
+        signal.SIGALRM, lambda *_: pytest.fail("the removal waits for a lock that it holds")
+    )
     signal.alarm(20)
     try:
         with removal.removal_lock():
             return state_removal.remove_state_files()
     finally:
         signal.alarm(0)
-        signal.signal(signal.SIGALRM, before)
+        signal.signal(signal.SIGALRM, previous_handler)
 
 
 def test_directory_with_only_own_files_is_removed(state: Path) -> None:
-    assert remove() == []
+    assert remove_state() == []
     assert not state.exists()
-    assert remove() == [], "a missing directory is not an error"
+    assert remove_state() == [], "a missing directory is not an error"
 
 
 def test_signing_keys_stay_without_a_failure(state: Path) -> None:
     key = state / "keys" / "certificate.key"
     key.parent.mkdir()
     key.touch()
-    assert remove() == []
+    assert remove_state() == []
     assert [*state.rglob("*")] == [state / STATE_MARKER_FILE, key.parent, key]
     assert str(state_removal.describe_kept_keys()).startswith(f"kept {key.parent}, which is needed to verify")
+    # Once the user has deleted the keys, the directory goes too.
     key.unlink()
     key.parent.rmdir()
-    assert remove() == []
-    assert (state.exists(), state_removal.describe_kept_keys()) == (False, None)
+    assert remove_state() == []
+    assert not state.exists()
+    assert state_removal.describe_kept_keys() is None
 
 
 def test_every_state_path_in_the_source_is_known() -> None:
     """Otherwise `clean` would treat it as the user's file."""
     package = Path(swarmdrill.__file__).parent
+    # Capture NAME in `state_dir / "NAME"`, `state_directory() / "NAME"` and `f(state_dir, "NAME")`.
     pattern = re.compile(r"""(?<!daemon\.)(?:state_dir /|state_directory\(\) /|state_dir,) "([^"/]+)""")
     names = {name for path in package.rglob("*.py") for name in pattern.findall(path.read_text(encoding="utf-8"))}
     assert {"history.sqlite", "drilling", "boxes"} <= names, "the pattern must match all ways to name the directory"
@@ -104,7 +112,7 @@ def test_every_state_path_in_the_source_is_known() -> None:
 def test_foreign_file_stays_and_is_reported(state: Path, planted: str) -> None:
     (state / planted).parent.mkdir(exist_ok=True)
     (state / planted).touch()
-    (line,) = remove()
+    (line,) = remove_state()
     assert line.startswith(f"not removed: {state}/{planted.partition('/')[0]}")
     assert sorted(path for path in state.rglob("*") if not path.is_dir()) == [
         state / STATE_MARKER_FILE,
@@ -115,32 +123,32 @@ def test_foreign_file_stays_and_is_reported(state: Path, planted: str) -> None:
 def test_unmarked_directory_is_left_untouched(state: Path) -> None:
     (state / STATE_MARKER_FILE).unlink()
     before = sorted(state.rglob("*"))
-    assert remove() == [f"not removed: {state}: swarmdrill did not create it"]
+    assert remove_state() == [f"not removed: {state}: swarmdrill did not create it"]
     assert sorted(state.rglob("*")) == before
 
 
 def test_users_own_docker_client_stays(state: Path) -> None:
     (state / "bin" / "docker").unlink()
     (state / "bin" / "docker").touch()
-    assert remove() == [f"not removed: {state / 'bin' / 'docker'}: it is not the link that swarmdrill creates"]
+    assert remove_state() == [f"not removed: {state / 'bin' / 'docker'}: it is not the link that swarmdrill creates"]
 
 
 @pytest.mark.parametrize("name", ["boxes", "bench", "uv"])
 def test_symlink_and_its_target_stay(state: Path, tmp_path: Path, name: str) -> None:
     (state / name).rename(tmp_path / name)
     (state / name).symlink_to(tmp_path / name)
-    assert remove() == [f"not removed: {state / name}: it is a link"]
+    assert remove_state() == [f"not removed: {state / name}: it is a link"]
     assert any((tmp_path / name).iterdir())
 
 
 def test_directory_with_a_common_name_stays_without_the_file_that_identifies_it(state: Path) -> None:
     (state / "tox" / "CACHEDIR.TAG").unlink()
-    assert remove() == [f"not removed: {state / 'tox'}: there is no CACHEDIR.TAG in it"]
+    assert remove_state() == [f"not removed: {state / 'tox'}: there is no CACHEDIR.TAG in it"]
 
 
 def test_lab_created_meanwhile_stays(state: Path) -> None:
     (state / "labs" / "default").mkdir()
-    assert remove() == [f"not removed: {state / 'labs'}: it contains labs"]
+    assert remove_state() == [f"not removed: {state / 'labs'}: it contains labs"]
     assert (state / "labs" / "identity").exists(), "the identity file proves who owns the labs"
 
 
@@ -152,37 +160,43 @@ def test_locked_file_or_directory_stays(state: Path, name: str) -> None:
         if in_use.is_file()
         else locks.wait_for_lock(in_use, message("it"), timeout=0)
     ):
-        (line,) = remove()
+        (line,) = remove_state()
     assert line.startswith(f"not removed: {state / name.partition('/')[0]}: ")
     assert (state / name).exists()
 
 
-@pytest.mark.parametrize("name", ["engine", "hypervisor", "bench/decbe5f/.swarmdrill/engine"])
-def test_pid_file_of_a_running_daemon_stays(state: Path, name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize(
+    ("name", "reported_directory"),
+    [("engine", "engine"), ("hypervisor", "hypervisor"), ("bench/decbe5f/.swarmdrill/engine", "bench/decbe5f")],
+)
+def test_pid_file_of_a_running_daemon_stays(
+    state: Path, name: str, reported_directory: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """A daemon still runs if two projects share the state directory, or if the project that started it was moved."""
-    monkeypatch.setattr(daemon, "start_time", {71: "4711"}.get)
-    record = state / name / "dockerd.pid"
-    record.parent.mkdir(exist_ok=True)
-    record.write_text("71 4711\n")
-    (line,) = remove()
-    assert line.startswith(f"not removed: {state / '/'.join(name.split('/')[:2])}: ")
-    assert record.exists()
+    pid, start_time = 71, "4711"
+    monkeypatch.setattr(daemon, "start_time", {pid: start_time}.get)
+    pid_file = state / name / "dockerd.pid"
+    pid_file.parent.mkdir(exist_ok=True)
+    pid_file.write_text(f"{pid} {start_time}\n")
+    (line,) = remove_state()
+    assert line.startswith(f"not removed: {state / reported_directory}: ")
+    assert pid_file.exists()
 
 
 def test_benchmark_checkout_with_a_lab_stays(state: Path) -> None:
     plan = state / "bench" / "decbe5f" / ".swarmdrill" / "labs" / "default" / "lab.json"
     plan.parent.mkdir()
     plan.touch()
-    (line,) = remove()
+    (line,) = remove_state()
     assert line.endswith("it has labs or an engine of its own: run `make clean` there")
     assert plan.exists()
 
 
 def test_another_users_files_stay(state: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(os, "geteuid", lambda: 71)
+    monkeypatch.setattr(os, "geteuid", lambda: 71)  # not the owner of the files
     monkeypatch.setattr(directories, "name_of_user", lambda _: "somebody")
     before = sorted(state.rglob("*"))
-    lines = remove()
+    lines = remove_state()
     entries = (path for path in sorted(state.iterdir()) if path.name != STATE_MARKER_FILE)
     assert lines == [f"not removed: {path}: it belongs to somebody" for path in entries]
     assert sorted(state.rglob("*")) == before
@@ -191,5 +205,5 @@ def test_another_users_files_stay(state: Path, monkeypatch: pytest.MonkeyPatch) 
 def test_directory_with_a_mount_point_stays(state: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(directories, "MOUNTS_FILE", tmp_path / "mounts")
     (tmp_path / "mounts").write_text(f"/dev/vdb1 {state}/vagrant-home/boxes ext4 rw 0 0\n")
-    assert remove() == [f"not removed: {state / 'vagrant-home'}: it contains a mount point"]
+    assert remove_state() == [f"not removed: {state / 'vagrant-home'}: it contains a mount point"]
     assert (state / "vagrant-home" / "boxes" / "metadata").exists()

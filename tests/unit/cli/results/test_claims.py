@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from fakes.stored_runs import run_id
+from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.cli import main
 from swarmdrill._internal.reports.claims import changes, summary
 from swarmdrill._internal.reports.results import scenario_durations, store as results_store
@@ -15,11 +16,11 @@ from swarmdrill._internal.reports.results.ledger import current_records
 from swarmdrill._internal.reports.results.source_digests import current_digests
 from swarmdrill._internal.training.demo import frequencies
 
-FIRST, SECOND = run_id(1), run_id(2)
+FIRST_RUN, SECOND_RUN = run_id(1), run_id(2)
 
 
-def store(directory: Path, id_: str, claim: str = "D1", outcome: str = "held", **run: Any) -> Path:
-    """Write one stored run, as a drill would."""
+def write_stored_run(directory: Path, id_: str, claim: str = "D1", outcome: str = "held", **run: Any) -> Path:
+    """Write a run with one scenario, which found this `outcome` for `claim`. `run` overrides the run's fields."""
     run_record = {
         "id": id_,
         "started": "2025-11-10T09:12:44Z",
@@ -42,6 +43,7 @@ def store(directory: Path, id_: str, claim: str = "D1", outcome: str = "held", *
         "reason": "",
         "seconds": 60.0,
         "waited": 40.0,
+        # The lone surrogate cannot be encoded as UTF-8, which must not break the output.
         "verdicts": [{"claim": claim, "outcome": outcome, "expected": "back", "observed": "back \ud800"}],
         "trial_outcome": None,
     }
@@ -64,19 +66,20 @@ def docs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 def claims(tmp_path: Path, *arguments: str) -> int:
+    """Run `swarmdrill claims`. It reads committed runs in docs/results, and local ones in reports/results."""
     return main.main(["claims", f"--reports-dir={tmp_path / 'reports'}", *arguments])
 
 
-def read(path: Path) -> Any:
+def read_json(path: Path) -> Any:
     return json.loads(path.read_text(encoding="utf-8"))
 
 
 def test_committed_and_local_runs_are_combined(tmp_path: Path, docs: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    store(docs / "results", FIRST)
-    store(tmp_path / "reports" / "results", SECOND, engine="28.5.2")
-    assert claims(tmp_path) == 0
+    write_stored_run(docs / "results", FIRST_RUN)
+    write_stored_run(tmp_path / "reports" / "results", SECOND_RUN, engine="28.5.2")
+    assert claims(tmp_path) == ExitStatus.GOOD
     out = tmp_path / "reports" / "claims"
-    assert [run["id"] for run in read(out / "claims.json")["runs"]] == [FIRST, SECOND]
+    assert [run["id"] for run in read_json(out / "claims.json")["runs"]] == [FIRST_RUN, SECOND_RUN]
     assert (out / "index.html").read_text(encoding="utf-8").startswith("<!doctype html>")
     lines = capsys.readouterr().out.splitlines()
     assert lines[0] == "2 stored runs"
@@ -85,37 +88,37 @@ def test_committed_and_local_runs_are_combined(tmp_path: Path, docs: Path, capsy
 
 
 def test_docs_use_only_committed_runs(tmp_path: Path, docs: Path) -> None:
-    store(docs / "results", FIRST)
-    store(tmp_path / "reports" / "results", SECOND, engine="28.5.2")
-    assert claims(tmp_path, "--docs") == 0
+    write_stored_run(docs / "results", FIRST_RUN)
+    write_stored_run(tmp_path / "reports" / "results", SECOND_RUN, engine="28.5.2")
+    assert claims(tmp_path, "--docs") == ExitStatus.GOOD
     page = (docs / "claims.md").read_text(encoding="utf-8")
     assert "26.1.5, containers" in page
     assert "28.5.2, containers" not in page
     assert (docs / "track-record.md").exists()
-    assert read(docs / "seconds.json")["docker"] == {"full-flow": 60}
+    assert read_json(docs / "seconds.json")["docker"] == {"full-flow": 60}
 
 
 def test_results_option_replaces_the_default_directories(tmp_path: Path, docs: Path) -> None:
-    store(docs / "results", FIRST)
-    store(tmp_path / "one", FIRST)
-    store(tmp_path / "two", SECOND)
+    write_stored_run(docs / "results", FIRST_RUN)
+    write_stored_run(tmp_path / "one", FIRST_RUN)
+    write_stored_run(tmp_path / "two", SECOND_RUN)
     out = tmp_path / "out"
     options = [f"--results={tmp_path / name}" for name in ("one", "two")]
-    assert claims(tmp_path, *options, f"--out={out}") == 0
-    assert [run["id"] for run in read(out / "claims.json")["runs"]] == [FIRST, SECOND]
+    assert claims(tmp_path, *options, f"--out={out}") == ExitStatus.GOOD
+    assert [run["id"] for run in read_json(out / "claims.json")["runs"]] == [FIRST_RUN, SECOND_RUN]
 
 
 def test_succeeds_without_any_run(tmp_path: Path, docs: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    assert claims(tmp_path, "--docs") == 0
+    assert claims(tmp_path, "--docs") == ExitStatus.GOOD
     assert capsys.readouterr().out.startswith("0 stored runs\n")
 
 
 def test_unexpected_outcomes_and_unregistered_claims_are_reported(
     tmp_path: Path, docs: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    store(docs / "results", FIRST, outcome="refuted")
-    store(docs / "results", SECOND, claim="X99")
-    assert claims(tmp_path) == 0
+    write_stored_run(docs / "results", FIRST_RUN, outcome="refuted")
+    write_stored_run(docs / "results", SECOND_RUN, claim="X99")
+    assert claims(tmp_path) == ExitStatus.GOOD
     printed = capsys.readouterr()
     assert "unexpected: D1 on Debian's 26.1.5, containers" in printed.out
     assert printed.err == "unregistered claims, left out: X99\n"
@@ -125,21 +128,21 @@ def test_unexpected_outcomes_and_unregistered_claims_are_reported(
 def test_invalid_run_file_is_rejected_by_name(
     tmp_path: Path, docs: Path, text: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    store(docs / "results", FIRST)
+    write_stored_run(docs / "results", FIRST_RUN)
     (docs / "results" / "bad.json").write_text(text)
-    assert claims(tmp_path) == 2
+    assert claims(tmp_path) == ExitStatus.BAD_REQUEST
     assert "bad.json" in capsys.readouterr().err
 
 
 def test_missing_results_directory_is_rejected(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    assert claims(tmp_path, f"--results={tmp_path / 'none'}") == 2
+    assert claims(tmp_path, f"--results={tmp_path / 'none'}") == ExitStatus.BAD_REQUEST
     assert "there is no such directory" in capsys.readouterr().err
 
 
 def test_the_summary_counts_refutations_and_marks_them_unexpected(tmp_path: Path, docs: Path) -> None:
-    store(docs / "results", FIRST)
-    store(docs / "results", SECOND, outcome="refuted", engine="28.5.2")
-    assert claims(tmp_path, "--docs") == 0
+    write_stored_run(docs / "results", FIRST_RUN)
+    write_stored_run(docs / "results", SECOND_RUN, outcome="refuted", engine="28.5.2")
+    assert claims(tmp_path, "--docs") == ExitStatus.GOOD
     (row,) = (line for line in (docs / "claims.md").read_text(encoding="utf-8").splitlines() if 'id="D1"' in line)
     assert row.endswith("**unexpected** | 1 of 2 |")
 
@@ -162,12 +165,12 @@ def test_shipped_durations_and_frequencies_match_the_stored_runs() -> None:
 def test_foreign_output_file_is_not_overwritten(
     tmp_path: Path, docs: Path, name: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    store(docs / "results", FIRST)
+    write_stored_run(docs / "results", FIRST_RUN)
     out = tmp_path / "site"
     for _ in range(2):
-        assert claims(tmp_path, f"--out={out}") == 0, "the command may overwrite its own files"
+        assert claims(tmp_path, f"--out={out}") == ExitStatus.GOOD, "the command may overwrite its own files"
     (out / name).write_text("mine", encoding="utf-8")
-    assert claims(tmp_path, f"--out={out}") == 2
+    assert claims(tmp_path, f"--out={out}") == ExitStatus.BAD_REQUEST
     assert (out / name).read_text(encoding="utf-8") == "mine"
     assert f"{out / name} was not written by swarmdrill" in capsys.readouterr().err
 
@@ -176,6 +179,6 @@ def test_report_does_not_overwrite_a_foreign_page(tmp_path: Path, capsys: pytest
     page = tmp_path / "reports" / "html" / "index.html"
     page.parent.mkdir(parents=True)
     page.write_text("mine", encoding="utf-8")
-    assert main.main(["report", f"--reports-dir={tmp_path / 'reports'}"]) == 2
+    assert main.main(["report", f"--reports-dir={tmp_path / 'reports'}"]) == ExitStatus.BAD_REQUEST
     assert page.read_text(encoding="utf-8") == "mine"
     assert f"{page} was not written by swarmdrill" in capsys.readouterr().err

@@ -2,10 +2,11 @@
 in one command; it can be split into shards, whose results are then merged.
 
 There are three drills (`DRILLS`): blog, shop and wiki. `shard(n)` runs shard n of 2 into the directory `n`, and returns
-its exit status. Shard 1 has shop, and shard 2 the others. Exit statuses: 0 passed, 1 failed, 2 bad request, 3 no
-verdict, 130 interrupted. `finding(verdict)` makes a fake lab session that gives this verdict.
+its exit status. Shard 1 has shop, and shard 2 the others. The status LAB_BROKE stands for any lack of a verdict.
+`finding(verdict)` makes a fake lab session that gives this verdict.
 """
 
+import argparse
 import json
 import shutil
 import sys
@@ -19,6 +20,7 @@ from fakes.drilled.batches import DRILLS, PAIRS, Verdicts, shard, three_stacks
 from fakes.drilled.certified import finding
 from fakes.stored_runs import make_run, record
 from swarmdrill._internal.base import programs
+from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.cli.certify import certify
 from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.cli.upgrades import upgrade
@@ -27,7 +29,7 @@ from swarmdrill._internal.reports import attempts
 from swarmdrill._internal.reports.fleet import batch
 from swarmdrill._internal.reports.results.records import write_run
 
-Printed = pytest.CaptureFixture[str]
+Capture = pytest.CaptureFixture[str]
 
 
 @pytest.fixture(autouse=True)
@@ -38,15 +40,22 @@ def verdicts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Verdicts:
 MERGE = ("merge", "1", "2")
 HOST_WITHOUT_IMAGES = SimpleNamespace(is_usual=False, docker=lambda *_, **__: "", environment=dict)
 CAPABLE_PROVIDER = SimpleNamespace(can=lambda _: (True, ""), pace=lambda: 1, host=HOST_WITHOUT_IMAGES)
+BLOG_DRILL, SHOP_DRILL, WIKI_DRILL = DRILLS
 CHECK_AGE = ("certificates", "--max-age=26h")
 
 
+def run_and_merge_passing_shards() -> None:
+    assert shard(1) == ExitStatus.GOOD
+    assert shard(2) == ExitStatus.GOOD
+    assert main(MERGE) == ExitStatus.GOOD
+
+
 def drop_a_disaster() -> None:
-    """Remove the disaster `swarm-left` from the second drill file."""
-    Path(DRILLS[1]).write_text(Path(DRILLS[1]).read_text().replace(", swarm-left", ""))
+    """Remove the disaster `swarm-left` from the drill of `shop`."""
+    Path(SHOP_DRILL).write_text(Path(SHOP_DRILL).read_text().replace(", swarm-left", ""))
 
 
-def failures() -> list[str]:
+def reported_failures() -> list[str]:
     """Return the messages of Allure's failed results, and check that JUnit has as many failures."""
     results = [json.loads(path.read_bytes()) for path in Path("reports/allure-results").glob("*-result.json")]
     messages = [each["statusDetails"]["message"] for each in results if each.get("status") == "failed"]
@@ -55,84 +64,115 @@ def failures() -> list[str]:
 
 
 # `removed` are the directories that are deleted first. The earlier certificate must be found in those that remain.
-@pytest.mark.parametrize("removed", [["reports"], ["1", "2"], ["reports", "1/certificates"]])
+@pytest.mark.parametrize(
+    "removed",
+    [["reports"], ["1", "2"], ["reports", "1/certificates"]],
+    ids=["kept by the shards", "kept by the merge", "shard 1 has no history"],
+)
 def test_disaster_removed_from_a_drill_fails_the_merge_even_after_changing_shard(removed: list[str]) -> None:
-    assert (shard(1), shard(2), main(MERGE)) == (0, 0, 0)
+    run_and_merge_passing_shards()
     for directory in removed:
         shutil.rmtree(directory)
     drop_a_disaster()
-    assert (shard(1), shard(2), main(MERGE), main(MERGE)) == (0, 0, 1, 1)
-    (failure,) = failures()
+    assert shard(1) == ExitStatus.GOOD
+    assert shard(2) == ExitStatus.GOOD
+    assert main(MERGE) == ExitStatus.FAILED
+    assert main(MERGE) == ExitStatus.FAILED, "merging again must not clear the failure"
+    (failure,) = reported_failures()
     assert failure.startswith(
         "shop: disasters were removed from the drill since its last passing certificate: swarm-left"
     )
-    assert (shard(2), main(MERGE), failures()) == (0, 0, []), "the next run accepts the smaller drill"
+    # The next run accepts the smaller drill.
+    assert shard(2) == ExitStatus.GOOD
+    assert main(MERGE) == ExitStatus.GOOD
+    assert reported_failures() == []
 
 
-@pytest.mark.parametrize("more", [[], ["--shard=1/1"]])
+@pytest.mark.parametrize("options", [[], ["--shard=1/1"]], ids=["single drill", "batch"])
 def test_disaster_removed_from_a_drill_fails_in_junit_and_allure(
-    more: list[str], monkeypatch: pytest.MonkeyPatch
+    options: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(pytest, "main", finding(DrillVerdict.RESTORES))
-    command = ["certify", DRILLS[1], *more]
-    assert main(command) == 0
+    command = ["certify", SHOP_DRILL, *options]
+    assert main(command) == ExitStatus.GOOD
     drop_a_disaster()
-    assert (main(command), len(failures())) == (1, 1)
-    assert (main(command), failures()) == (0, [])
+    assert main(command) == ExitStatus.FAILED
+    assert len(reported_failures()) == 1
+    assert main(command) == ExitStatus.GOOD
+    assert reported_failures() == []
 
 
 @pytest.mark.parametrize(
-    "argv", [("merge", "1", "1"), ("merge", "typo"), ("certify", "a", "b"), ("certify", *DRILLS), ("upgrade", *PAIRS)]
+    "argv",
+    [("merge", "1", "1"), ("merge", "typo"), ("certify", "a", "b"), ("certify", *DRILLS), ("upgrade", *PAIRS)],
+    ids=["shard named twice", "missing shard", "missing drills", "interrupted certify", "interrupted upgrade"],
 )
 def test_rejected_or_interrupted_command_leaves_no_old_verdict(
     argv: Sequence[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    assert (shard(1), main(["merge", "1"])) == (0, 3)
+    assert shard(1) == ExitStatus.GOOD
+    assert main(["merge", "1"]) == ExitStatus.LAB_BROKE
+    # Add more reports of an earlier run, and a JUnit file of the user's own, which must stay.
     Path("reports/html").mkdir()
     Path("reports/html/index.html").write_text("<title>swarmdrill</title>")
     Path("reports/junit/scenarios.xml").write_text('<testsuite name="swarmdrill"/>')
     Path("reports/junit/mine.xml").write_text('<testsuite name="pytest"/>')
-    monkeypatch.setattr(programs, "run_in_foreground", lambda _: 130)
-    assert main(argv) in (2, 130)
+    monkeypatch.setattr(programs, "run_in_foreground", lambda _: ExitStatus.INTERRUPTED)
+    assert main(argv) in (ExitStatus.BAD_REQUEST, ExitStatus.INTERRUPTED)
     patterns = ("jobs/*/*", "junit/*", "html/*", "allure-results/*-result.json")
     assert [path.name for each in patterns for path in Path("reports").glob(each)] == ["mine.xml"]
 
 
 def test_merge_removes_nothing_from_its_input() -> None:
-    assert (shard(1), main(["merge", "1/jobs/shop", "--reports-dir=1"])) == (0, 2)
+    assert shard(1) == ExitStatus.GOOD
+    assert main(["merge", "1/jobs/shop", "--reports-dir=1"]) == ExitStatus.BAD_REQUEST
     assert batch.document_digests(Path("1/jobs/shop"))
 
 
-def test_merge_fails_on_an_argument_that_is_not_a_shard(capsys: Printed) -> None:
-    assert (shard(1), shard(2), main([*MERGE, "typo"])) == (0, 0, 3)
+def test_merge_fails_on_an_argument_that_is_not_a_shard(capsys: Capture) -> None:
+    assert shard(1) == ExitStatus.GOOD
+    assert shard(2) == ExitStatus.GOOD
+    assert main([*MERGE, "typo"]) == ExitStatus.LAB_BROKE
     assert "typo: no shard is recorded" in capsys.readouterr().err
     Path("3/jobs").mkdir(parents=True)
     write_run(make_run(record(status="failed")), Path("3/results"))
-    assert main([*MERGE, "3"]) == 2
+    assert main([*MERGE, "3"]) == ExitStatus.BAD_REQUEST
     assert "3 is not a shard" in capsys.readouterr().err
 
 
-def test_planned_drill_without_a_certificate_fails_max_age(capsys: Printed) -> None:
-    Path(DRILLS[2]).write_text(Path(DRILLS[2]).read_text().replace("name: wiki", "name: pages"))
+def test_planned_drill_without_a_certificate_fails_max_age(capsys: Capture) -> None:
+    # The job is still called wiki, but its certificates are now called pages.
+    Path(WIKI_DRILL).write_text(Path(WIKI_DRILL).read_text().replace("name: wiki", "name: pages"))
     # Shard 1 passes on its own, but the merge knows that shard 2 was planned too.
-    assert (shard(1), main([*CHECK_AGE, "--reports-dir=1"])) == (0, 0)
-    assert (main(["merge", "1"]), main(CHECK_AGE)) == (3, 1)
+    assert shard(1) == ExitStatus.GOOD
+    assert main([*CHECK_AGE, "--reports-dir=1"]) == ExitStatus.GOOD
+    assert main(["merge", "1"]) == ExitStatus.LAB_BROKE
+    assert main(CHECK_AGE) == ExitStatus.FAILED
     assert "pages: no drill has ever passed" in capsys.readouterr().out
     # A rejected merge does not forget the missing drill. Running it settles the matter.
-    assert (main(["merge", "typo"]), main(CHECK_AGE)) == (2, 1)
-    assert (shard(2), main(MERGE), main(CHECK_AGE)) == (0, 0, 0)
+    assert main(["merge", "typo"]) == ExitStatus.BAD_REQUEST
+    assert main(CHECK_AGE) == ExitStatus.FAILED
+    assert shard(2) == ExitStatus.GOOD
+    assert main(MERGE) == ExitStatus.GOOD
+    assert main(CHECK_AGE) == ExitStatus.GOOD
     # A job that only the profile requires counts as planned too.
     Path("nightly.toml").write_text('jobs = ["gone"]')
-    assert (main(["certify", DRILLS[0], "--profile=nightly.toml"]), main(CHECK_AGE)) == (2, 1)
+    assert main(["certify", BLOG_DRILL, "--profile=nightly.toml"]) == ExitStatus.BAD_REQUEST
+    assert main(CHECK_AGE) == ExitStatus.FAILED
 
 
-# None stands for `certify`; a list has options for `upgrade`.
-@pytest.mark.parametrize("trials", [[], ["--order=random", "--trials=1"], None])
+@pytest.mark.parametrize(
+    "command",
+    [
+        pytest.param(["upgrade", "--from=26.1.5", "--to=28.5.2"], id="upgrade"),
+        pytest.param(["upgrade", "--from=26.1.5", "--to=28.5.2", "--order=random", "--trials=1"], id="upgrade trials"),
+        pytest.param(["certify", BLOG_DRILL], id="certify"),
+    ],
+)
 def test_docker_host_password_is_not_stored_or_printed(
-    trials: list[str] | None, monkeypatch: pytest.MonkeyPatch, capsys: Printed
+    command: list[str], monkeypatch: pytest.MonkeyPatch, capsys: Capture
 ) -> None:
-    argv = ["certify", DRILLS[0]] if trials is None else ["upgrade", "--from=26.1.5", "--to=28.5.2", *trials]
-    argv += ["--docker-host=ssh://anna:HUNTER2@127.0.0.1:1"]
+    argv = [*command, "--docker-host=ssh://anna:HUNTER2@127.0.0.1:1"]
     monkeypatch.setattr(sys, "argv", ["swarmdrill", *argv])
     monkeypatch.setattr(pytest, "main", finding(DrillVerdict.RESTORES))
     monkeypatch.setattr("swarmdrill._internal.lab.machines.registry.selected_provider", lambda _: CAPABLE_PROVIDER)
@@ -143,11 +183,11 @@ def test_docker_host_password_is_not_stored_or_printed(
     assert "HUNTER2" not in output
 
 
-def requests(*argv: str) -> object:
+def fingerprints(*argv: str) -> object:
     """Return the request fingerprints that a shard records for the merge to compare."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(programs, "run_in_foreground", lambda _: 130)
-        assert main([*argv, "--shard=1/1"]) == 130
+        patch.setattr(programs, "run_in_foreground", lambda _: ExitStatus.INTERRUPTED)
+        assert main([*argv, "--shard=1/1"]) == ExitStatus.INTERRUPTED
     return batch.read(Path("reports")).requests
 
 
@@ -155,21 +195,26 @@ def requests(*argv: str) -> object:
     "option", ["--api-client=traefik=1.24", "--publish-as-host", "--backup=blog", "--check-context=live", "--registry"]
 )
 def test_preflight_options_change_the_fingerprint(option: str) -> None:
-    assert requests("upgrade", PAIRS[0]) != requests("upgrade", PAIRS[0], option)
+    assert fingerprints("upgrade", PAIRS[0]) != fingerprints("upgrade", PAIRS[0], option)
 
 
-@pytest.mark.parametrize("argv", [("certify", DRILLS[0]), ("upgrade", PAIRS[0])])
+@pytest.mark.parametrize("argv", [("certify", BLOG_DRILL), ("upgrade", PAIRS[0])])
 def test_future_option_changes_the_fingerprint_but_host_specific_ones_do_not(
     argv: Sequence[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     module = certify if argv[0] == "certify" else upgrade
-    add = module.add_arguments
-    monkeypatch.setattr(module, "add_arguments", lambda parser: (add(parser), parser.add_argument("--new")))
-    plain = requests(*argv)
-    assert requests(*argv, "--timeout-scale=2", "--key=mine", "--lang=ja") == plain
-    assert requests(*argv, "--new=1") != plain
+    add_arguments = module.add_arguments
+
+    def add_arguments_and_a_new_one(parser: argparse.ArgumentParser) -> None:
+        add_arguments(parser)
+        parser.add_argument("--new")
+
+    monkeypatch.setattr(module, "add_arguments", add_arguments_and_a_new_one)
+    plain = fingerprints(*argv)
+    assert fingerprints(*argv, "--timeout-scale=2", "--key=mine", "--lang=ja") == plain
+    assert fingerprints(*argv, "--new=1") != plain
     monkeypatch.setenv("SWARMDRILL_REGISTRY", "yes")
-    assert requests(*argv) != plain
+    assert fingerprints(*argv) != plain
 
 
 @pytest.mark.parametrize("option", ["--backup={}", "--daemon-json={}/d.json", "--stack={}/compose.yaml"])
@@ -177,32 +222,35 @@ def test_input_files_change_the_fingerprint_by_content_not_by_path(option: str) 
     Path("blog/compose.yaml").write_text("services: {web: {image: nginx}}\nconfigs: {d: {file: d.json}}\n")
     Path("blog/d.json").write_text("{}")
     shutil.copytree("blog", "copy")
-    first = requests("upgrade", PAIRS[0], option.format("blog"))
-    assert requests("upgrade", PAIRS[0], option.format("copy")) == first
+    first = fingerprints("upgrade", PAIRS[0], option.format("blog"))
+    assert fingerprints("upgrade", PAIRS[0], option.format("copy")) == first
     Path("blog/d.json").write_text('{"debug": true}')
-    assert requests("upgrade", PAIRS[0], option.format("blog")) != first
+    assert fingerprints("upgrade", PAIRS[0], option.format("blog")) != first
 
 
 def test_interrupted_shard_fails_the_merge_although_its_jobs_passed() -> None:
-    assert (shard(1), shard(2), main(MERGE)) == (0, 0, 0)
+    run_and_merge_passing_shards()
     attempt = attempts.read_last_attempt(Path("2"))
     assert attempt is not None
-    attempts.record_end(attempt, Path("2"), 130)
-    assert main(MERGE) == 3
+    attempts.record_end(attempt, Path("2"), ExitStatus.INTERRUPTED)
+    assert main(MERGE) == ExitStatus.LAB_BROKE
 
 
 def test_damaged_junit_file_fails_the_merge() -> None:
-    assert (shard(1), shard(2)) == (0, 0)
-    place = next(Path("1/jobs").iterdir()) / "junit"
-    place.mkdir(exist_ok=True)
-    (place / "scenarios.xml").write_text("<testsuites>")
-    assert main(MERGE) == 3
+    assert shard(1) == ExitStatus.GOOD
+    assert shard(2) == ExitStatus.GOOD
+    junit_dir = next(Path("1/jobs").iterdir()) / "junit"
+    junit_dir.mkdir(exist_ok=True)
+    (junit_dir / "scenarios.xml").write_text("<testsuites>")
+    assert main(MERGE) == ExitStatus.LAB_BROKE
 
 
 @pytest.mark.parametrize("damaged", ["2/batch.json", "2/jobs/blog/results/*.json", "2/jobs/blog/allure-results/*.json"])
-@pytest.mark.parametrize(("verdict", "status"), [(DrillVerdict.RESTORES, 3), (DrillVerdict.DOES_NOT, 1)])
+@pytest.mark.parametrize(
+    ("verdict", "status"), [(DrillVerdict.RESTORES, ExitStatus.LAB_BROKE), (DrillVerdict.DOES_NOT, ExitStatus.FAILED)]
+)
 def test_a_damaged_shard_is_reported_and_hides_no_failure(
-    damaged: str, verdict: DrillVerdict, status: int, verdicts: Verdicts, capsys: Printed
+    damaged: str, verdict: DrillVerdict, status: int, verdicts: Verdicts, capsys: Capture
 ) -> None:
     verdicts["shop"] = verdict
     shard(1)
@@ -215,20 +263,21 @@ def test_a_damaged_shard_is_reported_and_hides_no_failure(
 
 
 @pytest.mark.parametrize(
-    ("verdict", "parts", "warning"),
+    ("verdict", "merged_shards", "warning"),
     [
         (DrillVerdict.DOES_NOT, "1 2", "shop: the latest certificate is does-not-restore"),
         (DrillVerdict.RESTORES, "1", "the latest `swarmdrill merge` exited 3"),
     ],
 )
 def test_certificates_reports_a_failed_merge(
-    verdict: DrillVerdict, parts: str, warning: str, verdicts: Verdicts, capsys: Printed
+    verdict: DrillVerdict, merged_shards: str, warning: str, verdicts: Verdicts, capsys: Capture
 ) -> None:
     strict = [*CHECK_AGE, "--require-latest"]
-    assert (shard(1), shard(2), main(MERGE), main(strict)) == (0, 0, 0, 0)
+    run_and_merge_passing_shards()
+    assert main(strict) == ExitStatus.GOOD
     verdicts["shop"] = verdict
     shard(1)
-    assert main(["merge", *parts.split()]) != 0
-    assert main(CHECK_AGE) == 0
+    assert main(["merge", *merged_shards.split()]) != ExitStatus.GOOD
+    assert main(CHECK_AGE) == ExitStatus.GOOD
     assert f"warning: {warning}" in capsys.readouterr().err
-    assert main(strict) == 1
+    assert main(strict) == ExitStatus.FAILED

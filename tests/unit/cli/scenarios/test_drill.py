@@ -1,6 +1,7 @@
 """`swarmdrill drill` in a user's project: selection, settings and exit status.
 
-The ids that `-k` selects are those of the fake built-in scenarios in fakes/reporting/command.py.
+The ids that `-k` selects are those of the fake built-in scenarios in fakes/reporting/command.py. `SCENARIOS` is
+their source, and `OWN` is that of a user's file with the scenario `of-mine` (`test_mine`) and the test `test_plain`.
 """
 
 import re
@@ -51,6 +52,7 @@ def test_status_distinguishes_failed_broken_and_bad_request(
 def test_project_settings_apply_and_all_output_stays_in_the_project(
     project: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    # The built-in scenarios must not run with the project's `addopts`.
     with (project / "pytest.ini").open("a") as ini:
         ini.write("addopts = --no-such-option-where-these-scenarios-are\n")
     result = drill(project, "-k", "all-well", "--engine=28.5.2", "--state-dir", "my state", "-s")
@@ -59,10 +61,8 @@ def test_project_settings_apply_and_all_output_stays_in_the_project(
     assert "Warning" not in result.stdout
     assert sorted(path.name for path in project.iterdir()) == ["my state", "pytest.ini", "reports"]
     assert (project / "reports" / "junit" / "scenarios.xml").exists()
-    assert sorted(path.name for path in (project.parent / "scenarios").iterdir() if path.name != "__pycache__") == [
-        "conftest.py",
-        "test_it.py",
-    ]
+    beside_scenarios = {path.name for path in (project.parent / "scenarios").iterdir()}
+    assert beside_scenarios - {"__pycache__"} == {"conftest.py", "test_it.py"}
     monkeypatch.setenv(locations.STATE_VARIABLE, str(project / "my state"))
     assert state_removal.remove_state_files() == [], "`swarmdrill clean` must recognize every file that a drill leaves"
 
@@ -96,7 +96,8 @@ def test_builtin_scenarios_run_unless_a_file_is_named(project: Path, arguments: 
 def test_syntax_error_in_a_named_file_is_a_bad_request(project: Path, workers: list[str]) -> None:
     (project / "mine.py").write_text(f"{OWN}\ndef test_(:\n", encoding="utf-8")
     result = drill(project, "mine.py", *workers)
-    assert (result.returncode, "SyntaxError" in result.stdout) == (ExitStatus.BAD_REQUEST, True), result.stdout
+    assert result.returncode == ExitStatus.BAD_REQUEST, result.stdout
+    assert "SyntaxError" in result.stdout, result.stdout
 
 
 @pytest.mark.parametrize(
@@ -120,10 +121,8 @@ def test_error_names_the_option_as_the_user_gave_it(
 
 def test_missing_file_is_a_bad_request(project: Path) -> None:
     result = drill(project, "mine.py")
-    assert (result.returncode, "file or directory not found: mine.py" in result.stdout) == (
-        ExitStatus.BAD_REQUEST,
-        True,
-    )
+    assert result.returncode == ExitStatus.BAD_REQUEST
+    assert "file or directory not found: mine.py" in result.stdout
 
 
 @pytest.mark.parametrize("workers", [(), ("-n1",)], ids=["serial", "workers"])
@@ -142,7 +141,8 @@ def test_builtin_id_is_rejected_in_a_user_file(project: Path, workers: tuple[str
 def test_import_error_in_scenarios_is_a_bad_request(project: Path) -> None:
     (project.parent / "scenarios" / "test_it.py").write_text("import nothing_that_exists\n")
     result = drill(project)
-    assert (result.returncode, "nothing_that_exists" in result.stdout) == (ExitStatus.BAD_REQUEST, True)
+    assert result.returncode == ExitStatus.BAD_REQUEST
+    assert "nothing_that_exists" in result.stdout
 
 
 def test_status_falls_back_to_pytests_exit_code_without_records() -> None:
@@ -158,6 +158,9 @@ def test_status_falls_back_to_pytests_exit_code_without_records() -> None:
     plugin.pytest_unconfigure(Config)  # type: ignore[arg-type]
     assert plugin.exit_status(pytest.ExitCode.TESTS_FAILED) == ExitStatus.FAILED
     assert plugin.exit_status(pytest.ExitCode.INTERNAL_ERROR) == ExitStatus.LAB_BROKE
+
+
+def test_interrupted_status_follows_the_shell_convention() -> None:
     assert signal.SIGINT + 128 == ExitStatus.INTERRUPTED
 
 

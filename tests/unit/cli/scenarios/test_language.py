@@ -33,10 +33,11 @@ def test_output_is_japanese_but_stored_files_stay_english(project: Path) -> None
     assert any("gw0" in line and japanese in line for line in progress.splitlines())
     assert f"D1 反証: {japanese}" in summary
 
-    def text(pattern: str) -> str:
+    def report_text(pattern: str) -> str:
+        """Return the joined text of the matching report files."""
         return "".join(path.read_text(encoding="utf-8") for path in (project / "reports").rglob(pattern))
 
-    assert japanese in text("*-result.json")
+    assert japanese in report_text("*-result.json"), "Allure's results are for people to read"
     for pattern in ("results/*.json", "*.xml", "*.jsonl"):
-        assert "Docker is not running" in text(pattern)
-        assert text(pattern).isascii()
+        assert "Docker is not running" in report_text(pattern)
+        assert report_text(pattern).isascii()

@@ -1,4 +1,8 @@
-"""`swarmdrill drill` uses a user's pytest configuration, conftest.py and procedure fixture."""
+"""`swarmdrill drill` uses a user's pytest configuration, conftest.py and procedure fixture.
+
+`OWN` is the source of a user's file with one scenario and one ordinary test, `test_plain`. The built-in scenarios are
+fakes, in the directory `scenarios` beside the project.
+"""
 
 import json
 import shutil
@@ -17,16 +21,16 @@ def test_named_files_use_their_projects_configuration(project: Path) -> None:
     """The project's `pythonpath` and markers apply, as in plain pytest."""
     (project / "src").mkdir()
     (project / "src" / "ourhelp.py").write_text("HELP = 1\n")
-    marked = OWN.replace(
+    source_with_marker = OWN.replace(
         "def test_plain", "import pytest\nfrom ourhelp import HELP\n\n@pytest.mark.slow\ndef test_plain"
     )
-    (project / "mine.py").write_text(marked, encoding="utf-8")
+    (project / "mine.py").write_text(source_with_marker, encoding="utf-8")
     shutil.copy(HERE / "hooks.py", project / "conftest.py")
     result = drill(project, "mine.py", "--strict-markers")
     assert result.returncode == ExitStatus.GOOD, result.stdout
 
 
-PROCEDURE = """
+CONFTEST_WITH_PROCEDURE = """
 import pytest
 from beside import NAME
 
@@ -34,7 +38,7 @@ from beside import NAME
 def procedure():
     return NAME
 """
-USES_PROCEDURE = """
+SCENARIO_USING_PROCEDURE = """
 from swarmdrill._internal.pytestplugin.markers import scenario
 
 @scenario(id="of-a-procedure", title="It drills a procedure")
@@ -46,9 +50,9 @@ def test_it(procedure):
 @pytest.mark.parametrize("workers", [[], ["-n1"]], ids=["one process", "a worker"])
 def test_procedure_from_the_projects_conftest_is_used_and_recorded(project: Path, workers: list[str]) -> None:
     """Otherwise the default procedure would run, and its results would be taken for the project's."""
-    (project.parent / "scenarios" / "test_it.py").write_text(USES_PROCEDURE, encoding="utf-8")
+    (project.parent / "scenarios" / "test_it.py").write_text(SCENARIO_USING_PROCEDURE, encoding="utf-8")
     (project / "beside.py").write_text("NAME = 'our own'\n", encoding="utf-8")
-    (project / "conftest.py").write_text(PROCEDURE, encoding="utf-8")
+    (project / "conftest.py").write_text(CONFTEST_WITH_PROCEDURE, encoding="utf-8")
     result = drill(project, *workers)
     assert result.returncode == ExitStatus.GOOD, result.stdout
     (stored,) = (project / "reports" / "results").glob("*.json")
@@ -62,7 +66,7 @@ def test_conftest_without_overrides_is_not_loaded(project: Path) -> None:
     assert result.returncode == ExitStatus.GOOD, result.stdout
 
 
-MINE = """
+FIXTURE_TEMPLATE = """
 import pytest
 
 @pytest.fixture
@@ -70,11 +74,11 @@ def mine():
     return "{mine}"
 """
 # Two ways to alias the decorator: from the API, and from its released path.
-RENAMED = {
+DECORATOR_ALIASES = {
     "good": "from swarmdrill import api\ndrill = api.scenario",
     "bad": "from swarmdrill.pytestplugin.markers import scenario as drill",
 }
-GOOD_OR_BAD = """
+SCENARIO_TEMPLATE = """
 {renamed}
 
 @drill(id="{name}", title="One of two")
@@ -88,15 +92,13 @@ def test_same_named_files_in_two_directories_stay_distinct(project: Path, worker
     """Both define `test_it`, and each must get the fixture of its own conftest.py. Only one passes."""
     # Each test expects its own name from the fixture `mine`, so "good" passes and "bad" fails.
     elsewhere = project.parent / "elsewhere"
-    for directory, mine in ((elsewhere, "of another"), (project, "good")):
+    hooks = (HERE / "hooks.py").read_text(encoding="utf-8")
+    for directory, name, fixture_value in ((elsewhere, "bad", "of another"), (project, "good", "good")):
+        conftest = hooks + FIXTURE_TEMPLATE.format(mine=fixture_value)
+        scenario = SCENARIO_TEMPLATE.format(name=name, renamed=DECORATOR_ALIASES[name])
         (directory / "drills").mkdir(parents=True)
-        (directory / "conftest.py").write_text(
-            f"{(HERE / 'hooks.py').read_text(encoding='utf-8')}{MINE.format(mine=mine)}", encoding="utf-8"
-        )
-    for directory, name in ((elsewhere, "bad"), (project, "good")):
-        (directory / "drills" / "test_it.py").write_text(
-            GOOD_OR_BAD.format(name=name, renamed=RENAMED[name]), encoding="utf-8"
-        )
+        (directory / "conftest.py").write_text(conftest, encoding="utf-8")
+        (directory / "drills" / "test_it.py").write_text(scenario, encoding="utf-8")
     # Imitate a swarmdrill that is installed in the project's own virtual environment.
     installed = project / "venv" / "scenarios"
     shutil.copytree(project.parent / "scenarios", installed)

@@ -13,6 +13,22 @@ from swarmdrill._internal.host.tools import ToolStatus
 from swarmdrill._internal.reports.results.records import ScenarioRecord, Verdict
 
 
+def full_flow_record(status, outcome):
+    """Return one trial of the scenario `full-flow`, with its status and the outcome of its claim."""
+    verdict = Verdict(claim="D1", outcome=outcome, expected="", observed="")
+    return ScenarioRecord(
+        name="full-flow",
+        title="",
+        trial=None,
+        status=status,
+        reason="",
+        seconds=1.0,
+        waited=0.0,
+        verdicts=(verdict,),
+        trial_outcome=None,
+    )
+
+
 @pytest.mark.parametrize(
     ("trials", "answer"),
     [
@@ -23,19 +39,19 @@ from swarmdrill._internal.reports.results.records import ScenarioRecord, Verdict
         ([("broken", Outcome.HELD)], "Unknown. The lab broke"),
         ([("skipped", Outcome.UNKNOWN)], "Unknown. The scenario was skipped"),
     ],
+    ids=["passed", "claim refuted", "scenario failed", "one of two failed", "broken", "skipped"],
 )
 def test_quick_answers_yes_only_if_the_scenario_passed_and_its_claim_held(trials, answer):
-    records = [
-        ScenarioRecord("full-flow", "", None, status, "", 1.0, 0.0, (Verdict("D1", outcome, "", ""),), None)
-        for status, outcome in trials
-    ]
-    (_, full_flow), (_, restore_one) = quick.conclusions(records)
-    assert full_flow.startswith(answer)
-    assert restore_one == "Unknown. The scenario was skipped or did not finish."
+    records = [full_flow_record(status, outcome) for status, outcome in trials]
+    # There is a question and an answer for each scenario. The second one, `restore-one`, has no record here.
+    (_, full_flow_answer), (_, restore_one_answer) = quick.conclusions(records)
+    assert full_flow_answer.startswith(answer)
+    assert restore_one_answer == "Unknown. The scenario was skipped or did not finish."
 
 
 @pytest.fixture
 def failing_setup(monkeypatch, tmp_path):
+    """Work in an empty project, on a host where Vagrant is missing and cannot be installed."""
     monkeypatch.chdir(tmp_path)
     (tmp_path / "pytest.ini").write_text("[pytest]\n")
     monkeypatch.setenv("SWARMDRILL_STATE_DIR", str(tmp_path / "state"))

@@ -1,9 +1,16 @@
 """Drills on remote hosts, with real pytest-xdist workers behind a fake `ssh` whose hosts are local directories.
 
-The controller is the local pytest. `-k` selects from the scenarios in fakes/reporting/hosts.py. Some kill their host:
-"host-goes" on its first attempt, "vanishes" right after a refuting verdict, "host-goes-later" and "afterwards" in
-teardown, and "goes-last" once another has finished. "disk-fills" fills its host's disk, and "lasts" outlasts that.
-`hosts.cases()` lists the JUnit test cases.
+The controller is the local pytest. `-k` selects from the scenarios in fakes/reporting/hosts.py. Some harm their host:
+
+    host-goes        kills it, on the first attempt only
+    host-goes-later  fails, and kills it in teardown
+    afterwards       reaches a verdict, and kills it in teardown
+    vanishes         kills it right after refuting a claim
+    goes-last        kills it once another scenario has finished
+    disk-fills       fills its disk, while "lasts" is a scenario that is still running by then
+    disk-fills-late  reaches a verdict, and fills its disk
+
+`-k` matches substrings, so "host-goes and not later" selects only the first of these.
 """
 
 import re
@@ -15,7 +22,8 @@ from fakes.reporting.hosts import Hosts
 from swarmdrill._internal.base.errors import ExitStatus
 
 pytestmark = pytest.mark.session
-BY_VERDICT = pytest.mark.parametrize(
+# `holds` selects the variant of a scenario in which its claim holds, or the one in which it is refuted.
+FOR_HELD_AND_REFUTED_CLAIM = pytest.mark.parametrize(
     ("holds", "exit_status", "outcome"), [(True, ExitStatus.GOOD, "passed"), (False, ExitStatus.FAILED, "failed")]
 )
 
@@ -26,35 +34,38 @@ def hosts(project: Path) -> Hosts:
 
 
 def test_results_and_reports_return_to_the_controller(hosts: Hosts) -> None:
-    status, text = hosts.drill("-k", "well or no-lab", "-v")
-    assert status == ExitStatus.LAB_BROKE, text
-    assert "Vagrant" not in text, "the controller must not need Vagrant"
+    status, output = hosts.drill("-k", "well or no-lab", "-v")
+    assert status == ExitStatus.LAB_BROKE, output
+    assert "Vagrant" not in output, "the controller must not need Vagrant"
     stored = hosts.stored()
     assert {each["name"]: each["status"] for each in stored["scenarios"]} == {"all-well": "passed", "no-lab": "broken"}
-    assert (stored["run"]["parallel"], sorted(stored["run"]["hosts"])) == (4, ["alpha", "beta"])
-    assert stored["run"]["host"]["system"] == "Odd 1"
+    assert stored["run"]["parallel"] == 4
+    assert sorted(stored["run"]["hosts"]) == ["alpha", "beta"]
+    assert stored["run"]["host"]["system"] == "Odd 1", "the system of the fake hosts, not the controller's"
     reports = hosts.project / "reports"
     assert len(list(reports.glob("allure-results/*-result.json"))) == 2
-    # Whichever worker is ready first gets it. Each host has two, in the order in which the hosts were named.
-    worker = re.search(r"^(\S+) +D1 held", text, re.MULTILINE)
-    assert worker is not None, text
-    assert worker[1] in ("gw0@alpha", "gw1@alpha", "gw2@beta", "gw3@beta")
-    assert "All is well" in (reports / f"transcript-{worker[1].partition('@')[0]}.txt").read_text(encoding="utf-8")
+    # Any worker may have run the scenario. Each host has two, numbered in the order in which the hosts were named.
+    verdict_line = re.search(r"^(\S+) +D1 held", output, re.MULTILINE)
+    assert verdict_line is not None, output
+    worker = verdict_line[1]
+    assert worker in ("gw0@alpha", "gw1@alpha", "gw2@beta", "gw3@beta")
+    worker_id, _host = worker.split("@")
+    assert "All is well" in (reports / f"transcript-{worker_id}.txt").read_text(encoding="utf-8")
 
 
 def test_scenario_of_a_lost_host_is_rerun_and_counted_once(hosts: Hosts) -> None:
-    status, text = hosts.drill("-k", "well or host-goes and not later")
-    assert status == ExitStatus.GOOD, text
-    assert "was lost; its unfinished scenarios will be restarted on other hosts" in text
+    status, output = hosts.drill("-k", "well or host-goes and not later")
+    assert status == ExitStatus.GOOD, output
+    assert "was lost; its unfinished scenarios will be restarted on other hosts" in output
     assert sorted(each["name"] for each in hosts.stored()["scenarios"]) == ["all-well", "host-goes"]
     assert hosts.cases() == ["test_going", "test_well"]
 
 
 def test_host_with_a_full_disk_gets_no_more_scenarios(hosts: Hosts) -> None:
     """Otherwise it would break one scenario after another, faster than the other hosts run them."""
-    status, text = hosts.drill("-k", "well or disk-fills and not late")
-    assert status == ExitStatus.GOOD, text
-    assert "cannot continue: /proc has 0.0 GB free" in text
+    status, output = hosts.drill("-k", "well or disk-fills and not late")
+    assert status == ExitStatus.GOOD, output
+    assert "cannot continue: /proc has 0.0 GB free" in output
     assert {each["name"]: each["status"] for each in hosts.stored()["scenarios"]} == {
         "all-well": "passed",
         "disk-fills": "passed",
@@ -65,68 +76,78 @@ def test_host_with_a_full_disk_gets_no_more_scenarios(hosts: Hosts) -> None:
 @pytest.mark.nightly
 def test_other_workers_finish_their_scenarios_when_the_hosts_disk_fills(hosts: Hosts) -> None:
     """With no other host left, the scenario of the worker that quit is not run."""
-    status, text = hosts.drill("-k", "lasts or disk-fills and not late", hosts=("alpha",))
-    assert status == ExitStatus.LAB_BROKE, text
-    assert "1 scenarios did not run" in text
+    status, output = hosts.drill("-k", "lasts or disk-fills and not late", hosts=("alpha",))
+    assert status == ExitStatus.LAB_BROKE, output
+    assert "1 scenarios did not run" in output
     assert {each["name"]: each["status"] for each in hosts.stored()["scenarios"]} == {"lasts": "passed"}
 
 
-@BY_VERDICT
+@FOR_HELD_AND_REFUTED_CLAIM
 @pytest.mark.nightly
 def test_only_a_failing_verdict_survives_a_full_disk(
     hosts: Hosts, holds: bool, exit_status: ExitStatus, outcome: str
 ) -> None:
-    status, text = hosts.drill("-k", f"disk-fills-late and {holds}")
-    assert (status, [each["status"] for each in hosts.stored()["scenarios"]]) == (exit_status, [outcome]), text
-    assert (bool(re.search(r"restarting .*\[True\]", text)), "cannot continue" in text) == (holds, True), text
+    status, output = hosts.drill("-k", f"disk-fills-late and {holds}")
+    assert status == exit_status, output
+    assert [each["status"] for each in hosts.stored()["scenarios"]] == [outcome], output
+    was_restarted = bool(re.search(r"restarting .*\[True\]", output))
+    assert was_restarted == holds, output
+    assert "cannot continue" in output, output
 
 
 @pytest.mark.nightly
 def test_finished_scenario_of_a_lost_host_is_not_rerun(hosts: Hosts) -> None:
     """Otherwise a refuted claim could disappear with its host."""
-    status, text = hosts.drill("-k", "well or later")
-    assert status == ExitStatus.FAILED, text
+    status, output = hosts.drill("-k", "well or later")
+    assert status == ExitStatus.FAILED, output
     statuses = {each["name"]: each["status"] for each in hosts.stored()["scenarios"]}
     assert statuses == {"all-well": "passed", "host-goes-later": "failed"}
     assert "failed" in hosts.in_allure()
 
 
 def test_refuted_but_unfinished_scenario_is_not_rerun(hosts: Hosts) -> None:
-    status, text = hosts.drill("-k", "vanishes")
-    assert status == ExitStatus.FAILED, text
+    status, output = hosts.drill("-k", "vanishes")
+    assert status == ExitStatus.FAILED, output
     (record,) = hosts.stored()["scenarios"]
-    assert (record["status"], [each["outcome"] for each in record["verdicts"]]) == ("failed", ["refuted"])
+    assert record["status"] == "failed"
+    assert [each["outcome"] for each in record["verdicts"]] == ["refuted"]
     assert list(hosts.stored()["run"]["given_up"]) == [record["host"]]
-    assert (hosts.in_allure(), hosts.cases()) == (["failed"], ["test_vanishing"])
+    assert hosts.in_allure() == ["failed"]
+    assert hosts.cases() == ["test_vanishing"]
 
 
-@BY_VERDICT
+@FOR_HELD_AND_REFUTED_CLAIM
 @pytest.mark.nightly
 def test_verdict_counts_if_the_host_is_lost_during_teardown(
     hosts: Hosts, holds: bool, exit_status: ExitStatus, outcome: str
 ) -> None:
-    status, text = hosts.drill("-k", f"afterwards and {holds}")
-    assert (status, [each["status"] for each in hosts.stored()["scenarios"]]) == (exit_status, [outcome]), text
-    assert (hosts.in_allure(), len(hosts.cases())) == ([outcome], 1)
+    status, output = hosts.drill("-k", f"afterwards and {holds}")
+    assert status == exit_status, output
+    assert [each["status"] for each in hosts.stored()["scenarios"]] == [outcome], output
+    assert hosts.in_allure() == [outcome]
+    assert len(hosts.cases()) == 1
 
 
 @pytest.mark.nightly
 def test_host_lost_during_preparation_is_dropped(hosts: Hosts) -> None:
+    # Once the host has been prepared (the file `ready` exists), ssh fails.
     hosts.at_login("beta", "[ ! -e ready ] || exit 255")
-    status, text = hosts.drill("-k", "well")
-    assert (status, "host beta was dropped" in text) == (ExitStatus.GOOD, True), text
+    status, output = hosts.drill("-k", "well")
+    assert status == ExitStatus.GOOD, output
+    assert "host beta was dropped" in output, output
 
 
 def test_login_banner_is_not_mistaken_for_another_version(hosts: Hosts) -> None:
     hosts.at_login("beta", "printf Welcome")
-    assert "host beta: its shell prints 'Welcome'" in hosts.drill(hosts=("beta",))[1]
+    _status, output = hosts.drill(hosts=("beta",))
+    assert "host beta: its shell prints 'Welcome'" in output
 
 
 @pytest.mark.nightly
 def test_losing_an_idle_host_keeps_all_results(hosts: Hosts) -> None:
     """The host's workers have already exited when the host is lost."""
-    status, text = hosts.drill("-k", "refuted or host-goes and not later")
-    assert status == ExitStatus.FAILED, text
+    status, output = hosts.drill("-k", "refuted or host-goes and not later")
+    assert status == ExitStatus.FAILED, output
     assert {each["name"]: each["status"] for each in hosts.stored()["scenarios"]} == {
         "refuted": "failed",
         "host-goes": "passed",
@@ -136,29 +157,30 @@ def test_losing_an_idle_host_keeps_all_results(hosts: Hosts) -> None:
 @pytest.mark.nightly
 def test_local_profile_selects_the_remote_scenarios(hosts: Hosts) -> None:
     (hosts.project / "weekly.toml").write_text("[scenarios]\nall-well = 2\n", encoding="utf-8")
-    status, text = hosts.drill("--profile=weekly.toml")
-    assert status == ExitStatus.BAD_REQUEST, text
-    assert "all-well" in text, "only one of the two required trials ran"
+    status, output = hosts.drill("--profile=weekly.toml")
+    assert status == ExitStatus.BAD_REQUEST, output
+    assert "all-well" in output, "only one of the two required trials ran"
     assert [each["name"] for each in hosts.stored()["scenarios"]] == ["all-well"]
 
 
 def test_losing_every_host_is_a_broken_lab(hosts: Hosts) -> None:
-    status, text = hosts.drill("-k", "host-goes and not later", hosts=("alpha",))
-    assert status == ExitStatus.LAB_BROKE, text
-    assert "every host is gone" in text
+    status, output = hosts.drill("-k", "host-goes and not later", hosts=("alpha",))
+    assert status == ExitStatus.LAB_BROKE, output
+    assert "every host is gone" in output
 
 
 @pytest.mark.nightly
 def test_results_are_kept_after_every_host_is_lost(hosts: Hosts) -> None:
-    status, text = hosts.drill("-k", "refuted or goes-last", hosts=("alpha",))
-    assert status == ExitStatus.FAILED, text
+    status, output = hosts.drill("-k", "refuted or goes-last", hosts=("alpha",))
+    assert status == ExitStatus.FAILED, output
     assert [each["name"] for each in hosts.stored()["scenarios"]] == ["refuted"]
 
 
 def test_project_procedure_is_rejected_for_remote_hosts(hosts: Hosts) -> None:
     (hosts.project / "conftest.py").write_text("def procedure(): ...")
-    status, text = hosts.drill()
-    assert (status, "which remote hosts cannot use" in text) == (ExitStatus.BAD_REQUEST, True), text
+    status, output = hosts.drill()
+    assert status == ExitStatus.BAD_REQUEST, output
+    assert "which remote hosts cannot use" in output, output
 
 
 @pytest.mark.parametrize(
@@ -178,6 +200,6 @@ def test_project_procedure_is_rejected_for_remote_hosts(hosts: Hosts) -> None:
 def test_invalid_request_ends_with_one_error_line(
     hosts: Hosts, arguments: list[str], status: int, expected: str
 ) -> None:
-    actual_status, text = hosts.drill(*arguments, hosts=())
-    assert actual_status == status, text
-    assert expected in text.strip().splitlines()[-1]
+    actual_status, output = hosts.drill(*arguments, hosts=())
+    assert actual_status == status, output
+    assert expected in output.strip().splitlines()[-1]

@@ -48,7 +48,7 @@ class EvidenceCollector:
         lines: _Lines = ()
         with suppress(LabBroken):  # a procedure can cut a machine off; the reason stands without its evidence
             lines = self._lines_for(reason.cause)
-        relevant = [each for each in lines if each[0] == reason.machine] or lines
+        relevant = [(name, line) for name, line in lines if name == reason.machine] or lines
         shown = relevant[-MAX_EVIDENCE_LINES:]
         return [message("{machine}: {line}", machine=name, line=line) if name else line for name, line in shown]
 
@@ -75,14 +75,14 @@ class EvidenceCollector:
         """The times at which each engine started and stopped, and its state directory was read."""
         # Merge in the earlier events, because a replacement machine has no record of the backups.
         logs = (self._engine_activity, backup_checks.read_engine_activity(self._reachable_cluster))
-        events = {(at, name, event) for log in logs for name in log for at, event in log[name]}
+        events = {(at, name, event) for log in logs for name, entries in log.items() for at, event in entries}
         return [
             (name, message("{time} {what}", time=_format_time(at), what=_ENGINE_EVENTS[event]))
             for at, name, event in sorted(events)
         ]
 
     def _backup_files(self) -> Iterator[tuple[str, Message]]:
-        for backup in self._context.journal.backups[-1:]:
+        for backup in self._context.journal.backups[-1:]:  # only the last backup, if there is one
             for name, copy in backup.machine_backups.items():
                 for file in copy.files:
                     path, size, changed = file.path, file.size_bytes, _format_time(file.written_at)
@@ -110,9 +110,10 @@ class EvidenceCollector:
 
     def _probe_changes(self) -> Iterator[tuple[str, Message]]:
         """Yield the first result of each probe and each change between passing and failing, in order of time."""
-        monitor, changes = self._context.monitor, []
+        monitor = self._context.monitor
+        changes = []
         for name, samples in {**monitor.samples(), "docker node ls": monitor.management_samples}.items():
-            changes += [(name, next(run)) for _, run in groupby(samples, lambda each: each.passed)]
+            changes += [(name, next(streak)) for _passed, streak in groupby(samples, lambda each: each.passed)]
         for name, each in sorted(changes, key=lambda change: change[1].at):
             what = message("{name}: {why}", name=name, why=each.error or message("good"))
             yield "", message("{time} {what}", time=_format_time(each.at), what=what)
@@ -133,4 +134,4 @@ class EvidenceCollector:
 
 def _format_time(timestamp: float) -> str:
     """Format a time in UTC, to a tenth of a second."""
-    return f"{datetime.fromtimestamp(timestamp, UTC):%H:%M:%S.%f}"[:-5]
+    return f"{datetime.fromtimestamp(timestamp, UTC):%H:%M:%S.%f}"[:-5]  # keep one of the six decimals

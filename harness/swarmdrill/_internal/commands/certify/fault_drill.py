@@ -5,8 +5,8 @@ All backups come first, so that they run on the original machines. The restores 
 oldest, each after the same disaster. A damaged backup comes last, because its restore is the most likely to do harm.
 
 A "generation" is a version of the data: at the start of the backup ("attempt"), at the last good backup before that
-("last-good"), or just before the disaster ("live"). Each AS_* constant lists the generations that a restore may yield.
-"Doubts" are the reasons for an unknown verdict.
+("last-good"), or just before the disaster ("live"). "Doubts" are the reasons for an unknown verdict.
+Each constant such as `AS_NEW_BACKUP` lists the generations that a restore may yield.
 """
 
 import signal
@@ -46,10 +46,9 @@ from swarmdrill._internal.pipeline.faults.restores import RestoreRunner
 from swarmdrill._internal.pipeline.request.drill_file import Disaster, DisasterName
 
 _SIGNALS = {Fault.INTERRUPTED: signal.SIGTERM, Fault.KILLED: signal.SIGKILL}
-# Only a second backup shows how old backups are deleted and how small an incremental one is, and leaves an older one to
-# fall back on.
-_NEED_TWO_BACKUPS = {*_SIGNALS, Fault.DESTINATION_FULL, Fault.BACKUP_DAMAGED}
-_ABORTS = (ConditionNotMet, DaemonError, LabBroken)
+# Only a second backup prunes old ones, shows the size of an incremental one, and leaves an older one to fall back on.
+_FAULTS_NEEDING_TWO_BACKUPS = {*_SIGNALS, Fault.DESTINATION_FULL, Fault.BACKUP_DAMAGED}
+_FATAL_ERRORS = (ConditionNotMet, DaemonError, LabBroken)
 _OUTCOMES = {CheckStatus.HOLDS: Outcome.HELD, CheckStatus.VIOLATED: Outcome.REFUTED}
 # Nothing is timed here, so the probes need only show whether the services answer.
 _PROBES_PER_SECOND = 4
@@ -74,25 +73,24 @@ def run_fault_drill(request: DrillRequest, disaster: DisasterName, cluster: Clus
         with servers.attribute_errors_to_failed_servers(cluster):
             drill = _FaultDrill(deployment, disaster)
             drill.run()
-    except _ABORTS as problem:
+    except _FATAL_ERRORS as problem:
         doubts.append(message("the drill could not continue: {why}", why=summarize_error(problem)))
     finally:
         context.monitor.stop()
-    recording = drill.recording if drill else FaultRecording(())
+    recording = drill.recording if drill else FaultRecording(checkpoints=())
     tested = {each.fault for each in recording.trials}
-    skipped = (drill and drill.blocked) or _NOT_REACHED
-    trials = [*recording.trials, *(FaultTrial(each, skipped=skipped) for each in request.faults if each not in tested)]
-    recording = replace(recording, trials=tuple(trials), doubts=tuple(doubts), is_strict=context.drill.strict)
-    assumptions = (drill and drill.restores.assumptions) or ()
+    skip_reason = drill.stop_reason if drill and drill.stop_reason else _NOT_REACHED
+    skipped = [FaultTrial(each, skipped=skip_reason) for each in request.faults if each not in tested]
+    trials = (*recording.trials, *skipped)
+    recording = replace(recording, trials=trials, doubts=tuple(doubts), is_strict=context.drill.strict)
+    assumptions = drill.restores.assumptions if drill and drill.restores.assumptions else ()
     judgement = judge_faults(recording)
     _trace_results(judgement)
     return FaultOutcome(FaultReport.from_judgement(judgement, disaster, assumptions), recording.dump())
 
 
 def _trace_results(judgement: FaultJudgement) -> None:
-    """Add to the trace (the event log) whether each property required of the procedure held or was violated. The report
-    and the demos show these results.
-    """
+    """Log whether each property required of the procedure held or was violated, for the report and the demos."""
     for judged in judgement.trials:
         for name, result in judged.results.items():
             if outcome := _OUTCOMES.get(result.status):
@@ -108,13 +106,13 @@ def _describe_truncation(files: Sequence[StoredFile], new_sizes: Sequence[int]) 
         old=files[0].size,
         new=new_sizes[0],
     )
-    return message("{first}; files truncated: {count}", first=first, count=len(files)) if files[1:] else first
+    return message("{first}; files truncated: {count}", first=first, count=len(files)) if len(files) > 1 else first
 
 
 class _FaultDrill:
     """One fault drill. `recording` is updated after each step, so that a lab failure loses nothing.
 
-    Once a failure has made further tests impossible, `blocked` says why.
+    Once a failure has made further tests impossible, `stop_reason` says why.
     """
 
     def __init__(self, deployment: Deployment, disaster: DisasterName) -> None:
@@ -122,40 +120,43 @@ class _FaultDrill:
         self._destinations, self._operator = Destinations(deployment.context), Operator(deployment)
         self._backups = BackupRunner(deployment, self._destinations, self._operator)
         self.restores = RestoreRunner(deployment, self._destinations, self._operator, disaster)
-        self.recording, self.blocked = FaultRecording(()), NO_MESSAGE
+        self.recording = FaultRecording(checkpoints=())
+        self.stop_reason = NO_MESSAGE
         # The restore that each trial needs, by the trial's position in the recording.
-        self._pending: dict[int, PendingRestore] = {}
+        self._pending_restores: dict[int, PendingRestore] = {}
         self._last_restore: RestoreObservation | None = None
         # The lab changes the swarm's state and the listed data before each backup, but never the registry.
         self._is_registry_static = disaster is Disaster.REGISTRY_LOST and not deployment.context.drill.data.change
 
     def run(self) -> None:
         if not self._make_first_backups():
-            self.blocked = message("The backup does not work even without a fault")
+            self.stop_reason = message("The backup does not work even without a fault")
             return
         before_faults = self._backups.good_backups[-1]
         for fault in self._faults:
             if fault is not Fault.BACKUP_DAMAGED:
                 self._test_backup_under(fault)
         if not self._backups.is_swarm_running:
-            self.blocked = self._backups.blocked
+            self.stop_reason = self._backups.blocked
             return
-        if not (good := self._find_restorable_backup(before_faults)):
-            self.blocked = message("The backup does not restore even without a fault")
+        good = self._find_restorable_backup(before_faults)
+        if not good:
+            self.stop_reason = message("The backup does not restore even without a fault")
             return
-        for position, pending in reversed(self._pending.items()):
-            if self._recover(good):
+        for position, pending in reversed(self._pending_restores.items()):
+            if self._recover_if_needed(good):
                 self._restore_after_fault(position, pending)
-        if Fault.BACKUP_DAMAGED in self._faults and self._recover(good):
+        if Fault.BACKUP_DAMAGED in self._faults and self._recover_if_needed(good):
             self._test_damaged_backup(good)
 
     def _make_first_backups(self) -> bool:
         """Run the backups without a fault, and return whether they worked."""
-        for _ in range(2 if self._is_registry_static or _NEED_TWO_BACKUPS & {*self._faults} else 1):
+        needs_two = self._is_registry_static or any(each in _FAULTS_NEEDING_TWO_BACKUPS for each in self._faults)
+        for _ in range(2 if needs_two else 1):
             backup, doubts = self._backups.run_without_fault()
             self.recording = replace(self.recording, first_backups=(*self.recording.first_backups, backup))
             assessment = assess_backup(backup)
-            if doubts or (assessment.problems and not assessment.failures):
+            if doubts or (assessment.problems and not assessment.failures):  # inconclusive, but not a failure
                 raise LabBroken(join_messages(doubts or assessment.problems))
             causes = {each.cause for each in assessment.failures}
             if self._is_registry_static and self._backups.good_backups and causes == {Cause.STALE_BACKUP}:
@@ -163,10 +164,10 @@ class _FaultDrill:
             if assessment.failures:
                 return False
             # Watch the next backup for triggers: the moments at which a later backup can be sent a signal.
-            self._backups.needs_triggers = bool(_SIGNALS.keys() & {*self._faults})
+            self._backups.needs_triggers = any(each in _SIGNALS for each in self._faults)
         return True
 
-    def _plan(self, fault: Fault) -> Sequence[Injector]:
+    def _plan_injectors(self, fault: Fault) -> Sequence[Injector]:
         """Return one injector for each place or time at which the fault can strike. Raises NotApplicable."""
         deployment, destinations = self._deployment, self._destinations
         self._require_steps()
@@ -187,34 +188,36 @@ class _FaultDrill:
             raise NotApplicable(message("Faults need backup and restore steps, not a Python class"))
 
     def _test_backup_under(self, fault: Fault) -> None:
-        earlier_trial_count, later_faults = len(self.recording.trials), self._faults[self._faults.index(fault) + 1 :]
-        self._backups.needs_triggers = bool(_SIGNALS.keys() & {*later_faults})
+        earlier_trial_count = len(self.recording.trials)
+        later_faults = self._faults[self._faults.index(fault) + 1 :]
+        self._backups.needs_triggers = any(each in _SIGNALS for each in later_faults)
         try:
-            injectors = self._plan(fault)
+            injectors = self._plan_injectors(fault)
         except NotApplicable as reason:
-            self._add(FaultTrial(fault, skipped=reason.why))
+            self._add_trial(FaultTrial(fault, skipped=reason.why))
             return
         for inject in injectors:
             self._run_trial(fault, inject)
         trials = self.recording.trials[earlier_trial_count:]
         if fault in _SIGNALS and not self._backups.blocked and all(each.skipped for each in trials):
-            self._add(FaultTrial(fault, doubts=(message("The fault did not take effect: no signal was delivered"),)))
+            doubt = message("The fault did not take effect: no signal was delivered")
+            self._add_trial(FaultTrial(fault, doubts=(doubt,)))
 
     def _run_trial(self, fault: Fault, inject: Injector) -> None:
         if not self._backups.recover_backup_procedure():
-            self._add(FaultTrial(fault, skipped=self._backups.blocked))
+            self._add_trial(FaultTrial(fault, skipped=self._backups.blocked))
             return
         try:
             trial, pending = self._backups.run_trial(fault, inject)
         except NotApplicable as reason:
-            self._add(FaultTrial(fault, skipped=reason.why))
+            self._add_trial(FaultTrial(fault, skipped=reason.why))
             return
-        except _ABORTS as problem:
-            self._add(FaultTrial(fault, doubts=(summarize_error(problem),)))
+        except _FATAL_ERRORS as problem:
+            self._add_trial(FaultTrial(fault, doubts=(summarize_error(problem),)))
             raise
         if pending:
-            self._pending[len(self.recording.trials)] = pending
-        self._add(trial)
+            self._pending_restores[len(self.recording.trials)] = pending
+        self._add_trial(trial)
         self._backups.repair_swarm(trial)
 
     def _find_restorable_backup(self, before_faults: GoodBackup) -> GoodBackup | None:
@@ -225,7 +228,7 @@ class _FaultDrill:
             self.recording = replace(self.recording, final_restore=restore)
         if not assess_restore(restore, AS_NEW_BACKUP).problems:
             return newest
-        if newest is before_faults or self._destinations.why_unknown or not self._recover(before_faults):
+        if newest is before_faults or self._destinations.why_unknown or not self._recover_if_needed(before_faults):
             return None
         with trace.phase("restore the backup from before the faults"):
             restore = self._restore_good(before_faults)
@@ -233,9 +236,7 @@ class _FaultDrill:
         return None if assess_restore(restore, AS_NEW_BACKUP).problems else before_faults
 
     def _generations(self, attempt: SwarmContents) -> dict[Generation, SwarmContents]:
-        """Return the two versions of the data that a restore is compared with: the data when the backup was attempted
-        (`attempt`), and the data in the live swarm.
-        """
+        """Return the generations to compare a restore with: the data at the backup's start, and the live data."""
         return {"attempt": attempt, "live": self._backups.live_contents}
 
     def _restore_good(self, backup: GoodBackup) -> RestoreObservation:
@@ -243,15 +244,13 @@ class _FaultDrill:
         self._last_restore = self.restores.restore_after_disaster(backup.files, generations, AS_NEW_BACKUP)
         return self._last_restore
 
-    def _recover(self, good: GoodBackup) -> bool:
-        """If the last restore failed, recover the swarm from the `good` backup. Return whether the drill
-        can continue.
-        """
-        if not self.blocked and self._last_restore and assess_restore(self._last_restore, AS_ANY_BACKUP).problems:
+    def _recover_if_needed(self, good: GoodBackup) -> bool:
+        """Recover the swarm from `good` if the last restore failed. Return whether the drill can continue."""
+        if not self.stop_reason and self._last_restore and assess_restore(self._last_restore, AS_ANY_BACKUP).problems:
             self._last_restore = None
             if not self.restores.recover(good.files, self._generations(good.contents)):
-                self.blocked = message("The swarm could not be recovered after a failed restore")
-        return not self.blocked
+                self.stop_reason = message("The swarm could not be recovered after a failed restore")
+        return not self.stop_reason
 
     def _restore_after_fault(self, position: int, pending: PendingRestore) -> None:
         trial = self.recording.trials[position]
@@ -262,7 +261,7 @@ class _FaultDrill:
             self._last_restore = self.restores.restore_after_disaster(
                 pending.files, generations, accepted, pending.stopped_services
             )
-        self._update(position, replace(trial, restore=self._last_restore))
+        self._update_trial(position, replace(trial, restore=self._last_restore))
 
     def _test_damaged_backup(self, good: GoodBackup) -> None:
         """Restore a good backup with more and more of its files truncated, until the restore notices."""
@@ -273,41 +272,40 @@ class _FaultDrill:
             if self._deployment.context.roles.predecessors:  # the disaster replaced the machines with new ones
                 raise NotApplicable(message("It cannot follow new-machines. Choose another disaster with --disaster."))
         except NotApplicable as reason:
-            self._add(FaultTrial(Fault.BACKUP_DAMAGED, skipped=reason.why))
+            self._add_trial(FaultTrial(Fault.BACKUP_DAMAGED, skipped=reason.why))
             return
         for files in choose_files_to_damage(good.new_files, good.files.listing):
             with trace.phase("restore a damaged backup"):
                 if not is_damage_unnoticed(self._restore_damaged(good, files)):
                     return
         doubt = message("The fault did not take effect: the restore worked although every file was truncated")
-        self._add(FaultTrial(Fault.BACKUP_DAMAGED, doubts=(doubt,)))
+        self._add_trial(FaultTrial(Fault.BACKUP_DAMAGED, doubts=(doubt,)))
 
     def _restore_damaged(self, good: GoodBackup, files: Sequence[StoredFile]) -> FaultTrial:
-        """Truncate some files of a backup, and restore it on the running swarm. If that works, cause a disaster and
-        restore it again.
-        """
+        """Truncate a backup's `files`. Restore it on the running swarm and, if that works, again after a disaster."""
         self._destinations.put_back(good.files)
         effect = _describe_truncation(files, self._destinations.truncate(files))
         trace.observe(message("the fault"), effect)
         damaged = self._destinations.save(self._destinations.list_files())
         position = len(self.recording.trials)
-        trial = FaultTrial(Fault.BACKUP_DAMAGED, effect)
-        self._add(trial)
+        trial = FaultTrial(Fault.BACKUP_DAMAGED, effect=effect)
+        self._add_trial(trial)
         self._backups.change_data()
-        previous_backup = self._backups.good_backups[max(self._backups.good_backups.index(good) - 1, 0)]
+        good_backups = self._backups.good_backups
+        previous_backup = good_backups[max(good_backups.index(good) - 1, 0)]  # `good` itself if it is the first
         generations = self._generations(good.contents) | {"last-good": previous_backup.contents}
         live = self.restores.restore_in_place(generations)
         trial = replace(trial, live_restore=live)
-        self._update(position, trial)
+        self._update_trial(position, trial)
         if not assess_restore(live, AS_ANY_BACKUP).problems:
             restore = self.restores.restore_after_disaster(damaged, generations, AS_DAMAGED_BACKUP)
             trial = replace(trial, restore=restore)
-            self._update(position, trial)
+            self._update_trial(position, trial)
         return trial
 
-    def _add(self, trial: FaultTrial) -> None:
+    def _add_trial(self, trial: FaultTrial) -> None:
         self.recording = replace(self.recording, trials=(*self.recording.trials, trial))
 
-    def _update(self, position: int, trial: FaultTrial) -> None:
+    def _update_trial(self, position: int, trial: FaultTrial) -> None:
         trials = self.recording.trials
         self.recording = replace(self.recording, trials=(*trials[:position], trial, *trials[position + 1 :]))

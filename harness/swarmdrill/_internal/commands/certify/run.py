@@ -54,7 +54,8 @@ def run_drill(request: DrillRequest, disaster: DisasterName, cluster: Cluster, c
     """Run the drill for one disaster. The machines cannot be reused afterwards. Raises UsageProblem if the stack or a
     preparation step fails.
     """
-    began, context = time.time(), DrillContext.create(request, cluster, client)
+    began = time.time()
+    context = DrillContext.create(request, cluster, client)
     # Start with empty results, so that a drill that stops early still has an outcome.
     deployment, measured, disaster_began = Deployment(context), Costs(), 0.0
     engine_activity: backup_checks.EngineActivity = {}
@@ -65,9 +66,10 @@ def run_drill(request: DrillRequest, disaster: DisasterName, cluster: Cluster, c
                 engine_activity = backup_checks.read_engine_activity(cluster)
                 with checking_backups(context, engine_activity):
                     _wait_for_canary_write(context)
-                    point, disaster_began = restore.read_restore_point(deployment), time.time()
-                    _cause_disaster(context, disaster, point)
-                restored = _restore(deployment, disaster, point)
+                    restore_point = restore.read_restore_point(deployment)
+                    disaster_began = time.time()
+                    _cause_disaster(context, disaster, restore_point)
+                restored = _restore(deployment, disaster, restore_point)
                 measured = _measure_and_check_targets(deployment, restored, disaster_began)
     except (ConditionNotMet, LabBroken) as problem:
         restore_began = bool(context.journal.recovery_times)
@@ -86,18 +88,16 @@ def _run_both_backups(deployment: Deployment) -> bool:
 
 
 def _wait_for_canary_write(context: DrillContext) -> None:
-    """Wait until the monitor has created a test config (a canary write) since the last backup began. Without one, the
-    RPO cannot be measured.
-    """
-    since, what = context.journal.backups[-1].started_at, message("a write succeeds after the start of the backup")
+    """Wait for a canary write after the start of the last backup. Without one, the RPO cannot be measured."""
+    since = context.journal.backups[-1].started_at
+    what = message("a write succeeds after the start of the backup")
     context.cluster.wait(what, partial(context.monitor.poll_write_since, since), seconds=CANARY_WRITE_SECONDS)
 
 
 def _cause_disaster(context: DrillContext, disaster: DisasterName, restore_point: restore.RestorePoint) -> None:
     registry = servers.registry_of(context.drill, context.roles.client)
-    target = DisasterTarget(
-        context.roles, tuple(context.request.stacks), restore_point.state, context.data_tracker, registry
-    )
+    stack_names = tuple(context.request.stacks)
+    target = DisasterTarget(context.roles, stack_names, restore_point.state, context.data_tracker, registry)
     context.assign_roles(cause_disaster(disaster, target))
     context.monitor.watch_tasks()
 
@@ -134,14 +134,12 @@ def _record_abort(context: DrillContext, problem: ConditionNotMet | LabBroken, *
         journal.unknown_causes.append(doubt)
         return
     runs = [run for run in context.step_runner.runs if run.phase != "prepare"]
-    disconnecting_commands = {run.machine: run.step.run for run in runs if run.result.connection_lost}
-    cut_off = {
-        name: line
-        for name, line in disconnecting_commands.items()
-        if not _is_reachable(context.roles.all_machines, name)
-    }
-    for name, line in cut_off.items():
-        journal.findings.append(Reason(Cause.NODES_LOST, message("unreachable since `{line}`", line=line), name))
+    # By machine name: the last command that lost its connection, and those after which the machine stayed unreachable.
+    disconnecting = {run.machine: run.step.run for run in runs if run.result.connection_lost}
+    machines = context.roles.all_machines
+    cut_off = {name: command for name, command in disconnecting.items() if not _is_reachable(machines, name)}
+    for name, command in cut_off.items():
+        journal.findings.append(Reason(Cause.NODES_LOST, message("unreachable since `{line}`", line=command), name))
     reachable = cluster.of_machines([machine for machine in cluster.machines if machine.name not in cut_off])
     if not cut_off and isinstance(problem, ConditionNotMet) and runs and not current_leader(reachable):
         journal.findings.append(Reason(Cause.NO_LEADER, summarize_error(problem)))
@@ -190,8 +188,10 @@ def _read_health(
     return replace(health, machines=(*health.machines, MachineHealth(client.name, unreachable=why)))
 
 
-def _archive_digests(backup: TakenBackup) -> Iterator[tuple[str, str]]:
-    for name, copy in backup.machine_backups.items():
+def _archive_digests(backups: Sequence[TakenBackup]) -> Iterator[tuple[str, str]]:
+    """Yield each machine's name and the SHA-256 of its archive in the last of the backups."""
+    copies = backups[-1].machine_backups if backups else {}
+    for name, copy in copies.items():
         if copy.archive:
             with copy.archive.open("rb") as archive:
                 yield name, hashlib.file_digest(archive, "sha256").hexdigest()
@@ -221,30 +221,30 @@ def _build_outcome(
     backup_flaws = tuple(each.cause for each in journal.findings if each.cause in BACKUP_FLAWS)
     needs_explanation = doubts or any(each.cause not in INHERENT_CAUSES for each in findings)
     return DrillOutcome(
-        disaster,
-        derive_verdict(findings, doubts),
-        tuple(StoredReason.from_reason(each, disaster, evidence.evidence_for(each)) for each in findings),
-        measurements,
-        tuple(
+        disaster=disaster,
+        verdict=derive_verdict(findings, doubts),
+        reasons=tuple(StoredReason.from_reason(each, disaster, evidence.evidence_for(each)) for each in findings),
+        measured=measurements,
+        phases=tuple(
             StoredPhase(span.what, round(span.began - times.began, 2), round(span.ended - times.began, 2))
             for times in journal.recovery_times
             for span in times.spans
         ),
-        tuple(
+        steps=tuple(
             StoredStep(
-                run.phase,
-                run.machine,
-                run.step.run,
-                run.result.exit_code,
-                round(run.ended_at - run.started_at, 2),
-                run.step.name or "",
+                phase=run.phase,
+                machine=run.machine,
+                line=run.step.run,
+                status=run.result.exit_code,
+                seconds=round(run.ended_at - run.started_at, 2),
+                name=run.step.name or "",
             )
             for run in context.step_runner.runs
         ),
-        tuple(str(each.line) for each in health.docker),
-        tuple(dict.fromkeys(context.step_runner.remarks)),
-        dict(each for last in journal.backups[-1:] for each in _archive_digests(last)) or None,
-        round(seconds, 1),
+        docker=tuple(str(each.line) for each in health.docker),
+        remarks=tuple(dict.fromkeys(context.step_runner.remarks)),
+        artifacts=dict(_archive_digests(journal.backups)) or None,
+        seconds=round(seconds, 1),
         images=dict(deployment.image_ids) or None,
         not_checked=[*list_not_checked(checkpoints), *accepted_changes(context.drill)],
         unknown_causes=tuple(dict.fromkeys(doubts)),

@@ -1,6 +1,5 @@
 """Collect the error messages that a drill's steps printed, which are the likely cause of its findings."""
 
-from collections import defaultdict
 from collections.abc import Sequence
 
 from swarmdrill._internal.judge.reasons import Reason, without_warnings
@@ -8,6 +7,7 @@ from swarmdrill._internal.pipeline.execution.steps import StepRun, title_of
 from swarmdrill._internal.pipeline.outcome import StepErrors
 
 MAX_STEPS = 4
+_ErrorKey = tuple[str, str, Sequence[str]]  # a step's phase, title and error lines
 
 
 def collect_step_errors(runs: Sequence[StepRun], findings: Sequence[Reason]) -> tuple[StepErrors, ...]:
@@ -16,19 +16,19 @@ def collect_step_errors(runs: Sequence[StepRun], findings: Sequence[Reason]) -> 
     Steps that exited with 0 count too, because a script can ignore an error. If there are too many, the failed steps
     are kept first, and then those on the machines of the `findings`.
     """
-    runs_by_errors = defaultdict[tuple[str, str, Sequence[str]], list[StepRun]](list)
+    runs_by_errors: dict[_ErrorKey, list[StepRun]] = {}
     for run in runs:
         if run.result.error_lines:
-            runs_by_errors[run.phase, title_of(run.step), run.result.error_lines].append(run)
-    affected = {each.machine for each in without_warnings(findings)}
+            runs_by_errors.setdefault((run.phase, title_of(run.step), run.result.error_lines), []).append(run)
+    affected_machines = {each.machine for each in without_warnings(findings)}
 
-    def rank(key: tuple[str, str, Sequence[str]]) -> tuple[bool, bool]:
-        same_runs = runs_by_errors[key]
-        return all(each.succeeded for each in same_runs), affected.isdisjoint(each.machine for each in same_runs)
+    def irrelevance(key: _ErrorKey) -> tuple[bool, bool]:
+        all_succeeded = all(each.succeeded for each in runs_by_errors[key])
+        return all_succeeded, affected_machines.isdisjoint(each.machine for each in runs_by_errors[key])
 
-    kept = sorted(runs_by_errors, key=rank)[:MAX_STEPS]
+    most_relevant = sorted(runs_by_errors, key=irrelevance)[:MAX_STEPS]
     return tuple(
         StepErrors(phase, title, tuple(dict.fromkeys(each.machine for each in same_runs)), lines)
         for (phase, title, lines), same_runs in runs_by_errors.items()
-        if (phase, title, lines) in kept
+        if (phase, title, lines) in most_relevant
     )

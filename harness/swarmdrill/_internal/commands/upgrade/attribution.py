@@ -35,19 +35,20 @@ def step_reasons(step: UpgradeStep, failed_checks: Sequence[Reason]) -> list[Rea
 
 def require_upgrade_at_fault(cluster: Cluster, step: UpgradeStep, results_so_far: UpgradeResults) -> None:
     """Raise LabBroken if the step failed (a NO-GO), but the lab or a known Docker bug explains its failure."""
-    checkpoints, request = results_so_far.notes.checkpoints, results_so_far.plan.request
+    checkpoints = results_so_far.notes.checkpoints
+    max_outage, max_failed = results_so_far.plan.request.max_outage, results_so_far.plan.request.max_failed
     failed_checks = checkpoints[-1].assess().failures if step.failures and checkpoints else ()
     reasons = step_reasons(step, failed_checks)
     # Consider outages only if the step has no other finding: on their own, they may be due to overload.
     if not reasons:
-        failed = sum(each.requests.failed for each in (*results_so_far.steps, step))
+        total_failed = sum(each.requests.failed for each in (*results_so_far.steps, step))
         if results_so_far.lost_quorum(step):
             reasons.append(timeout_finding(message("management outage {unmanaged:.1f} s", unmanaged=step.unmanaged)))
         outage = step.requests.longest_outage_seconds
-        if request.max_outage is not None and outage > request.max_outage:
+        if max_outage is not None and outage > max_outage:
             reasons.append(timeout_finding(message("service outage {longest:.1f} s", longest=outage)))
-        if request.max_failed is not None and step.requests.failed and failed > request.max_failed:
-            text = message("{number} requests failed; the limit is {most}", number=failed, most=request.max_failed)
+        if max_failed is not None and step.requests.failed and total_failed > max_failed:
+            text = message("{number} requests failed; the limit is {most}", number=total_failed, most=max_failed)
             reasons.append(timeout_finding(text))
     if reasons:
         require_healthy_lab(cluster, [each.text for each in reasons], reasons=reasons)
@@ -72,13 +73,11 @@ def require_restore_at_fault(cluster: Cluster, findings: Sequence[Reason], step_
 
 @dataclass(frozen=True)
 class OverloadGuard:
-    """Checks that a failure was not caused by a broken or slow lab. `pace` is the lab's slowdown factor, and `late` is
-    the load generator's lag in seconds.
-    """
+    """Checks that a failure was not caused by a broken or slow lab."""
 
     deployment: Deployment
-    pace: float
-    late: float
+    pace: float  # the lab's slowdown factor
+    late: float  # how far the load generator was behind schedule
 
     def confirm_failures(self, failures: Sequence[Reason], since: float) -> str:
         """Return the failures as one line, or "" if none. `since` is the Unix time when their test began.
@@ -89,18 +88,17 @@ class OverloadGuard:
             return ""
         require_healthy_lab(self.deployment.context.cluster, [each.text for each in failures])
         text = message("{problems:;}", problems=[each.text for each in failures])
-        if all(map(is_timeout, failures)) and (doubt := self._describe_overload(since)):
-            raise LabBroken(message("{problems:;}", problems=[doubt, text]))
+        overload = self._describe_overload(since) if all(map(is_timeout, failures)) else None
+        if overload:
+            raise LabBroken(message("{problems:;}", problems=[overload, text]))
         return text
 
     def _describe_overload(self, since: float) -> Message | None:
         context = self.deployment.context
         requests = load.summarize_requests(context.monitor, self.deployment.required_responses, since, time.time())
-        late = max(self.late, requests.late)
-        if load.is_overloaded(late, self.pace):
-            return message("requests were late by {seconds:.2f} s: this host is overloaded", seconds=late)
-        if names := find_overloaded_machines(context.cluster):
-            return message(
-                "overloaded nodes: {machines:,}; the cause may be this host or the procedure", machines=names
-            )
+        lag_seconds = max(self.late, requests.late)
+        if load.is_overloaded(lag_seconds, self.pace):
+            return message("requests were late by {seconds:.2f} s: this host is overloaded", seconds=lag_seconds)
+        if busy := find_overloaded_machines(context.cluster):
+            return message("overloaded nodes: {machines:,}; the cause may be this host or the procedure", machines=busy)
         return None

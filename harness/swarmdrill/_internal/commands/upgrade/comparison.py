@@ -74,7 +74,8 @@ def check_workload(
     checkpoint = check_recovery(context, stage, observer, baseline, checks, reported_keys=reported)
     if reported and not checkpoint.assess().failures:
         # The wait ended early, with at most the old failures left. Count them against this step too.
-        checkpoint = checkpoints[-1] = replace(checkpoint, stopped_early=False)
+        checkpoint = replace(checkpoint, stopped_early=False)
+        checkpoints[-1] = checkpoint
     if failures := checkpoint.assess().failures:
         trace.fail_step(failures[0].text)
     causes = dict.fromkeys(each.cause for each in failures)
@@ -131,10 +132,10 @@ class Membership:
     @classmethod
     def read(cls, cluster: Cluster) -> "Membership":
         """Read the current membership. Raises ConditionNotMet if no manager answers."""
-        names = {each.id: each.hostname for each in wait_for_members(cluster)}
+        hostname_by_id = {each.id: each.hostname for each in wait_for_members(cluster)}
         ingress = network.read_ingress_network_id(working_manager(cluster))
         joined = [each for each in cluster.machines if isinstance(network.poll_ingress_joined(each, ingress), Done)]
-        return cls(cluster, names, ingress, joined)
+        return cls(cluster, hostname_by_id, ingress_network_id=ingress, ingress_members=joined)
 
     def describe_misnamed_nodes(self) -> str:
         """Describe the node ids that are missing or renamed (moby#46167); empty if none. Raises ConditionNotMet."""

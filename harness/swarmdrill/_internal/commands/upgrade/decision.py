@@ -86,10 +86,10 @@ def decide(results: UpgradeResults, lab_failure: Message = NO_MESSAGE) -> Upgrad
     `lab_failure` is the lab failure that ended the drill, if any.
     """
     doubts = [lab_failure] if lab_failure else list(_unknown_causes(results))
-    findings, causes = list[Reason](), set[str]()
+    findings: list[Reason] = []
+    causes: set[str] = set()
     for cause, finding, lag_seconds in _no_go_reasons(results):
-        # An overloaded host can explain a timeout, but not a difference in state. Overload shows as requests that
-        # were sent behind schedule (`late`), relative to the lab's slowdown factor (`pace`).
+        # A timeout is only a doubt if the host was overloaded, which shows as requests sent behind schedule (`late`).
         if is_timeout(finding) and is_overloaded(max(lag_seconds, results.load.requests.late), results.speed.pace):
             if not _was_host_overloaded(results) and _overload_message(lag_seconds) not in doubts:
                 doubts.append(_overload_message(lag_seconds))
@@ -102,7 +102,8 @@ def decide(results: UpgradeResults, lab_failure: Message = NO_MESSAGE) -> Upgrad
 
 
 def build_outcome(results: UpgradeResults, decision: UpgradeVerdict, metadata: RunMetadata) -> UpgradeOutcome:
-    request, notes, after_upgrade = results.plan.request, results.notes, results.comparison.checkpoint
+    request, notes = results.plan.request, results.notes
+    after_upgrade = results.comparison.checkpoint
     before_rollback = notes.checkpoints[: notes.checkpoints.index(after_upgrade) + 1] if after_upgrade else []
     return UpgradeOutcome(
         format=FORMAT,
@@ -151,16 +152,12 @@ def _format_version_change(earlier: str, later: str) -> str:
 
 
 def _coverage_gaps(results: UpgradeResults) -> Iterator[Message]:
-    """Yield a message for each thing that this run did not test.
-
-    A run at full depth is complete only if it reached its last test, which restores a backup taken after the last
-    upgrade step.
-    """
+    """Yield a message for each thing that this run did not test."""
     request = results.plan.request
     restored_after = [each.after for each in results.rollbacks if each.way is RollbackMethod.LATER_BACKUP]
     if request.depth is not Depth.FULL:
         yield from NEEDS_FULL_DEPTH
-    elif len(results.steps) not in restored_after:
+    elif len(results.steps) not in restored_after:  # the last test restores a backup from after the last step
         yield message("the remaining rollbacks and interruptions (the drill ended early)")
     yield from results.notes.not_covered
     yield from (each.found for each in results.checks if each.id == FROM_VERSION_CHECK_ID)
@@ -172,7 +169,10 @@ def _coverage_gaps(results: UpgradeResults) -> Iterator[Message]:
 
 
 def _no_go_reasons(results: UpgradeResults) -> Iterator[tuple[str, Reason, float]]:
-    """Yield each NO-GO reason as its id, the finding, and the load generator's lag in seconds."""
+    """Yield each NO-GO reason as its id, the finding, and the load generator's lag in seconds (0 if irrelevant).
+
+    An overloaded host can explain a `timeout_finding`, but never a `difference_finding`.
+    """
     for check in results.checks:
         if check.result is CheckResult.ERROR:
             yield "check", difference_finding(message("{check}: {found}", check=check.id, found=check.found)), 0
@@ -181,7 +181,8 @@ def _no_go_reasons(results: UpgradeResults) -> Iterator[tuple[str, Reason, float
         lag_seconds = step.requests.late
         for cause, problem in step.findings.items():
             text = message("{who}: {problem}", who=title, problem=problem)
-            yield cause, difference_finding(text) if cause in _CONCLUSIVE_CAUSES else timeout_finding(text), lag_seconds
+            finding = difference_finding(text) if cause in _CONCLUSIVE_CAUSES else timeout_finding(text)
+            yield cause, finding, lag_seconds
         if results.lost_quorum(step):
             text = message("{who}: management outage of {seconds:.0f} s", who=title, seconds=step.unmanaged)
             yield "quorum-lost", timeout_finding(text), lag_seconds
@@ -228,7 +229,8 @@ def _stall_seconds(results: UpgradeResults) -> float:
 def _is_near_a_limit(results: UpgradeResults) -> bool:
     """Whether a gap in the measurement could change the result of --max-outage or --max-failed."""
     request, requests = results.plan.request, results.load.requests
-    unmeasured, rate = _unmeasured_seconds(results), REQUESTS_PER_SECOND / rate_divisor(results.speed.pace)
+    unmeasured = _unmeasured_seconds(results)
+    rate = REQUESTS_PER_SECOND / rate_divisor(results.speed.pace)
     is_near_max_outage = (
         request.max_outage is not None and abs(requests.longest_outage_seconds - request.max_outage) <= unmeasured
     )
@@ -258,8 +260,9 @@ def _unknown_causes(results: UpgradeResults) -> Iterator[Message]:
         yield message("the plan does not upgrade every node")
     elif len(results.steps) == len(moves):
         # A service command that fails after the last step makes it UNKNOWN: one attempt is too few for a NO-GO.
-        for call in (each for each in results.steps[-1].calls if each.problem and each.name in SERVICE_COMMANDS):
-            if not is_secrets_remount_race(call.problem):  # reported as Docker's failure; a later task has run since
+        for call in results.steps[-1].calls:
+            # The secrets remount race is reported as Docker's failure instead; a later task has run since.
+            if call.problem and call.name in SERVICE_COMMANDS and not is_secrets_remount_race(call.problem):
                 yield message("after the last step, {call}: {problem}", call=call.name, problem=call.problem)
     if not results.load.requests.sent:
         yield message("no requests were sent during the upgrade")

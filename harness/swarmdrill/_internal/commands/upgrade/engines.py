@@ -48,33 +48,25 @@ GOSSIP_SECONDS, MAX_GOSSIP_RESTARTS = 15, 4
 
 @dataclass(frozen=True)
 class EngineChange:
-    """The result of one version change. `seconds` is the time until every manager was ready again.
+    """The result of one version change."""
 
-    `replacement_reason` is empty if the packages were installed in place, `leaderless_seconds` is None if there was no
-    election, and `problem` is empty if the nodes recovered.
-    """
-
-    replacement_reason: Message
-    seconds: float
-    leaderless_seconds: float | None
-    problem: Message
+    replacement_reason: Message  # why the nodes were replaced; empty if the packages were installed in place
+    seconds: float  # the time until every manager was ready again
+    leaderless_seconds: float | None  # None if there was no election
+    problem: Message  # empty if the nodes recovered
 
 
 @dataclass
 class DockerInstaller:
-    """Installs, configures and restarts Docker on a drill's nodes.
-
-    A node's entry in `engine_by_node` is empty after a failed installation. `prepare_replacement` configures a new node
-    while its Docker is stopped. `image_tracker` supplies the images that a change loses.
-    """
+    """Installs, configures and restarts Docker on a drill's nodes."""
 
     context: DrillContext
-    engine_by_node: dict[str, str]
+    engine_by_node: dict[str, str]  # a node's entry is empty after a failed installation
     daemon_json: str = ""
     unlock_key: str = field(default="", repr=False)
     workarounds: list[Message] = field(default_factory=list)
-    prepare_replacement: Callable[[Machine], None] | None = None
-    image_tracker: ImageTracker | None = None
+    prepare_replacement: Callable[[Machine], None] | None = None  # configures a new node while its Docker is stopped
+    image_tracker: ImageTracker | None = None  # supplies the images that a change loses
 
     @property
     def cluster(self) -> Cluster:
@@ -85,9 +77,10 @@ class DockerInstaller:
         replacement_reason = self.stage_packages(machines, engine)
         if self.image_tracker:
             self.image_tracker.refresh(machines)
-        others = [each for each in self.cluster.managers if each not in machines]
-        # Engine logs survive the change, so the changed managers can report the election themselves.
-        timer, began, problem = LeaderWatch.start(others or self.cluster.managers), time.monotonic(), NO_MESSAGE
+        # Engine logs survive the change, so the changed managers can report the election if there are no others.
+        watched_managers = [each for each in self.cluster.managers if each not in machines] or self.cluster.managers
+        watch = LeaderWatch.start(watched_managers)
+        began, problem = time.monotonic(), NO_MESSAGE
         try:
             if replacement_reason:
                 self._replace_nodes(machines, engine)
@@ -97,13 +90,13 @@ class DockerInstaller:
                 # Keep the earlier start if the installation stopped an engine or caused an election.
                 # `Machine.taken` has the faults that swarmdrill has caused on a machine, such as a stopped engine.
                 has_stopped = any(InjectedFault.ENGINE in each.taken for each in machines)
-                if not has_stopped and timer.leaderless_seconds() is None:
-                    timer = LeaderWatch.start(others or self.cluster.managers)
+                if not has_stopped and watch.leaderless_seconds() is None:
+                    watch = LeaderWatch.start(watched_managers)
                 self.restart(machines)
             self.wait_ready(machines)
         except ConditionNotMet as why:
             problem = summarize_error(why)
-        return EngineChange(replacement_reason, time.monotonic() - began, timer.leaderless_seconds(), problem)
+        return EngineChange(replacement_reason, time.monotonic() - began, watch.leaderless_seconds(), problem)
 
     def change_and_recover(self, deployment: Deployment, machines: Sequence[Machine], engine: str) -> None:
         """Change the engine, then wait for the workload to recover. Raises ConditionNotMet."""
@@ -130,7 +123,8 @@ class DockerInstaller:
             if not machine.shell.quietly(f"mkdir -p {directory}; ls {directory}"):
                 scp = ("scp", "-F", str(machine.remote.ssh_config))
                 programs.check_output(*scp, *map(str, files), f"{machine.name}:{directory}", timeout=600)
-            if self.engine_by_node[machine.name] and releases.find_release(self.engine_by_node[machine.name]).programs:
+            current_engine = self.engine_by_node[machine.name]
+            if current_engine and releases.find_release(current_engine).programs:
                 return message("the current engine was installed from static binaries")
             why = message("check that the packages can be installed")
             simulation = machine.run(f"{APT_INSTALL} --simulate {directory}/*.deb", why=why, check=False)
@@ -157,7 +151,7 @@ class DockerInstaller:
         self.engine_by_node[machine.name] = ""
         result = machine.run(line, why=message("replace the packages"), check=False, timeout=INSTALL_SECONDS)
         if result.exit_status:
-            error = ["", *(result.stderr or result.stdout).strip().splitlines()][-1]
+            error = _last_line(result.stderr or result.stdout)
             error_type = LabBroken if _LAB_FAULT_PATTERN.search(result.stdout + result.stderr) else ConditionNotMet
             raise error_type(message("{machine} reported: {words}", machine=machine, words=error))
         self.engine_by_node[machine.name] = engine
@@ -187,7 +181,7 @@ class DockerInstaller:
         for restarts in range(MAX_GOSSIP_RESTARTS + 1):
             machine.start_docker()
             if not dockerd_pids(machine):
-                error = ["", *machine.engine_log(0).strip().splitlines()][-1]
+                error = _last_line(machine.engine_log(0))
                 text = message("Docker does not start on {machine}: {words}", machine=machine, words=error)
                 raise ConditionNotMet(text)
             if not self.unlock_key or machine not in self.cluster.managers:
@@ -222,7 +216,8 @@ class DockerInstaller:
 
     def provide(self, engine: str) -> None:
         """Build the node image with which nodes are replaced. Raises UsageProblem if the provider cannot do that."""
-        if not registry.provider_of_lab(self.cluster.lab).can(ENGINE_CHANGE)[0]:
+        can_replace_nodes, _reason = registry.provider_of_lab(self.cluster.lab).can(ENGINE_CHANGE)
+        if not can_replace_nodes:
             why = self.stage_packages(self.cluster.machines, engine)
             raise UsageProblem(message("Docker {name} cannot be installed on these nodes: {why}", name=engine, why=why))
         upgrade.prepare_engine_image(self.cluster, engine)
@@ -254,6 +249,10 @@ class DockerInstaller:
             self.cluster.stop_docker(machines)
             self.cluster.on_each(self.prepare_replacement, machines)
         self.start(machines)
+
+
+def _last_line(text: str) -> str:
+    return text.strip().splitlines()[-1] if text.strip() else ""
 
 
 def _kept_paths(machine: Machine) -> list[str]:

@@ -34,23 +34,15 @@ _LIST_SECONDS = 150
 
 @dataclass(frozen=True)
 class NodeImages:
-    """A listing of one running engine's images.
-
-    Args:
-        image_store: `containerd`, or the name of the storage driver.
-        names: the tags, and the digests of images without a tag.
-        digests: all repository digests.
-        builtin_image_reloaded: whether the lab has loaded its built-in image since the previous reading.
-        read_at: the node's time, in seconds since the epoch.
-    """
+    """A listing of one running engine's images."""
 
     version: str
-    image_store: str
+    image_store: str  # `containerd`, or the name of the storage driver
     data_root: str
-    names: frozenset[str]
-    digests: frozenset[str] = frozenset()
-    builtin_image_reloaded: bool = False
-    read_at: str = "0"
+    names: frozenset[str]  # the tags, and the digests of images without a tag
+    digests: frozenset[str] = frozenset()  # all repository digests
+    builtin_image_reloaded: bool = False  # whether the lab has loaded its built-in image since the previous listing
+    read_at: str = "0"  # the node's time, in seconds since the epoch
 
     @property
     def location(self) -> tuple[str, str]:
@@ -60,35 +52,32 @@ class NodeImages:
 
 def read_images(machine: Machine, since: str = "0") -> NodeImages | None:
     """List a node's images; None if its engine does not answer. `since` is the previous `read_at`."""
-    if not (answer := machine.shell.quietly(f"since={since}\n{_LIST_IMAGES_SCRIPT}", timeout=_LIST_SECONDS)):
+    answer = machine.shell.quietly(f"since={since}\n{_LIST_IMAGES_SCRIPT}", timeout=_LIST_SECONDS)
+    if not answer:
         return None
-    images, info, loads, now = json.loads(answer)
+    images, info, reload_count, now = json.loads(answer)
     names, all_digests = set[str](), set[str]()
     for image in images:
-        tags, digests = (
-            {each for each in image.get(key) or () if "<none>" not in each} for key in ("RepoTags", "RepoDigests")
-        )
+        tags = {each for each in image.get("RepoTags") or () if "<none>" not in each}
+        digests = {each for each in image.get("RepoDigests") or () if "<none>" not in each}
         names |= tags or digests
         all_digests |= digests
-    snapshotter = ["driver-type", "io.containerd.snapshotter.v1"] in (info.get("DriverStatus") or ())
     store = info["Driver"]
-    if snapshotter:
+    if ["driver-type", "io.containerd.snapshotter.v1"] in (info.get("DriverStatus") or ()):
         store = "containerd" if store == "overlayfs" else f"containerd/{store}"
-    version = info["ServerVersion"].partition("+")[0]
-    return NodeImages(version, store, info["DockerRootDir"], frozenset(names), frozenset(all_digests), loads > 0, now)
+    version, data_root = info["ServerVersion"].partition("+")[0], info["DockerRootDir"]
+    was_reloaded = reload_count > 0
+    return NodeImages(version, store, data_root, frozenset(names), frozenset(all_digests), was_reloaded, read_at=now)
 
 
 @dataclass
 class ImageTracker:
-    """Compares each node's images with its previous listing.
-
-    `missing` collects every image that a node would have to pull. An entry is `lost` unless the node is a replacement.
-    `archives` are `docker save` files that `reload_lost_images` loads in addition to the drill's own images.
-    """
+    """Compares each node's images with its previous listing."""
 
     context: DrillContext
+    # Every image that a node would have to pull. An entry is `lost` unless the node is a replacement.
     missing: list[MissingImage] = field(default_factory=list)
-    archives: Sequence[Path] = ()
+    archives: Sequence[Path] = ()  # `docker save` files that `reload_lost_images` loads besides the drill's own images
     _last_listing: dict[str, NodeImages] = field(default_factory=dict)
     # The images last seen in each location of each node. Switching back to a store shows them again.
     _images_by_location: dict[tuple[str, tuple[str, str]], frozenset[str]] = field(default_factory=dict)
@@ -108,10 +97,12 @@ class ImageTracker:
         for name, now in readings.items():
             if not now:
                 continue
-            if (before := self._last_listing.get(name)) and (lost := self._find_lost_images(name, before, now)):
+            before = self._last_listing.get(name)
+            if before and (lost := self._find_lost_images(name, before, now)):
                 self._record_missing(name, lost, _describe_cause(before, now), lost=True)
                 self._nodes_to_reload.add(name)
-            self._last_listing[name], self._images_by_location[name, now.location] = now, now.names
+            self._last_listing[name] = now
+            self._images_by_location[name, now.location] = now.names
             self._changed_nodes.discard(name)
 
     def note_engine_change(self, machines: Sequence[Machine]) -> None:
@@ -128,7 +119,8 @@ class ImageTracker:
 
     def reload_lost_images(self, machines: Sequence[Machine]) -> None:
         """Load the drill's images on the nodes that lost any, as a pull would. Raises ConditionNotMet."""
-        if not (nodes := [each for each in machines if each.name in self._nodes_to_reload]):
+        nodes = [each for each in machines if each.name in self._nodes_to_reload]
+        if not nodes:
             return
         request, cluster = self.context.request, self.context.cluster
 
@@ -202,16 +194,14 @@ def _original_image_names(stacks: Mapping[str, ComposeFile]) -> Mapping[str, set
 
 def describe_image_assumptions(missing: Sequence[MissingImage]) -> Iterator[Message]:
     """Yield the report's lines that say which nodes must be able to pull which images, and why."""
-    images = defaultdict[tuple[str, str], list[str]](list)
+    images_by_node_and_cause = defaultdict[tuple[str, str], list[str]](list)
     for each in missing:
-        images[each.machine, each.cause].append(each.image)
-    machines = defaultdict[tuple[str, tuple[str, ...]], list[str]](list)
-    for (machine, cause), names in images.items():
-        machines[cause, tuple(sorted(names))].append(machine)
-    for (cause, needed), nodes in machines.items():
+        images_by_node_and_cause[each.machine, each.cause].append(each.image)
+    nodes_by_cause_and_images = defaultdict[tuple[str, tuple[str, ...]], list[str]](list)
+    for (node, cause), names in images_by_node_and_cause.items():
+        nodes_by_cause_and_images[cause, tuple(sorted(names))].append(node)
+    for (cause, images), nodes in nodes_by_cause_and_images.items():
+        nodes.sort()
         yield message(
-            "assumes that {machines} can pull {images} again. {cause}",
-            machines=sorted(nodes),
-            images=needed,
-            cause=cause,
+            "assumes that {machines} can pull {images} again. {cause}", machines=nodes, images=images, cause=cause
         )

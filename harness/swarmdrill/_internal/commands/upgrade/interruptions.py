@@ -52,8 +52,7 @@ class Interrupter:
     overload_guard: OverloadGuard
     machine: Machine
     target_engine: str
-    # The labels of the lost node, saved for its replacement.
-    _labels: Mapping[str, str] = field(default_factory=dict)
+    _lost_node_labels: Mapping[str, str] = field(default_factory=dict)
 
     @cached_property
     def _in_place_obstacle(self) -> Message:
@@ -71,11 +70,12 @@ class Interrupter:
 
     def run_cases(self) -> Iterator[Interruption]:
         """Run each case from a healthy swarm on the old engine. Stop at the first failed repair."""
-        old = self.installer.engine_by_node[self.machine.name]
+        old_engine = self.installer.engine_by_node[self.machine.name]
         for case in self._cases():
-            if self.installer.engine_by_node[self.machine.name] != old:
-                self._switch_engine(old)
-            yield (result := self._run_case(case))
+            if self.installer.engine_by_node[self.machine.name] != old_engine:
+                self._switch_engine(old_engine)
+            result = self._run_case(case)
+            yield result
             if result.problem:
                 return
 
@@ -99,7 +99,8 @@ class Interrupter:
 
     def _run_case(self, case: _InterruptionCase) -> Interruption:
         """Inject the fault, apply the repair and compare the swarm with its earlier state. Raises LabBroken."""
-        context, began, state = self.installer.context, time.time(), message("state unknown")
+        context, began = self.installer.context, time.time()
+        state = message("state unknown")  # the state that the interruption leaves behind
         with trace.phase("interrupted on {machine}: {case}", machine=self.machine, case=case.name):
             try:
                 before = read_objects(context)
@@ -174,7 +175,7 @@ class Interrupter:
         self._switch_engine(self.target_engine)
         nodes = read_objects(self.installer.context).beginning("node/")
         (node,) = (each for each in nodes if each.name == self.machine.name)
-        self._labels = node.fields["Spec"].get("Labels", {})
+        self._lost_node_labels = node.fields["Spec"].get("Labels", {})
         engines.destroy_managers(self.installer.cluster, [self.machine])
         directory = self.machine.swarm_dir()
         return message("the swarm still lists the dead manager; {directory} is lost", directory=directory)
@@ -191,5 +192,5 @@ class Interrupter:
             self.installer.image_tracker.note_replacement(machine)
         membership.join_with_token(machine, membership.read_join_tokens(manager).manager, manager).or_raise()
         # Add the labels again: they belonged to the removed node object.
-        for name, value in self._labels.items():
+        for name, value in self._lost_node_labels.items():
             manager.engine.docker("node", "update", f"--label-add={name}={value}", machine.name, why=what).or_raise()

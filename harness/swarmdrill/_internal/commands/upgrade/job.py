@@ -63,14 +63,12 @@ class ComparisonResult:
 
 @dataclass(frozen=True)
 class Ending:
-    """The result of a trial upgrade in a lab. `refused` is an error that kept the upgrade from starting, and
-    `cut_short` says why --depth=full ended early. Each message is empty if it does not apply.
-    """
+    """The way in which a trial upgrade in a lab ended. Each message is empty if it does not apply."""
 
     is_complete: bool = False
-    refused: Message = NO_MESSAGE
+    refused: Message = NO_MESSAGE  # the error that kept the upgrade from starting
     lab_failure: Message = NO_MESSAGE
-    cut_short: Message = NO_MESSAGE
+    cut_short: Message = NO_MESSAGE  # why --depth=full ended early
 
 
 @dataclass
@@ -104,11 +102,11 @@ class UpgradeResults:
 
         `step.unmanaged` is the outage in seconds, and `step.led` is whether the step included the leader.
         """
-        managers = sum(name.startswith("manager") for name in step.machines)
+        stopped_managers = sum(name.startswith("manager") for name in step.machines)
         # If the leader was upgraded, allow a full election. Otherwise allow only QUORUM_SECONDS, scaled to the lab's
         # speed: `election_seconds` is LEADERLESS_SECONDS times that scale.
         limit = self.speed.election_seconds * (1 if step.led else QUORUM_SECONDS / LEADERLESS_SECONDS)
-        return step.unmanaged > limit and 2 * managers < self.plan.roster.managers
+        return step.unmanaged > limit and 2 * stopped_managers < self.plan.roster.managers
 
 
 @dataclass

@@ -31,10 +31,7 @@ def summarize_requests(
     until: float,
     upgraded_nodes: Collection[str] = (),
 ) -> Requests:
-    """Summarize the requests between two Unix times.
-
-    `required_responses` maps each probe to the number of nodes that must answer it.
-    """
+    """Summarize the requests between two Unix times. `required_responses` is how many nodes must answer each probe."""
     samples = _http_samples(monitor)
     expected = _expected_samples(samples, required_responses)
     in_period = [(name, each) for name, each in expected if since <= each.at < until]
@@ -50,11 +47,11 @@ def summarize_requests(
         sent=len(in_period),
         failed=len(failed),
         outages={name: _longest_service_outage(samples, name, since, until) for name in probes},
-        late=_percentile_seconds(lag, 99),
-        median=_percentile_seconds(latency, 50),
-        slow=_percentile_seconds(latency, 99),
-        elsewhere=sum(machine not in upgraded_nodes for _, _, machine in failed),
-        failures=dict(Counter(probe for probe, _, _ in failed)),
+        late=_percentile_seconds(lag, percentile=99),
+        median=_percentile_seconds(latency, percentile=50),
+        slow=_percentile_seconds(latency, percentile=99),
+        elsewhere=sum(machine not in upgraded_nodes for _probe, _, machine in failed),
+        failures=dict(Counter(probe for probe, _, _machine in failed)),
         histogram=latency.encode().decode(),
         latest=max(each.delay_seconds for _, each in in_period),
         gap=max(_longest_gap_seconds(availability.samples_of(samples, name), since, until) for name in probes),
@@ -78,8 +75,8 @@ def _expected_samples(samples: Samples, required_responses: Mapping[str, int]) -
     until enough other nodes answer.
     """
     must_answer, answering = set[str](), set[str]()
-    by_time = sorted(((target, each) for target in samples for each in samples[target]), key=lambda one: one[1].at)
-    for name, sample in by_time:
+    named_samples = [(name, each) for name, series in samples.items() for each in series]
+    for name, sample in sorted(named_samples, key=lambda pair: pair[1].at):
         probe = name.rpartition(NODE_SEPARATOR)[0]
         if sample.passed:
             must_answer.add(name)
@@ -121,23 +118,23 @@ def _longest_service_outage(samples: Samples, probe: str, since: float, until: f
 
 def longest_outage_seconds(samples: Sequence[Sample], since: float, until: float) -> float:
     """Return the longest outage in the interval, in seconds, up to the last sample."""
-    last = min(until, samples[-1].at) if samples else until
-    return round(max((ended - began for began, ended in find_outages(samples, since, last)), default=0.0), 2)
+    last_sample_at = min(until, samples[-1].at) if samples else until
+    return round(max((ended - began for began, ended in find_outages(samples, since, last_sample_at)), default=0.0), 2)
 
 
 def find_unmonitored_targets(monitor: Monitor, until: float) -> Sequence[str]:
     """Return the targets whose samples stopped before `until`, plus "the managers" if they went unobserved."""
-    last = {name: series[-1].at if series else 0.0 for name, series in _http_samples(monitor).items()}
-    silent = sorted(name for name, at in last.items() if until - at > SILENCE_SECONDS * monitor.interval_factor)
+    last_sample_at = {name: series[-1].at if series else 0.0 for name, series in _http_samples(monitor).items()}
+    silent = sorted(
+        name for name, at in last_sample_at.items() if until - at > SILENCE_SECONDS * monitor.interval_factor
+    )
     watches_managers = monitor.is_running and not _has_management_blind_spot(monitor, until)
     return silent if watches_managers else [*silent, str(message("the managers"))]
 
 
 def _has_management_blind_spot(monitor: Monitor, until: float) -> bool:
-    """Whether a working swarm went unobserved for long enough to hide an outage.
-
-    A gap next to an outage is expected: nodes that are being replaced cannot be reached.
-    """
+    """Whether a working swarm went unobserved for long enough to hide an outage."""
+    # A gap next to an outage is expected: nodes that are being replaced cannot be reached.
     outage_boundaries = {edge for period in find_outages(monitor.management_samples, 0, until) for edge in period}
     return any(
         ended - began > SILENCE_SECONDS * monitor.interval_factor and not outage_boundaries & {began, ended}

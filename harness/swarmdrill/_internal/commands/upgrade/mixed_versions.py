@@ -67,20 +67,20 @@ def run_mixed_version_calls(
     """
     names = {each.name: f"{OWN_NAME_PREFIX}mixed-{next(_numbers)}" for each in managers}
 
-    def work(machine: Machine) -> Sequence[Call]:
+    def run_calls(machine: Machine) -> Sequence[Call]:
         if machine == spare:
             return tuple(_run_membership_calls(cluster, spare, managers[0]))
         return tuple(_run_object_calls(cluster, machine, names[machine.name], content_file))
 
     with trace.phase("test management commands on {machines:,}", machines=managers):
-        return [call for each in cluster.on_each(work, [*managers, spare]).values() for call in each]
+        return [call for each in cluster.on_each(run_calls, [*managers, spare]).values() for call in each]
 
 
 def _run_object_calls(cluster: Cluster, machine: Machine, object_name: str, content_file: str) -> Iterator[Call]:
     why = message("test a command while versions are mixed")
-    for what, argv in management_commands(object_name, content_file).items():
-        call = _attempt_call(what, machine, partial(_run_command, machine, argv, why))
-        if call.problem and what in SERVICE_COMMANDS:
+    for call_name, argv in management_commands(object_name, content_file).items():
+        call = _attempt_call(call_name, machine, partial(_run_command, machine, argv, why))
+        if call.problem and call_name in SERVICE_COMMANDS:
             call = replace(call, problem=join_messages([call.problem, *_task_errors(machine, object_name)]))
         yield call
     remove_network = partial(_try_remove_network, machine, object_name, why)
@@ -120,9 +120,11 @@ def _run_membership_calls(cluster: Cluster, spare: Machine, manager: Machine) ->
         leave_reply.or_raise()
         remove_reply.or_raise()
 
-    yield (joined := _attempt_call("join", manager, join))
-    if not joined.problem:
-        yield from (_attempt_call(action.__name__, manager, action) for action in (promote, demote))
+    join_call = _attempt_call("join", manager, join)
+    yield join_call
+    if not join_call.problem:
+        yield _attempt_call("promote", manager, promote)
+        yield _attempt_call("demote", manager, demote)
     yield _attempt_call("leave", manager, leave)
 
 

@@ -16,7 +16,7 @@ from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 
 LEADER = "leader"
-# Probabilities in a random plan: a partial rollback per pass; a management test and a pause per move.
+# Probabilities in a random plan: a downgrade per upgrade of the swarm; a management test and a pause per move.
 _DOWNGRADE_CHANCE, _MIXED_CHANCE, _PAUSE_CHANCE = 0.8, 0.6, 0.5
 _MAX_PAUSE_SECONDS = 10
 # WHO[+WHO][:back][:mixed][:5s]
@@ -34,14 +34,12 @@ class MemberOrder(StrEnum):
 
 @dataclass(frozen=True)
 class Move:
-    """One step of a plan: the nodes in `who` move to the next version together, or `back` to the previous one. If
-    `mixed` is set, management commands are then tested on the mix of versions. A pause of `pause` seconds follows.
-    """
+    """One step of a plan, in which some nodes move to the next version together."""
 
-    who: tuple[str, ...]
-    back: bool = False
-    mixed: bool = False
-    pause: int = 0
+    who: tuple[str, ...]  # the nodes' roles
+    back: bool = False  # move to the previous version instead
+    mixed: bool = False  # then test management commands on the mix of versions
+    pause: int = 0  # the seconds to wait afterwards
 
     def __str__(self) -> str:
         suffixes = {"back": self.back, "mixed": self.mixed, f"{self.pause}s": self.pause}
@@ -88,8 +86,8 @@ class SwarmSize:
         if rng.random() < _DOWNGRADE_CHANCE:
             # Downgrade one node and upgrade it again, before the last move so that versions are still mixed.
             index = rng.randint(1, max(len(moves) - 1, 1))
-            again = rng.choice(moves[:index])
-            moves[index:index] = [replace(again, back=True), again]
+            repeated_move = rng.choice(moves[:index])
+            moves[index:index] = [replace(repeated_move, back=True), repeated_move]
         for move in moves:
             pause = rng.randint(1, _MAX_PAUSE_SECONDS) if rng.random() < _PAUSE_CHANCE else 0
             yield replace(move, mixed=rng.random() < _MIXED_CHANCE, pause=pause)
@@ -103,11 +101,11 @@ class SwarmSize:
         for move in moves:
             version_index.update(dict.fromkeys(move.who, -1 if move.back else 1))
             # The unpacking raises ValueError if the nodes would reach different versions.
-            (reached,) = {version_index[each] for each in move.who}
+            (target_index,) = {version_index[each] for each in move.who}
             has_unknown_or_repeated_role = len({*move.who} & {*self.roles}) < len(move.who)
-            if has_unknown_or_repeated_role or not 0 <= reached <= self.passes:
+            if has_unknown_or_repeated_role or not 0 <= target_index <= self.passes:
                 raise ValueError(move)
-            yield move, reached
+            yield move, target_index
 
     def is_valid_plan(self, moves: Sequence[Move]) -> bool:
         try:
@@ -117,7 +115,7 @@ class SwarmSize:
 
     def is_complete_plan(self, moves: Sequence[Move]) -> bool:
         """Whether every node ends on the last version."""
-        last = {who: reached for move, reached in self.with_target_versions(moves) for who in move.who}
+        last = {who: target_index for move, target_index in self.with_target_versions(moves) for who in move.who}
         return all(last.get(each) == self.passes for each in self.roles)
 
     def parse_moves(self, text: str) -> Moves:
@@ -125,7 +123,8 @@ class SwarmSize:
         moves: list[Move] = []
         for word in text.split(","):
             if match := _MOVE_PATTERN.fullmatch(word):
-                moves.append(Move(tuple(match[1].split("+")), bool(match[2]), bool(match[3]), int(match[4] or 0)))
+                roles, back, mixed, pause = match.groups()
+                moves.append(Move(tuple(roles.split("+")), bool(back), bool(mixed), int(pause or 0)))
             if not match or not self.is_valid_plan(moves):
                 form = "WHO[+WHO][:back][:mixed][:5s]"
                 what = message(
@@ -141,7 +140,8 @@ class SwarmSize:
         tested = {moves}
         while True:
             untested = (each for each in _smaller_plans(moves) if each not in tested and self.is_valid_plan(each))
-            if not (smaller := next(untested, None)):
+            smaller = next(untested, None)
+            if not smaller:
                 return moves
             tested.add(smaller)
             if still_fails(smaller):

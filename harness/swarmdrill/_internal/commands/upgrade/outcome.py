@@ -248,7 +248,8 @@ class UpgradeOutcome:
     def point_of_no_return(self) -> int | None:
         """The first step after which every rollback failed, including the restore; None if there is none."""
         steps = sorted({each.after for each in self.way_back if each.way is RollbackMethod.BACKUP})
-        return next((n for n in steps if not any(each.works for each in self.way_back if each.after == n)), None)
+        reversible_steps = {each.after for each in self.way_back if each.works}
+        return next((step for step in steps if step not in reversible_steps), None)
 
     @property
     def call_count(self) -> int:

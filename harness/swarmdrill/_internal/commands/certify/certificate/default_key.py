@@ -16,15 +16,16 @@ def find_key_directory(settings: Settings) -> Path:
     The work directory can change, for example when the project gets its own `.swarmdrill`, or when swarmdrill runs from
     a clone instead of a package. New certificates are then still signed with the same key as the earlier ones.
     """
-    candidates = locations.search_directories(settings.state_dir)
-    if envelope := _newest_envelope(settings.reports_dir):
-        return next((each for each in candidates if _is_signed_by(envelope, _public_key(each))), settings.state_dir)
+    envelope = _newest_envelope(settings.reports_dir)
+    for directory in locations.search_directories(settings.state_dir):
+        if envelope and _is_signed_by(envelope, _public_key_path(directory)):
+            return directory
     return settings.state_dir
 
 
 def find_public_key(settings: Settings) -> Path:
     """Return the path of the default public key. It need not exist."""
-    return _public_key(find_key_directory(settings))
+    return _public_key_path(find_key_directory(settings))
 
 
 def warn_of_key_change(settings: Settings) -> list[Message]:
@@ -36,12 +37,12 @@ def warn_of_key_change(settings: Settings) -> list[Message]:
         "The previous certificate, {certificate}, was not signed with {key}, which signs the next one. "
         "To continue with the earlier key, pass it with --key.",
         certificate=envelope,
-        key=key.with_suffix(""),
+        key=key.with_suffix(""),  # the private key: the same path without .pub
     )
     return [warning]
 
 
-def _public_key(state_dir: Path) -> Path:
+def _public_key_path(state_dir: Path) -> Path:
     return state_dir / f"{files.DEFAULT_KEY_PATH}.pub"
 
 

@@ -28,7 +28,7 @@ from swarmdrill._internal.pipeline.request.drill_file import DisasterName, Loade
 from swarmdrill._internal.pipeline.request.faults import expand_faults
 from swarmdrill._internal.pipeline.signature import CERTIFICATE_PREDICATE
 
-_CLOSED = ConfigDict(extra="forbid", use_attribute_docstrings=True)
+_FORBID_EXTRA = ConfigDict(extra="forbid", use_attribute_docstrings=True)
 PROVES = (
     message("The procedure restored this stack after each listed disaster, in a lab of this size."),
     message("Swarm objects, nodes, tasks and networks match the baseline, except for items listed as not checked."),
@@ -50,7 +50,7 @@ DOES_NOT_PROVE = (
 )
 
 
-@dataclass(frozen=True, config=_CLOSED)
+@dataclass(frozen=True, config=_FORBID_EXTRA)
 class CertifiedTrial:
     """One trial of a disaster.
 
@@ -66,7 +66,7 @@ class CertifiedTrial:
     timeline: outcome.StoredTimeline | None = None
 
 
-@dataclass(frozen=True, config=_CLOSED)
+@dataclass(frozen=True, config=_FORBID_EXTRA)
 class DisasterResult:
     """All trials of one disaster. `measured` has one entry per trial.
 
@@ -109,7 +109,7 @@ class DisasterResult:
         return wilson_interval(self.restored, self.trials)
 
 
-@dataclass(frozen=True, config=_CLOSED)
+@dataclass(frozen=True, config=_FORBID_EXTRA)
 class DrilledFile:
     """An input file's name and SHA-256."""
 
@@ -117,7 +117,7 @@ class DrilledFile:
     sha256: str
 
 
-@dataclass(frozen=True, config=_CLOSED)
+@dataclass(frozen=True, config=_FORBID_EXTRA)
 class Certificate:
     """The content of `certificate.json`.
 
@@ -183,34 +183,33 @@ def build_certificate(
     proven = (*PROVES, *probe_statements) if verdict is DrillVerdict.RESTORES else ()
     recreation_caveats = () if drill.drill.judge.ids == "same" else RECREATION_CAVEATS
     return Certificate(
-        CERTIFICATE_PREDICATE,
-        drill.drill.name,
-        verdict,
-        datetime.now(UTC).replace(microsecond=0),
-        swarmdrill.__version__,
-        dict(lab),
-        tuple(files),
-        tuple(results),
-        tuple(reasons),
-        tuple(proven),
-        (*DOES_NOT_PROVE, *recreation_caveats, *([STAND_IN_CAVEAT] if has_stand_ins else [])),
-        repeat_command,
-        previous_digest,
-        tuple(each for each in drill.drill.disaster_names if each not in disasters),
-        tuple(substitutions),
-        tuple(dict.fromkeys(line for each in results for line in each.assumptions)),
-        tuple(dict.fromkeys(name for each in results for name in each.unproven)),
-        drill.drill.strict,
-        observations_digest,
+        format=CERTIFICATE_PREDICATE,
+        name=drill.drill.name,
+        verdict=verdict,
+        issued=datetime.now(UTC).replace(microsecond=0),
+        swarmdrill=swarmdrill.__version__,
+        lab=dict(lab),
+        subjects=tuple(files),
+        disasters=tuple(results),
+        reasons=tuple(reasons),
+        proves=tuple(proven),
+        does_not_prove=(*DOES_NOT_PROVE, *recreation_caveats, *([STAND_IN_CAVEAT] if has_stand_ins else [])),
+        repeat=repeat_command,
+        previous=previous_digest,
+        left_out=tuple(each for each in drill.drill.disaster_names if each not in disasters),
+        substitutions=tuple(substitutions),
+        assumptions=tuple(dict.fromkeys(line for each in results for line in each.assumptions)),
+        unproven=tuple(dict.fromkeys(name for each in results for name in each.unproven)),
+        strict=drill.drill.strict,
+        observations=observations_digest,
     )
 
 
 def add_faults(certificate: Certificate, drill: LoadedDrill, report: FaultReport | None) -> Certificate:
     """Return the certificate with the result of its faults, or with a note that none was tested."""
     tested = report.table() if report else {}
-    certificate = replace(
-        certificate, faults_left_out=[each for each in expand_faults(drill.drill.faults) if each not in tested]
-    )
+    untested = [each for each in expand_faults(drill.drill.faults) if each not in tested]
+    certificate = replace(certificate, faults_left_out=untested)
     if report is None:
         return replace(certificate, does_not_prove=(*certificate.does_not_prove, NO_FAULTS_CAVEAT))
     verdict = worst_verdict([report.verdict, *(each.verdict for each in certificate.disasters)])
@@ -230,38 +229,40 @@ def _summarize_trials(
 ) -> DisasterResult:
     """Combine the trials of one disaster. `trial_count` is the number that were planned."""
     completed = [each for each in outcomes if each.disaster == disaster]
-    last = completed[-1] if completed else DrillOutcome(disaster, DrillVerdict.UNKNOWN)
+    last_trial = completed[-1] if completed else DrillOutcome(disaster, DrillVerdict.UNKNOWN)
     verdicts = [each.verdict for each in completed]
-    worst = next((each for each in completed if each.verdict is worst_verdict(verdicts)), last)
+    worst_trial = next((each for each in completed if each.verdict is worst_verdict(verdicts)), last_trial)
     causes = [cause for each in completed for cause in each.unknown_causes]
     if len(completed) < trial_count:  # a trial whose lab broke has no outcome
         verdicts.append(DrillVerdict.UNKNOWN)
-        causes += [each.message for each in errors if not each.test or disaster.value in each.test] or [_NOT_DRILLED]
+        # `JobError.test` names the pytest test that failed. An error without one concerns every disaster.
+        relevant_errors = [each.message for each in errors if not each.test or disaster.value in each.test]
+        causes += relevant_errors or [_NOT_DRILLED]
     return DisasterResult(
-        disaster,
-        worst_verdict(verdicts),
-        len(completed),
-        tuple(each.measured for each in completed),
-        last.phases,
-        last.steps,
-        tuple(dict.fromkeys(line for each in completed for line in each.docker)),
-        tuple(dict.fromkeys(line for each in completed for line in each.remarks)),
-        last.artifacts or {},
-        sum(each.verdict is DrillVerdict.RESTORES for each in completed),
-        tuple(
+        disaster=disaster,
+        verdict=worst_verdict(verdicts),
+        trials=len(completed),
+        measured=tuple(each.measured for each in completed),
+        phases=last_trial.phases,
+        steps=last_trial.steps,
+        docker=tuple(dict.fromkeys(line for each in completed for line in each.docker)),
+        remarks=tuple(dict.fromkeys(line for each in completed for line in each.remarks)),
+        artifacts=last_trial.artifacts or {},
+        restored=sum(each.verdict is DrillVerdict.RESTORES for each in completed),
+        each_trial=tuple(
             CertifiedTrial(each.verdict, each.phases, each.artifacts or {}, each.images or {}, each.timeline)
             for each in completed
         ),
-        worst.services,
-        worst.nodes,
-        tuple(dict.fromkeys(item for each in completed for item in each.not_checked)),
-        tuple(dict.fromkeys(causes)),
-        worst_rows(row for each in completed for row in each.coverage),
-        tuple(dict.fromkeys(name for each in completed for name in each.only_in_state)),
-        tuple(dict.fromkeys(line for each in completed for line in each.assumptions)),
-        tuple(dict.fromkeys(name for each in completed for name in each.unproven)),
-        worst.step_errors,
-        worst.transcript,
+        services=worst_trial.services,
+        nodes=worst_trial.nodes,
+        not_checked=tuple(dict.fromkeys(item for each in completed for item in each.not_checked)),
+        unknown_causes=tuple(dict.fromkeys(causes)),
+        coverage=worst_rows(row for each in completed for row in each.coverage),
+        only_in_state=tuple(dict.fromkeys(name for each in completed for name in each.only_in_state)),
+        assumptions=tuple(dict.fromkeys(line for each in completed for line in each.assumptions)),
+        unproven=tuple(dict.fromkeys(name for each in completed for name in each.unproven)),
+        step_errors=worst_trial.step_errors,
+        transcript=worst_trial.transcript,
     )
 
 

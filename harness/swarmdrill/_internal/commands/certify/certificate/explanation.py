@@ -11,14 +11,14 @@ from swarmdrill._internal.pipeline.outcome import StepErrors, StoredReason
 
 def explain_findings(reasons: Iterable[StoredReason], step_errors: Sequence[StepErrors]) -> Iterator[Message]:
     """Yield the failures, the errors that the steps printed, the advice, and then each warning with its advice."""
-    groups = sentences.group_reasons(reasons)
+    groups = sentences.group_reasons(reasons)  # the reasons in a group have the same id and severity
     failures = [group for group in groups if group[0].severity is not Severity.WARNING]
-    warnings = groups[len(failures) :]  # failures are sorted first
+    warnings = [group for group in groups if group[0].severity is Severity.WARNING]
     yield from (sentences.describe_reason(each) for group in failures for each in group)
     for errors in step_errors:
         yield sentences.introduce_step_errors(errors)
         yield from (message("  | {line}", line=line) for line in errors.lines)
-    yield from advice_lines({first.id: first.advice for first, *_ in failures})
+    yield from advice_lines({group[0].id: group[0].advice for group in failures})
     for group in warnings:
         yield from (message("warning: {reason}", reason=sentences.describe_reason(each)) for each in group)
         yield from advice_lines({group[0].id: group[0].advice})

@@ -1,6 +1,4 @@
-"""Merge the results of running the backup under injected faults, such as a full disk. Format them for the certificate's
-page and for the terminal.
-"""
+"""Merge and format the results of running the backup under injected faults, such as a full disk."""
 
 from collections.abc import Iterator, Sequence
 
@@ -21,7 +19,7 @@ STATUS_LABELS = {
     CheckStatus.UNKNOWN: message("? unknown"),
     CheckStatus.VIOLATED: message("✗ violated"),
 }
-_HEADINGS = {
+_MARK_AND_RESULT = {
     CheckStatus.HOLDS: ("✓", message("passed")),
     CheckStatus.NOT_CHECKED: ("-", message("not checked")),
     CheckStatus.UNKNOWN: ("!", message("unknown")),
@@ -40,6 +38,7 @@ def combine_reports(
     without a trial as not checked.
     """
     if len(reports) < expected_labs:
+        # Use the errors of the pytest test that runs the faults, and those that belong to no test.
         causes = [each.message for each in errors if not each.test or "test_faults" in each.test]
         causes = causes or [message("the run ended before the faults were tested")]
         reports = [*reports, FaultReport(DrillVerdict.UNKNOWN, disaster, unknown_causes=causes)]
@@ -47,14 +46,14 @@ def combine_reports(
     untested = [each for each in faults if all(trial.fault is not each for trial in trials)]
     trials += (TrialResult(each, {}, not_checked=[message("The drill ended before this fault")]) for each in untested)
     return FaultReport(
-        worst_verdict(each.verdict for each in reports),
-        disaster,
-        tuple(trials),
-        tuple(dict.fromkeys(finding for each in reports for finding in each.findings)),
-        tuple(dict.fromkeys(cause for each in reports for cause in each.unknown_causes)),
-        tuple(dict.fromkeys(line for each in reports for line in each.assumptions)),
-        tuple(dict.fromkeys(name for each in reports for name in each.not_exercised)),
-        tuple(dict.fromkeys(name for each in reports for name in each.unproven)),
+        verdict=worst_verdict(each.verdict for each in reports),
+        disaster=disaster,
+        trials=tuple(trials),
+        findings=tuple(dict.fromkeys(finding for each in reports for finding in each.findings)),
+        unknown_causes=tuple(dict.fromkeys(cause for each in reports for cause in each.unknown_causes)),
+        assumptions=tuple(dict.fromkeys(line for each in reports for line in each.assumptions)),
+        not_exercised=tuple(dict.fromkeys(name for each in reports for name in each.not_exercised)),
+        unproven=tuple(dict.fromkeys(name for each in reports for name in each.unproven)),
     )
 
 
@@ -76,16 +75,18 @@ def all_findings(report: FaultReport) -> list[FaultFinding]:
 def terminal_lines(report: FaultReport) -> Iterator[tuple[int, Message]]:
     """Yield each fault's result with its findings, then the advice. Each line comes with its level of indentation."""
     if report.findings or report.unknown_causes:
-        mark, result = _HEADINGS[CheckStatus.VIOLATED if report.findings else CheckStatus.UNKNOWN]
+        mark, result = _MARK_AND_RESULT[CheckStatus.VIOLATED if report.findings else CheckStatus.UNKNOWN]
         yield 0, message("{mark} the drill of the faults: {result}", mark=mark, result=result)
         yield from ((1, _describe(each)) for each in report.findings)
         yield from ((1, message("cause: {why}", why=each)) for each in report.unknown_causes)
-    for fault, row in report.table().items():
+    for fault, statuses in report.table().items():
         status = overall_status(report, fault)
-        is_partial = status is CheckStatus.HOLDS and CheckStatus.NOT_CHECKED in row.values()
-        mark, result = ("-", message("partly checked")) if is_partial else _HEADINGS[status]
+        is_partial = status is CheckStatus.HOLDS and CheckStatus.NOT_CHECKED in statuses.values()
+        mark, result = ("-", message("partly checked")) if is_partial else _MARK_AND_RESULT[status]
         yield 0, message("{mark} fault {fault}: {result}", mark=mark, fault=fault.value, result=result)
-        yield from (line for each in report.trials if each.fault is fault for line in _trial_lines(each))
+        for trial in report.trials:
+            if trial.fault is fault:
+                yield from _trial_lines(trial)
     if report.not_exercised:
         yield 0, message("not exercised: {names:,}", names=report.not_exercised)
     yield from ((0, line) for line in advice_lines({each.id: each.advice for each in all_findings(report)}))

@@ -21,13 +21,12 @@ from swarmdrill._internal.pipeline.request.drill_file import DisasterName
 from swarmdrill._internal.reports import owned_files
 
 NAME = "certificate.json"
-ENVELOPE = "certificate.dsse.json"
+ENVELOPE = "certificate.dsse.json"  # the signature, as a DSSE envelope
 PAGE = "certificate.html"
 BADGE = "certificate.svg"
 SIGNATURE_SUFFIX = ".dsse.json"
 HISTORY_DIRECTORY = "certificates"
-# The default signing key, relative to the state directory.
-DEFAULT_KEY_PATH = "keys/certificate.key"
+DEFAULT_KEY_PATH = "keys/certificate.key"  # relative to the state directory
 
 
 def remove(directory: Path) -> None:
@@ -41,7 +40,7 @@ def remove(directory: Path) -> None:
 def signing_key(key_path: str | Path | None, state_dir: Path) -> Path:
     """Return `key_path`, or else the state directory's key, which is created if needed. Raises UsageProblem."""
     if key_path is not None:
-        signature.read_private_key(Path(key_path))
+        signature.read_private_key(Path(key_path))  # only to validate it
         return Path(key_path)
     from swarmdrill._internal.base import directories  # noqa: PLC0415  (POSIX only; reading certificates does not need it)
 
@@ -75,12 +74,11 @@ def write(certificate: Certificate, directory: Path, key: Path, language: str = 
 def read_certificate_history(
     directory: Path, key: Ed25519PublicKey
 ) -> tuple[Sequence[Certificate], Sequence[Message], Sequence[Message]]:
-    """Read the earlier certificates in `directory`. Return those signed with `key` (oldest first), the problems found,
-    and a note on each certificate signed with another key.
-
-    A changed or missing certificate is a problem. One that was signed with another key only gets a note.
+    """Read the earlier certificates in `directory`. Return those signed with `key` (oldest first), the problems
+    (changed or missing certificates), and a note on each certificate signed with another key.
     """
-    certificates, problems, other_key_notes, digests = [], [], [], set()
+    certificates, problems, other_key_notes = [], [], []
+    digests = set()  # of the stored certificates, whichever key signed them
     for path in sorted((directory / HISTORY_DIRECTORY).glob(f"*{SIGNATURE_SUFFIX}")):
         json_file = path.with_name(f"{path.name.removesuffix(SIGNATURE_SUFFIX)}.json")
         json_digest = hashlib.sha256(json_file.read_bytes()).hexdigest() if json_file.exists() else None
@@ -113,9 +111,9 @@ def find_chain_gaps(certificates: Sequence[Certificate], digests: Collection[str
     every stored certificate, whoever signed it.
     """
     # The predecessor of the oldest certificate may be gone. Concurrent runs can name that same predecessor.
-    pruned = {each.previous for each in certificates if each.issued == certificates[0].issued}
+    may_be_pruned = {each.previous for each in certificates if each.issued == certificates[0].issued}
     for each in certificates:
-        if each.previous and each.previous not in digests and each.previous not in pruned:
+        if each.previous and each.previous not in digests and each.previous not in may_be_pruned:
             yield message(
                 "the certificate issued on {issued} refers to a predecessor that was removed or replaced (SHA-256 "
                 "{digest})",
@@ -142,7 +140,8 @@ def find_removed_disasters(
     """Return, by drill name, the disasters that each drill has dropped since it last passed with none left out. The
     earlier certificates are read from `directories`.
     """
-    pending_by_name, removed = {each.name: each for each in certificates}, {}
+    pending_by_name = {each.name: each for each in certificates}  # the drills whose last pass is still to be found
+    removed = {}
     for earlier in _read_newest_first(directories):
         if not pending_by_name:
             break

@@ -60,4 +60,5 @@ def _newest_results(certificates: Sequence[Certificate]) -> list[DisasterResult]
     """Return one drill's newest result for each disaster. If the last run skipped one, its earlier result stays."""
     # Otherwise a run that skips a failing disaster would clear its alert.
     newest = {result.disaster: result for each in certificates for result in each.disasters}
-    return [*certificates[-1].disasters, *(newest[each] for each in certificates[-1].left_out if each in newest)]
+    last_run = certificates[-1]
+    return [*last_run.disasters, *(newest[each] for each in last_run.left_out if each in newest)]

@@ -13,6 +13,7 @@ from swarmdrill._internal.judge.faults.names import Property
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Severity
 from swarmdrill._internal.judge.results import Coverage
 from swarmdrill._internal.pipeline import measurements
+from swarmdrill._internal.pipeline.faults.outcome import FaultReport, TrialResult
 from swarmdrill._internal.pipeline.outcome import Costs
 from swarmdrill._internal.reports import templates, timing_chart
 from swarmdrill._internal.reports.timeline import lanes
@@ -104,24 +105,29 @@ def _main_reasons(certificate: Certificate) -> Iterator[MainReason]:
         yield from (MainReason(name, name, from_stored_text(each)) for each in result.unknown_causes)
         for first, *others in sentences.group_findings(certificate, result):
             text = sentences.with_remainder(sentences.describe_reason(first), len(others))
-            yield MainReason(name, name, text, is_warning=first.severity is Severity.WARNING)
+            yield MainReason(section=name, subject=name, text=text, is_warning=first.severity is Severity.WARNING)
     if report := certificate.faults:
-        trials = ((each.fault.value, each.unknown_causes, each.findings) for each in report.trials)
-        for name, unknown_causes, findings in ((message("Faults"), report.unknown_causes, report.findings), *trials):
-            yield from (MainReason("faults", name, from_stored_text(each)) for each in unknown_causes[:1])
-            for finding in findings[:1]:
-                text = message("{what}: {why}", what=finding.id, why=finding.text)
-                yield MainReason("faults", name, sentences.with_remainder(text, len(findings) - 1))
+        yield from _first_fault_reasons(message("Faults"), report)
+        for trial in report.trials:
+            yield from _first_fault_reasons(trial.fault.value, trial)
+
+
+def _first_fault_reasons(subject: str, result: FaultReport | TrialResult) -> Iterator[MainReason]:
+    if result.unknown_causes:
+        yield MainReason("faults", subject, from_stored_text(result.unknown_causes[0]))
+    if result.findings:
+        first, *others = result.findings
+        text = message("{what}: {why}", what=first.id, why=first.text)
+        yield MainReason("faults", subject, sentences.with_remainder(text, len(others)))
 
 
 def _quorum_notes(certificate: Certificate, result: DisasterResult) -> Iterator[Message]:
     """Explain the management outage if the backup cost the quorum. With one manager, every cold backup does."""
-    reasons = [
-        each for each in certificate.reasons if each.disaster == result.disaster and each.id == Cause.QUORUM_LOST
-    ]
-    if reasons and certificate.lab.get("managers") != "1":
-        yield message("The backup stops the quorum: {why}.", why=reasons[0].text)
-        yield from_stored_text(reasons[0].advice)
+    reasons = (each for each in certificate.reasons if each.disaster == result.disaster)
+    quorum_loss = next((each for each in reasons if each.id == Cause.QUORUM_LOST), None)
+    if quorum_loss and certificate.lab.get("managers") != "1":
+        yield message("The backup stops the quorum: {why}.", why=quorum_loss.text)
+        yield from_stored_text(quorum_loss.advice)
 
 
 def _measurement_cells(costs: Costs) -> Iterator[str]:
@@ -143,7 +149,7 @@ def _phase_svgs(result: DisasterResult, language: str) -> Iterator[str]:
             Span(_PHASE_LABELS.get(each.name) or from_stored_text(each.name), each.began, each.ended) for each in phases
         )
         if spans:
-            # The recovery time also lasts until the destroyed data is seen to be back.
+            # The RTO includes the wait for the restored data, which is not a stored phase. Add a bar for it.
             rto = recovery_times.get(number) or 0.0
             if round(rto - spans[-1].ended) > 0 and any(each.status is Coverage.RESTORED for each in result.coverage):
                 spans += (Span(message("waiting for the data"), spans[-1].ended, rto),)
@@ -154,7 +160,8 @@ def _phase_svgs(result: DisasterResult, language: str) -> Iterator[str]:
 def _timeline_svgs(result: DisasterResult, language: str) -> Iterator[str]:
     """Yield a chart of the machines' states over time for each trial that sampled them."""
     for number, trial in enumerate(result.each_trial, 1):
-        if (stored := trial.timeline) and stored.looks:
+        stored = trial.timeline
+        if stored and stored.looks:  # `looks` are the samples of the machines' states
             timeline = ScenarioTimeline([stored.began, *stored.looks])
             timeline.steps += [Span(from_stored_text(each.name), each.began, each.ended) for each in stored.steps]
             title = _with_trial_number(message("timeline of the machines"), number, result)
@@ -162,6 +169,7 @@ def _timeline_svgs(result: DisasterResult, language: str) -> Iterator[str]:
 
 
 def _backup_digests(result: DisasterResult) -> list[tuple[Message, str]]:
+    """Return each backup's machine and SHA-256, for every trial. An older certificate has only the last trial's."""
     trials = {number: each.artifacts for number, each in enumerate(result.each_trial, 1)}
     return [
         (_with_trial_number(quoted(machine), number, result), digest)

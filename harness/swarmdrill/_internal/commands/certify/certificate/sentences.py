@@ -34,7 +34,7 @@ def trial_summary(result: DisasterResult) -> Iterator[Message]:
         high=high,
     )
     measured = result.measured
-    # Without probes, the RTO ends when the services run.
+    # `services` is the degraded service that probes measured. Without probes, the RTO ends when the services run.
     if any(each.services for each in measured):
         rto_label = message("time until users were served again (RTO)")
     else:
@@ -62,13 +62,10 @@ def group_findings(certificate: Certificate, result: DisasterResult) -> list[lis
 
 
 def group_reasons(reasons: Iterable[StoredReason]) -> list[list[StoredReason]]:
-    """Group reasons by id, with failures before warnings, and causes before their consequences.
-
-    Warnings that are inherent in the procedure are left out.
-    """
+    """Group reasons by id, with failures before warnings, and causes before their consequences."""
     groups: dict[tuple[str, Severity], list[StoredReason]] = {}
     for reason in sorted(reasons, key=lambda each: (each.severity is Severity.WARNING, causal_rank(each.id))):
-        if reason.id not in INHERENT_CAUSES:
+        if reason.id not in INHERENT_CAUSES:  # leave out the warnings that are inherent in the procedure
             groups.setdefault((reason.id, reason.severity), []).append(reason)
     return list(groups.values())
 
@@ -116,9 +113,9 @@ def _describe_recovery_time(result: DisasterResult) -> Message:
 def describe_backup_outages(results: Sequence[DisasterResult]) -> Iterator[Message]:
     """Yield one line with the longest outages during any backup, if there was one."""
     measured = [costs for each in results for costs in each.measured]
-    management = _longest(each.management for each in measured)
-    service = _longest(each.service_outage for each in measured)
-    degraded = _longest(each.services for each in measured)
+    management = _longest_nonzero(each.management for each in measured)
+    service = _longest_nonzero(each.service_outage for each in measured)
+    degraded = _longest_nonzero(each.services for each in measured)
     parts = [message("no management for {time}", time=management.formatted)] if management else []
     parts += [message("no service for {time}", time=service.formatted)] if service else []
     if degraded and degraded != service:
@@ -127,7 +124,7 @@ def describe_backup_outages(results: Sequence[DisasterResult]) -> Iterator[Messa
         yield message("during a backup: {outages:,}", outages=parts)
 
 
-def _longest(outages: Iterable[Outage | None]) -> Measurement | None:
+def _longest_nonzero(outages: Iterable[Outage | None]) -> Measurement | None:
     return max((each for each in map(longest_outage, outages) if each and each.seconds), default=None)
 
 

@@ -16,7 +16,8 @@ from swarmdrill._internal.pipeline.stacks.resolved import section
 STACK_FILE_NAMES = tuple(
     f"{stem}.{suffix}" for stem in ("compose", "docker-compose", "stack", "docker-stack") for suffix in ("yaml", "yml")
 )
-_MAX_DEPTH, _MAX_LISTED = 2, 20
+_MAX_DEPTH = 2
+_MAX_LISTED = 20
 _SKIPPED_DIRECTORIES = ("node_modules", "vendor", "venv", "reports")
 _SWARM_WORDS = {"stack", "stacks", "swarm"}
 _DEVELOPMENT_WORDS = {"dev", "development", "local", "override"}
@@ -46,18 +47,19 @@ def find_stack(project: Path) -> list[Path]:
         )
         raise UsageProblem(problem)
     # A file with services that have no image is an override. Its base is a file beside it that defines them all.
-    imageless = {name for name, service in files[best].data["services"].items() if not {"image", "build"} & {*service}}
-    bases = (path for name in STACK_FILE_NAMES if (path := best.with_name(name)) in files and path != best)
-    base = next((path for path in bases if imageless and imageless <= files[path].data["services"].keys()), None)
-    return [project / each for each in (base, best) if each]
+    services = files[best].data["services"]
+    imageless = {name for name, service in services.items() if "image" not in service and "build" not in service}
+    for base in map(best.with_name, STACK_FILE_NAMES):
+        if imageless and base != best and base in files and imageless <= files[base].data["services"].keys():
+            return [project / base, project / best]
+    return [project / best]
 
 
 def _yaml_files(project: Path) -> Iterator[Path]:
     for directory, subdirs, names in os.walk(project):
         is_deepest = len(Path(directory).relative_to(project).parts) >= _MAX_DEPTH
-        subdirs[:] = [
-            each for each in subdirs if not (is_deepest or each.startswith(".") or each in _SKIPPED_DIRECTORIES)
-        ]
+        searchable = [each for each in subdirs if not each.startswith(".") and each not in _SKIPPED_DIRECTORIES]
+        subdirs[:] = [] if is_deepest else searchable
         yield from filter(Path.is_file, (Path(directory, each) for each in names if each.endswith((".yml", ".yaml"))))
 
 
@@ -79,14 +81,15 @@ def _read_if_stack(path: Path, project: Path) -> YamlFile | None:
 
 def _production_rank(path: Path, file: YamlFile) -> tuple[int, ...]:
     """Return a sort key that is highest for the file most likely to be the production stack."""
-    path_words, services = set(re.findall("[a-z]+", str(path).lower())), file.data["services"].values()
+    path_words = set(re.findall("[a-z]+", str(path).lower()))
+    services = file.data["services"].values()
     # Ignore deploy.resources, which plain Compose honours too.
     is_for_swarm = any(section(each, "deploy").keys() - {"resources"} for each in services)
     return (
         not path_words & _NON_PRODUCTION_WORDS,
-        is_for_swarm + bool(path_words & _SWARM_WORDS),
-        not any("build" in each and "image" not in each for each in services),
+        is_for_swarm + bool(path_words & _SWARM_WORDS),  # 0, 1 or 2 signs of a swarm stack
+        not any("build" in each and "image" not in each for each in services),  # a swarm cannot build images
         bool(path_words & {"prod", "production"}),
-        -len(path.parts),
+        -len(path.parts),  # nearest to the project's root
         -STACK_FILE_NAMES.index(path.name) if path.name in STACK_FILE_NAMES else -len(STACK_FILE_NAMES),
     )

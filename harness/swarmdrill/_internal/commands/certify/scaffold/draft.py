@@ -99,10 +99,8 @@ def is_data_path(path: str) -> bool:
 
 
 def probe_for(published_port: int, target_port: int) -> dict[str, str]:
-    """Return an HTTP probe if the container's port is customary for HTTP, else a TCP probe.
-
-    HTTPS ports get a TCP probe, because the service may lack a certificate in the lab.
-    """
+    """Return an HTTP probe if the container's port is customary for HTTP, else a TCP probe."""
+    # HTTPS ports get a TCP probe, because the service may lack a certificate in the lab.
     if target_port in _HTTP_PORTS:
         return {"http": f"http://{{node}}:{published_port}/", "status": "baseline"}
     return {"tcp": f"{{node}}:{published_port}"}
@@ -128,5 +126,6 @@ _Dumper.add_representer(str, _represent_text)
 def _dump(key: str, value: object) -> str:
     """Return a top-level key as YAML, with each innermost list or mapping on one line unless that gets too long."""
     dump = partial(yaml.dump, {key: value}, Dumper=_Dumper, sort_keys=False, allow_unicode=True, width=1000)
+    # In PyYAML, None puts the innermost collections on one line. For a string value, that would give `{key: value}`.
     compact = str(dump(default_flow_style=False if isinstance(value, str) else None))
     return compact if max(map(len, compact.splitlines())) <= _MAX_WIDTH else str(dump(default_flow_style=False))

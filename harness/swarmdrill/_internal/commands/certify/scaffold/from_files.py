@@ -17,10 +17,10 @@ from swarmdrill._internal.pipeline.stacks.needs import Need, needs_of, objects_c
 from swarmdrill._internal.pipeline.stacks.resolved import ResolvedStack, resolve, section
 from swarmdrill._internal.pipeline.stacks.substitutes import SSH_PORT
 
-_MANAGERS = 3
+_DEFAULT_MANAGERS = 3
 # A service with more ports than this publishes a range, most of which has no listener until it is needed.
 _MAX_PORTS = 5
-_MAX_NAME = 24
+_MAX_NAME_LENGTH = 24
 
 
 def draft_from_files(file_groups: Sequence[Sequence[Path]], environment: Mapping[str, str]) -> Draft:
@@ -30,22 +30,23 @@ def draft_from_files(file_groups: Sequence[Sequence[Path]], environment: Mapping
     exported = {use.name: environment[use.name] for use in find_uses(files) if use.name in environment}
     placeholders = choose_placeholders(files, exported)
     resolved = (resolve(group, exported | placeholders) for group in sources)
-    stacks = _in_deployment_order(dict(zip(_stack_names([each[0] for each in file_groups]), resolved, strict=True)))
+    names = _stack_names([main_file for main_file, *_overrides in file_groups])
+    stacks = _in_deployment_order(dict(zip(names, resolved, strict=True)))
     restorer = _VariableRestorer(list(find_uses(files)), exported | placeholders)
     external: dict[str, Any] = {}
     for need in needs_of(stacks):
         external.setdefault(need.kind, []).append(_external_entry(need, restorer))
     lab = _lab_section(stacks, restorer)
-    result = Draft({**_stacks_section(stacks), "lab": lab, "external": external, "probes": []})
-    result.sections["data"] = data_section(stacks) | _bind_data(stacks, restorer)
-    result.stacks = stacks
-    result.hosts = _host_names(lab)
+    draft = Draft({**_stacks_section(stacks), "lab": lab, "external": external, "probes": []})
+    draft.sections["data"] = data_section(stacks) | _bind_data(stacks, restorer)
+    draft.stacks = stacks
+    draft.hosts = _host_names(lab)
     if placeholders:
         external["variables"] = placeholders
     for name, stack in stacks.items():
-        result.problems += checks.find_deploy_errors(name, stack)
-        _add_probes(result, stack, restorer)
-    return result
+        draft.problems += checks.find_deploy_errors(name, stack)
+        _add_probes(draft, stack, restorer)
+    return draft
 
 
 class _VariableRestorer:
@@ -61,7 +62,7 @@ class _VariableRestorer:
 
     def variable_names(self, key_path: Sequence[str | int]) -> list[str]:
         """Return the names of the non-empty variables that the stack file uses under the YAML keys `key_path`."""
-        uses = min((self._uses_by_key.get(key, []) for key in key_path), key=len)
+        uses = min((self._uses_by_key.get(key, []) for key in key_path), key=len)  # the shortest list has them all
         return sorted({each.name for each in uses if {*key_path} <= {*each.key_path}})
 
     def uninterpolate(self, text: str, key_path: Sequence[str | int]) -> str:
@@ -75,8 +76,8 @@ def _external_entry(need: Need, restorer: _VariableRestorer) -> str:
     """Return the need's entry in `external`. It keeps variables and relative paths, so that it works on other hosts."""
     source_texts = [text for each in need.stack.sources for text in each.texts_under(need.key_path)]
     if need.kind not in ("binds", "files"):
-        same = (text for text in source_texts if interpolate(text, need.stack.variables) == need.name)
-        return next(same, restorer.uninterpolate(need.name, need.key_path))
+        spellings = (text for text in source_texts if interpolate(text, need.stack.variables) == need.name)
+        return next(spellings, restorer.uninterpolate(need.name, need.key_path))
     entry = binds.path_to_entry(need.name, Path())
     if entry.startswith("/") and any(text.startswith(".") and ".." in text for text in source_texts):
         entry = os.path.relpath(entry)
@@ -88,10 +89,7 @@ def _external_entry(need: Need, restorer: _VariableRestorer) -> str:
 
 
 def _bind_data(stacks: Mapping[str, ResolvedStack], restorer: _VariableRestorer) -> dict[str, list[str]]:
-    """Return `data.binds`: the host paths that services with tasks mount.
-
-    Paths that a node may have anyway are left out, because a disaster empties the listed ones.
-    """
+    """Return `data.binds`: the host paths that services with tasks mount."""
     mounted = {
         os.path.normpath(mount["source"])
         for stack in stacks.values()
@@ -100,6 +98,7 @@ def _bind_data(stacks: Mapping[str, ResolvedStack], restorer: _VariableRestorer)
         for mount in service.get("volumes") or ()
         if mount["type"] == "bind"
     }
+    # Leave out the paths that a node may have anyway, because a disaster empties the listed ones.
     entries = [
         _external_entry(need, restorer).rstrip("/")
         for need in needs_of(stacks)
@@ -111,9 +110,10 @@ def _bind_data(stacks: Mapping[str, ResolvedStack], restorer: _VariableRestorer)
 
 def _host_names(lab: Mapping[str, Any]) -> list[str]:
     """Name each lab node by its placement constraint's host name, or by its lab name if that is absent or variable."""
-    names = placement.lab_nodes(lab.get("managers", _MANAGERS), lab.get("workers", 0), {})
+    names = placement.lab_nodes(lab.get("managers", _DEFAULT_MANAGERS), lab.get("workers", 0), {})
     hostnames = {name: node.get("hostname", "") for name, node in lab.get("nodes", {}).items()}
-    return [host if (host := hostnames.get(name)) and "$" not in host else name for name in names]
+    literal_hostnames = {name: host for name, host in hostnames.items() if host and "$" not in host}
+    return [literal_hostnames.get(name, name) for name in names]
 
 
 def _path_with_unset_variable(need: Need, source_texts: Sequence[str]) -> str:
@@ -133,7 +133,9 @@ def _stack_names(files: Sequence[Path]) -> Iterator[str]:
     used_names = set()
     for number, file in enumerate(files, 1):
         parts = re.findall("[a-z0-9]+", (file.parent.name if file.name in STACK_FILE_NAMES else file.stem).lower())
-        name = "-".join(each for each in parts if each not in ("docker", "compose", "stack"))[:_MAX_NAME].strip("-")
+        name = "-".join(each for each in parts if each not in ("docker", "compose", "stack"))[:_MAX_NAME_LENGTH].strip(
+            "-"
+        )
         name = name if name and len(files) > 1 else "app"
         while name in used_names:
             name += f"-{number}"
@@ -164,10 +166,11 @@ def _stacks_section(stacks: Mapping[str, ResolvedStack]) -> dict[str, Any]:
 
 
 def _lab_section(stacks: Mapping[str, ResolvedStack], restorer: _VariableRestorer) -> dict[str, Any]:
-    nodes = placement.design_lab((each for stack in stacks.values() for each in stack.services.values()), _MANAGERS, 0)
-    managers, workers = (
-        max((int(name[-1]) for name in nodes if name.startswith(role)), default=0) for role in ("manager", "worker")
-    )
+    services = (each for stack in stacks.values() for each in stack.services.values())
+    nodes = placement.design_lab(services, _DEFAULT_MANAGERS, 0)
+    # The last character of a node's name is its number, as in `worker2`.
+    managers = max((int(name[-1]) for name in nodes if name.startswith("manager")), default=0)
+    workers = max((int(name[-1]) for name in nodes if name.startswith("worker")), default=0)
 
     def with_variables(value: Any) -> Any:
         if isinstance(value, dict):
@@ -178,7 +181,7 @@ def _lab_section(stacks: Mapping[str, ResolvedStack], restorer: _VariableRestore
     lab = {
         "network": "isolated",
         # Round up to an odd number. None omits the key, so that the default applies.
-        "managers": managers | 1 if managers > _MANAGERS else None,
+        "managers": managers | 1 if managers > _DEFAULT_MANAGERS else None,
         "workers": workers,
         "nodes": {
             name: {key: with_variables(each) for key, each in node.items()} for name, node in declared.items() if node
@@ -187,9 +190,9 @@ def _lab_section(stacks: Mapping[str, ResolvedStack], restorer: _VariableRestore
     return {key: value for key, value in lab.items() if value}
 
 
-def _add_probes(drill_draft: Draft, stack: ResolvedStack, restorer: _VariableRestorer) -> None:
-    probes = drill_draft.sections["probes"]
-    known = {tuple(each.items()) for each in probes}
+def _add_probes(draft: Draft, stack: ResolvedStack, restorer: _VariableRestorer) -> None:
+    probes = draft.sections["probes"]
+    probe_keys = {tuple(each.items()) for each in probes}
     for name, service in stack.services.items():
         ports = [each for each in service.get("ports") or () if each.get("published") not in (None, 0, SSH_PORT)]
         ports = [each for each in ports if each.get("protocol", "tcp") == "tcp"]
@@ -197,15 +200,14 @@ def _add_probes(drill_draft: Draft, stack: ResolvedStack, restorer: _VariableRes
         if not ports or is_job or not placement.required_node_count(service):
             continue
         if names := restorer.variable_names(("services", name, "ports")):
-            drill_draft.notes.append(
-                message("{name} has no probe: its ports depend on {names:,}.", name=name, names=names)
-            )
+            draft.notes.append(message("{name} has no probe: its ports depend on {names:,}.", name=name, names=names))
             continue
         if len(ports) > _MAX_PORTS:
             ports = [min(ports, key=lambda each: each["target"])]
-            drill_draft.notes.append(message("{name} publishes many ports, so only the lowest has a probe.", name=name))
+            draft.notes.append(message("{name} publishes many ports, so only the lowest has a probe.", name=name))
         for port in ports:
             probe = probe_for(port["published"], port["target"])
-            if (key := tuple(probe.items())) not in known:
-                known.add(key)
+            key = tuple(probe.items())
+            if key not in probe_keys:
+                probe_keys.add(key)
                 probes.append(probe)

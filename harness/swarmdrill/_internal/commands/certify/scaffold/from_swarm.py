@@ -45,7 +45,7 @@ def draft_from_swarm(
     files = {name: list(map(str, _find_stack_files(name, swarm, stack_files))) for name in swarm.stacks}
     stacks = dict(_resolve_stacks(files, environment))
     volumes = [*swarm.volumes, *_bound_volumes(stacks)]
-    result = Draft(
+    draft = Draft(
         {
             "stacks": [
                 {"name": name, "file": file, **({"overrides": overrides} if overrides else {})}
@@ -59,17 +59,18 @@ def draft_from_swarm(
         stacks=stacks,
         hosts=[node.name for node in (*swarm.managers, *swarm.workers)],
     )
-    if len(members) < (count := len(swarm.managers) + len(swarm.workers)):
+    count = len(swarm.managers) + len(swarm.workers)
+    if len(members) < count:
         note = message("The lab represents {some} of the swarm's {count} nodes.", some=len(members), count=count)
-        result.notes.append(note)
+        draft.notes.append(note)
     if swarm.other_engines:
         note = message(
             "Every lab node gets Docker {engine}, but some of the swarm's nodes run {versions:,}.",
             engine=engine,
             versions=swarm.other_engines,
         )
-        result.notes.append(note)
-    return result
+        draft.notes.append(note)
+    return draft
 
 
 def _identity_of(node: NodeSnapshot) -> dict[str, str]:
