@@ -1,7 +1,6 @@
 """Autolock: management commands on a locked manager, and searching files for its keys."""
 
 from base64 import b64decode, b64encode
-from contextlib import nullcontext
 
 import pytest
 
@@ -22,35 +21,41 @@ def test_every_management_command_is_tried_and_refusals_are_returned() -> None:
     engine.knows("swarm update", (1, "Error response from daemon: Swarm is encrypted and needs to be unlocked"))
     replies = autolock.try_management_commands(machine("manager1", engine))
     assert engine.lines == list(autolock.MANAGEMENT_COMMANDS)
+    # Only `swarm update`, the fourth command, is refused.
     assert [reply.refused("unlock") for reply in replies] == [False, False, False, True, False]
 
 
 LEADERLESS = (1, "Error response from daemon: rpc error: code = Unknown desc = The swarm does not have a leader")
 
 
-@pytest.mark.parametrize("later", [LEADERLESS, KEY])
-def test_wait_for_unlock_key_refusal_fails_if_the_manager_returns_the_key_again(
-    later: str | tuple[int, str], monkeypatch: pytest.MonkeyPatch
-) -> None:
-    install_fake_clock(monkeypatch)
+def wait_for_refusal(final_answer: str | tuple[int, str]) -> str:
+    """Run `wait_key_refused` on a manager that returns the key once, refuses twice, and then repeats `final_answer`."""
     engine = FakeEngine("manager1")
-    # The manager returns the key once, refuses twice, and from then on gives the `later` answer.
-    answers = iter([KEY, LEADERLESS, LEADERLESS])
-    engine.knows("swarm unlock-key", lambda _: next(answers, later))
+    first_answers = iter([KEY, LEADERLESS, LEADERLESS])
+    engine.knows("swarm unlock-key", lambda _: next(first_answers, final_answer))
     manager = machine("manager1", engine)
-    expectation = (
-        nullcontext() if later == LEADERLESS else pytest.raises(ConditionNotMet, match="does not return the key")
-    )
-    with expectation:
-        assert "does not have a leader" in autolock.wait_key_refused(cluster(manager, clock=Clock()), manager)
+    return autolock.wait_key_refused(cluster(manager, clock=Clock()), manager)
 
 
-@pytest.mark.parametrize("before", range(6))
-def test_key_is_found_at_every_base64_alignment(before: int) -> None:
-    """The base64 form of the key depends on the number of bytes `before` it, modulo 3."""
-    raw = b64decode(KEY.removeprefix(autolock.KEY_PREFIX) + "=")
-    text = b64encode(b"\x08\x01\x12\x20\xff\xfe"[:before] + raw + b"\x1a\x18 and a nonce").decode()
-    assert sum(encoding in text for encoding in autolock.key_encodings(KEY)) == 1
+def test_wait_for_key_refusal_passes_if_the_manager_keeps_refusing(monkeypatch: pytest.MonkeyPatch) -> None:
+    install_fake_clock(monkeypatch)
+    assert "does not have a leader" in wait_for_refusal(final_answer=LEADERLESS)
+
+
+def test_wait_for_key_refusal_fails_if_the_manager_returns_the_key_again(monkeypatch: pytest.MonkeyPatch) -> None:
+    install_fake_clock(monkeypatch)
+    with pytest.raises(ConditionNotMet, match="does not return the key"):
+        wait_for_refusal(final_answer=KEY)
+
+
+@pytest.mark.parametrize("preceding_bytes", range(6))
+def test_key_is_found_at_every_base64_alignment(preceding_bytes: int) -> None:
+    """The base64 form of the key depends on the number of preceding bytes, modulo 3."""
+    raw_key = b64decode(KEY.removeprefix(autolock.KEY_PREFIX) + "=")
+    arbitrary_prefix = b"\x08\x01\x12\x20\xff\xfe"[:preceding_bytes]
+    text = b64encode(arbitrary_prefix + raw_key + b"\x1a\x18 and a nonce").decode()
+    matches = [encoding for encoding in autolock.key_encodings(KEY) if encoding in text]
+    assert len(matches) == 1
 
 
 def test_plain_key_matches_only_its_own_encodings() -> None:
@@ -58,7 +63,11 @@ def test_plain_key_matches_only_its_own_encodings() -> None:
     assert not any(encoding in KEY for encoding in autolock.key_encodings(autolock.WRONG_KEY))
 
 
-@pytest.mark.parametrize(("status", "stdout", "files"), [(0, "/b/a\n/b/c\n", ("/b/a", "/b/c")), (1, "", ())])
+@pytest.mark.parametrize(
+    ("status", "stdout", "files"),
+    [(0, "/b/a\n/b/c\n", ("/b/a", "/b/c")), (1, "", ())],
+    ids=["grep finds two files", "grep finds none"],
+)
 def test_key_search_lists_files_without_putting_the_key_on_the_command_line(
     status: int, stdout: str, files: tuple[str, ...]
 ) -> None:

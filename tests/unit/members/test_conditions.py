@@ -24,36 +24,38 @@ def manager_listing(**members: str) -> Machine:
     return machine("manager1", engine)
 
 
-# `other` describes manager2, and `alone` is whether manager1 then counts as the only manager.
 @pytest.mark.parametrize(
-    ("other", "alone"),
+    ("manager2_status", "is_only_manager"),
     [("Down", True), ("Unknown", True), ("Ready", False), ("Down Unreachable", False), ("Unknown Reachable", False)],
 )
-def test_only_manager_condition_requires_other_nodes_to_be_absent_and_not_managers(other: str, alone: bool) -> None:
-    answer = conditions.poll_only_manager(manager_listing(manager1="Ready Leader", manager2=other))
-    assert isinstance(answer, Done) is alone
+def test_only_manager_condition_requires_other_nodes_to_be_absent_and_not_managers(
+    manager2_status: str, is_only_manager: bool
+) -> None:
+    answer = conditions.poll_only_manager(manager_listing(manager1="Ready Leader", manager2=manager2_status))
+    assert isinstance(answer, Done) is is_only_manager
 
 
-# `first` and `second` are the manager statuses of manager1, which was the leader before, and of manager2.
 @pytest.mark.parametrize(
-    ("first", "second", "has_changed"),
+    ("manager1_status", "manager2_status", "has_changed"),
     [("Leader", "Reachable", False), ("Reachable", "Leader", True), ("Reachable", "Reachable", False)],
 )
-def test_leader_change_requires_a_different_leader(first: str, second: str, has_changed: bool) -> None:
-    manager = manager_listing(manager1=f"Ready {first}", manager2=f"Ready {second}")
-    assert isinstance(conditions.poll_new_leader(manager, machine("manager1")), Done) is has_changed
+def test_leader_change_requires_a_different_leader(
+    manager1_status: str, manager2_status: str, has_changed: bool
+) -> None:
+    manager = manager_listing(manager1=f"Ready {manager1_status}", manager2=f"Ready {manager2_status}")
+    assert isinstance(conditions.poll_new_leader(manager, former_leader=machine("manager1")), Done) is has_changed
 
 
-@pytest.mark.parametrize(
-    ("status", "is_separate"),
-    [("Ready Leader", True), ("Ready Reachable", False)],
-    ids=["a swarm of its own", "the same one"],
-)
-def test_a_manager_that_names_another_leader_has_a_swarm_of_its_own(status: str, is_separate: bool) -> None:
-    # The swarm's leader is manager2. manager1 has come back, and either follows manager2 or lists itself as leader.
-    returned = manager_listing(manager1=status, manager2="Ready Leader" if status == "Ready Reachable" else "Unknown")
-    answer = conditions.poll_no_other_leader(cluster(returned), machine("manager2"), [returned])
-    assert isinstance(answer, Done) is not is_separate
+def test_no_other_leader_condition_holds_if_a_manager_follows_the_expected_leader() -> None:
+    follower = manager_listing(manager1="Ready Reachable", manager2="Ready Leader")
+    answer = conditions.poll_no_other_leader(cluster(follower), leader=machine("manager2"), machines=[follower])
+    assert isinstance(answer, Done)
+
+
+def test_no_other_leader_condition_fails_if_a_manager_leads_a_swarm_of_its_own() -> None:
+    rival = manager_listing(manager1="Ready Leader", manager2="Unknown")
+    answer = conditions.poll_no_other_leader(cluster(rival), leader=machine("manager2"), machines=[rival])
+    assert isinstance(answer, NotYet)
 
 
 def test_conditions_are_not_met_without_a_leader() -> None:

@@ -13,7 +13,7 @@ from swarmdrill._internal.lab.machines.ssh import CommandResult
 from swarmdrill._internal.lab.swarm.replies import EngineSilent
 from swarmdrill._internal.members import joining
 
-CannedReply = str | tuple[int, str]
+CannedReply = str | tuple[int, str]  # the output, or an exit status and an error
 NO_LEADER = (1, "Error response from daemon: rpc error: code = Unknown desc = The swarm does not have a leader.")
 DEADLINE_EXCEEDED = (
     1,
@@ -22,7 +22,7 @@ DEADLINE_EXCEEDED = (
 
 
 def node_list(*managers: tuple[str, str]) -> str:
-    """Return the output of `docker node ls` for these managers."""
+    """Return the output of `docker node ls` for managers given as (name, manager status)."""
     row = {"Status": "Ready", "Availability": "Active"}
     return "".join(
         json.dumps({"ID": str(number), "Hostname": name, "ManagerStatus": status, **row}) + "\n"
@@ -36,31 +36,41 @@ def check_join(*answers: CannedReply) -> tuple[bool, str]:
     engine = FakeEngine("manager2")
     engine.knows("node ls", lambda _: next(replies))
     log = "raft.node: 5d8f is starting a new election at term 3"
-    # In its shell, `wc -c` reports an empty log at first, and any other command prints `log` as the new lines.
-    restored = machine(
-        "manager2", engine, lambda line: CommandResult(0, "0" if line.endswith("wc -c") else log, "", 0.0)
-    )
-    return joining.swarm_works_with(cluster(restored, clock=Clock(1)), restored, machine("manager3"))
+
+    def read_log(command: str) -> CommandResult:
+        """Report an empty dockerd log to `wc -c`, so that `log` counts as new lines when it is read later."""
+        return CommandResult(0, "0" if command.endswith("wc -c") else log, "", 0.0)
+
+    manager = machine("manager2", engine, run=read_log)
+    return joining.swarm_works_with(cluster(manager, clock=Clock(1)), manager, new_manager=machine("manager3"))
 
 
 LEADER = ("manager2", "Leader")
 
 
 def test_join_fails_if_quorum_is_lost_after_the_newcomer_was_reachable() -> None:
-    """A leader lasted for another 13 s in docs/results/20261217T203510Z-docker-26.1.5-f3b262.json."""
+    """A real leader lasted 13 s after such a join: docs/results/20261217T203510Z-docker-26.1.5-f3b262.json."""
     is_working, evidence = check_join(node_list(LEADER, ("manager3", "Reachable")), DEADLINE_EXCEEDED, NO_LEADER)
     assert not is_working
     assert "won 0" in evidence
 
 
-@pytest.mark.parametrize("stale_entries", [[], [("manager3", "")], [("manager3", "Unreachable")]])
+@pytest.mark.parametrize(
+    "stale_entries",
+    [[], [("manager3", "")], [("manager3", "Unreachable")]],
+    ids=["no stale entry", "stale worker entry", "stale manager entry"],
+)
 def test_join_works_with_a_stable_leader_and_a_reachable_newcomer(stale_entries: list[tuple[str, str]]) -> None:
     is_working, evidence = check_join(node_list(LEADER, *stale_entries, ("manager3", "Reachable")))
     assert is_working
     assert evidence.endswith("manager3 ready reachable")
 
 
-@pytest.mark.parametrize("others", [[], [("manager3", "Unreachable")], [("manager1", "Reachable")]])
+@pytest.mark.parametrize(
+    "others",
+    [[], [("manager3", "Unreachable")], [("manager1", "Reachable")]],
+    ids=["not listed", "unreachable", "only another manager is reachable"],
+)
 def test_join_fails_if_the_newcomer_never_becomes_reachable(others: list[tuple[str, str]]) -> None:
     is_working, evidence = check_join(node_list(LEADER, *others))
     assert not is_working

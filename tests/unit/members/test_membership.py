@@ -15,8 +15,11 @@ HEALTHY = {"manager1": "ready reachable", "manager2": "ready reachable", "worker
 
 
 def member(name: str, state: str, reachability: str = "") -> dict[str, object]:
-    inspected: dict[str, object] = {"Description": {"Hostname": name}, "Status": {"State": state}}
-    return inspected | {"ManagerStatus": {"Reachability": reachability}} if reachability else inspected
+    """Return a node as `docker node inspect` prints it. Without a reachability, it is a worker."""
+    node: dict[str, object] = {"Description": {"Hostname": name}, "Status": {"State": state}}
+    if reachability:
+        node["ManagerStatus"] = {"Reachability": reachability}
+    return node
 
 
 @pytest.fixture
@@ -43,19 +46,17 @@ def test_every_member_is_inspected(cluster: Cluster, engine: FakeEngine) -> None
 
 
 @pytest.mark.parametrize(
-    "inspected",
+    ("state", "reachability"),
     [("down", "reachable"), ("ready", "unreachable"), ("ready", "")],
     ids=["state", "reachability", "a worker"],
 )
 def test_wrong_state_or_reachability_is_reported(
-    cluster: Cluster, engine: FakeEngine, inspected: tuple[str, str]
+    cluster: Cluster, engine: FakeEngine, state: str, reachability: str
 ) -> None:
     others = [member("worker1", "ready"), member("manager1", "ready", "reachable")]
-    engine.knows("node inspect", json.dumps([*others, member("manager2", *inspected)]))
-    with pytest.raises(
-        ConditionNotMet,
-        match=r"all nodes are healthy, according to node inspect .*" + f"manager2 {' '.join(inspected)}".strip(),
-    ):
+    engine.knows("node inspect", json.dumps([*others, member("manager2", state, reachability)]))
+    reported = f"manager2 {state} {reachability}".strip()
+    with pytest.raises(ConditionNotMet, match=f"all nodes are healthy, according to node inspect .*{reported}"):
         membership.wait_inspected_members(cluster, cluster.managers[0], "all nodes are healthy", HEALTHY)
 
 

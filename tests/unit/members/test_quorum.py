@@ -14,13 +14,13 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.replies import LEADERLESS_ERRORS, EngineSilent
 from swarmdrill._internal.members import quorum
 
-CannedReply = str | tuple[int, str]
+CannedReply = str | tuple[int, str]  # the output, or an exit status and an error
 NO_LEADER = (1, "Error response from daemon: rpc error: code = Unknown desc = The swarm does not have a leader.")
 DEADLINE_EXCEEDED = (
     1,
     "Error response from daemon: rpc error: code = DeadlineExceeded desc = context deadline exceeded",
 )
-NODE_LIST = "id1\n"
+NODE_LIST = "id1\n"  # a successful `docker node ls`
 
 
 def manager(name: str, *answers: CannedReply, log: str = "") -> Machine:
@@ -28,8 +28,12 @@ def manager(name: str, *answers: CannedReply, log: str = "") -> Machine:
     replies: Iterator[CannedReply] = chain(answers, repeat(answers[-1]))
     engine = FakeEngine(name)
     engine.knows("node ls", lambda _: next(replies))
-    # In its shell, `wc -c` reports an empty log at first, and any other command prints `log` as the new lines.
-    return machine(name, engine, lambda line: CommandResult(0, "0" if line.endswith("wc -c") else log, "", 0.0))
+
+    def read_log(command: str) -> CommandResult:
+        """Report an empty log to `wc -c`, so that `log` counts as new lines when it is read later."""
+        return CommandResult(0, "0" if command.endswith("wc -c") else log, "", 0.0)
+
+    return machine(name, engine, run=read_log)
 
 
 def verify_leaderless(*managers: Machine) -> str:
@@ -71,24 +75,26 @@ class TestStaysLeaderless:
 
     def test_engine_that_goes_silent_raises(self) -> None:
         with pytest.raises(EngineSilent):
+            # Without the daemon's prefix, this is the client's own timeout.
             verify_leaderless(manager("manager1", NO_LEADER, (1, "context deadline exceeded")))
 
 
 class TestCanManage:
     def test_true_once_the_manager_catches_up(self) -> None:
         recovering = manager("manager1", NO_LEADER, DEADLINE_EXCEEDED, NODE_LIST)
-        manages, _ = quorum.can_manage(cluster(clock=Clock(1)), recovering)
-        assert manages
+        can_manage, _ = quorum.can_manage(cluster(clock=Clock(1)), recovering)
+        assert can_manage
 
     def test_false_with_the_last_refusal(self) -> None:
-        manages, answer = quorum.can_manage(cluster(), manager("manager1", NO_LEADER))
-        assert not manages
+        can_manage, answer = quorum.can_manage(cluster(), manager("manager1", NO_LEADER))
+        assert not can_manage
         assert "does not have a leader" in answer
 
 
 def test_management_calls_include_reads_and_writes() -> None:
     engine = FakeEngine("manager1")
-    engine.fails(NO_LEADER[1])
-    replies = quorum.try_management_calls(machine("manager1", engine), "meanwhile")
+    _, no_leader_error = NO_LEADER
+    engine.fails(no_leader_error)
+    replies = quorum.try_management_calls(machine("manager1", engine), name="probe")
     assert all(reply.refused(*LEADERLESS_ERRORS) for reply in replies)
     assert [line.split()[0] for line in engine.lines] == ["node", "service", "swarm", "service", "network"]

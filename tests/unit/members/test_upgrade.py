@@ -34,12 +34,14 @@ class TestUpgradePaths:
             ("28.5.2", EngineChange("26.1.5", "28.5.2"), EngineChange("20.10.5", "28.5.2")),
             ("29.1.3", EngineChange("28.5.2", "29.1.3"), EngineChange("20.10.5", "29.1.3")),
         ],
+        ids=["oldest", "in between", "newest", "beyond the catalogue"],
     )
     def test_upgrade_and_downgrade_paths_include_the_given_version(
         self, version: str, to_newest: EngineChange, from_oldest: EngineChange
     ) -> None:
         """The built-in releases go from 20.10.5 to 28.5.2. A version beyond them becomes the target."""
-        assert (upgrade.upgrade_to_newest(version), upgrade.upgrade_from_oldest(version)) == (to_newest, from_oldest)
+        assert upgrade.upgrade_to_newest(version) == to_newest
+        assert upgrade.upgrade_from_oldest(version) == from_oldest
         assert upgrade.downgrade_from_newest(version) == EngineChange(to_newest.after, to_newest.before)
 
     @pytest.mark.parametrize("version", releases.builtin_releases())
@@ -54,26 +56,23 @@ class TestUpgradePaths:
 
 class TestUpgradeResult:
     @pytest.mark.parametrize(
-        ("leaderless", "problem", "stuck"),
+        ("leaderless_seconds", "problem", "stuck"),
         [(None, "", False), (39.9, "", False), (40.1, "", True), (None, "timed out", True)],
+        ids=["no election", "just within the limit", "just over the limit", "did not rejoin"],
     )
     def test_upgrade_is_stuck_after_an_error_or_too_long_without_a_leader(
-        self, leaderless: float | None, problem: str, stuck: bool
+        self, leaderless_seconds: float | None, problem: str, stuck: bool
     ) -> None:
-        # The upgrade took 60 s, and at most 40 s without a leader are allowed.
-        assert ManagerUpgrade("manager1", 60, leaderless, problem).is_stuck(40) is stuck
+        result = ManagerUpgrade("manager1", seconds=60, leaderless_seconds=leaderless_seconds, problem=problem)
+        assert result.is_stuck(max_leaderless_seconds=40) is stuck
 
     def test_description_has_duration_election_and_error(self) -> None:
-        assert ManagerUpgrade("manager1", 7.32, None, "").describe() == "manager1 is back after 7.3 s, no election"
-        assert (
-            ManagerUpgrade("manager1", 21, 14, "").describe()
-            == "manager1 is back after 21.0 s, new leader after 14.0 s"
-        )
-        assert (
-            ManagerUpgrade("manager1", 90, None, "silent")
-            .describe()
-            .endswith("not back after 90.0 s, no election: silent")
-        )
+        without_election = ManagerUpgrade("manager1", seconds=7.32, leaderless_seconds=None, problem="")
+        assert without_election.describe() == "manager1 is back after 7.3 s, no election"
+        with_election = ManagerUpgrade("manager1", seconds=21, leaderless_seconds=14, problem="")
+        assert with_election.describe() == "manager1 is back after 21.0 s, new leader after 14.0 s"
+        failed = ManagerUpgrade("manager1", seconds=90, leaderless_seconds=None, problem="silent")
+        assert failed.describe().endswith("not back after 90.0 s, no election: silent")
 
 
 @dataclass
@@ -119,7 +118,18 @@ def fake_cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeCluster
     lab = Lab(tmp_path / "run-1")
     lab.directory.mkdir()
     nodes = tuple(Node(f"manager{i}", "manager", f"10.213.7.1{i}") for i in (1, 2, 3))
-    lab.store(Plan("x", "docker", "26.1.5", "n", "10.213.7.0/24", False, 1.0, {"image": "node:26.1.5"}, nodes))
+    plan = Plan(
+        id="x",
+        provider="docker",
+        engine="26.1.5",
+        network="n",
+        subnet="10.213.7.0/24",
+        registry=False,
+        pace=1.0,
+        machine={"image": "node:26.1.5"},
+        nodes=nodes,
+    )
+    lab.store(plan)
     cluster = FakeCluster(lab)
 
     def recreate(lab: Lab, machines: Sequence[str], clock: Clock) -> None:
@@ -148,7 +158,7 @@ class TestEngineChange:
     def test_wrong_version_after_the_change_is_a_lab_failure(self, fake_cluster: FakeCluster) -> None:
         with pytest.raises(LabBroken, match=r"Docker 26\.1\.5, not 28\.5\.2"):
             upgrade.change_engine(
-                cast(Cluster, fake_cluster), [cast(Machine, FakeMachine("manager2", "26.1.5"))], "28.5.2"
+                cast(Cluster, fake_cluster), [cast(Machine, FakeMachine("manager2", engine="26.1.5"))], "28.5.2"
             )
 
     def test_failed_image_build_is_a_lab_failure_and_changes_nothing(
@@ -164,6 +174,7 @@ class TestEngineChange:
         assert fake_cluster.lab.other_engines == ()
 
 
+# A node has joined the ingress network once the network lists this sandbox among its containers.
 SANDBOX = {"ingress-sbox": {"Name": "ingress-endpoint"}}
 
 
@@ -177,6 +188,7 @@ class TestIngress:
             ({"Id": "n2", "Containers": SANDBOX}, False, "network n2 (joined"),
             (None, False, "No such network: ingress"),
         ],
+        ids=["joined", "no sandbox", "no containers", "another network id", "no network"],
     )
     def test_ingress_is_joined_only_with_the_right_id_and_a_sandbox(
         self, network: dict[str, object] | None, is_joined: bool, expected: str
@@ -185,6 +197,6 @@ class TestIngress:
         missing = (1, "Error: No such network: ingress")
         engine.knows("network inspect ingress", json.dumps(network) if network else missing)
         manager = fake.machine("manager1", engine)
-        result, text = workload_network.wait_for_ingress_join(fake.cluster(manager), manager, "n1")
-        assert result is is_joined
-        assert expected in text
+        has_joined, description = workload_network.wait_for_ingress_join(fake.cluster(manager), manager, "n1")
+        assert has_joined is is_joined
+        assert expected in description

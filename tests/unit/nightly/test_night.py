@@ -24,68 +24,75 @@ from swarmdrill._internal.reports.results.json_schema import serialize_schema
 from swarmdrill._internal.reports.results.records import HostRecord
 
 REPORT = "reports/junit/step.xml"
-CASE = {"passed": '<testcase name="a"/>', "failed": '<testcase name="b"><failure message="m"/></testcase>',
-        "broken": '<testcase name="c"><error message="m"/></testcase>',
-        "skipped": '<testcase name="d"><skipped message="m"/></testcase>'}  # fmt: skip
+JUNIT_CASES = {
+    "passed": '<testcase name="a"/>',
+    "failed": '<testcase name="b"><failure message="m"/></testcase>',
+    "broken": '<testcase name="c"><error message="m"/></testcase>',
+    "skipped": '<testcase name="d"><skipped message="m"/></testcase>',
+}
 SETUP_OUTPUT = """missing: libvirtd, which is this host's libvirt (not found)
 libvirtd cannot be had here: no root
 make: *** [Makefile:39: setup] Error 2
 """
 HOST = HostRecord(system="Debian 12", cores=2, memory_gib=24.0, kernel="6.1", engine="20.10.24")
-NEW_RECORD = NightlyRun("20261125T090000Z-abcdef0", "abcdef0" * 5 + "abcde", HOST, "emulated (no vmx or svm)")
+NEW_RECORD = NightlyRun(
+    id="20261125T090000Z-abcdef0", commit="abcdef0" * 5 + "abcde", host=HOST, machines="emulated (no vmx or svm)"
+)
 
 
 def step(needs: Literal["docker", "libvirt"] = "docker", name: str = "step") -> Step:
-    return Step("a step", [name], REPORT, needs, minutes=1)
+    """Return a step whose command is `name`, and which needs this provider."""
+    return Step(title="a step", command=[name], report=REPORT, needs=needs, minutes=1)
 
 
 class FakeHost:
-    """Fakes the steps' commands. Each writes a report with `cases` and exits with `status`.
-
-    If `cases` is None, no report is written. A `status` of None is a timeout. `make setup` fails for the providers in
-    `without`. `asked` records the commands.
-    """
+    """Fakes the steps' commands and `make setup`. Tests change the attributes to choose the outcome."""
 
     def __init__(self, root: Path) -> None:
-        self.root, self.asked = root, []  # type: ignore[var-annotated]
-        self.cases: list[str] | None = ["passed", "passed", "skipped"]
-        self.status: int | None = 0
-        self.without: tuple[str, ...] = ()
+        self.root = root
+        self.commands: list[list[str]] = []
+        self.cases: list[str] | None = ["passed", "passed", "skipped"]  # in each step's report; None writes no report
+        self.exit_status: int | None = 0  # of each step; None is a timeout
+        self.missing_providers: tuple[str, ...] = ()  # `make setup` fails for these
 
     def run(self, command: list[str], root: Path, log: Path, seconds: float) -> int | None:
-        self.asked.append(command)
+        self.commands.append(command)
         log.parent.mkdir(parents=True, exist_ok=True)
         if command[:2] == ["make", "setup"]:
-            provider = command[2].partition("=")[2]
+            provider = command[2].removeprefix("PROVIDER=")
             log.write_text(SETUP_OUTPUT, encoding="utf-8")
-            return 2 if provider in self.without else 0
+            return 2 if provider in self.missing_providers else 0
         if self.cases is not None:
             (root / REPORT).parent.mkdir(parents=True, exist_ok=True)
-            text = "".join(CASE[case] for case in self.cases)
+            text = "".join(JUNIT_CASES[case] for case in self.cases)
             (root / REPORT).write_text(f"<testsuites><testsuite>{text}</testsuite></testsuites>")
-        return self.status
+        return self.exit_status
 
 
 @pytest.fixture
 def host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeHost:
-    made = FakeHost(tmp_path)
-    monkeypatch.setattr(runner, "run_logged", made.run)
-    return made
+    fake_host = FakeHost(tmp_path)
+    monkeypatch.setattr(runner, "run_logged", fake_host.run)
+    return fake_host
 
 
 def run_night(host: FakeHost, **steps: Step) -> NightlyRun:
+    """Run the steps, which are named by their keywords, or else one default step. Progress is not saved."""
     return runner.run_steps(NEW_RECORD, steps or {"step": step()}, lambda so_far: None, host.root)
 
 
 def test_step_with_passed_tests_succeeds(host: FakeHost) -> None:
     night = run_night(host)
-    # `Counts` has the passed, failed and skipped tests.
-    assert [(each.status, each.reason, each.found) for each in night.steps] == [("as expected", "", Counts(2, 0, 1))]
-    assert (night.has_failed, night.is_complete) == (False, True)
+    (result,) = night.steps
+    assert result.status == "as expected"
+    assert result.reason == ""
+    assert result.found == Counts(passed=2, failed=0, skipped=1)
+    assert not night.has_failed
+    assert night.is_complete
 
 
 @pytest.mark.parametrize(
-    ("cases", "status", "reason"),
+    ("cases", "exit_status", "reason"),
     [
         (["skipped"], 0, "no test ran"),
         (["passed", "failed", "skipped"], 1, "exit status 1; 1 passed, 1 failed, 1 skipped"),
@@ -95,11 +102,21 @@ def test_step_with_passed_tests_succeeds(host: FakeHost) -> None:
         ([], 0, "no test ran"),
         (None, 0, f"no report in {REPORT}"),
     ],
+    ids=[
+        "only skipped tests",
+        "failed test",
+        "test error",
+        "nonzero exit status",
+        "timeout",
+        "empty report",
+        "no report",
+    ],
 )
 def test_step_fails_if_it_errors_hangs_or_runs_no_test(
-    host: FakeHost, cases: list[str] | None, status: int | None, reason: str
+    host: FakeHost, cases: list[str] | None, exit_status: int | None, reason: str
 ) -> None:
-    host.cases, host.status = cases, status
+    host.cases = cases
+    host.exit_status = exit_status
     night = run_night(host)
     assert night.steps[0].status == "red"
     assert night.steps[0].reason.startswith(reason)
@@ -113,16 +130,17 @@ def test_the_report_of_an_earlier_run_is_not_counted(host: FakeHost) -> None:
 
 
 def test_unsupported_steps_report_setups_error_and_others_still_run(host: FakeHost) -> None:
-    host.without = ("libvirt",)
+    host.missing_providers = ("libvirt",)
     night = run_night(host, vm=step("libvirt", name="vm"), other=step("libvirt", name="other"), containers=step())
     assert [each.status for each in night.steps] == ["not possible", "not possible", "as expected"]
     assert night.steps[0].reason == "`make setup PROVIDER=libvirt`: libvirtd cannot be had here: no root"
-    assert (night.has_failed, night.is_complete) == (False, False)
-    assert [command[-1] for command in host.asked] == ["PROVIDER=libvirt", "PROVIDER=docker", "step"]
+    assert not night.has_failed
+    assert not night.is_complete
+    assert [command[-1] for command in host.commands] == ["PROVIDER=libvirt", "PROVIDER=docker", "step"]
 
 
 def test_failed_step_does_not_stop_the_run(host: FakeHost) -> None:
-    host.status = 1
+    host.exit_status = 1
     night = run_night(host, one=step(name="one"), two=step(name="two"))
     assert [each.status for each in night.steps] == ["red", "red"]
 
@@ -130,21 +148,24 @@ def test_failed_step_does_not_stop_the_run(host: FakeHost) -> None:
 def test_interrupted_run_has_a_record(host: FakeHost, tmp_path: Path) -> None:
     """The record distinguishes the interrupted step from those that never started."""
 
-    def cut_off(so_far: NightlyRun) -> None:
-        record.write(so_far, tmp_path / "kept")
+    def save_and_interrupt_step_two(so_far: NightlyRun) -> None:
+        """Save the progress. A running step is recorded as "cut off" until it has a result."""
+        record.write(so_far, tmp_path / "records")
         if so_far.steps[1].status == "cut off":
             raise KeyboardInterrupt
 
     with pytest.raises(KeyboardInterrupt):
-        runner.run_steps(NEW_RECORD, {"one": step(), "two": step(), "three": step()}, cut_off, host.root)
-    (kept,) = record.read_all(tmp_path / "kept")
-    assert [each.status for each in kept.steps] == ["as expected", "cut off", "not run"]
-    assert [each.reason for each in kept.steps[1:]] == ["the night ended while it ran", "the night ended before it"]
-    assert kept.has_failed
+        runner.run_steps(
+            NEW_RECORD, {"one": step(), "two": step(), "three": step()}, save_and_interrupt_step_two, host.root
+        )
+    (saved,) = record.read_all(tmp_path / "records")
+    assert [each.status for each in saved.steps] == ["as expected", "cut off", "not run"]
+    assert [each.reason for each in saved.steps[1:]] == ["the night ended while it ran", "the night ended before it"]
+    assert saved.has_failed
 
 
 def test_written_record_matches_the_schema(host: FakeHost, tmp_path: Path) -> None:
-    host.without = ("libvirt",)
+    host.missing_providers = ("libvirt",)
     path = record.write(run_night(host, vm=step("libvirt"), containers=step()), tmp_path)
     stored = json.loads(path.read_text(encoding="utf-8"))
     schema = json.loads(record.SCHEMA_FILE.read_text(encoding="utf-8"))
@@ -184,23 +205,30 @@ class TestProfile:
 
     def test_the_scenarios_named_for_virtual_machines_exist(self) -> None:
         steps = profile.steps()
-        named = {word.rpartition("=")[2] for word in steps["vm-scenarios"].command[-1].split()} - {""}
+        words = steps["vm-scenarios"].command[-1].split()
+        # The last argument is `ARGS=--scenario=ID --scenario=ID ...`.
+        scenario_ids = {word.rpartition("=")[2] for word in words} - {""}
         catalogue = (ROOT / "tests/unit/scenarios/catalogue.txt").read_text(encoding="utf-8").splitlines()
-        assert set() < named <= {item.split("[")[0] for item in catalogue}
+        ids_without_parameters = {item.split("[")[0] for item in catalogue}
+        assert scenario_ids
+        assert scenario_ids <= ids_without_parameters
 
     @pytest.mark.parametrize(
-        ("change", "words"),
+        ("original", "replacement", "error"),
         [
-            (("minutes = 90", "minutes = 0"), "catalogue.minutes"),
-            (("minutes = 90", "hours = 1"), "catalogue"),
-            (('needs = "docker"', 'needs = "podman"'), "catalogue.needs"),
-            (('title = "the whole', "title = the whole"), "profile.toml"),
+            ("minutes = 90", "minutes = 0", "catalogue.minutes"),
+            ("minutes = 90", "hours = 1", "catalogue"),
+            ('needs = "docker"', 'needs = "podman"', "catalogue.needs"),
+            ('title = "the whole', "title = the whole", "profile.toml"),
         ],
+        ids=["zero minutes", "unknown field", "unknown provider", "invalid TOML"],
     )
-    def test_invalid_profile_is_a_usage_problem(self, tmp_path: Path, change: tuple[str, str], words: str) -> None:
-        text = profile.PROFILE.read_text(encoding="utf-8").replace(*change)
+    def test_invalid_profile_is_a_usage_problem(
+        self, tmp_path: Path, original: str, replacement: str, error: str
+    ) -> None:
+        text = profile.PROFILE.read_text(encoding="utf-8").replace(original, replacement)
         (tmp_path / "profile.toml").write_text(text, encoding="utf-8")
-        with pytest.raises(UsageProblem, match=words):
+        with pytest.raises(UsageProblem, match=error):
             profile.steps(tmp_path / "profile.toml")
 
 
@@ -209,20 +237,21 @@ class TestPage:
 
     def test_page_starts_with_each_steps_latest_result(self, host: FakeHost) -> None:
         """If the newest run was interrupted before a step, the result comes from an older run."""
-        old = run_night(host, unit=step(), lab=step())
-        host.status = 1
-        newest = dataclasses.replace(run_night(host, unit=step()), id="20261126T090000Z-abcdef0")
-        cut_off = dataclasses.replace(
-            newest, id="20261127T090000Z-abcdef0", steps=(runner.pending_result("unit", step()),)
+        passed = run_night(host, unit=step(), lab=step())
+        host.exit_status = 1
+        failed = dataclasses.replace(run_night(host, unit=step()), id="20261126T090000Z-abcdef0")
+        interrupted = dataclasses.replace(
+            failed, id="20261127T090000Z-abcdef0", steps=(runner.pending_result("unit", step()),)
         )
-        text = page.render([cut_off, newest, old]).partition("\n## ")[0]
+        text = page.render([interrupted, failed, passed]).partition("\n## ")[0]
         titles = {name: each.title for name, each in profile.steps().items()}
-        assert f"| {titles['unit']} | [2026-11-26, abcdef0](nightly/{newest.id}.json) | red |" in text
-        assert f"| {titles['lab']} | [2026-11-25, abcdef0](nightly/{old.id}.json) | as expected |" in text
+        assert f"| {titles['unit']} | [2026-11-26, abcdef0](nightly/{failed.id}.json) | red |" in text
+        assert f"| {titles['lab']} | [2026-11-25, abcdef0](nightly/{passed.id}.json) | as expected |" in text
         assert f"| {titles['catalogue']} | never |  |" in text
 
     def test_page_shows_why_steps_failed_or_were_unsupported(self, host: FakeHost) -> None:
-        host.without, host.status = ("libvirt",), 1
+        host.missing_providers = ("libvirt",)
+        host.exit_status = 1
         text = page.render([run_night(host, vm=step("libvirt"), one=step())])
         assert "## 2026-11-25, abcdef0" in text
         assert "| a step | not possible | no report | 0 s | `make setup" in text
@@ -231,9 +260,9 @@ class TestPage:
 
 def test_a_step_of_a_background_job_can_be_interrupted(tmp_path: Path) -> None:
     """A shell starts background jobs with SIGINT ignored. The step must not inherit that."""
-    ignores = "import signal, sys; sys.exit(signal.getsignal(signal.SIGINT) is signal.SIG_IGN)"
-    before = signal.signal(signal.SIGINT, signal.SIG_IGN)
+    fail_if_sigint_is_ignored = "import signal, sys; sys.exit(signal.getsignal(signal.SIGINT) is signal.SIG_IGN)"
+    previous_handler = signal.signal(signal.SIGINT, signal.SIG_IGN)
     try:
-        assert runner.run_logged([sys.executable, "-c", ignores], tmp_path, tmp_path / "log", 60) == 0
+        assert runner.run_logged([sys.executable, "-c", fail_if_sigint_is_ignored], tmp_path, tmp_path / "log", 60) == 0
     finally:
-        signal.signal(signal.SIGINT, before)
+        signal.signal(signal.SIGINT, previous_handler)

@@ -1,6 +1,6 @@
 """Operate a swarm with autolock, whose managers need the unlock key after each start, and inspect its keys.
 
-A "scaled" time is longer on a slow host.
+A "scaled" time is longer on a slow host. `engine.typed(LINE)` runs `docker LINE` in the machine's shell.
 """
 
 from base64 import b64decode, b64encode
@@ -19,9 +19,8 @@ from swarmdrill._internal.observe.engine_state import swarm_state
 
 LOCKED_SECONDS = 60
 KEY_REFUSED_SECONDS = 20
-# A well-formed key (SWMKEY-1- and 32 bytes in unpadded base64) that unlocks no swarm.
 KEY_PREFIX = "SWMKEY-1-"
-WRONG_KEY = KEY_PREFIX + "A" * 43
+WRONG_KEY = KEY_PREFIX + "A" * 43  # well-formed (32 bytes in unpadded base64), but it unlocks no swarm
 # One read of each kind of managed object, and one write.
 MANAGEMENT_COMMANDS = (
     "node ls",
@@ -63,7 +62,7 @@ def request_unlock_key(machine: Machine) -> Reply:
 
 
 def wait_key_refused(cluster: Cluster, machine: Machine) -> Message:
-    """Wait until a leaderless manager refuses the key and keeps refusing for 20 s (scaled); return the last refusal.
+    """Wait until a leaderless manager has refused to print the unlock key for 20 s (scaled); return its refusal.
 
     A single refusal could be just a slow answer. Raises ConditionNotMet if the key is returned.
     """
@@ -96,7 +95,8 @@ def unlock(machine: Machine, key: str) -> Reply:
 
 def unlock_managers(cluster: Cluster, key: str, machines: Sequence[Machine]) -> None:
     """Unlock the managers among the restarted `machines` in parallel. Raises EngineRefused if one rejects the key."""
-    if managers := [machine for machine in machines if machine in cluster.managers]:
+    managers = [machine for machine in machines if machine in cluster.managers]
+    if managers:
         wait_locked(cluster, managers)
         cluster.on_each(lambda machine: unlock(machine, key).or_raise(), managers)
 
@@ -156,6 +156,7 @@ def files_containing_key(machine: Machine, directory: str, unlock_key: str) -> t
 def key_encodings(unlock_key: str) -> tuple[str, ...]:
     """Return the key's 32 bytes in base64 at all three alignments, to find it inside text such as PEM headers."""
     raw = b64decode(unlock_key.removeprefix(KEY_PREFIX) + "=")
-    # Drop the characters at both ends, which also encode bits of the neighbouring bytes.
-    start_by_preceding_bytes = {0: 0, 1: 2, 2: 3}
-    return tuple(b64encode(bytes(count) + raw).decode()[start:-4] for count, start in start_by_preceding_bytes.items())
+    # Drop the characters at both ends that also encode bits of the neighbouring bytes: the last four, and the first
+    # 0, 2 or 3, depending on whether 0, 1 or 2 bytes precede the key in its 3-byte base64 group.
+    encodings = [b64encode(bytes(preceding_bytes) + raw).decode() for preceding_bytes in (0, 1, 2)]
+    return tuple(text[start:-4] for text, start in zip(encodings, (0, 2, 3), strict=True))

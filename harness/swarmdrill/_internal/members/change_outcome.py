@@ -10,10 +10,10 @@ from swarmdrill._internal.members.quorum import verify_leaderless
 
 
 def has_change_failed(cluster: Cluster, reply: Reply, via_manager: Machine, *, swarm_works: bool) -> bool | None:
-    """Return whether a promotion or a join failed, judging by the swarm's state afterwards.
+    """Return whether a promotion or a join broke the swarm. `reply` is the reply to that command.
 
-    Return False if the swarm works. For a broken swarm, return True if `reply` reports success or there is still no
-    leader. Otherwise return None, because Docker may never have executed the command.
+    Return False if the swarm works afterwards. Otherwise return True if the command succeeded or the swarm has no
+    leader, and None (unknown) if neither holds, because Docker may never have executed the command.
 
     `via_manager` is a manager from before the change. Raises LabBroken if it is unknown whether there is a leader.
     """

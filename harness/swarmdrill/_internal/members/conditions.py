@@ -56,11 +56,11 @@ def poll_inspected_members(via_manager: Machine, expected: Sequence[str]) -> Ans
 
 
 def poll_reachable(via_manager: Machine, member: Machine) -> Answer[Message]:
-    return _check_entry(via_manager, member, lambda node: node.reachability == "reachable")
+    return _poll_node_entry(via_manager, member, lambda node: node.reachability == "reachable")
 
 
 def poll_down(via_manager: Machine, member: Machine) -> Answer[Message]:
-    return _check_entry(via_manager, member, lambda node: node.state == "down")
+    return _poll_node_entry(via_manager, member, lambda node: node.state == "down")
 
 
 def _describe_status(node: NodeView) -> Message:
@@ -70,8 +70,7 @@ def _describe_status(node: NodeView) -> Message:
     return message("{member} is {state}", member=name, state=state)
 
 
-def _check_entry(via_manager: Machine, member: Machine, predicate: Callable[[NodeView], bool]) -> Answer[Message]:
-    """Check the member's entry in the manager's node list with `predicate`."""
+def _poll_node_entry(via_manager: Machine, member: Machine, predicate: Callable[[NodeView], bool]) -> Answer[Message]:
     view = read_manager_view(via_manager.engine)
     node = next((node for node in view.nodes if node.hostname == member.name), None)
     if node:
@@ -91,7 +90,7 @@ def poll_worker_role(via_manager: Machine, member: Machine) -> Answer[None]:
     """Check that the member is a worker according to the manager, its own engine and its certificate, in that order."""
     view = read_manager_view(via_manager.engine)
     node = next((node for node in view.nodes if node.hostname == member.name), None)
-    if node is None or node.reachability:
+    if node is None or node.reachability:  # only managers have a reachability
         return NotYet(view.describe())
     why = message("check whether the node is still a manager")
     reply = member.engine.typed("info --format '{{.Swarm.ControlAvailable}}'", why=why)
@@ -107,9 +106,10 @@ def poll_known_manager(member: Machine, manager: str) -> Answer[Message]:
     """Check that the only manager known to the member is `manager`, given as `address:port`."""
     why = message("list the managers known to the node")
     reply = member.engine.typed("info --format '{{json .Swarm.RemoteManagers}}'", why=why)
-    addresses = [str(entry["Addr"]) for entry in json.loads(reply.text) or []] if reply.done else []
-    known = addresses or message("no address")
-    summary = message("manager addresses known to {member}: {addresses:,}", member=member, addresses=known)
+    remote_managers = json.loads(reply.text) if reply.done else None  # Docker prints null if it knows none
+    addresses = [str(entry["Addr"]) for entry in remote_managers or []]
+    shown = addresses or message("no address")
+    summary = message("manager addresses known to {member}: {addresses:,}", member=member, addresses=shown)
     return done_if(summary, holds=addresses == [manager])
 
 
@@ -124,8 +124,6 @@ def poll_reply(call: Callable[[], Reply], predicate: Callable[[Reply], bool]) ->
 
 @dataclass(frozen=True)
 class ElectionCounts:
-    """The numbers of elections that some managers started and won in a period."""
-
     managers: tuple[str, ...]
     started: int
     won: int
@@ -140,10 +138,10 @@ class ElectionCounts:
 
 
 def count_elections(mark: LogMark) -> ElectionCounts:
-    """Count the elections in the dockerd logs since `mark` (etcd raft: "is starting a new election")."""
+    """Count the elections that etcd's raft library has logged since `mark`, a saved position in the dockerd logs."""
     logs = mark.since().values()
     return ElectionCounts(
-        tuple(machine.name for machine in mark.machines),
+        managers=tuple(machine.name for machine in mark.machines),
         started=sum(log.count("is starting a new election") for log in logs),
         won=sum(log.count("became leader") for log in logs),
     )
@@ -156,9 +154,9 @@ def list_members(machine: Machine) -> Reply:
 
 def poll_leaderless(cluster: Cluster, machines: Sequence[Machine]) -> Answer[Message]:
     """Check that all `machines` refuse management commands because they have no leader."""
-    results = cluster.on_each(list_members, machines).values()
-    summary = join_messages(reply.describe() for reply in results)
-    return done_if(summary, holds=all(reply.refused(*LEADERLESS_ERRORS) for reply in results))
+    replies = cluster.on_each(list_members, machines).values()
+    summary = join_messages(reply.describe() for reply in replies)
+    return done_if(summary, holds=all(reply.refused(*LEADERLESS_ERRORS) for reply in replies))
 
 
 def poll_new_leader(via_manager: Machine, former_leader: Machine) -> Answer[Message]:

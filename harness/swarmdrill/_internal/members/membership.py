@@ -1,7 +1,8 @@
 """Change swarm membership (join, leave, promote, demote, remove), and wait for the changes to take effect.
 
 `via_manager` and `through` are the manager that is asked. The `wait_` functions raise ConditionNotMet after 90 s
-(scaled), unless they state another timeout. A "scaled" timeout is longer on a slow host.
+(scaled), unless they state another timeout. A "scaled" timeout is longer on a slow host. `engine.typed(LINE)` runs
+`docker LINE` in the machine's shell.
 """
 
 from dataclasses import dataclass, field
@@ -94,8 +95,9 @@ def join_command(via_manager: Machine) -> JoinCommand:
     reply = via_manager.engine.typed("swarm join-token worker", why=message("read the join command for workers"))
     lines = [line.strip() for line in reply.text.splitlines()]
     if not reply.done or not lines:
-        return JoinCommand("", reply.text)
-    return JoinCommand(host_of(lines[-1].split()[-1]), lines[-1])
+        return JoinCommand(address="", command_line=reply.text)
+    endpoint = lines[-1].split()[-1]  # the last line is `docker swarm join --token TOKEN ADDRESS:PORT`
+    return JoinCommand(address=host_of(endpoint), command_line=lines[-1])
 
 
 def wait_knows_manager(cluster: Cluster, member: Machine, manager: str) -> Message:
@@ -164,7 +166,6 @@ def wait_new_leader(cluster: Cluster, via_manager: Machine, former_leader: Machi
 
 
 def wait_down(cluster: Cluster, via_manager: Machine, member: Machine) -> Message:
-    """Wait until a member is listed as down, and return its status."""
     what = message("{member} is down", member=member)
     return cluster.wait(what, partial(conditions.poll_down, via_manager, member), seconds=READY_SECONDS)
 

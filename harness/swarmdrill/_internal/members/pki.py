@@ -47,9 +47,9 @@ def read_cert_lifetime(machine: Machine) -> timedelta:
 
 def set_cert_lifetime(machine: Machine, lifetime: timedelta) -> Reply:
     """Set the lifetime of future certificates, rounded to whole minutes, with `docker swarm update --cert-expiry`."""
-    hours, minutes = divmod(round(lifetime.total_seconds() / 60), 60)
-    text = f"{hours}h" if not minutes else f"{60 * hours + minutes}m"
-    return machine.engine.typed(f"swarm update --cert-expiry {text}")
+    minutes = round(lifetime.total_seconds() / 60)
+    duration = f"{minutes // 60}h" if minutes % 60 == 0 else f"{minutes}m"
+    return machine.engine.typed(f"swarm update --cert-expiry {duration}")
 
 
 def rotate_root_ca(machine: Machine) -> None:

@@ -1,6 +1,6 @@
 """Detect the loss and the return of quorum, and test what the remaining managers can still do.
 
-A "scaled" time is longer on a slow host.
+A "scaled" time is longer on a slow host. `engine.typed(LINE)` runs `docker LINE` in the machine's shell.
 """
 
 from collections.abc import Callable, Sequence
@@ -41,16 +41,16 @@ def verify_leaderless(cluster: Cluster, machines: Sequence[Machine]) -> Message:
     once, all are polled for 40 s (scaled), long enough for two elections to fail. Raises ConditionNotMet if one accepts
     a command or wins, and LabBroken if none started an election: a leader may be too slow to answer.
     """
-    mark = cluster.mark(machines)
+    log_mark = cluster.mark(machines)
     cluster.on_each(partial(wait_leaderless, cluster), machines)
     what = message("{machines:,} have no leader", machines=machines)
     refusals = cluster.stays(what, partial(conditions.poll_leaderless, cluster, machines), seconds=LEADERLESS_SECONDS)
-    counts = conditions.count_elections(mark)
-    if counts.won:
-        raise ConditionNotMet(counts.describe())
-    if not counts.started:
-        raise LabBroken(message("cannot determine whether there is a leader: {stood}", stood=counts.describe()))
-    return message("{seen}; {stood}", seen=refusals, stood=counts.describe())
+    elections = conditions.count_elections(log_mark)
+    if elections.won:
+        raise ConditionNotMet(elections.describe())
+    if not elections.started:
+        raise LabBroken(message("cannot determine whether there is a leader: {stood}", stood=elections.describe()))
+    return message("{seen}; {stood}", seen=refusals, stood=elections.describe())
 
 
 def verify_no_other_leader(cluster: Cluster, leader: Machine, machines: Sequence[Machine]) -> Message:

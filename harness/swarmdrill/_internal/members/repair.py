@@ -24,7 +24,7 @@ def request_new_cluster(
 ) -> Reply:
     """Run `docker swarm init --force-new-cluster` on one manager, without waiting for a leader.
 
-    It advertises `address`, by default its own. `port` is for other managers, `data_path_port` for overlay traffic.
+    It advertises `address`, or else the machine's own. Managers use `port`, and overlay traffic `data_path_port`.
     """
     advertised = address or machine.address
     parts = ["swarm init --force-new-cluster"]
@@ -67,8 +67,8 @@ def restart_outside_swarm(machine: Machine) -> None:
     """
     with trace.step("{machine} forgets its swarm membership", machine=machine):
         machine.stop_docker()
-        file = f"{machine.swarm_dir()}/docker-state.json"
-        machine.run(f"mv {file} {file}.aside", why=message("clear the node's swarm membership"))
+        state_file = f"{machine.swarm_dir()}/docker-state.json"
+        machine.run(f"mv {state_file} {state_file}.aside", why=message("clear the node's swarm membership"))
         machine.start_docker()
 
 
@@ -82,20 +82,19 @@ def rejoin(leader: Machine, machines: Sequence[Machine]) -> None:
         stale_ids = [node.id for node in membership.read_members(leader) if node.hostname != leader.name]
         for machine in machines:
             why = message("check whether the node is in a swarm")
-            state_check = machine.run(f"test -e {machine.swarm_dir()}/docker-state.json", why=why, check=False)
-            if state_check.exit_status == 0:
+            in_swarm_check = machine.run(f"test -e {machine.swarm_dir()}/docker-state.json", why=why, check=False)
+            if in_swarm_check.exit_status == 0:
                 membership.leave(machine).or_raise()
         token = membership.read_join_tokens(leader).manager
-        for machine in machines:
-            # Join one machine at a time.
+        for machine in machines:  # one at a time
             what = message("{machine} is a member again", machine=machine)
-            leader.engine.wait(what, partial(_join_and_check, leader, machine, token, stale_ids), seconds=READY_SECONDS)
+            leader.engine.wait(what, partial(_try_join, leader, machine, token, stale_ids), seconds=READY_SECONDS)
         for node_id in stale_ids:
             leader.engine.typed(f"node demote {node_id}", why=message("demote the former manager"))
             membership.remove(node_id, through=leader, force=True).or_raise()
 
 
-def _join_and_check(leader: Machine, machine: Machine, token: str, stale_ids: list[str]) -> Answer[Message]:
+def _try_join(leader: Machine, machine: Machine, token: str, stale_ids: list[str]) -> Answer[Message]:
     """Join the machine if it is in no swarm, and check that a new entry (not in `stale_ids`) lists it as reachable.
 
     A slow join times out after 20 s but continues in the background. A node that did not answer the leader within 5 s
@@ -106,7 +105,7 @@ def _join_and_check(leader: Machine, machine: Machine, token: str, stale_ids: li
         membership.leave(machine)
         # An entry has no name until its node has registered.
         leftovers = [node for node in read_manager_view(leader.engine).nodes if node.hostname in (machine.name, "")]
-        stale_ids += [node.id for node in leftovers if node.id not in stale_ids]
+        stale_ids.extend([node.id for node in leftovers if node.id not in stale_ids])  # the caller removes them
     if state in ("inactive", "error"):
         reply = membership.join_with_token(machine, token, leader)
         if not reply.refused(JOIN_TIMEOUT_ERROR, JOIN_UNANSWERED_ERROR):

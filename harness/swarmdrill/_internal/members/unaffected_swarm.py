@@ -22,15 +22,16 @@ class ManagersSnapshot:
 
     cluster: Cluster
     machines: tuple[Machine, ...]
-    addresses: Mapping[str, str]
-    containers: Mapping[str, frozenset[str]]
+    addresses: Mapping[str, str]  # by machine name
+    containers: Mapping[str, frozenset[str]]  # container ids by machine name
     log_mark: LogMark
 
     @classmethod
     def capture(cls, cluster: Cluster, machines: tuple[Machine, ...]) -> "ManagersSnapshot":
         """Take a snapshot of `machines`, which are all managers of one swarm. Raises DaemonError if one fails."""
         addresses = cluster.on_each(membership.advertised_address, machines)
-        return cls(cluster, machines, addresses, cluster.on_each(_containers, machines), cluster.mark(machines))
+        containers = cluster.on_each(_running_container_ids, machines)
+        return cls(cluster, machines, addresses, containers, log_mark=cluster.mark(machines))
 
     def disturbances(self) -> tuple[Message, ...]:
         """Describe the changed addresses, stopped containers and elections since the snapshot."""
@@ -38,16 +39,17 @@ class ManagersSnapshot:
         for name, address in self.cluster.on_each(membership.advertised_address, self.machines).items():
             if address != self.addresses[name]:
                 changes.append(message("{machine} is listed at {address}", machine=name, address=address))
-        for name, running in self.cluster.on_each(_containers, self.machines).items():
-            if gone := self.containers[name] - running:
+        for name, running in self.cluster.on_each(_running_container_ids, self.machines).items():
+            gone = self.containers[name] - running
+            if gone:
                 changes.append(message("{machine} has stopped {number} containers", machine=name, number=len(gone)))
-        counts = count_elections(self.log_mark)
-        if counts.started:
-            changes.append(counts.describe())
+        elections = count_elections(self.log_mark)
+        if elections.started:
+            changes.append(elections.describe())
         return tuple(changes)
 
     def watch_for_disturbance(self) -> tuple[bool, Message]:
-        """Watch for 40 s (scaled), enough for two elections. Return whether the swarm was disturbed, and details."""
+        """Return whether the swarm is disturbed within two elections (40 s, or longer on a slow host), and details."""
         what = message("the swarm is disturbed on {machines:,}", machines=self.machines)
         return try_wait(lambda: self.cluster.wait(what, self._poll_disturbance, seconds=WATCH_SECONDS))
 
@@ -59,5 +61,5 @@ class ManagersSnapshot:
         return done_if(join_messages(changes, if_empty=message("nothing has changed")), holds=bool(changes))
 
 
-def _containers(machine: Machine) -> frozenset[str]:
+def _running_container_ids(machine: Machine) -> frozenset[str]:
     return frozenset(each.container_id for each in services.list_task_containers(machine))

@@ -19,8 +19,7 @@ from swarmdrill._internal.lab.swarm.machine import InjectedFault, Machine
 from swarmdrill._internal.lab.swarm.replies import DaemonError, short_error
 from swarmdrill._internal.observe.leadership import LeaderWatch
 
-# Covers stopping the leader (up to 11 s) and two SwarmKit election timeouts (10 to 20 s each), since one split vote can
-# happen by chance.
+# Covers stopping the leader (up to 11 s) and two SwarmKit election timeouts (10 to 20 s each), in case of a split vote.
 LEADERLESS_SECONDS = 60
 
 
@@ -38,16 +37,16 @@ def upgrade_to_newest(version: str) -> EngineChange:
 
     For the newest release itself, the upgrade starts at its predecessor. A still newer `version` becomes the target.
     """
-    versions = list(releases.builtin_releases())
-    releases.find_release(version)
-    if parse_version(version) > parse_version(versions[-1]):
-        return EngineChange(versions[-1], version)
-    return EngineChange(version if version != versions[-1] else versions[-2], versions[-1])
+    *older, newest = releases.builtin_releases()
+    releases.find_release(version)  # raises if it is unknown
+    if parse_version(version) > parse_version(newest):
+        return EngineChange(before=newest, after=version)
+    return EngineChange(before=older[-1] if version == newest else version, after=newest)
 
 
 def downgrade_from_newest(version: str) -> EngineChange:
     change = upgrade_to_newest(version)
-    return EngineChange(change.after, change.before)
+    return EngineChange(before=change.after, after=change.before)
 
 
 def upgrade_from_oldest(target: str, min_major_version: int = 0) -> EngineChange:
@@ -56,11 +55,11 @@ def upgrade_from_oldest(target: str, min_major_version: int = 0) -> EngineChange
     If `target` is the oldest release or its major version is below `min_major_version`, upgrade instead to the first
     release after the oldest that has at least that major version.
     """
-    oldest, *others = releases.builtin_releases()
-    releases.find_release(target)
-    later = [each for each in others if int(each.partition(".")[0]) >= min_major_version]
-    is_usable = target in later or parse_version(target) > parse_version(others[-1])
-    return EngineChange(oldest, target if is_usable else later[0])
+    oldest, *newer = releases.builtin_releases()
+    releases.find_release(target)  # raises if it is unknown
+    candidates = [version for version in newer if int(version.partition(".")[0]) >= min_major_version]
+    is_target_usable = target in candidates or parse_version(target) > parse_version(newer[-1])
+    return EngineChange(before=oldest, after=target if is_target_usable else candidates[0])
 
 
 def prepare_engine_image(cluster: Cluster, version: str) -> str:
@@ -89,25 +88,22 @@ def change_engine(cluster: Cluster, machines: Sequence[Machine], version: str) -
         vagrant.recreate_machines(cluster.lab, names, cluster.clock)
         cluster.on_each(lambda machine: machine.keep_log(logs[machine.name]), machines)
         for machine in machines:
-            machine.taken.discard(InjectedFault.ENGINE)  # its engine is no longer stopped on purpose
+            machine.taken.discard(InjectedFault.ENGINE)  # clear the record that Docker was stopped on purpose
         cluster.wait_engines(machines)
         cluster.on_each(lambda machine: require_version(machine.engine, version), machines)
 
 
 @dataclass(frozen=True)
 class ManagerUpgrade:
-    """The result of upgrading one manager while the others run. `problem` is the unmet condition, if any.
-
-    `seconds` runs from its stop until all managers were ready. `leaderless_seconds` is None without an election.
-    """
+    """The result of upgrading one manager while the others run."""
 
     machine: str
-    seconds: float
-    leaderless_seconds: float | None
-    problem: Message
+    seconds: float  # from its stop until all managers were ready
+    leaderless_seconds: float | None  # None if there was no election
+    problem: Message  # the unmet condition; empty if the manager rejoined
 
     def is_stuck(self, max_leaderless_seconds: float) -> bool:
-        """Whether the manager did not rejoin, or the others had no leader for more than `max_leaderless_seconds`."""
+        """Return whether the manager did not rejoin, or the others had no leader for too long."""
         return bool(self.problem) or (self.leaderless_seconds or 0.0) > max_leaderless_seconds
 
     def describe(self) -> Message:
@@ -137,7 +133,8 @@ def upgrade_manager(cluster: Cluster, machine: Machine, version: str) -> Manager
     cannot be recreated.
     """
     others = [manager for manager in cluster.managers if manager != machine]
-    watch, started = LeaderWatch.start(others), time.monotonic()
+    leader_watch = LeaderWatch.start(others)
+    started = time.monotonic()
 
     def switch_and_rejoin() -> Message:
         change_engine(cluster, [machine], version)
@@ -145,9 +142,9 @@ def upgrade_manager(cluster: Cluster, machine: Machine, version: str) -> Manager
         cluster.wait_ready()
         return NO_MESSAGE
 
-    has_rejoined, problem = try_wait(switch_and_rejoin)
+    _, problem = try_wait(switch_and_rejoin)  # NO_MESSAGE, or the condition that was not met
     seconds = time.monotonic() - started
-    return ManagerUpgrade(machine.name, seconds, watch.leaderless_seconds(), NO_MESSAGE if has_rejoined else problem)
+    return ManagerUpgrade(machine.name, seconds, leader_watch.leaderless_seconds(), problem)
 
 
 def max_leaderless_seconds(cluster: Cluster) -> float:
@@ -165,7 +162,7 @@ def wait_for_listed_version(cluster: Cluster, machine: Machine, version: str) ->
         except DaemonError as problem:
             return message("{manager} reports: {words}", manager=manager, words=short_error(problem.stderr))
         listed_version = "".join(node["EngineVersion"] for node in nodes if node["Hostname"] == machine.name)
-        if listed_version.split("+")[0] == version:
+        if listed_version.split("+")[0] == version:  # ignores a suffix such as Debian's "+dfsg1"
             return NO_MESSAGE
         if not listed_version:
             return message("{manager} lists no version for {machine}", manager=manager, machine=machine)

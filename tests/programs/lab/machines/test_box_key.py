@@ -22,6 +22,7 @@ puts JSON.generate(
   start: ARGV[1] == "libvirt" ? machine.cmd_line : machine.customizations.flatten.join(" ")
 )
 """
+RSA_PUBLIC_KEY_PREFIX = b"AAAAB3NzaC1yc2E"  # how every ssh-rsa key starts in base64
 HAS_LIBVIRT = Path("/usr/share/vagrant-plugins/plugins.d/vagrant-libvirt.json").exists()
 PROVIDERS = [
     pytest.param(
@@ -54,15 +55,17 @@ def test_key_is_generated_once_and_passed_to_the_machine(provider: str, vagrantf
     box_directory.mkdir()
     (box_directory / "Vagrantfile").write_text(vagrantfile, encoding="utf-8")
     config = load_config(box_directory, provider)
-    private = box_directory / "id_ed25519"
-    assert config["key"] == [str(private)] or config["key"] == str(private)
+    private_key = box_directory / "id_ed25519"
+    assert config["key"] == [str(private_key)] or config["key"] == str(private_key)
     assert config["insert_key"] is False, "Vagrant must not try its well-known insecure key"
-    assert private.stat().st_mode & 0o077 == 0
-    public = private.with_suffix(".pub").read_text(encoding="ascii").split()[1]
-    assert public in str(config["start"])
+    assert private_key.stat().st_mode & 0o077 == 0
+    public_key = private_key.with_suffix(".pub").read_text(encoding="ascii").split()[1]
+    # `start` is the kernel command line (libvirt) or the VBoxManage customizations (VirtualBox).
+    assert public_key in str(config["start"])
     assert load_config(box_directory, provider) == config, "the key was generated again"
 
 
 def test_node_files_contain_no_rsa_public_key() -> None:
     for path in box.NODES_DIRECTORY.rglob("*"):
-        assert not path.is_file() or b"AAAAB3NzaC1yc2E" not in path.read_bytes(), path
+        if path.is_file():
+            assert RSA_PUBLIC_KEY_PREFIX not in path.read_bytes(), path

@@ -16,39 +16,41 @@ from swarmdrill._internal.lab.machines.build import docker_repository, packages,
 from swarmdrill._internal.lab.machines.build.sources import default_mirror
 
 pytestmark = pytest.mark.skipif(not all(map(shutil.which, ("apt-get", "gpg"))), reason="needs apt and gpg")
-BOOKWORM = "-1~debian.12~bookworm"
+BOOKWORM_SUFFIX = "-1~debian.12~bookworm"
+DOCKER_KEY_FINGERPRINT = "9DC858229FC7DD38854AE2D88D81803C0EBFCD88"
+EMPTY_RECIPE = rootfs.Recipe((), ())
 
 
 @pytest.fixture(scope="module")
 def repositories():
     """Serve fake Docker and Debian repositories at one address, and an expired snapshot of Debian at `/dated`.
 
-    The mirror's forky has moved on to 29.4.0, and the suite `removed` exists only in the snapshot.
+    Debian's suite forky has Docker 29.4.0 on the mirror, but 28.5.2 in the snapshot. The suite `removed` exists only in
+    the snapshot.
     """
     with serve() as repository:
         for name in ("docker-ce", "docker-ce-cli"):
             repository.add("bullseye", name, "5:20.10.17~3-0~debian-bullseye")
             for version in ("27.5.1", "29.1.3", "29.1.30"):
-                repository.add("bookworm", name, f"5:{version}{BOOKWORM}")
+                repository.add("bookworm", name, f"5:{version}{BOOKWORM_SUFFIX}")
         for suite in ("bullseye", "bookworm"):
             for version in ("1.6.4-1", "1.7.27-1", "2.2.1-1"):
                 repository.add(suite, "containerd.io", version)
             repository.publish(suite, "stable")
-        dated = replace(repository, root=repository.root.with_name("dated"))
-        (repository.root / "dated").symlink_to(dated.root)
-        for target, suite, version in (
-            (repository, "trixie", "26.1.5"),
-            (repository, "forky", "29.4.0"),
-            (dated, "forky", "28.5.2"),
-            (dated, "removed", "28.5.2"),
-        ):
-            target.add(suite, "docker.io", f"{version}+dfsg1-2")
-            target.publish(suite, "main", "Valid-Until: Sat, 01 Jan 2005 00:00:00 UTC\n" if target is dated else "")
+        snapshot = replace(repository, root=repository.root.with_name("dated"))
+        (repository.root / "dated").symlink_to(snapshot.root)
+        for suite, version in (("trixie", "26.1.5"), ("forky", "29.4.0")):
+            repository.add(suite, "docker.io", f"{version}+dfsg1-2")
+            repository.publish(suite, "main", "")
+        for suite in ("forky", "removed"):
+            snapshot.add(suite, "docker.io", "28.5.2+dfsg1-2")
+            snapshot.publish(suite, "main", "Valid-Until: Sat, 01 Jan 2005 00:00:00 UTC\n")
         yield repository
 
 
 @pytest.fixture(autouse=True)
 def _host_without_debians_sources(repositories, tmp_path, monkeypatch):
+    """Hide the host's apt sources, and use the fake repositories and their signing key instead."""
     (tmp_path / "apt.conf").write_text('Dir::Etc::SourceList "/dev/null"; Dir::Etc::SourceParts "-"; Dir::Cache "";')
     monkeypatch.setenv("APT_CONFIG", str(tmp_path / "apt.conf"))
     monkeypatch.setenv(docker_mirror.URL_VARIABLE, repositories.url)
@@ -70,18 +72,25 @@ def refusing_url():
 
 def download_versions(release):
     """Download the release's packages, and return their versions by package name."""
-    return dict(unquote(each.name).split("_")[:2] for each in packages.download_engine_packages(release))
+    versions = {}
+    for deb in packages.download_engine_packages(release):
+        package, version, *_ = unquote(deb.name).split("_")  # PACKAGE_VERSION_ARCHITECTURE.deb
+        versions[package] = version
+    return versions
 
 
 def debian_release(version, suite, archive=""):
-    return releases.EngineRelease(version, suite, ("docker.io",), False, name=version, archive=archive)
+    """Return a release of Debian's docker.io. `archive` is the URL to fall back to if the mirror lacks the version."""
+    return releases.EngineRelease(
+        version, suite, packages=("docker.io",), expired_release_ok=False, name=version, archive=archive
+    )
 
 
 @pytest.mark.parametrize(
     ("version", "suffix", "containerd"),
     [
-        ("29.1.3", BOOKWORM, "2.2.1-1"),
-        ("27.5.1", BOOKWORM, "1.7.27-1"),
+        ("29.1.3", BOOKWORM_SUFFIX, "2.2.1-1"),
+        ("27.5.1", BOOKWORM_SUFFIX, "1.7.27-1"),
         ("20.10.17", "~3-0~debian-bullseye", "1.7.27-1"),
     ],
 )
@@ -104,7 +113,7 @@ def test_a_mirror_needs_dockers_signature_by_default(monkeypatch):
 def test_the_bundled_key_is_dockers(tmp_path):
     listed = run("gpg", f"--homedir={tmp_path}", "--show-keys", "--with-colons", docker_repository.SIGNING_KEY)
     assert listed.count("pub:") == 1
-    assert ":9DC858229FC7DD38854AE2D88D81803C0EBFCD88:" in listed
+    assert f":{DOCKER_KEY_FINGERPRINT}:" in listed
 
 
 def test_an_unreachable_repository_names_the_alternative(refusing_url, monkeypatch):
@@ -133,7 +142,8 @@ def test_dated_archive_is_used_if_the_mirror_lacks_the_version(suite, repositori
     release = debian_release("28.5.2", suite, f"{repositories.url}/dated")
     assert download_versions(release) == {"docker.io": "28.5.2+dfsg1-2"}
     located = sources.locate_sources(release, tmp_path)
-    assert (located.mirror, located.expired_release_ok) == (release.archive, True)
+    assert located.mirror == release.archive
+    assert located.expired_release_ok is True
 
 
 @pytest.mark.parametrize("has_archive", [False, True])
@@ -141,7 +151,7 @@ def test_nothing_is_built_from_another_version(has_archive, repositories, tmp_pa
     release = debian_release("28.5.2", "forky", f"{repositories.url}/nothing" if has_archive else "")
     builds = []
     with pytest.raises(UsageProblem, match=r"Debian forky at \S+ cannot supply Docker 28\.5\.2.*--engine-from"):
-        rootfs.build_node_rootfs(release, rootfs.Recipe((), ()), tmp_path, lambda *arguments: builds.append(arguments))
+        rootfs.build_node_rootfs(release, EMPTY_RECIPE, tmp_path, lambda *arguments: builds.append(arguments))
     assert not builds
 
 
@@ -155,4 +165,4 @@ def test_a_host_without_apt_gets_a_clear_error(tmp_path, monkeypatch):
     (tmp_path / "mmdebstrap").symlink_to("/bin/false")
     monkeypatch.setenv("PATH", str(tmp_path))
     with pytest.raises(UsageProblem, match="mmdebstrap needs apt-get"):
-        rootfs.build_node_rootfs(debian_release("26.1.5", "trixie"), rootfs.Recipe((), ()), tmp_path)
+        rootfs.build_node_rootfs(debian_release("26.1.5", "trixie"), EMPTY_RECIPE, tmp_path)

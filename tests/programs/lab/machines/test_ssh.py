@@ -135,6 +135,7 @@ def test_run_passes_input_and_returns_output_and_status(machine: SshConnection) 
 
 
 def test_exit_status_124_alone_is_not_a_timeout(machine: SshConnection) -> None:
+    """Commands run under timeout(1), which also exits with 124 when the time is up."""
     assert machine.run("exit 124", timeout=10).exit_status == 124
 
 
@@ -152,12 +153,12 @@ def test_command_that_ignores_sigterm_is_killed(machine: SshConnection, monkeypa
     with pytest.raises(CommandTimeout):
         machine.run(f"export {marker}; trap '' TERM; while true; do sleep 1; done", timeout=0.3)
 
-    def ended() -> Answer[None]:
-        left = marked_processes(marker)
-        return NotYet(quoted(f"still there: {left}")) if left else Done(None)
+    def poll_processes_exited() -> Answer[None]:
+        survivors = marked_processes(marker)
+        return NotYet(quoted(f"still there: {survivors}")) if survivors else Done(None)
 
     # The kernel kills a group's processes one by one, and timeout(1) may die before the others.
-    wait_until(message("all marked processes have exited"), ended, timeout=5)
+    wait_until(message("all marked processes have exited"), poll_processes_exited, timeout=5)
 
 
 def test_next_command_reconnects_after_a_lost_connection(server: Server, machine: SshConnection) -> None:
@@ -171,7 +172,7 @@ def test_connection_lost_during_a_command_raises(server: Server, machine: SshCon
     os.mkfifo(started)
     with ThreadPoolExecutor() as pool:
         command = pool.submit(machine.run, f"echo > {started}; sleep 1", timeout=10)
-        started.read_bytes()
+        started.read_bytes()  # blocks until the command runs
         server.drop_connections()
         with pytest.raises(MachineUnreachable, match="connection lost"):
             command.result()
@@ -189,9 +190,11 @@ def test_is_connected_is_false_once_a_tunnel_client_sees_eof(
     server: Server, machine: SshConnection, tmp_path: Path
 ) -> None:
     """To the tunnel's client, a lost machine looks like a stopped daemon. Only `is_connected` tells them apart."""
-    local, remote_socket = tmp_path / "local.sock", tmp_path / "remote_socket.sock"
+    local = tmp_path / "local.sock"
+    remote_socket = tmp_path / "remote_socket.sock"
     ssh._run_coroutine(_serve_silently(remote_socket))
     machine.forward_socket(local, str(remote_socket))
+    # The client connects, prints a line, and blocks until the connection is closed.
     program = (
         f"import socket; s = socket.socket(socket.AF_UNIX); s.connect({str(local)!r}); print(1, flush=True); s.recv(1)"
     )
@@ -206,31 +209,32 @@ def test_is_connected_is_false_once_a_tunnel_client_sees_eof(
 def test_a_tunnel_is_opened_once_and_again_after_a_lost_connection(
     server: Server, machine: SshConnection, tmp_path: Path
 ) -> None:
-    local, remote_socket = tmp_path / "local.sock", tmp_path / "remote_socket.sock"
-    ssh._run_coroutine(_serve(remote_socket, b"here"))
+    local = tmp_path / "local.sock"
+    remote_socket = tmp_path / "remote_socket.sock"
+    ssh._run_coroutine(_serve_answer(remote_socket, b"here"))
     machine.forward_socket(local, str(remote_socket))
     inode = local.stat().st_ino
     machine.forward_socket(local, str(remote_socket))
-    assert local.stat().st_ino == inode
+    assert local.stat().st_ino == inode, "the socket was recreated"
     assert ssh._run_coroutine(_read_socket(local)) == b"here"
     lose_connection(server, machine)
     machine.forward_socket(local, str(remote_socket))
     assert ssh._run_coroutine(_read_socket(local)) == b"here"
 
 
-async def _serve(path: Path, answer: bytes) -> None:
-    async def say(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+async def _serve_answer(path: Path, answer: bytes) -> None:
+    async def send_answer(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         writer.write(answer)
         writer.close()
 
-    await asyncio.start_unix_server(say, path)
+    await asyncio.start_unix_server(send_answer, path)
 
 
 async def _serve_silently(path: Path) -> None:
-    async def hear(reader: asyncio.StreamReader, _: asyncio.StreamWriter) -> None:
+    async def read_until_eof(reader: asyncio.StreamReader, _: asyncio.StreamWriter) -> None:
         await reader.read()
 
-    await asyncio.start_unix_server(hear, path)
+    await asyncio.start_unix_server(read_until_eof, path)
 
 
 async def _read_socket(path: Path) -> bytes:
@@ -242,7 +246,9 @@ async def _read_socket(path: Path) -> bytes:
 
 
 def test_files_are_streamed_in_both_directions(machine: SshConnection, tmp_path: Path) -> None:
-    source, uploaded, downloaded = tmp_path / "source", tmp_path / "there", tmp_path / "back"
+    source = tmp_path / "source"
+    uploaded = tmp_path / "uploaded"
+    downloaded = tmp_path / "downloaded"
     source.write_bytes(os.urandom(3_000_000))
     assert machine.stream(f"cat > {uploaded}", stdin=source, timeout=60).exit_status == 0
     assert uploaded.read_bytes() == source.read_bytes()

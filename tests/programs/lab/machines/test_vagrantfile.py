@@ -37,8 +37,8 @@ file.machine_names.each do |name|
   puts [name, container.image, *container.create_args].join(" ")
 end
 """
-DOMAIN = {"uri": "qemu:///system", "driver": "qemu", "cpu": "qemu64", "memory": 1024, "pool": "x"}
-NAMES = ("manager1", "manager2", "manager3")
+LIBVIRT_OPTIONS = {"uri": "qemu:///system", "driver": "qemu", "cpu": "qemu64", "memory": 1024, "pool": "x"}
+MANAGERS = ("manager1", "manager2", "manager3")
 
 pytestmark = pytest.mark.skipif(not has_vagrant(), reason="Vagrant is not one of this system's Ruby libraries")
 
@@ -46,12 +46,12 @@ pytestmark = pytest.mark.skipif(not has_vagrant(), reason="Vagrant is not one of
 @pytest.fixture
 def lab(tmp_path: Path) -> Path:
     """The directory of a lab without a plan, with a fake `swarmdrill` command and its plan template."""
-    nodes = [{"name": name, "role": "manager", "address": f"10.254.77.{i}"} for i, name in enumerate(NAMES, 11)]
+    nodes = [{"name": name, "role": "manager", "address": f"10.254.77.{i}"} for i, name in enumerate(MANAGERS, 11)]
     machine = {
         "image": "x",
         "run_arguments": ["--init"],
         "volume": "type=volume,destination=/var/lib/docker",
-        **DOMAIN,
+        **LIBVIRT_OPTIONS,
         "box": "x",
         "kernel": "x",
         "initrd": "x",
@@ -69,14 +69,15 @@ def lab(tmp_path: Path) -> Path:
 def load_vagrantfile(
     lab: Path, *arguments: str, program: str = PRINT_PROVIDERS, **environment: str
 ) -> "subprocess.CompletedProcess[str]":
-    clean = {key: value for key, value in os.environ.items() if not key.startswith(("SWARMDRILL_", "VAGRANT_"))}
+    """Load the Vagrantfile as `vagrant ARGUMENTS` would, by running the Ruby code `program`."""
+    inherited = {key: value for key, value in os.environ.items() if not key.startswith(("SWARMDRILL_", "VAGRANT_"))}
     return subprocess.run(
         ["ruby", "-e", program, str(ROOT), *arguments],
         capture_output=True,
         text=True,
         check=False,
         env={
-            **clean,
+            **inherited,
             **LARGE_HEAP,
             "SWARMDRILL_LAB": str(lab),
             "SWARMDRILL_COMMAND": str(lab / "swarmdrill"),
@@ -110,8 +111,8 @@ def test_up_plans_for_the_requested_provider(
     result = load_vagrantfile(lab, *arguments, **environment)
     assert harness_calls(lab) == [expected_call], result.stderr
     assert result.returncode == 0, result.stderr
-    provider = expected_call.partition("=")[2] or "docker"
-    assert result.stdout.split() == [word for name in NAMES for word in (name, provider)]
+    provider = "libvirt" if expected_call.endswith("=libvirt") else "docker"
+    assert result.stdout.splitlines() == [f"{name} {provider}" for name in MANAGERS]
 
 
 def test_status_does_not_create_a_plan(lab: Path) -> None:
@@ -138,7 +139,7 @@ def test_an_unknown_provider_is_refused_by_the_harness(lab: Path) -> None:
 def test_booting_one_machine_keeps_the_ssh_files_of_the_others(lab: Path) -> None:
     load_vagrantfile(lab, "up")
     (lab / "ssh").mkdir()
-    for name in NAMES:
+    for name in MANAGERS:
         (lab / "ssh" / name).touch()
     load_vagrantfile(lab, "up", "manager2")
     assert sorted(path.name for path in (lab / "ssh").iterdir()) == ["manager1", "manager3"]
@@ -148,20 +149,23 @@ def test_booting_one_machine_keeps_the_ssh_files_of_the_others(lab: Path) -> Non
 
 def test_changing_a_machines_engine_changes_its_image_and_keeps_its_volume(lab: Path) -> None:
     load_vagrantfile(lab, "up")
-    before = load_vagrantfile(lab, "status", program=PRINT_CONTAINERS).stdout.splitlines()
-    assert before[1] == (
+    manager1, manager2, manager3 = load_vagrantfile(lab, "status", program=PRINT_CONTAINERS).stdout.splitlines()
+    # The plan's default image is called "x".
+    assert manager2 == (
         "manager2 x --init --mount source=swarmdrill-x-manager2,type=volume,destination=/var/lib/docker "
         "--network n --ip 10.254.77.12"
     )
     plan = json.loads((lab / "lab.json").read_text())
+    # `made_from` is a node's own image. manager2 gets one, and manager3 gets explicit nulls.
     plan["nodes"][1] |= {"engine": "28.5.2", "made_from": "node:28.5.2"}
     plan["nodes"][2] |= {"engine": None, "made_from": None}
     (lab / "lab.json").write_text(json.dumps(plan))
     after = load_vagrantfile(lab, "status", program=PRINT_CONTAINERS).stdout.splitlines()
-    assert after == [before[0], before[1].replace(" x ", " node:28.5.2 "), before[2]]
+    assert after == [manager1, manager2.replace(" x ", " node:28.5.2 "), manager3]
 
 
-# A plugin provider's definition. It puts DOCKER_HOST in the image name, so that tests can read it.
+# The Ruby definition of a made-up plugin provider, "paper", whose only machine option is `sheet`. It puts that option
+# and DOCKER_HOST in the image name, so that tests can read them.
 PLUGIN_DEFINITION = """
 module SwarmdrillMachines
   def self.went_away(_plan, _name) end
@@ -184,7 +188,7 @@ def test_plugin_provider_supplies_its_own_definition(lab: Path) -> None:
     (lab / "paper.rb").write_text(PLUGIN_DEFINITION)
     write_plan(lab, provider="paper", definition=str(lab / "paper.rb"), machine={"sheet": "A4"}, docker_host="")
     result = load_vagrantfile(lab, "status", program=PRINT_CONTAINERS, DOCKER_HOST="unix:///of-the-user.sock")
-    assert result.stdout.splitlines() == [f"{name} A4 unix:///of-the-user.sock" for name in NAMES], result.stderr
+    assert result.stdout.splitlines() == [f"{name} A4 unix:///of-the-user.sock" for name in MANAGERS], result.stderr
 
 
 def test_vagrant_uses_the_engine_in_the_plan(lab: Path) -> None:
@@ -194,13 +198,13 @@ def test_vagrant_uses_the_engine_in_the_plan(lab: Path) -> None:
         lab, provider="paper", definition=str(lab / "paper.rb"), machine={"sheet": "A4"}, docker_host=planned_engine
     )
     result = load_vagrantfile(lab, "status", program=PRINT_CONTAINERS, DOCKER_HOST="unix:///of-the-user.sock")
-    assert result.stdout.splitlines() == [f"{name} A4 {planned_engine}" for name in NAMES], result.stderr
+    assert result.stdout.splitlines() == [f"{name} A4 {planned_engine}" for name in MANAGERS], result.stderr
 
 
 def test_built_in_definition_is_resolved_relative_to_the_vagrantfile(lab: Path) -> None:
     write_plan(lab, definition="containers/machines.rb", docker_host="unix:///made-on.sock")
     result = load_vagrantfile(lab, "status")
-    assert result.stdout.split() == [word for name in NAMES for word in (name, "docker")], result.stderr
+    assert result.stdout.splitlines() == [f"{name} docker" for name in MANAGERS], result.stderr
 
 
 # Connects to a port that accepts and hangs up, like Docker's proxy before sshd listens. Prints the leaked sockets.

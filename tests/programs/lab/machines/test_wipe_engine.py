@@ -27,8 +27,10 @@ kill $other
 """
 
 
-def run_sandboxed(script: str, tmp_path: Path, node: str = WIPE_WITH_CONTAINERS) -> subprocess.CompletedProcess[str]:
-    """Install `script` as /wipe-engine in a throwaway sandbox, and run the shell code `node` there."""
+def run_sandboxed(
+    script: str, tmp_path: Path, commands: str = WIPE_WITH_CONTAINERS
+) -> subprocess.CompletedProcess[str]:
+    """Install `script` as /wipe-engine in a throwaway sandbox, and run the shell code `commands` there."""
     for name, status in STUBS.items():
         (tmp_path / name).write_text(f"#!/bin/sh\nexit {status}\n", encoding="utf-8")
         (tmp_path / name).chmod(0o755)
@@ -41,7 +43,7 @@ def run_sandboxed(script: str, tmp_path: Path, node: str = WIPE_WITH_CONTAINERS)
         sandbox += ["--tmpfs", path]
     sandbox += ["--ro-bind", str(tmp_path), "/stubs", "--ro-bind", str(tmp_path / "wipe-engine"), "/wipe-engine"]
     sandbox += ["--clearenv", "--setenv", "PATH", "/stubs:/usr/bin:/bin"]
-    return subprocess.run([*sandbox, "sh", "-c", node], capture_output=True, text=True, timeout=60)
+    return subprocess.run([*sandbox, "sh", "-c", commands], capture_output=True, text=True, timeout=60)
 
 
 @pytest.fixture(autouse=True)
@@ -53,7 +55,7 @@ def require_bubblewrap(tmp_path: Path) -> None:
 
 def test_wipe_kills_container_processes_but_not_itself(tmp_path: Path) -> None:
     result = run_sandboxed(SCRIPT.read_text(encoding="utf-8"), tmp_path)
-    assert result.stdout.split("\n")[:-1] == [
+    assert result.stdout.splitlines() == [
         "status 0",
         "other runs",
         f"contained ended with {128 + signal.SIGKILL}",
@@ -63,21 +65,21 @@ def test_wipe_kills_container_processes_but_not_itself(tmp_path: Path) -> None:
 def test_wipe_without_the_pid_0_guard_kills_itself(tmp_path: Path) -> None:
     """A control for the previous test: `kill 0` signals the caller's own process group."""
     text = SCRIPT.read_text(encoding="utf-8")
-    planted = text.replace('[ "$pid" -le 0 ] || ', "")
-    assert planted != text
-    assert "status 0" not in run_sandboxed(planted, tmp_path).stdout
+    unguarded_script = text.replace('[ "$pid" -le 0 ] || ', "")
+    assert unguarded_script != text
+    assert "status 0" not in run_sandboxed(unguarded_script, tmp_path).stdout
 
 
 def test_wipe_clears_the_configured_data_root_and_keeps_containerd_images(tmp_path: Path) -> None:
     blob = "/var/lib/containerd/io.containerd.content.v1.content/blobs/sha256/1a2b"
-    node = f"""
+    commands = f"""
     mkdir -p /etc/docker /var/data/swarm /var/data/volumes /var/data/image /var/lib/docker/swarm-bk {blob}
     echo '{{"data-root": "/var/data"}}' > /etc/docker/daemon.json
     sh /wipe-engine
     find /var -empty | sort
     """
-    left = run_sandboxed(SCRIPT.read_text(encoding="utf-8"), tmp_path, node).stdout.split()
-    assert left == ["/var/data/image", blob, "/var/lib/docker"]
+    empty_paths = run_sandboxed(SCRIPT.read_text(encoding="utf-8"), tmp_path, commands).stdout.split()
+    assert empty_paths == ["/var/data/image", blob, "/var/lib/docker"]
 
 
 @pytest.mark.parametrize(
@@ -91,7 +93,16 @@ def test_wipe_clears_the_configured_data_root_and_keeps_containerd_images(tmp_pa
         ("default/docker", '# DOCKER_OPTS="--data-root /flag"', "/var/lib/docker"),
         ("systemd/system/docker.service.d/own.conf", "ExecStart=dockerd --data-root=/unit -D", "/unit"),
     ],
+    ids=[
+        "daemon.json",
+        "legacy graph key",
+        "only in a label",
+        "invalid JSON",
+        "DOCKER_OPTS",
+        "commented out",
+        "systemd drop-in",
+    ],
 )
 def test_a_node_reports_its_data_root(tmp_path: Path, file: str, text: str, root: str) -> None:
-    node = f"mkdir -p $(dirname /etc/{file}); echo '{text}' > /etc/{file}; data-root"
-    assert run_sandboxed("", tmp_path, node).stdout == f"{root}\n"
+    commands = f"mkdir -p $(dirname /etc/{file}); echo '{text}' > /etc/{file}; data-root"
+    assert run_sandboxed("", tmp_path, commands).stdout == f"{root}\n"

@@ -17,11 +17,12 @@ def run(command: str) -> CommandResult:
 
 
 LOCAL_MACHINE = fake.machine("manager1", run=run)
+FIRST_READ_BYTES = 256
 
 
 @pytest.fixture(autouse=True)
 def small_first_read(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(files, "FIRST_READ_BYTES", 256)
+    monkeypatch.setattr(files, "FIRST_READ_BYTES", FIRST_READ_BYTES)
 
 
 def test_matching_files_are_read_whole(tmp_path: Path) -> None:
@@ -38,8 +39,11 @@ def test_matching_files_are_read_whole(tmp_path: Path) -> None:
 
 def test_long_file_is_read_only_until_the_predicate_holds(tmp_path: Path) -> None:
     (tmp_path / "1.wal").write_bytes(b"record" * 100 + bytes(1 << 16))
-    contents = files.read_file_prefixes(LOCAL_MACHINE, str(tmp_path), ".wal", lambda content: content.endswith(b"\0"))
-    assert contents == {"1.wal": (b"record" * 100).ljust(8 * 256, b"\0")}
+    contents = files.read_file_prefixes(
+        LOCAL_MACHINE, str(tmp_path), ".wal", is_enough=lambda content: content.endswith(b"\0")
+    )
+    # The first read ends inside the 600 bytes of records. The second is eight times as long, and reaches the zeros.
+    assert contents == {"1.wal": (b"record" * 100).ljust(8 * FIRST_READ_BYTES, b"\0")}
 
 
 def test_a_directory_without_such_a_file_is_an_error(tmp_path: Path) -> None:

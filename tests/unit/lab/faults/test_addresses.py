@@ -10,6 +10,8 @@ from swarmdrill._internal.lab.faults import addresses
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.members.membership import join_with_token
 
+ADDRESS_OFFSET = 100  # moves manager1 from .11 to .111
+
 
 @pytest.fixture
 def cluster() -> Cluster:
@@ -18,7 +20,7 @@ def cluster() -> Cluster:
 
 class TestTemporaryAddresses:
     def test_cluster_has_the_new_addresses_inside_the_block(self, cluster: Cluster) -> None:
-        with addresses.offset_addresses(cluster, cluster.managers, 100) as readdressed:
+        with addresses.offset_addresses(cluster, cluster.managers, ADDRESS_OFFSET) as readdressed:
             assert [machine.address for machine in readdressed.machines] == ["10.213.0.111", "10.213.0.21"]
             assert [machine.name for machine in readdressed.managers] == ["manager1"]
         assert cluster.managers[0].address == "10.213.0.11"
@@ -26,13 +28,13 @@ class TestTemporaryAddresses:
     def test_readdressed_machine_equals_the_original_and_is_joined_at_the_new_address(self, cluster: Cluster) -> None:
         """Commands still reach the same machine; only the address that other nodes use differs."""
         (original,) = cluster.managers
-        moved = cluster.at({"manager1": "10.213.0.111"})  # the same cluster with this new address
-        (readdressed,) = moved.managers
+        readdressed_cluster = cluster.at({"manager1": "10.213.0.111"})  # the same cluster with this new address
+        (readdressed,) = readdressed_cluster.managers
         assert original == readdressed
         assert len({original, readdressed}) == 1
-        assert moved.machines.index(original) == 0
+        assert readdressed_cluster.machines.index(original) == 0
         assert readdressed.engine is original.engine
-        join_with_token(moved.workers[0], "token", via_manager=readdressed)
+        join_with_token(readdressed_cluster.workers[0], "token", via_manager=readdressed)
         (command,) = cast(FakeEngine, cluster.workers[0].engine).lines
         assert command.endswith("--token token 10.213.0.111:2377")
 
@@ -42,8 +44,8 @@ class TestTemporaryAddresses:
         assert first != first.name
 
     def test_addresses_are_removed_when_the_block_raises(self, cluster: Cluster) -> None:
-        with pytest.raises(ZeroDivisionError), addresses.offset_addresses(cluster, cluster.managers, 100):
+        with pytest.raises(ZeroDivisionError), addresses.offset_addresses(cluster, cluster.managers, ADDRESS_OFFSET):
             raise ZeroDivisionError
-        added, dropped = cast(fake.FakeRemote, cluster.managers[0].remote).commands
-        assert "ip address add 10.213.0.111/24" in added
-        assert "ip address delete 10.213.0.111/24" in dropped
+        add_command, delete_command = cast(fake.FakeRemote, cluster.managers[0].remote).commands
+        assert "ip address add 10.213.0.111/24" in add_command
+        assert "ip address delete 10.213.0.111/24" in delete_command

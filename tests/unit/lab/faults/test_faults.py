@@ -24,11 +24,14 @@ def test_builtin_faults_load_under_their_own_names() -> None:
     assert [loading.load_fault(name).name for name in loading.list_faults()] == loading.list_faults()
 
 
-@pytest.mark.parametrize(("provider", "is_supported"), [("docker", False), ("libvirt", True)])
-def test_only_a_hypervisor_can_cut_the_power(provider: str, is_supported: bool) -> None:
-    reason = PowerCut().available(cluster_with_provider(provider))
-    assert (reason is None) == is_supported
-    assert is_supported or "cannot simulate a power cut; use --provider=libvirt" in str(reason)
+def test_power_cut_is_available_with_a_hypervisor() -> None:
+    # `available` returns the reason why the fault cannot be injected, or None if it can.
+    assert PowerCut().available(cluster_with_provider("libvirt")) is None
+
+
+def test_power_cut_is_unavailable_with_containers() -> None:
+    reason = PowerCut().available(cluster_with_provider("docker"))
+    assert "cannot simulate a power cut; use --provider=libvirt" in str(reason)
 
 
 @pytest.mark.parametrize(
@@ -37,6 +40,7 @@ def test_only_a_hypervisor_can_cut_the_power(provider: str, is_supported: bool) 
         ("flood", "swarmdrill.faults: flood not found; available: disk-full, engines-killed, "),
         ("theirs", "theirs is not a fault: it needs name, available(cluster) and inject(cluster, victims)"),
     ],
+    ids=["unknown name", "incomplete plugin"],
 )
 def test_unknown_or_incomplete_fault_is_refused(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, name: str, expected: str

@@ -27,10 +27,10 @@ def test_suspended_copy_records_and_checks_its_pid() -> None:
 
 
 def test_copy_that_finished_before_the_suspension_raises() -> None:
+    # The script fails if `cp` has already exited.
+    victim = machine("manager2", run=lambda _: CommandResult(exit_status=1, stdout="4711\n", stderr="", duration=0.0))
     with pytest.raises(CommandFailed):
-        start_suspended_copy(
-            machine("manager2", run=lambda _: CommandResult(1, "4711\n", "", 0.0)), Backup("/backup", {})
-        )
+        start_suspended_copy(victim, Backup("/backup", {}))
 
 
 @pytest.mark.parametrize(
@@ -45,6 +45,7 @@ def test_copy_that_finished_before_the_suspension_raises() -> None:
         (lambda victim: files.remove(victim, "/a"), "rm -rf /a"),
         (lambda victim: files.make_directory(victim, "/a"), "mkdir -p /a"),
     ],
+    ids=["delete Raft log", "delete certificate", "mask", "unmask", "copy", "move", "remove", "make directory"],
 )
 def test_operation_runs_the_expected_command(operation, command: str) -> None:
     victim = machine("manager2")

@@ -22,7 +22,7 @@ def load_config_text(tmp_path: Path, text: str) -> daemon_json.DaemonConfig:
 
 
 @pytest.mark.parametrize(
-    ("portable", "specific"),
+    ("portable", "host_specific"),
     [
         ({"data-root": "/usr/local/docker/", "mtu": 1400}, {"hosts": ["fd://"], "tlsverify": True}),
         ({"no-such-key": 1, "live-restore": True}, {"dns": ["192.0.2.1"]}),
@@ -31,18 +31,30 @@ def load_config_text(tmp_path: Path, text: str) -> daemon_json.DaemonConfig:
         ({"storage-driver": "overlay2"}, {"metrics-addr": "192.0.2.1:9323", "storage-opts": ["overlay2.size=9G"]}),
         ({"log-driver": ["wrong type"]}, {"storage-driver": "zfs", "storage-opts": ["zfs.fsname=tank"]}),
     ],
+    ids=[
+        "listeners and TLS",
+        "DNS servers",
+        "log level",
+        "remote log driver",
+        "metrics address and storage options",
+        "storage driver",
+    ],
 )
 def test_host_specific_keys_are_dropped_and_named(
-    tmp_path: Path, portable: dict[str, object], specific: dict[str, object]
+    tmp_path: Path, portable: dict[str, object], host_specific: dict[str, object]
 ) -> None:
-    result = load_config_text(tmp_path, json.dumps(portable | specific))
+    result = load_config_text(tmp_path, json.dumps(portable | host_specific))
     assert json.loads(result.text) == portable
-    assert [each.partition(": ")[2] for each in result.dropped_keys_message] == [", ".join(sorted(specific))]
+    (notice,) = result.dropped_keys_message
+    _, _, dropped_keys = notice.partition(": ")
+    assert dropped_keys == ", ".join(sorted(host_specific))
 
 
 def test_a_removed_driver_is_left_for_the_engine_to_reject() -> None:
     text = '{"storage-driver": "devicemapper"}'
-    assert [daemon_json.adapt_for_lab(text, version).text for version in ("20.10.24", "25.0.0")] == ["", text]
+    # Docker 20.10 has this driver, so it is dropped as host-specific. Docker 25 removed it.
+    assert daemon_json.adapt_for_lab(text, "20.10.24").text == ""
+    assert daemon_json.adapt_for_lab(text, "25.0.0").text == text
 
 
 @pytest.mark.parametrize("text", ["{}", "\ufeff{}\r\n"])
@@ -56,39 +68,63 @@ def test_an_unusable_data_root_is_refused(tmp_path: Path, root: object) -> None:
         load_config_text(tmp_path, json.dumps({"data-root": root}))
 
 
-def test_file_that_is_too_large_or_not_a_json_object_is_refused(tmp_path: Path) -> None:
-    for text, error in (("[]", "JSON object"), ("", "invalid JSON"), (json.dumps({"a": "a" * 70_000}), "64 KiB")):
-        with pytest.raises(UsageProblem, match=error):
-            load_config_text(tmp_path, text)
+@pytest.mark.parametrize(
+    ("text", "error"),
+    [("[]", "JSON object"), ("", "invalid JSON"), (json.dumps({"a": "a" * 70_000}), "64 KiB")],
+    ids=["array", "empty", "too large"],
+)
+def test_file_that_is_too_large_or_not_a_json_object_is_refused(tmp_path: Path, text: str, error: str) -> None:
+    with pytest.raises(UsageProblem, match=error):
+        load_config_text(tmp_path, text)
 
 
 def test_daemon_json_is_relative_to_the_drill_file_unless_overridden(tmp_path: Path) -> None:
     text = "{version: 1, name: a, stack: a, procedure: document, keep: [/a], lab: {daemon_json: d.json}}"
     (tmp_path / "drill.yaml").write_text(text, encoding="utf-8")
     drill = read_drill(tmp_path / "drill.yaml", check_files=False)
-    result = [derive_settings(drill, argparse.Namespace(daemon_json=each)).daemon_json for each in (None, "/a", "none")]
-    assert result == [tmp_path / "d.json", Path("/a"), None]
+
+    def resolve_path(command_line_option: str | None) -> Path | None:
+        return derive_settings(drill, argparse.Namespace(daemon_json=command_line_option)).daemon_json
+
+    assert resolve_path(None) == tmp_path / "d.json"
+    assert resolve_path("/a") == Path("/a")
+    assert resolve_path("none") is None
 
 
-def test_file_is_blamed_only_if_the_engine_works_without_it(monkeypatch: pytest.MonkeyPatch) -> None:
-    def try_with_outputs(*outputs: str) -> str:
-        """Return the error that is blamed on the file, given the outputs of successive probe containers.
+def error_blamed_on_file(monkeypatch: pytest.MonkeyPatch, *probe_outputs: str) -> str:
+    """Return the engine's error if a daemon.json caused it, or "", given the outputs of successive probe containers.
 
-        The first probe uses the file, and the second does not. "formed" means that the engine created a swarm.
-        """
-        # dockerd reaches its check for root only after it has accepted the file's syntax.
-        parsed, answers = SimpleNamespace(stdout="needs to be started with root"), map(str.strip, outputs)
-        host: Any = SimpleNamespace(
-            docker_command=lambda *words: words, run=lambda *_, **__: parsed, docker=lambda *_, **__: next(answers)
-        )
-        return engine_probe.try_daemon_json("image", host, '{"mtu": 1}')
-
+    The first probe starts an engine with the file, and the second without it. A probe prints "formed" if its engine
+    created a swarm, and "refused: ERROR" if not.
+    """
     monkeypatch.setattr(privilege_probe, "node_run_arguments", lambda *_: ())
-    assert try_with_outputs("formed") == ""
-    assert try_with_outputs("refused: bad mtu", "formed") == "bad mtu"
-    for outputs in (("refused: no iptables", "refused: no iptables"), ("",), ("refused: ",)):
-        with pytest.raises(LabBroken):
-            try_with_outputs(*outputs)
+    # dockerd reaches its check for root only after it has accepted the file's syntax.
+    syntax_accepted = SimpleNamespace(stdout="needs to be started with root")
+    outputs = (output.strip() for output in probe_outputs)
+    host: Any = SimpleNamespace(
+        docker_command=lambda *words: words,
+        run=lambda *_, **__: syntax_accepted,
+        docker=lambda *_, **__: next(outputs),
+    )
+    return engine_probe.try_daemon_json("image", host, '{"mtu": 1}')
+
+
+def test_file_is_not_blamed_if_the_engine_works_with_it(monkeypatch: pytest.MonkeyPatch) -> None:
+    assert error_blamed_on_file(monkeypatch, "formed") == ""
+
+
+def test_file_is_blamed_if_the_engine_works_only_without_it(monkeypatch: pytest.MonkeyPatch) -> None:
+    assert error_blamed_on_file(monkeypatch, "refused: bad mtu", "formed") == "bad mtu"
+
+
+@pytest.mark.parametrize(
+    "probe_outputs",
+    [("refused: no iptables", "refused: no iptables"), ("",), ("refused: ",)],
+    ids=["also fails without the file", "no output", "refusal without a reason"],
+)
+def test_inconclusive_probe_is_a_lab_failure(monkeypatch: pytest.MonkeyPatch, probe_outputs: tuple[str, ...]) -> None:
+    with pytest.raises(LabBroken):
+        error_blamed_on_file(monkeypatch, *probe_outputs)
 
 
 @pytest.mark.parametrize("key", ["ApiVersion", "APIVersion"])

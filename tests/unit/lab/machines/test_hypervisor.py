@@ -45,7 +45,17 @@ def snapshots_by_machine(monkeypatch: pytest.MonkeyPatch) -> dict[str, list[str]
 
 @pytest.fixture
 def hypervisor(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> LabHypervisor:
-    plan = Plan("x", Libvirt.name, "x", "x", "x", registry=False, pace=1.0, machine={}, nodes=())
+    plan = Plan(
+        id="x",
+        provider=Libvirt.name,
+        engine="x",
+        network="x",
+        subnet="x",
+        registry=False,
+        pace=1.0,
+        machine={},
+        nodes=(),
+    )
     monkeypatch.setattr(Lab, "plan", lambda _: plan)
     return LabHypervisor(Lab(tmp_path / "run-1"))
 
@@ -84,7 +94,7 @@ def test_machines_resume_after_a_failed_snapshot() -> None:
         domain = arguments[0]
         if verb == "suspend":
             if domain.endswith("manager2"):
-                raise LabBroken(message("no"))
+                raise LabBroken(message("cannot suspend"))
             paused.add(domain)
         elif verb == "list":
             return "\n".join(paused)
@@ -92,6 +102,6 @@ def test_machines_resume_after_a_failed_snapshot() -> None:
             paused.remove(domain)
         return ""
 
-    with pytest.raises(LabBroken, match="no"):
+    with pytest.raises(LabBroken, match="cannot suspend"):
         LibvirtHypervisor(cast(Virsh, virsh)).save("lab", "golden", MACHINES)
     assert paused == set()

@@ -32,7 +32,7 @@ from swarmdrill._internal.lab.swarm.engine import Engine
 from swarmdrill._internal.lab.swarm.shell import Shell
 
 # Takes the lock, starts a child process as it would Vagrant, prints the child's PID, and waits.
-HOLDER = """
+LOCK_HOLDER_SCRIPT = """
 import subprocess, sys
 from pathlib import Path
 from swarmdrill._internal.lab.machines.lab import Lab
@@ -52,7 +52,7 @@ def lab(tmp_path: Path) -> Lab:
 def locked_by_another_process(lab: Lab) -> Iterator[subprocess.Popen[str]]:
     """Hold the lab's lock in another process, which is killed with its child afterwards."""
     holder = subprocess.Popen(
-        [sys.executable, "-c", HOLDER, lab.directory],
+        [sys.executable, "-c", LOCK_HOLDER_SCRIPT, lab.directory],
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         text=True,
@@ -60,7 +60,8 @@ def locked_by_another_process(lab: Lab) -> Iterator[subprocess.Popen[str]]:
         start_new_session=True,
     )
     assert holder.stdout is not None
-    assert int(holder.stdout.readline()) != holder.pid
+    child_pid = int(holder.stdout.readline())  # blocks until the lock is held
+    assert child_pid != holder.pid
     try:
         yield holder
     finally:
@@ -98,7 +99,8 @@ class TestLock:
     def test_checking_for_use_does_not_take_the_lock(self, lab: Lab) -> None:
         with lab.lock():
             pass
-        assert [lab.in_use(), lab.in_use()] == [False, False]
+        assert not lab.in_use()
+        assert not lab.in_use(), "the first check kept the lock"
 
     def test_checking_for_use_creates_no_files(self, lab: Lab) -> None:
         assert not lab.in_use()
@@ -109,19 +111,22 @@ class TestLock:
         with lab.lock():
             lab.remove_directory()
             assert lab.in_use(), "the lock must outlive the directory"
+        # Only the identity file remains, from which the ids of all labs in this directory are derived.
         assert list(lab.directory.parent.iterdir()) == [lab.directory.parent / "identity"]
 
     def test_lock_file_deleted_while_opening_is_reopened(self, lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
         """Locking the deleted file would exclude no other process."""
-        real, removed = locks._try_lock, []
+        real_try_lock = locks._try_lock
+        is_first_attempt = True
 
-        def lock(file: IO[str], purpose: LockPurpose) -> bool:
-            if not removed:
-                removed.append(True)
+        def delete_file_then_lock(file: IO[str], purpose: LockPurpose) -> bool:
+            nonlocal is_first_attempt
+            if is_first_attempt:
+                is_first_attempt = False
                 lab.lock_file.unlink()
-            return real(file, purpose)
+            return real_try_lock(file, purpose)
 
-        monkeypatch.setattr(locks, "_try_lock", lock)
+        monkeypatch.setattr(locks, "_try_lock", delete_file_then_lock)
         with lab.lock():
             assert lab.in_use()
             assert lab.lock_file.read_text() == str(os.getpid())
@@ -136,7 +141,7 @@ def settings() -> Settings:
 
 
 @pytest.fixture
-def planned(lab: Lab, settings: Settings, monkeypatch: pytest.MonkeyPatch) -> Lab:
+def planned_lab(lab: Lab, settings: Settings, monkeypatch: pytest.MonkeyPatch) -> Lab:
     """A lab with a plan, made without an engine."""
     monkeypatch.setattr(Containers, "require", lambda _: None)
     monkeypatch.setattr(Containers, "require_room", lambda _, machines: None)
@@ -149,21 +154,23 @@ def planned(lab: Lab, settings: Settings, monkeypatch: pytest.MonkeyPatch) -> La
 
 
 class TestPlan:
-    def test_plan_has_addresses_roles_and_a_private_key(self, planned: Lab) -> None:
-        plan = planned.plan()
+    def test_plan_has_addresses_roles_and_a_private_key(self, planned_lab: Lab) -> None:
+        plan = planned_lab.plan()
         assert plan.nodes == (
             Node("manager1", "manager", "10.213.7.11"),
             Node("manager2", "manager", "10.213.7.12"),
             Node("manager3", "manager", "10.213.7.13"),
             Node("worker1", "worker", "10.213.7.21"),
         )
-        assert (plan.id, plan.network, plan.machine) == (planned.id, f"net-{planned.id}", {"image": "node:26.1.5"})
-        assert planned.private_key.stat().st_mode & 0o777 == 0o600
+        assert plan.id == planned_lab.id
+        assert plan.network == f"net-{planned_lab.id}"
+        assert plan.machine == {"image": "node:26.1.5"}
+        assert planned_lab.private_key.stat().st_mode & 0o777 == 0o600
 
-    def test_plan_round_trips_through_its_file(self, planned: Lab) -> None:
-        stored = json.loads(planned.plan_file.read_text())
-        assert json.loads(json.dumps(asdict(planned.plan()))) == stored
-        assert isinstance(planned.plan(), Plan)
+    def test_plan_round_trips_through_its_file(self, planned_lab: Lab) -> None:
+        stored = json.loads(planned_lab.plan_file.read_text())
+        assert json.loads(json.dumps(asdict(planned_lab.plan()))) == stored
+        assert isinstance(planned_lab.plan(), Plan)
 
     @pytest.mark.parametrize(
         ("corrupt", "error"),
@@ -177,59 +184,61 @@ class TestPlan:
             (lambda plan: plan.update(weather="fine"), "weather: there is no such field"),
             (lambda plan: plan.clear(), "id: Field required; and 8 more"),
         ],
+        ids=["unknown role", "missing field", "wrong type", "unknown field", "empty plan"],
     )
     def test_invalid_plan_is_refused_with_file_and_field(
-        self, planned: Lab, corrupt: Callable[[Any], None], error: str
+        self, planned_lab: Lab, corrupt: Callable[[Any], None], error: str
     ) -> None:
-        stored = json.loads(planned.plan_file.read_text(encoding="utf-8"))
+        stored = json.loads(planned_lab.plan_file.read_text(encoding="utf-8"))
         corrupt(stored)
-        planned.plan_file.write_text(json.dumps(stored), encoding="utf-8")
+        planned_lab.plan_file.write_text(json.dumps(stored), encoding="utf-8")
         with pytest.raises(UsageProblem) as refused:
-            planned.plan()
-        assert str(refused.value).startswith(f"{planned.plan_file} is not a valid lab plan: {error}")
+            planned_lab.plan()
+        assert str(refused.value).startswith(f"{planned_lab.plan_file} is not a valid lab plan: {error}")
         assert "\n" not in str(refused.value)
 
-    def test_truncated_plan_is_refused(self, planned: Lab) -> None:
-        planned.plan_file.write_bytes(planned.plan_file.read_bytes()[:100])
+    def test_truncated_plan_is_refused(self, planned_lab: Lab) -> None:
+        planned_lab.plan_file.write_bytes(planned_lab.plan_file.read_bytes()[:100])
         with pytest.raises(UsageProblem, match=r"lab\.json is not a valid lab plan: Invalid JSON"):
-            planned.plan()
+            planned_lab.plan()
 
-    def test_matching_plan_is_reused(self, planned: Lab, settings: Settings) -> None:
-        assert make_plan(planned, settings) == planned.plan()
+    def test_matching_plan_is_reused(self, planned_lab: Lab, settings: Settings) -> None:
+        assert make_plan(planned_lab, settings) == planned_lab.plan()
 
     @pytest.mark.parametrize(
-        ("other", "shape"),
+        ("overrides", "requested"),
         [
             ({"managers": 5}, "docker, engine 26.1.5, 5 managers, 1 workers"),
             ({"workers": 0}, "docker, engine 26.1.5, 3 managers, 0 workers"),
             ({"engine": "20.10.5"}, "docker, engine 20.10.5, 3 managers, 1 workers"),
             ({"provider": "libvirt"}, "libvirt, engine 26.1.5, 3 managers, 1 workers"),
         ],
+        ids=["managers", "workers", "engine", "provider"],
     )
     def test_mismatching_plan_is_refused_and_unchanged(
-        self, planned: Lab, settings: Settings, other: dict[str, object], shape: str
+        self, planned_lab: Lab, settings: Settings, overrides: dict[str, object], requested: str
     ) -> None:
-        before = planned.plan_file.read_bytes()
+        before = planned_lab.plan_file.read_bytes()
         with pytest.raises(UsageProblem) as refused:
-            make_plan(planned, Settings(**{**vars(settings), **other}))
+            make_plan(planned_lab, Settings(**{**vars(settings), **overrides}))
         assert str(refused.value) == (
             "lab 'run-1' is running with different settings (docker, engine 26.1.5, 3 managers, 1 workers) "
-            f"from those requested ({shape}): run `swarmdrill down` first"
+            f"from those requested ({requested}): run `swarmdrill down` first"
         )
-        assert planned.plan_file.read_bytes() == before
+        assert planned_lab.plan_file.read_bytes() == before
 
-    def test_lab_with_changed_engines_is_not_reused(self, planned: Lab, settings: Settings) -> None:
+    def test_lab_with_changed_engines_is_not_reused(self, planned_lab: Lab, settings: Settings) -> None:
         # `other_engines` lists the nodes whose Docker version was changed, and `made_from` is such a node's image.
-        assert planned.other_engines == ()
-        planned.plan_engine(["manager2"], "28.5.2", "node:28.5.2")
-        assert planned.other_engines == ("manager2 28.5.2",)
-        assert [node.made_from for node in planned.plan().nodes] == [None, "node:28.5.2", None, None]
+        assert planned_lab.other_engines == ()
+        planned_lab.plan_engine(["manager2"], "28.5.2", "node:28.5.2")
+        assert planned_lab.other_engines == ("manager2 28.5.2",)
+        assert [node.made_from for node in planned_lab.plan().nodes] == [None, "node:28.5.2", None, None]
         with pytest.raises(
             UsageProblem, match=r"was changed in lab 'run-1' \(manager2 28\.5\.2\): run `swarmdrill down`"
         ):
-            make_plan(planned, settings)
-        planned.plan_engine(["manager2"], settings.engine, "node:26.1.5")
-        assert planned.other_engines == ("manager2 26.1.5",), "the disk still holds the other engine's data"
+            make_plan(planned_lab, settings)
+        planned_lab.plan_engine(["manager2"], settings.engine, "node:26.1.5")
+        assert planned_lab.other_engines == ("manager2 26.1.5",), "the disk still holds the other engine's data"
 
     def test_missing_plan_error_says_what_to_run(self, lab: Lab) -> None:
         with pytest.raises(UsageProblem, match=r"there is no lab 'run-1': run `swarmdrill up` first"):
@@ -253,11 +262,12 @@ class TestNames:
     def test_the_socket_path_is_short_however_deep_the_checkout(
         self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        """unix(7): 108 bytes with the closing zero. The longest name is that of an xdist worker's later lab."""
+        """A socket's path is limited to 108 bytes, including the closing zero (unix(7))."""
         monkeypatch.setattr(tempfile, "tempdir", "/tmp")
         deep = tmp_path / "/".join(["a-directory-with-a-long-name"] * 20)
         # Linux's upper limit for process ids, which are part of the path.
         monkeypatch.setattr(os, "getpid", lambda: 4194304)
+        # The longest lab name: lab number 999 of the xdist worker gw15.
         lab = Lab(deep / ".swarmdrill" / "labs" / "run-4194304-c0ffee-gw15-999")
         shell = Shell("manager7", SshConnection("manager7", lab.ssh_config), Clock())
         socket = Engine(shell, lab.sockets, "docker")._socket
@@ -284,11 +294,11 @@ def test_lab_can_be_marked_as_kept_before_it_has_a_plan(lab: Lab) -> None:
     assert lab.kept
 
 
-def test_removing_leaves_nothing_on_disk(planned: Lab) -> None:
-    planned.keep()
-    planned.sockets.mkdir(mode=0o700)
-    planned.dotfile.mkdir()
-    planned.remove_directory()
+def test_removing_leaves_nothing_on_disk(planned_lab: Lab) -> None:
+    planned_lab.keep()
+    planned_lab.sockets.mkdir(mode=0o700)
+    planned_lab.dotfile.mkdir()
+    planned_lab.remove_directory()
 
-    assert not [path for path in (planned.directory, planned.sockets, planned.dotfile) if path.exists()]
-    planned.remove_directory()  # removing twice is harmless
+    assert not [path for path in (planned_lab.directory, planned_lab.sockets, planned_lab.dotfile) if path.exists()]
+    planned_lab.remove_directory()  # removing twice is harmless

@@ -19,7 +19,7 @@ from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.lab.machines import ownership
 from swarmdrill._internal.lab.machines.lab import Lab
 
-NOBODY = 65534
+OTHER_UID = 65533
 
 
 @pytest.fixture
@@ -36,7 +36,7 @@ def lab(tmp_path: Path) -> Lab:
 
 
 @pytest.fixture
-def data(tmp_path: Path) -> Path:
+def user_data(tmp_path: Path) -> Path:
     """A directory of user data that must never be deleted."""
     (tmp_path / "data").mkdir()
     (tmp_path / "data" / "thesis.txt").write_text("years")
@@ -51,15 +51,17 @@ class TestVerifiedLabs:
     def test_real_lab_is_verified(self, lab: Lab) -> None:
         assert ownership_problem(lab) == ""
 
-    def test_delete_removes_the_lab_without_following_links(self, lab: Lab, data: Path) -> None:
-        (lab.directory / "a link").symlink_to(data)
-        (lab.directory / "ssh" / "another").symlink_to(data)
+    def test_delete_removes_the_lab_without_following_links(self, lab: Lab, user_data: Path) -> None:
+        (lab.directory / "a link").symlink_to(user_data)
+        (lab.directory / "ssh" / "another").symlink_to(user_data)
         ownership.delete_lab_directory(lab.id, lab.directory)
         assert not lab.directory.exists()
-        assert (data / "thesis.txt").exists(), "the link's target was deleted"
+        assert (user_data / "thesis.txt").exists(), "the link's target was deleted"
         ownership.delete_lab_directory(lab.id, lab.directory)  # deleting twice is harmless
 
-    @pytest.mark.parametrize("plan", [None, "", '{"id": "run-', "\udcff"])
+    @pytest.mark.parametrize(
+        "plan", [None, "", '{"id": "run-', "\udcff"], ids=["missing", "empty", "truncated", "invalid UTF-8"]
+    )
     def test_lab_without_a_readable_plan_is_verified_by_its_lock_file(self, lab: Lab, plan: str | None) -> None:
         lab.plan_file.unlink()
         if plan is not None:
@@ -85,10 +87,10 @@ class TestLabels:
     """Labels that point to something other than this user's lab."""
 
     @pytest.mark.parametrize("lab_id", ["xyz", "data-12345678", "data"])
-    def test_arbitrary_directory_is_rejected(self, data: Path, lab_id: str) -> None:
+    def test_arbitrary_directory_is_rejected(self, user_data: Path, lab_id: str) -> None:
         assert (
-            ownership.find_ownership_problem(lab_id, str(data))
-            == f"{data.parent} is not a directory where swarmdrill stores labs"
+            ownership.find_ownership_problem(lab_id, str(user_data))
+            == f"{user_data.parent} is not a directory where swarmdrill stores labs"
         )
 
     @pytest.mark.parametrize(
@@ -112,26 +114,29 @@ class TestLabels:
         path = linked_parent / "labs" / lab.directory.name
         assert ownership.find_ownership_problem(ownership.lab_id(path), str(path)) == f"{linked_parent}: is a link"
 
-    def test_wrong_id_and_sibling_directory_are_rejected(self, lab: Lab) -> None:
-        assert (
-            ownership.find_ownership_problem("xyz", str(lab.directory)) == f"that directory belongs to lab {lab.id!r}"
-        )
+    def test_wrong_id_is_rejected(self, lab: Lab) -> None:
+        problem = ownership.find_ownership_problem("xyz", str(lab.directory))
+        assert problem == f"that directory belongs to lab {lab.id!r}"
+
+    def test_sibling_directory_that_is_not_a_lab_is_rejected(self, lab: Lab) -> None:
         other = Lab(lab.directory.with_name("precious"))
         other.directory.mkdir()
         (other.directory / "thesis.txt").touch()
         assert ownership_problem(other) == f"{other.directory} has no lab plan and no lock file"
 
     @pytest.mark.parametrize(
-        ("plan", "named"), [({"id": "run-8-12345678"}, "'run-8-12345678'"), ({}, "'None'"), ([], "'None'")]
+        ("plan", "reported_id"), [({"id": "run-8-12345678"}, "'run-8-12345678'"), ({}, "'None'"), ([], "'None'")]
     )
-    def test_directory_with_another_labs_plan_is_rejected(self, lab: Lab, plan: object, named: str) -> None:
+    def test_directory_with_another_labs_plan_is_rejected(self, lab: Lab, plan: object, reported_id: str) -> None:
         lab.plan_file.write_text(json.dumps(plan), encoding="utf-8")
-        assert ownership_problem(lab) == f"the plan in {lab.plan_file} belongs to lab {named}"
+        assert ownership_problem(lab) == f"the plan in {lab.plan_file} belongs to lab {reported_id}"
 
     def test_another_users_lab_is_rejected(self, lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr(directories.pwd, "getpwuid", {os.getuid(): SimpleNamespace(pw_name="somebody")}.__getitem__)
-        with monkeypatch.context() as another:
-            another.setattr(os, "geteuid", lambda: NOBODY - 1)
+        """The lab's real owner is called "somebody", and the check runs as a user without a name."""
+        users_by_uid = {os.getuid(): SimpleNamespace(pw_name="somebody")}
+        monkeypatch.setattr(directories.pwd, "getpwuid", lambda uid: users_by_uid[uid])
+        with monkeypatch.context() as as_other_user:
+            as_other_user.setattr(os, "geteuid", lambda: OTHER_UID)
             assert ownership_problem(lab) == f"{lab.directory} belongs to somebody"
         assert ownership_problem(lab) == ""
 
@@ -144,8 +149,8 @@ class TestLabels:
         """Only the parent directory is left to show the owner."""
         ownership.delete_lab_directory(lab.id, lab.directory)
         monkeypatch.setattr(directories, "name_of_user", lambda user: "somebody" if user == os.getuid() else "another")
-        with monkeypatch.context() as another:
-            another.setattr(os, "geteuid", lambda: NOBODY - 1)
+        with monkeypatch.context() as as_other_user:
+            as_other_user.setattr(os, "geteuid", lambda: OTHER_UID)
             assert ownership_problem(lab) == f"{lab.directory.parent} belongs to somebody"
         assert ownership_problem(lab) == ""
 
@@ -161,31 +166,32 @@ class TestLabels:
 
     def test_the_same_path_in_another_container_is_another_lab(self, lab: Lab) -> None:
         """The local directory has a different identity from the one that the label was made with."""
-        theirs = lab.id
+        id_in_other_container = lab.id
         (lab.directory.parent / ownership.IDENTITY_FILE).unlink()
         ownership.ensure_identity(lab.directory.parent)
-        assert lab.id != theirs
+        assert lab.id != id_in_other_container
         assert (
-            ownership.find_ownership_problem(theirs, str(lab.directory)) == f"that directory belongs to lab {lab.id!r}"
+            ownership.find_ownership_problem(id_in_other_container, str(lab.directory))
+            == f"that directory belongs to lab {lab.id!r}"
         )
 
 
 class TestDeletion:
-    @pytest.mark.parametrize("swap", ["a link", "a directory"])
+    @pytest.mark.parametrize("replacement", ["a link", "a directory"])
     def test_path_swapped_during_deletion_is_not_deleted(
-        self, lab: Lab, data: Path, monkeypatch: pytest.MonkeyPatch, swap: str
+        self, lab: Lab, user_data: Path, monkeypatch: pytest.MonkeyPatch, replacement: str
     ) -> None:
         """The swap happens after verification, and only the verified directory is emptied."""
-        real = directories.remove_contents
+        real_remove_contents = directories.remove_contents
         moved = lab.directory.with_name("moved")
 
-        def swap_then_remove(inside: int) -> None:
+        def swap_then_remove(directory_fd: int) -> None:
             lab.directory.rename(moved)
-            if swap == "a link":
-                lab.directory.symlink_to(data)
+            if replacement == "a link":
+                lab.directory.symlink_to(user_data)
             else:
-                data.rename(lab.directory)
-            real(inside)
+                user_data.rename(lab.directory)
+            real_remove_contents(directory_fd)
 
         monkeypatch.setattr(directories, "remove_contents", swap_then_remove)
         with pytest.raises(LabBroken, match="cannot be removed"):
@@ -207,7 +213,7 @@ class TestIdentity:
             ownership.ensure_identity(tmp_path / "labs")
             ids.append(ownership.lab_id(tmp_path / "labs" / "default"))
 
-        _run_in_threads(8, record_id)
+        _run_in_threads(times=8, action=record_id)
         assert len(ids) == 8
         assert len(set(ids)) == 1
 

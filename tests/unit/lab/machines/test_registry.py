@@ -1,6 +1,7 @@
 """Looking up machine providers (built-in or from plugins) by name.
 
-The example plugin is own_provider.py. Its provider is called "paper", and its class `Blank` is no provider.
+The example plugin is own_provider.py. Its provider is called "paper", and its class `Blank` is no provider. Tests
+install it as the package `theirs`. A provider's `service` names the backend that runs its machines.
 """
 
 from pathlib import Path
@@ -34,15 +35,22 @@ def install_plugin(
 ) -> None:
     """Install a package whose code is the example provider and whose entry points are `entry_points_text`."""
     code = EXAMPLE.read_text(encoding="utf-8")
-    where = tmp_path / f"package-{package}"
-    install(where, monkeypatch, group="swarmdrill.providers", points=entry_points_text, code=code, package=package)
+    package_directory = tmp_path / f"package-{package}"
+    install(
+        package_directory,
+        monkeypatch,
+        group="swarmdrill.providers",
+        points=entry_points_text,
+        code=code,
+        package=package,
+    )
 
 
 def test_built_in_providers_have_their_name_host_and_definition() -> None:
-    here = host()
-    providers = [registry.create_provider(name, here) for name in PROVIDERS]
+    docker_host = host()
+    providers = [registry.create_provider(name, docker_host) for name in PROVIDERS]
     assert [each.name for each in providers] == list(PROVIDERS)
-    assert all(each.host is here for each in providers)
+    assert all(each.host is docker_host for each in providers)
     assert all(each.definition.is_file() for each in providers)
     assert registry.provider_names()[: len(PROVIDERS)] == PROVIDERS
 
@@ -65,7 +73,8 @@ def test_plugin_provider_reports_its_own_capabilities(tmp_path: Path, monkeypatc
         == "own kernel and clock: paper has no clock"
     )
     (row,) = [each for each in doctor._provider_reports(host()) if each.name == "paper"]
-    assert (row.usable, row.reason) == (True, "as much as there is")
+    assert row.usable is True
+    assert row.reason == "as much as there is"  # the example provider's own text
 
 
 def test_unknown_provider_error_lists_the_available_ones(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -84,10 +93,10 @@ def test_plugin_cannot_replace_a_built_in_provider(tmp_path: Path, monkeypatch: 
     with pytest.raises(UsageProblem) as refused:
         registry.create_provider("docker", host())
     # The order depends on how swarmdrill itself is installed.
-    own = "swarmdrill._internal.lab.machines.containers.provider:Containers"
+    built_in = "swarmdrill._internal.lab.machines.containers.provider:Containers"
     assert str(refused.value).removeprefix("swarmdrill.providers: docker is defined by both ") in (
-        f"{own} and theirs:Paper: uninstall one of the two packages",
-        f"theirs:Paper and {own}: uninstall one of the two packages",
+        f"{built_in} and theirs:Paper: uninstall one of the two packages",
+        f"theirs:Paper and {built_in}: uninstall one of the two packages",
     )
 
 
@@ -101,17 +110,18 @@ def test_duplicate_provider_error_names_both_packages(tmp_path: Path, monkeypatc
 
 
 @pytest.mark.parametrize(
-    ("value", "reason"),
+    ("entry_point", "reason"),
     [
         ("theirs:Gone", "paper cannot be loaded from theirs:Gone: "),
         ("gone:Paper", "paper cannot be loaded from gone:Paper: No module named 'gone'"),
         ("theirs:Blank", "paper is not a provider: it has no name, definition, host, service, "),
     ],
+    ids=["missing class", "missing module", "not a provider"],
 )
 def test_broken_plugin_gives_a_one_line_error_and_doctor_continues(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, value: str, reason: str
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, entry_point: str, reason: str
 ) -> None:
-    install_plugin(tmp_path, monkeypatch, f"paper = {value}")
+    install_plugin(tmp_path, monkeypatch, f"paper = {entry_point}")
     with pytest.raises(UsageProblem, match=reason) as refused:
         registry.create_provider("paper", host())
     assert "\n" not in str(refused.value)
@@ -121,8 +131,8 @@ def test_broken_plugin_gives_a_one_line_error_and_doctor_continues(
 
 
 def test_backend_shared_by_two_hosts_is_listed_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    for own in (Containers, Libvirt, VirtualBox):
-        monkeypatch.setattr(own, "answers", lambda _: True)
+    for provider_class in (Containers, Libvirt, VirtualBox):
+        monkeypatch.setattr(provider_class, "answers", lambda _: True)
     providers = registry.running_providers([host("unix:///a.sock"), host("unix:///b.sock"), host("unix:///a.sock")])
     assert [(each.name, each.service) for each in providers if each.name != "virtualbox"] == [
         ("docker", "unix:///a.sock"),
@@ -134,7 +144,8 @@ def test_backend_shared_by_two_hosts_is_listed_once(monkeypatch: pytest.MonkeyPa
 def test_unreachable_engine_error_names_its_address(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     with pytest.raises(UsageProblem, match="client is missing"):
         Containers(host()).require()
-    only_shims(tmp_path / "more", monkeypatch)("docker", "echo nobody listens >&2; exit 1")
+    install_program = only_shims(tmp_path / "more", monkeypatch)
+    install_program("docker", "echo nobody listens >&2; exit 1")
     with pytest.raises(UsageProblem) as refused:
         Containers(host()).require()
     expected = "this host's Docker Engine at unix:///nowhere/docker.sock does not answer (nobody listens): start it"

@@ -42,13 +42,13 @@ def test_error_includes_the_last_output_of_an_exited_machine(
     assert Containers(host()).last_words(lab.id) == {"swarmdrill-run-7-c0ffee-manager2": "mount: bad superblock"}
     monkeypatch.setattr(vagrant, "environment", lambda _: {})
 
-    def fails(_: object) -> None:
+    def fail_like_vagrant_up(_: object) -> None:
         # Vagrant's error is followed by a long Ruby backtrace, which must not be shown.
         lab.log.write_text("The container started either never left the state\n" + 40 * "/lib/warden.rb:48:in `call'\n")
         raise vagrant.ProgramFailed(1, "vagrant up")
 
     with pytest.raises(LabBroken) as broken:
-        vagrant._run_vagrant(lab, Clock(), 5, "up", fails)
+        vagrant._run_vagrant(lab, Clock(), 5, "up", fail_like_vagrant_up)
     assert str(broken.value).splitlines()[1:] == [
         "The container started either never left the state",
         "swarmdrill-run-7-c0ffee-manager2 exited; its last output:",

@@ -7,17 +7,19 @@ from swarmdrill._internal.lab.machines.vagrant_plugins import share_plugin
 
 
 def test_only_the_named_plugin_is_shared_until_it_is_uninstalled(tmp_path, monkeypatch):
-    user, labs = tmp_path / "user", tmp_path / "labs"
-    (user / "gems" / "3.3.8" / "specifications").mkdir(parents=True)
-    (labs / "gems" / "3.3.8").mkdir(parents=True)
-    (user / "plugins.json").write_text(json.dumps({"installed": {"vagrant-libvirt": {}, "other": {}}}))
-    monkeypatch.setenv("VAGRANT_HOME", str(user))
+    user_home = tmp_path / "user"
+    labs_home = tmp_path / "labs"
+    (user_home / "gems" / "3.3.8" / "specifications").mkdir(parents=True)
+    (labs_home / "gems" / "3.3.8").mkdir(parents=True)
+    (user_home / "plugins.json").write_text(json.dumps({"installed": {"vagrant-libvirt": {}, "other": {}}}))
+    monkeypatch.setenv("VAGRANT_HOME", str(user_home))
     for _ in range(2):  # sharing twice is harmless
-        share_plugin("vagrant-libvirt", labs, hosts.host())
-    assert list(json.loads((labs / "plugins.json").read_text())["installed"]) == ["vagrant-libvirt"]
-    assert (labs / "gems" / "3.3.8" / "specifications").is_dir()
-    # The user's list no longer has the plugin: the labs' list and link go, and the user's gems stay.
-    (user / "plugins.json").write_text("")
-    share_plugin("vagrant-libvirt", labs, hosts.host())
-    assert list(labs.rglob("*")) == [labs / "gems"]
-    assert (user / "gems" / "3.3.8" / "specifications").is_dir()
+        share_plugin("vagrant-libvirt", labs_home, hosts.host())
+    assert list(json.loads((labs_home / "plugins.json").read_text())["installed"]) == ["vagrant-libvirt"]
+    assert (labs_home / "gems" / "3.3.8" / "specifications").is_dir()
+
+    # The user uninstalls the plugin. The labs' plugins.json and their link to the user's gems are then removed.
+    (user_home / "plugins.json").write_text("")
+    share_plugin("vagrant-libvirt", labs_home, hosts.host())
+    assert list(labs_home.rglob("*")) == [labs_home / "gems"]
+    assert (user_home / "gems" / "3.3.8" / "specifications").is_dir()

@@ -23,7 +23,7 @@ def test_hosts_from_file_and_addresses_are_combined(tmp_path: Path) -> None:
     file.write_text(HOSTS_FILE)
     assert load_remote_hosts(file, ["me@gamma.example"]) == (
         RemoteHost("alpha", ("-p", "2222", "drill@alpha.example"), clusters=4),
-        RemoteHost("beta", ("beta",), "work/drills"),
+        RemoteHost("beta", ("beta",), directory="work/drills"),
         RemoteHost("gamma.example", ("me@gamma.example",)),
     )
 
@@ -38,6 +38,15 @@ def test_hosts_from_file_and_addresses_are_combined(tmp_path: Path) -> None:
         ('[hosts.a]\nssh = "a"\nclusters = 0', "hosts.a.clusters"),
         ('[hosts.a]\nssh = "a"\ncluster = 2', "hosts.a.cluster: there is no such field"),
         ("[hosts", "hosts.toml: "),
+    ],
+    ids=[
+        "empty file",
+        "no hosts",
+        "space in the name",
+        "space in the directory",
+        "zero clusters",
+        "unknown field",
+        "invalid TOML",
     ],
 )
 def test_invalid_hosts_file_gives_a_one_line_error(tmp_path: Path, text: str, error: str) -> None:

@@ -8,18 +8,23 @@ import pytest
 from swarmdrill._internal.lab.swarm import clock
 
 RECONNECT_SECONDS = 9.0
+COMMAND_SECONDS = 0.3
 
 
 def test_slow_reconnect_does_not_leave_the_clock_behind(monkeypatch: pytest.MonkeyPatch) -> None:
-    now, connected, offsets = 1000.0, False, []
+    now = 1000.0  # the host's time
+    connected = False
+    offsets: list[float] = []  # the machine's time minus the host's, after each `date --set`
 
     def run(command: str, why: str) -> SimpleNamespace:
+        """Simulate a command on the machine. The first one is slow, because it has to reconnect."""
         nonlocal now, connected
         assert why
-        now += 0.3 if connected else RECONNECT_SECONDS
+        now += COMMAND_SECONDS if connected else RECONNECT_SECONDS
         connected = True
         if "--set=@" in command:
-            offsets.append(float(command.partition("@")[2]) - now)
+            _, _, new_time = command.partition("@")
+            offsets.append(float(new_time) - now)
         return SimpleNamespace(stdout=str(now))
 
     monkeypatch.setattr(clock, "time", SimpleNamespace(time=lambda: now))
@@ -27,5 +32,5 @@ def test_slow_reconnect_does_not_leave_the_clock_behind(monkeypatch: pytest.Monk
     machine: Any = SimpleNamespace(run=run, taken={clock.InjectedFault.CLOCK})
     clock.sync_with_host(machine)
     # The clock is behind only by one command's latency, not by the reconnect.
-    assert offsets == [pytest.approx(-0.3)]
+    assert offsets == [pytest.approx(-COMMAND_SECONDS)]
     assert machine.taken == set()

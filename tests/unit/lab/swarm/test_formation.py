@@ -23,6 +23,7 @@ def test_join_that_finishes_after_the_clients_timeout_succeeds(
 
     monkeypatch.setitem(client._ANSWERS, "swarm join", join_but_report_timeout)
     _, cluster = simulated_lab(fake_time, workers=1)
+    # Each of the three managers lists all four nodes.
     assert [len(view.nodes) for view in cluster.views().values()] == [4, 4, 4]
 
 
@@ -36,9 +37,9 @@ def test_join_that_never_finishes_times_out(fake_time: FakeClock, monkeypatch: p
 
 
 def test_refused_join_raises_without_waiting(fake_time: FakeClock, monkeypatch: pytest.MonkeyPatch) -> None:
-    def refused(call: Call) -> str:
+    def refuse(call: Call) -> str:
         raise Refused("remote CA does not match fingerprint")
 
-    monkeypatch.setitem(client._ANSWERS, "swarm join", refused)
+    monkeypatch.setitem(client._ANSWERS, "swarm join", refuse)
     with pytest.raises(EngineRefused, match="fingerprint"):
         simulated_lab(fake_time)

@@ -21,9 +21,9 @@ def test_reading_a_manager_view_raises_if_the_client_is_killed(monkeypatch):
 
 def test_source_does_not_use_engine_error_or_engine_silent():
     """Catching EngineError or EngineSilent would also catch ClientKilled. Use DaemonError and DaemonSilent."""
-    files = (
-        each
-        for each in locations.PACKAGE_DIRECTORY.rglob("*.py")
-        if each.parent.name != "compat" and each.name != "replies.py"
-    )
-    assert [each for each in files if re.search(r"\bEngine(Error|Silent)\b", each.read_text(encoding="utf-8"))] == []
+    offenders = []
+    for path in locations.PACKAGE_DIRECTORY.rglob("*.py"):
+        is_exempt = path.parent.name == "compat" or path.name == "replies.py"  # replies.py defines these classes
+        if not is_exempt and re.search(r"\bEngine(Error|Silent)\b", path.read_text(encoding="utf-8")):
+            offenders.append(path)
+    assert offenders == []

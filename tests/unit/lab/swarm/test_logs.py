@@ -18,15 +18,15 @@ class Log:
     """A fake engine log that answers the shell commands for its size and content."""
 
     text: str = ""
-    is_gone: bool = False
+    is_unreachable: bool = False
 
     def read(self, command: str) -> CommandResult:
-        if self.is_gone:
+        if self.is_unreachable:
             raise LabBroken(message("cannot be reached"))
         if command.endswith("wc -c"):
             return CommandResult(0, f"{len(self.text)}\n", "", 0.0)
-        (first,) = re.findall(r"tail -c \+(\d+)$", command)
-        return CommandResult(0, self.text[int(first) - 1 :], "", 0.0)
+        (first_byte,) = re.findall(r"tail -c \+(\d+)$", command)
+        return CommandResult(0, self.text[int(first_byte) - 1 :], "", 0.0)  # tail counts from 1
 
 
 @pytest.fixture
@@ -65,16 +65,16 @@ def test_mark_survives_an_address_change(cluster: Cluster, logs: dict[str, Log])
 
 
 def test_merging_marks_keeps_the_second_marks_position(cluster: Cluster, logs: dict[str, Log]) -> None:
-    first, second = cluster.managers
-    mark = cluster.mark([first, second])
+    manager1, manager2 = cluster.managers
+    mark = cluster.mark([manager1, manager2])
     logs["manager1"].text += "leads\n"
-    # Positions are byte offsets: the lengths of "started\nleads\n" and "starting\n".
-    assert (mark | cluster.mark([first])).positions == {first: 14, second: 9}
+    merged = mark | cluster.mark([manager1])
+    assert merged.positions == {manager1: len("started\nleads\n"), manager2: len("starting\n")}
     assert (LogMark({}) | mark).positions == mark.positions
 
 
 def test_all_unreachable_machines_are_reported(cluster: Cluster, logs: dict[str, Log]) -> None:
     mark = cluster.mark()
-    logs["manager1"].is_gone = logs["manager2"].is_gone = True
+    logs["manager1"].is_unreachable = logs["manager2"].is_unreachable = True
     with pytest.raises(MachineErrors, match=r"manager1: cannot be reached; manager2: cannot"):
         mark.since()

@@ -12,6 +12,8 @@ from swarmdrill._internal.lab.machines.ssh import CommandResult, CommandTimeout,
 from swarmdrill._internal.lab.swarm.machine import InjectedFault, Machine
 from swarmdrill._internal.lab.swarm.shell import CommandFailed, Shell
 
+DOCKERD_PID = 395
+
 
 class SlowRemote:
     """A fake connection to a machine whose engine takes `seconds` to stop."""
@@ -26,13 +28,13 @@ class SlowRemote:
         waited = min(self._seconds, docker_unit.stop_timeout_seconds())
         if waited > timeout:
             raise CommandTimeout(f"manager1: timed out after {timeout:.0f} s: {command}")
-        is_still_running = self._seconds > docker_unit.stop_timeout_seconds() and "pgrep -x dockerd" in command
-        return CommandResult(int(is_still_running), "395\n" if is_still_running else "", "", waited)
+        if self._seconds > docker_unit.stop_timeout_seconds() and "pgrep -x dockerd" in command:
+            return CommandResult(exit_status=1, stdout=f"{DOCKERD_PID}\n", stderr="", duration=waited)
+        return CommandResult(exit_status=0, stdout="", stderr="", duration=waited)
 
 
-def machine(seconds: float, scale: float = 1) -> Machine:
-    """Return a machine whose engine takes `seconds` to stop."""
-    shell = Shell("manager1", cast(SshConnection, SlowRemote(seconds)), Clock(scale))
+def machine(stop_seconds: float) -> Machine:
+    shell = Shell("manager1", cast(SshConnection, SlowRemote(stop_seconds)), Clock(1))
     return Machine(Node("manager1", "manager", "10.213.0.11"), shell, cast(Any, FakeEngine("manager1")))
 
 
@@ -43,18 +45,18 @@ def test_stop_timeout_comes_from_the_unit() -> None:
 
 @pytest.mark.parametrize("seconds", [0.9, 59, 61, 179])
 def test_stop_within_the_units_timeout_succeeds(seconds: float) -> None:
-    machine(seconds).stop_docker()
+    machine(stop_seconds=seconds).stop_docker()
 
 
 def test_engine_that_does_not_stop_is_a_failure_not_a_timeout() -> None:
-    with pytest.raises(CommandFailed, match=r"manager1: Docker did not stop \(exit status 1 (.|\n)*395"):
-        machine(600).stop_docker()
+    with pytest.raises(CommandFailed, match=rf"manager1: Docker did not stop \(exit status 1 (.|\n)*{DOCKERD_PID}"):
+        machine(stop_seconds=600).stop_docker()
 
 
 def test_start_and_wipe_clear_the_injected_fault() -> None:
     """Otherwise the engine would stay exempt from container listings and health checks."""
     for restart in (Machine.start_docker, Machine.wipe_engine):
-        stopped = machine(0)
+        stopped = machine(stop_seconds=0)
         stopped.stop_docker()
         # `taken` holds the faults that are injected into the machine.
         assert stopped.taken == {InjectedFault.ENGINE}
@@ -64,4 +66,4 @@ def test_start_and_wipe_clear_the_injected_fault() -> None:
 
 def test_longer_systemd_stop_timeout_extends_the_wait(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(docker_unit, "stop_timeout_seconds", lambda: 300)
-    machine(299).stop_docker()
+    machine(stop_seconds=299).stop_docker()

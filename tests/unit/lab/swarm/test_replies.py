@@ -3,6 +3,9 @@
 The texts were recorded on labs with 20.10.24, 26.1.5 and 28.5.2: with dockerd stopped, killed (also during a call) or
 frozen by SIGSTOP, with two of three managers frozen, and with a machine killed during a call. The host's client was
 28.2.2, connected through the socket tunnel.
+
+A refusal is a `Reply`, whose `or_raise` raises EngineRefused. No answer raises DaemonSilent, and a client failure
+DockerClientFailed. ClientKilled is a DockerClientFailed. EngineSilent covers both DaemonSilent and ClientKilled.
 """
 
 import copy
@@ -33,6 +36,7 @@ NO_LEADER = (
     "Error response from daemon: rpc error: code = Unknown desc = The swarm does not have a leader. "
     "It's possible that too few managers are online. Make sure more than half of the managers are online."
 )
+JOIN_TOKEN = f"SWMTKN-1-{'a' * 50}-{'b' * 25}"
 REFUSALS = {
     "a failed update": "service update paused: update paused due to failure or early termination of task x",
     "a service that is not there": "no such service: nosuch",
@@ -82,8 +86,11 @@ CONNECTION_ERRORS = {
 }
 
 
-def classify(stderr: str, *, status: int = 1, stdout: str = "", seconds: float = 0.1) -> Reply:
-    return classify_reply("manager1", "node ls", status, stdout, stderr, seconds, timeout_seconds=30)
+def classify(
+    stderr: str, *, command: str = "node ls", status: int = 1, stdout: str = "", seconds: float = 0.1
+) -> Reply:
+    """Classify the result of `docker COMMAND` on manager1, which took `seconds` and had a timeout of 30 s."""
+    return classify_reply("manager1", command, status, stdout, stderr, seconds, timeout_seconds=30)
 
 
 @pytest.mark.parametrize("stderr", REFUSALS.values(), ids=REFUSALS.keys())
@@ -130,17 +137,14 @@ def test_usage_error_or_crash_is_a_client_failure(status: int, stderr: str) -> N
 
 def test_containers_exit_status_is_passed_on_except_125() -> None:
     """`docker run` reserves 125 for its own errors."""
-    assert (
-        classify_reply("manager1", "exec web ls /x", 2, "", "ls: cannot access", 2, timeout_seconds=30).exit_status == 2
-    )
+    assert classify("ls: cannot access", command="exec web ls /x", status=2, seconds=2).exit_status == 2
     with pytest.raises(DockerClientFailed):
-        classify_reply("manager1", "run --bad web", 125, "", "unknown flag: --bad", 2, timeout_seconds=30)
+        classify("unknown flag: --bad", command="run --bad web", status=125, seconds=2)
 
 
 def test_every_no_answer_pattern_is_recognised() -> None:
-    assert [
-        pattern.error_text for pattern in NO_ANSWER_PATTERNS if not is_no_answer_error(f"x: {pattern.error_text} y")
-    ] == []
+    for pattern in NO_ANSWER_PATTERNS:
+        assert is_no_answer_error(f"x: {pattern.error_text} y"), pattern.error_text
 
 
 def test_stdout_is_classified_if_stderr_is_empty() -> None:
@@ -156,12 +160,12 @@ def test_timeout_exit_status_after_the_time_limit_counts_as_unanswered(status: i
 
 
 def test_timeout_exit_status_before_the_time_limit_is_attributed_to_the_container() -> None:
-    assert classify_reply("manager1", "exec web timeout 1 cat", 124, "", "", 2, timeout_seconds=30).exit_status == 124
-    in_a_container = classify_reply("manager1", "exec web sh -c 'kill -9 $$'", 137, "", "", 2, timeout_seconds=30)
+    assert classify("", command="exec web timeout 1 cat", status=124, seconds=2).exit_status == 124
+    in_a_container = classify("", command="exec web sh -c 'kill -9 $$'", status=137, seconds=2)
     assert in_a_container.exit_status == 137
 
 
-@pytest.mark.parametrize("status", [137, -9])
+@pytest.mark.parametrize("status", [137, -9], ids=["SIGKILL seen by a shell", "SIGKILL seen by subprocess"])
 def test_killed_client_is_a_client_failure(status: int) -> None:
     """The kernel kills clients when the host runs out of memory, which is no evidence about Docker."""
     with pytest.raises(DockerClientFailed, match="manager1: docker node ls: signal 9 ended the client"):
@@ -187,7 +191,7 @@ def test_reply_is_described_in_one_line() -> None:
 
 
 def test_refusal_check_ignores_case_and_is_false_for_a_successful_command() -> None:
-    assert classify(NO_LEADER).refused("nothing of it", "DOES NOT HAVE A LEADER")
+    assert classify(NO_LEADER).refused("unrelated text", "DOES NOT HAVE A LEADER")
     assert not classify(NO_LEADER).refused("minimum")
     assert not classify("", status=0, stdout="leader").refused("leader")
 
@@ -199,21 +203,15 @@ def test_refusal_check_is_false_without_a_matching_message(status: int) -> None:
 
 
 def test_join_token_is_redacted_in_the_reply() -> None:
-    """A refutation shows its evidence in pytest's traceback, which the trace's redaction does not cover."""
-    token = f"SWMTKN-1-{'a' * 50}-{'b' * 25}"
-    reply = classify_reply(
-        "manager1", f"swarm join --token {token} 10.213.0.11:2377", 0, "", "", 0.1, timeout_seconds=30
-    )
+    """A failed scenario can show a reply in pytest's traceback, where the redaction of trace events does not apply."""
+    reply = classify("", command=f"swarm join --token {JOIN_TOKEN} 10.213.0.11:2377", status=0, seconds=0.1)
     assert "aaa" not in repr(reply.describe()) + repr(reply)
 
 
 def test_join_token_is_redacted_in_the_error() -> None:
-    token = f"SWMTKN-1-{'a' * 50}-{'b' * 25}"
     with pytest.raises(EngineRefused) as raised:
-        classify_reply(
-            "m", f"swarm join --token {token} h", 1, "", f"{DAEMON_ERROR_PREFIX} {token}", 0, timeout_seconds=1
-        ).or_raise()
-    assert token not in str(raised.value)
+        classify(f"{DAEMON_ERROR_PREFIX} {JOIN_TOKEN}", command=f"swarm join --token {JOIN_TOKEN} h").or_raise()
+    assert JOIN_TOKEN not in str(raised.value)
 
 
 @pytest.mark.parametrize(
@@ -252,43 +250,44 @@ def test_leaderless_errors_are_recognised(stderr: str, expected: bool) -> None:
 
 
 def test_error_in_a_progress_stream_is_a_refusal() -> None:
-    assert classify_reply(
-        "manager1", "load --input x", 1, "", "archive/tar: invalid tar header", 2, timeout_seconds=30
-    ).refused("tar")
+    assert classify("archive/tar: invalid tar header", command="load --input x", status=1, seconds=2).refused("tar")
 
 
 @pytest.mark.parametrize("command", ["exec web true", "run web", "load --input x", "node ls"])
 @pytest.mark.parametrize("stderr", ["", NO_LEADER], ids=["no output", "partial output"])
 def test_a_killed_client_is_never_a_daemon_error(command: str, stderr: str) -> None:
     with pytest.raises(DockerClientFailed, match="signal 9") as raised:
-        classify_reply("manager1", command, -9, "", stderr, 2, timeout_seconds=30)
+        classify(stderr, command=command, status=-9, seconds=2)
     assert not isinstance(raised.value, DaemonError)
 
 
-@pytest.mark.parametrize("status", [137, -9])
+@pytest.mark.parametrize("status", [137, -9], ids=["SIGKILL seen by a shell", "SIGKILL seen by subprocess"])
 def test_killed_client_can_be_caught_as_engine_silent(status: int) -> None:
     with pytest.raises(EngineSilent, match="signal 9") as raised:
         classify("Killed", status=status, seconds=2)
-    assert not raised.value.is_gone
+    assert not raised.value.is_gone, "a killed client does not show that the daemon is gone"
 
 
 def test_engine_silent_constructor_returns_a_daemon_silent_error() -> None:
     problem = EngineSilent("manager1", "node ls", stderr="no daemon")
-    assert (type(problem), str(problem)) == (DaemonSilent, "manager1: docker node ls: no daemon")
+    assert type(problem) is DaemonSilent
+    assert str(problem) == "manager1: docker node ls: no daemon"
 
 
-@pytest.mark.parametrize("kind", [EngineSilent, DaemonSilent, ClientKilled, EngineRefused])
+@pytest.mark.parametrize("error_class", [EngineSilent, DaemonSilent, ClientKilled, EngineRefused])
 @pytest.mark.parametrize(
     "clone", [copy.copy, copy.deepcopy, lambda error: pickle.loads(pickle.dumps(error))], ids=["copy", "deep", "pickle"]
 )
 def test_error_survives_copying_and_pickling(
-    kind: type[EngineError], clone: Callable[[EngineError], EngineError]
+    error_class: type[EngineError], clone: Callable[[EngineError], EngineError]
 ) -> None:
-    original = kind("manager1", "node ls", "no daemon\ndetails")
+    original = error_class("manager1", "node ls", "no daemon\ndetails")
     cloned = clone(original)
-    assert (type(cloned), str(cloned), vars(cloned)) == (type(original), str(original), vars(original))
+    assert type(cloned) is type(original)
+    assert str(cloned) == str(original)
+    assert vars(cloned) == vars(original)
 
 
 def test_a_streaming_client_that_fails_without_a_message_is_not_a_refusal() -> None:
     with pytest.raises(DockerClientFailed):
-        classify_reply("manager1", "load --input x", 1, "", "", 2, timeout_seconds=30)
+        classify("", command="load --input x", status=1, seconds=2)

@@ -8,14 +8,18 @@ from swarmdrill._internal.lab.swarm.views import ManagerView, NodeView, read_man
 
 
 def node(name: str, *, state: str = "ready", reachability: str = "reachable", leader: bool = False) -> NodeView:
-    return NodeView(f"id-{name}", name, state, "active", reachability, leader)
+    return NodeView(
+        id=f"id-{name}", hostname=name, state=state, availability="active", reachability=reachability, leader=leader
+    )
 
 
-LEADER, FOLLOWER, WORKER = node("manager1", leader=True), node("manager2"), node("worker1", reachability="")
+LEADER = node("manager1", leader=True)
+FOLLOWER = node("manager2")
+WORKER = node("worker1", reachability="")  # only managers have a reachability
 
 
 @pytest.mark.parametrize(
-    ("view", "healthy", "line"),
+    ("view", "healthy", "description"),
     [
         (ManagerView("m", (LEADER, FOLLOWER, WORKER)), True, "m reports leader manager1, 3 nodes"),
         (ManagerView("m", (node("manager1"), FOLLOWER)), False, "m reports leader none, 2 nodes"),
@@ -44,9 +48,19 @@ LEADER, FOLLOWER, WORKER = node("manager1", leader=True), node("manager2"), node
             "m reports leader manager1, 3 nodes, worker1 down, w2 x",
         ),
     ],
+    ids=[
+        "healthy",
+        "no leader",
+        "no nodes",
+        "error",
+        "manager down",
+        "manager unreachable",
+        "manager in unknown state",
+        "unhealthy workers",
+    ],
 )
-def test_view_reports_health_and_unhealthy_nodes(view: ManagerView, healthy: bool, line: str) -> None:
-    assert view.describe() == line
+def test_view_reports_health_and_unhealthy_nodes(view: ManagerView, healthy: bool, description: str) -> None:
+    assert view.describe() == description
     assert view.healthy() is healthy
 
 
@@ -88,6 +102,6 @@ def test_an_engine_that_cannot_answer_gives_a_view_with_its_error(fake_engine: F
 
 
 def test_client_failure_raises_instead_of_giving_a_view(fake_engine: FakeEngine) -> None:
-    fake_engine.fails(" ")
+    fake_engine.fails(" ")  # a failure without an error from the daemon
     with pytest.raises(DockerClientFailed):
         read_manager_view(fake_engine)

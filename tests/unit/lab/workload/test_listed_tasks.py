@@ -13,7 +13,7 @@ from fakes.engine import Answer, FakeEngine
 from swarmdrill._internal.base.errors import ConditionNotMet
 from swarmdrill._internal.base.waiting import Clock
 from swarmdrill._internal.lab.swarm.machine import Machine
-from swarmdrill._internal.lab.swarm.replies import DockerClientFailed, EngineRefused, classify_reply
+from swarmdrill._internal.lab.swarm.replies import DockerClientFailed, EngineRefused, Reply, classify_reply
 from swarmdrill._internal.lab.workload import tasks
 
 
@@ -30,16 +30,17 @@ def manager_with_tasks(*tasks: str) -> Machine:
     return machine_with_answers("manager1", {"service ps": "t1", "inspect": "\n".join(tasks)})
 
 
+def reply(command: str, *, exit_status: int, stdout: str) -> Reply:
+    """Return manager1's reply to `docker COMMAND`, with nothing on stderr."""
+    return classify_reply("manager1", command, exit_status, stdout, stderr="", elapsed_seconds=0, timeout_seconds=30)
+
+
 class TestTasks:
     @pytest.mark.parametrize("stderr", ["Error: No such task: t2", "Error response from daemon: task t2 not found"])
     def test_task_removed_during_the_call_is_left_out(self, stderr: str) -> None:
         """These are the errors of 20.10.24 and 26.1.5. The client still prints the other tasks, and exits with 1."""
-        assert (
-            tasks.list_service_tasks(
-                machine_with_answers("manager1", {"service ps": "t1\nt2", "inspect": (1, stderr)}), "web"
-            )
-            == ()
-        )
+        manager = machine_with_answers("manager1", {"service ps": "t1\nt2", "inspect": (1, stderr)})
+        assert tasks.list_service_tasks(manager, "web") == ()
 
     def test_other_refusal_raises(self) -> None:
         manager = machine_with_answers(
@@ -50,10 +51,8 @@ class TestTasks:
 
     def test_refusal_on_stdout_with_empty_stderr_raises(self, monkeypatch: pytest.MonkeyPatch) -> None:
         manager = manager_with_tasks()
-        ids = classify_reply("manager1", "service ps", 0, "t1", "", 0, timeout_seconds=30)
-        refusal = classify_reply(
-            "manager1", "inspect", 1, "Error response from daemon: no leader", "", 0, timeout_seconds=30
-        )
+        ids = reply("service ps", exit_status=0, stdout="t1")
+        refusal = reply("inspect", exit_status=1, stdout="Error response from daemon: no leader")
         monkeypatch.setattr(manager.engine, "docker", Mock(side_effect=[ids, refusal]))
         with pytest.raises(EngineRefused, match="no leader"):
             tasks.list_service_tasks(manager, "web")

@@ -30,8 +30,8 @@ def test_each_wait_lists_only_the_awaited_kind_of_object_once_per_manager(
         engine.lists("config ls", {"Name": "page"}, {"Name": "other"})
     wait_everywhere(cluster, "config/page")
     wait_nowhere(cluster, "config/gone")
-    assert {call for engine in engines.values() for call in engine.asked} == {("config ls",)}
-    assert [len(engine.asked) for engine in engines.values()] == [2, 2]
+    for engine in engines.values():
+        assert engine.asked == [("config ls",), ("config ls",)]
 
 
 def test_timeout_reports_the_manager_that_lacks_the_object(cluster: Cluster, engines: dict[str, FakeEngine]) -> None:
@@ -78,7 +78,7 @@ def test_config_creation_is_retried_after_a_lost_leader(
 
     monkeypatch.setattr(objects, "create_config", create)
     create_config_with_retry(cluster, cluster.managers[0], "page", "x")
-    assert refusals == []
+    assert refusals == [], "the creation was not retried"
 
 
 @pytest.mark.parametrize("refusal", [ALREADY_EXISTS, "Error response from daemon: invalid name"])
@@ -94,11 +94,10 @@ def test_other_refusals_are_not_retried(cluster: Cluster, monkeypatch: pytest.Mo
 def test_missing_config_counts_as_removed_only_after_a_lost_leader(
     cluster: Cluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    lost, gone = (
-        EngineRefused("manager1", "config rm page", error) for error in (LEADER_LOST, "config page not found")
-    )
+    leader_lost = EngineRefused("manager1", "config rm page", LEADER_LOST)
+    not_found = EngineRefused("manager1", "config rm page", "config page not found")
     # The first removal loses the leader and then finds the config gone. The second finds it gone at once.
-    monkeypatch.setattr(objects, "remove_config", Mock(side_effect=[lost, gone, gone]))
+    monkeypatch.setattr(objects, "remove_config", Mock(side_effect=[leader_lost, not_found, not_found]))
     objects.remove_config_with_retry(cluster, cluster.managers[0], "page")
     with pytest.raises(EngineRefused):
         objects.remove_config_with_retry(cluster, cluster.managers[0], "page")

@@ -35,11 +35,12 @@ def web() -> ProbeService:
 def test_healthy_service_passes_at_the_first_poll(swarm: DiscoverySwarm, web: ProbeService) -> None:
     for wait in (web.wait_running, web.wait_found, web.wait_served):
         success = wait(swarm.cluster)
-        assert (set(success.since), success.at_first) == (set(swarm.addresses), "")
+        assert set(success.since) == set(swarm.addresses)
+        assert success.at_first == ""
 
 
 def test_partition_reports_the_machines_that_cannot_see_each_other(swarm: DiscoverySwarm, web: ProbeService) -> None:
-    swarm.finds = same_role
+    swarm.finds = same_role  # separates the managers from the worker
     with pytest.raises(ConditionNotMet) as raised:
         web.wait_found(swarm.cluster)
     assert str(raised.value).endswith(
@@ -52,32 +53,35 @@ def test_partition_reports_the_machines_that_cannot_see_each_other(swarm: Discov
 def test_healed_partition_records_first_problems_and_recovery_times(
     swarm: DiscoverySwarm, web: ProbeService, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    time = install_shared_clock(monkeypatch)
-    began = time.now
+    clock = install_shared_clock(monkeypatch)
+    start_time = clock.now
     heal_seconds = {"manager1": 10, "manager2": 0, "worker1": 20}
-    swarm.finds = lambda asker, other: asker == other or time.now - began >= heal_seconds[asker]
+    swarm.finds = lambda asker, other: asker == other or clock.now - start_time >= heal_seconds[asker]
     success = web.wait_found(swarm.cluster)
     assert success.at_first == "manager1 cannot see manager2 and worker1; worker1 cannot see manager1 and manager2"
-    assert {name: round(at - began) for name, at in success.since.items()} == heal_seconds
+    seconds_until_passing = {name: round(passed_at - start_time) for name, passed_at in success.since.items()}
+    assert seconds_until_passing == heal_seconds
 
 
 def test_stale_dns_address_is_reported(swarm: DiscoverySwarm, web: ProbeService) -> None:
-    swarm.inside["worker1"] = CommandResult(0, "".join(f"10.0.1.{n} STREAM\n" for n in (9, 11, 12, 13)), "", 0.0)
+    # The three tasks have the addresses .11 to .13, so .9 is stale.
+    getent_output = "".join(f"10.0.1.{octet} STREAM\n" for octet in (9, 11, 12, 13))
+    swarm.inside["worker1"] = CommandResult(0, getent_output, "", 0.0)
     with pytest.raises(ConditionNotMet, match=r"DNS on worker1 returns 10\.0\.1\.9, where no task is running"):
         web.wait_found(swarm.cluster)
     # `wait_named` tolerates stale addresses.
-    assert web.wait_named(swarm.cluster, 30).at_first == ""
+    assert web.wait_named(swarm.cluster, seconds=30).at_first == ""
 
 
 def test_resolvable_tasks_can_still_be_unreachable(swarm: DiscoverySwarm, web: ProbeService) -> None:
-    swarm.reaches = same_role
+    swarm.reaches = same_role  # separates the managers from the worker
     web.wait_found(swarm.cluster)
     with pytest.raises(ConditionNotMet, match="every node can reach each task of web"):
         web.wait_served(swarm.cluster)
 
 
 def test_machine_whose_engine_runs_no_task_is_reported(swarm: DiscoverySwarm, web: ProbeService) -> None:
-    swarm.engines["worker1"].knows("ps", "c-other other task-other\n")
+    swarm.engines["worker1"].knows("ps", "c-other other task-other\n")  # only a container of the service `other`
     with pytest.raises(ConditionNotMet, match="last seen: no task of web runs on worker1"):
         web.wait_running(swarm.cluster)
 
@@ -132,6 +136,6 @@ def test_vip_and_ingress_are_probed_where_there_is_ipvs(
     web = ProbeService.create(swarm.cluster, "web", "mesh")
     web.wait_served(swarm.cluster)
     assert probed == ([PublishedService("web", "mesh", 8080)] if has_ipvs else [])
-    create = swarm.engines["manager1"].lines[1]
-    assert ("--publish 8080:80" in create) is has_ipvs
-    assert "--mode global --network mesh" in create
+    service_create = swarm.engines["manager1"].lines[1]  # the second command in its shell
+    assert ("--publish 8080:80" in service_create) is has_ipvs
+    assert "--mode global --network mesh" in service_create

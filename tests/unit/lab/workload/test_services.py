@@ -25,6 +25,7 @@ def machine_with_answers(name: str, answers: dict[str, Answer]) -> Machine:
 
 
 # `service ps` lists the ids of the desired tasks. Each line of `ps` is `container service task`.
+# task3 is not desired, so the container c3 of the service `late` is an orphan.
 MANAGER = machine_with_answers("manager1", {"service ps": "task1\ntask2\n", "ps": "c1 web task1\n"})
 WORKER = machine_with_answers("worker1", {"ps": "c2 web task2\nc3 late task3\n"})
 
@@ -45,6 +46,13 @@ class TestOrphans:
     def test_timeout_reports_the_orphans(self) -> None:
         with pytest.raises(ConditionNotMet, match="orphaned containers: late on worker1"):
             services.wait_for_no_orphans(cluster(MANAGER, WORKER), MANAGER)
+
+
+def wait_for_any_container(machines: list[Machine], service: str) -> str:
+    """Wait until the service has a container on one of `machines`, the first of which is the manager to query."""
+    return services.wait_for_placement(
+        cluster(*machines), machines[0], service, message("runs"), lambda placement: len(placement) > 0
+    )
 
 
 class TestTaskPlacement:
@@ -77,21 +85,18 @@ class TestTaskPlacement:
             },
         )
         with pytest.raises(ConditionNotMet, match="nothing runs"):
-            services.wait_for_placement(cluster(manager), manager, "web", message("runs"), bool)
+            wait_for_any_container([manager], "web")
 
     def test_a_container_of_a_task_that_should_not_run_does_not_count(self) -> None:
         with pytest.raises(ConditionNotMet, match="nothing runs"):
-            services.wait_for_placement(cluster(MANAGER, WORKER), MANAGER, "late", message("runs"), bool)
+            wait_for_any_container([MANAGER, WORKER], "late")
 
     @pytest.mark.parametrize("fault", [InjectedFault.ENGINE, InjectedFault.POWER])
     def test_stopped_engine_is_not_queried(self, fault: InjectedFault) -> None:
         """A request to its socket would start it again."""
         stopped = machine_with_answers("worker1", {"ps": "c2 web task2\n"})
         stopped.taken.add(fault)  # `taken` holds the injected faults
-        assert (
-            services.wait_for_placement(cluster(MANAGER, stopped), MANAGER, "web", message("runs"), bool)
-            == "1 on manager1"
-        )
+        assert wait_for_any_container([MANAGER, stopped], "web") == "1 on manager1"
         assert cast(FakeEngine, stopped.engine).asked == []
 
     @pytest.mark.parametrize(
@@ -104,13 +109,11 @@ class TestTaskPlacement:
             ),
             ({"service ls": "s1\n"}, {"ps": (1, "Cannot connect to the Docker daemon")}, "worker1: .*Cannot connect"),
         ],
-        ids=["the manager", "a machine"],
+        ids=["manager without a leader", "worker that does not answer"],
     )
     def test_engine_errors_are_retried_and_reported(
         self, manager: dict[str, Answer], worker: dict[str, Answer], expected: str
     ) -> None:
         via_manager = machine_with_answers("manager1", manager)
         with pytest.raises(ConditionNotMet, match=expected):
-            services.wait_for_placement(
-                cluster(via_manager, machine_with_answers("worker1", worker)), via_manager, "web", message("runs"), bool
-            )
+            wait_for_any_container([via_manager, machine_with_answers("worker1", worker)], "web")

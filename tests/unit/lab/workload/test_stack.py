@@ -18,8 +18,8 @@ def service(name: str) -> dict[str, object]:
     return {"ID": f"id of {name}", "Name": name}
 
 
-def task(id_: str, name: str, state: str = "Running", desired: str = "Running") -> dict[str, object]:
-    return {"ID": id_, "ServiceID": f"id of {name}", "CurrentState": state, "DesiredState": desired}
+def task(task_id: str, service_name: str, state: str = "Running", desired: str = "Running") -> dict[str, object]:
+    return {"ID": task_id, "ServiceID": f"id of {service_name}", "CurrentState": state, "DesiredState": desired}
 
 
 @pytest.fixture
@@ -34,14 +34,20 @@ def manager(fake_engine: FakeEngine) -> FakeEngine:
 
 def test_running_stack_is_present(manager: FakeEngine) -> None:
     view = STACK.view(manager)
-    assert view == StackView("manager1", ("test_db", "test_web"), ("test_db", "test_web"), ("test_page",), listed=True)
+    assert view == StackView(
+        "manager1",
+        services=("test_db", "test_web"),
+        running=("test_db", "test_web"),
+        configs=("test_page",),
+        listed=True,
+    )
     assert view.present
-    assert len(manager.asked) == 4
+    assert len(manager.asked) == 4  # services, tasks, configs and stacks
 
 
-def container(service: str, id_: str) -> str:
+def container(service: str, task_id: str) -> str:
     """Return the fake engine's `docker ps` line for a task: container id, service and task id."""
-    return f"c-{id_} {service} {id_}\n"
+    return f"c-{task_id} {service} {task_id}\n"
 
 
 class TestWaitRunning:
@@ -52,7 +58,11 @@ class TestWaitRunning:
         summary = STACK.wait_running(cluster(machine("manager1", manager), machine("worker1", worker)))
         assert "test_db runs on worker1; test_web runs on manager1" in summary
 
-    @pytest.mark.parametrize("containers", ["", container("test_web", "t1"), container("test_db", "t0")])
+    @pytest.mark.parametrize(
+        "containers",
+        ["", container("test_web", "t1"), container("test_db", "t0")],
+        ids=["no containers", "only web's container", "container of an outdated db task"],
+    )
     def test_fails_if_a_listed_task_has_no_container(self, manager: FakeEngine, containers: str) -> None:
         """Right after a restore, the manager's task list is the backup's."""
         manager.knows("ps", containers)
@@ -60,11 +70,15 @@ class TestWaitRunning:
             STACK.wait_running(cluster(machine("manager1", manager)))
 
 
-@pytest.mark.parametrize("other", [task("t2", "test_db", state="Preparing"), task("t2", "test_db", desired="Shutdown")])
+@pytest.mark.parametrize(
+    "db_task",
+    [task("t2", "test_db", state="Preparing"), task("t2", "test_db", desired="Shutdown")],
+    ids=["starting", "being shut down"],
+)
 def test_stack_is_not_present_while_a_service_has_no_running_task(
-    manager: FakeEngine, other: dict[str, object]
+    manager: FakeEngine, db_task: dict[str, object]
 ) -> None:
-    manager.lists("service ps", task("t1", "test_web"), other)
+    manager.lists("service ps", task("t1", "test_web"), db_task)
     view = STACK.view(manager)
     assert view.running == ("test_web",)
     assert not view.present

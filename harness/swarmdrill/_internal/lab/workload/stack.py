@@ -1,4 +1,7 @@
-"""Deploy and remove a stack, and wait until managers and machines agree that it runs or is gone."""
+"""Deploy and remove a stack, and wait until managers and machines agree that it runs or is gone.
+
+A "scaled" timeout is longer on a slow host. `cluster.client` is the first manager's engine.
+"""
 
 import csv
 from collections.abc import Callable, Iterable, Sequence
@@ -27,17 +30,15 @@ GONE_SECONDS = 60
 class StackView:
     """One manager's view of a stack: the names of its services, configs and networks, or the manager's `error`.
 
-    `running` are the services that have a running task. `listed` says whether `docker stack ls` shows the stack.
-
     `networks` are read only when no service is left, that is, during a removal. Waits poll this view often, so the
-    queries stop as soon as the stack is known to be neither running nor gone.
+    queries stop as soon as the stack is known to be neither running nor gone; the remaining fields keep their defaults.
     """
 
     manager: str
     services: tuple[str, ...] = ()
-    running: tuple[str, ...] = ()
+    running: tuple[str, ...] = ()  # the services that have a running task
     configs: tuple[str, ...] = ()
-    listed: bool = False
+    listed: bool = False  # whether `docker stack ls` shows the stack
     networks: tuple[str, ...] = ()
     error: str = ""
 
@@ -47,7 +48,6 @@ class StackView:
 
     @property
     def present(self) -> bool:
-        """Whether the stack is listed, has services, and each of them has a running task."""
         return not self.error and self.listed and bool(self.services) and set(self.services) == set(self.running)
 
     def describe(self) -> Message:
@@ -128,20 +128,21 @@ class Stack:
             return StackView(engine.name, error=short_error(problem.stderr))
 
     def _read_view(self, engine: Engine, why: Message) -> StackView:
-        def rows(endpoint: lists.ListEndpoint) -> tuple[Row, ...]:
+        def list_objects(endpoint: lists.ListEndpoint) -> tuple[Row, ...]:
             return engine.listed(endpoint, self._label_filter, why=why).rows()
 
-        if services := rows(SERVICES):
-            running_ids = {task["ServiceID"] for task in filter_running_tasks(rows(TASKS))}
-            running = _names(each for each in services if each["ID"] in running_ids)
-            view = StackView(engine.name, _names(services), running=running)
+        services = list_objects(SERVICES)
+        if services:
+            running_ids = {task["ServiceID"] for task in filter_running_tasks(list_objects(TASKS))}
+            running = _sorted_names(service for service in services if service["ID"] in running_ids)
+            view = StackView(engine.name, services=_sorted_names(services), running=running)
         else:
-            view = StackView(engine.name, networks=_names(rows(NETWORKS)))
+            view = StackView(engine.name, networks=_sorted_names(list_objects(NETWORKS)))
         # The stack is neither running nor gone, so skip the remaining queries.
         if view.services != view.running or view.networks:
             return view
-        configs = _names(rows(CONFIGS))
-        stacks = _names(list_rows(engine, "stack", "ls", why=why))
+        configs = _sorted_names(list_objects(CONFIGS))
+        stacks = _sorted_names(list_rows(engine, "stack", "ls", why=why))
         return replace(view, configs=configs, listed=self.name in stacks)
 
     @property
@@ -150,7 +151,7 @@ class Stack:
 
     def views(self, cluster: Cluster) -> tuple[StackView, ...]:
         """Return every manager's view of the stack. They are read in parallel."""
-        return tuple(cluster.on_each(lambda m: self.view(m.engine), cluster.managers).values())
+        return tuple(cluster.on_each(lambda manager: self.view(manager.engine), cluster.managers).values())
 
     def wait_running(self, cluster: Cluster) -> Message:
         """Wait until every manager lists the stack as running and each service has a running container.
@@ -159,25 +160,26 @@ class Stack:
         restore. Returns a description of the views and the containers. Raises ConditionNotMet after 90 s (scaled).
         """
         what = message("stack {name} runs", name=self)
-        answer = self._wait(cluster, what, RUNNING_SECONDS, lambda view: view.present)
+        views_summary = self._wait_for_views(cluster, what, RUNNING_SECONDS, lambda view: view.present)
         what = message("containers of stack {name} run", name=self)
         placement = cluster.wait(what, partial(self._poll_containers_run, cluster), seconds=RUNNING_SECONDS)
-        return join_messages([answer, placement])
+        return join_messages([views_summary, placement])
 
     def wait_gone(self, cluster: Cluster) -> Message:
         """Wait until no manager lists any object of the stack and none of its containers runs.
 
         Returns a description of the managers' views. Raises ConditionNotMet with them after 60 s (scaled).
         """
-        answer = self._wait(cluster, message("stack {name} is gone", name=self), GONE_SECONDS, lambda view: view.gone)
+        what = message("stack {name} is gone", name=self)
+        views_summary = self._wait_for_views(cluster, what, GONE_SECONDS, lambda view: view.gone)
         what = message("containers of stack {name} are gone", name=self)
         cluster.wait(what, partial(self._poll_containers_gone, cluster), seconds=GONE_SECONDS)
-        return answer
+        return views_summary
 
     def _poll_containers_gone(self, cluster: Cluster) -> Answer[None]:
         why = message("list the containers of the stack")
         containers_by_machine = cluster.on_each(
-            lambda m: m.engine.listed(CONTAINERS, self._label_filter, why=why).rows(), cluster.machines
+            lambda machine: machine.engine.listed(CONTAINERS, self._label_filter, why=why).rows(), cluster.machines
         )
         descriptions = [
             message("containers still running on {machine}: {number}", machine=name, number=len(containers))
@@ -186,7 +188,9 @@ class Stack:
         ]
         return NotYet(message("{machines:,}", machines=descriptions)) if descriptions else Done(None)
 
-    def _wait(self, cluster: Cluster, what: Message, seconds: float, holds: Callable[[StackView], bool]) -> Message:
+    def _wait_for_views(
+        self, cluster: Cluster, what: Message, seconds: float, holds: Callable[[StackView], bool]
+    ) -> Message:
         def poll_views() -> Answer[Message]:
             views = cluster.ask_managers(self.view, holds)
             return done_if(join_messages(view.describe() for view in views), holds=all(map(holds, views)))
@@ -195,25 +199,25 @@ class Stack:
 
     def _poll_containers_run(self, cluster: Cluster) -> Answer[Message]:
         """Return `Done` once each service has a running container for a task that should run."""
-        running_containers = read_running_containers(cluster, cluster.managers[0])
-        if not isinstance(running_containers, Done):
-            return running_containers
+        containers_poll = read_running_containers(cluster, cluster.managers[0])
+        if not isinstance(containers_poll, Done):
+            return containers_poll
         try:
             why = message("list the services of the stack")
-            names = _names(cluster.client.listed(SERVICES, self._label_filter, why=why).rows())
+            names = _sorted_names(cluster.client.listed(SERVICES, self._label_filter, why=why).rows())
         except DaemonError as problem:
             return NotYet(problem.message)
-        placements = {name: running_containers.value.placement(name) for name in names}
+        placements = {name: containers_poll.value.placement(name) for name in names}
         descriptions = [
             message("{service} runs on {machines:,}", service=name, machines=sorted(placement))
             for name, placement in placements.items()
         ]
-        answer = join_messages(descriptions, if_empty=message("no service"))
-        return done_if(answer, holds=bool(placements) and all(placements.values()))
+        summary = join_messages(descriptions, if_empty=message("no service"))
+        return done_if(summary, holds=bool(placements) and all(placements.values()))
 
 
-def _names(objects: Iterable[Row]) -> tuple[str, ...]:
-    return tuple(sorted(each["Name"] for each in objects))
+def _sorted_names(objects: Iterable[Row]) -> tuple[str, ...]:
+    return tuple(sorted(row["Name"] for row in objects))
 
 
 def describe(views: Sequence[StackView]) -> str:

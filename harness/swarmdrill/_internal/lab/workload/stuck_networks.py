@@ -2,6 +2,8 @@
 
 An engine may fail on overlay interfaces left from its previous run (libnetwork#1765), or reject overlay tasks after an
 unlock (moby#34864). The workaround for both is `remove_stale_interfaces`, which also restarts Docker.
+
+`via_manager` is the manager to query. A "scaled" timeout is longer on a slow host.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -52,8 +54,9 @@ def find_machines_with_stale_interfaces(
             service.wait_reachable(cluster)
     except ConditionNotMet:
         names = [service.name for service in published_services]
-        if stuck := machines_rejecting_tasks(cluster, cluster.managers[0], names):
-            return stuck
+        stuck_machines = machines_rejecting_tasks(cluster, cluster.managers[0], names)
+        if stuck_machines:
+            return stuck_machines
         raise
     return ()
 
@@ -71,7 +74,6 @@ class PlacementResult:
 
 
 def append_cleanup_note(evidence: Message, cleaned_machines: Sequence[Machine]) -> Message:
-    """Append to `evidence` the machines, if any, whose stale interfaces were removed (libnetwork#1765)."""
     if not cleaned_machines:
         return evidence
     return message(
@@ -82,7 +84,6 @@ def append_cleanup_note(evidence: Message, cleaned_machines: Sequence[Machine]) 
 
 
 def append_restart_note(evidence: Message, restarted_machines: Sequence[Machine]) -> Message:
-    """Append to `evidence` the machines, if any, that needed a restart after the unlock (moby#34864)."""
     if not restarted_machines:
         return evidence
     return message(
@@ -99,21 +100,21 @@ def wait_placed_with_cleanup(
     description: Message,
     predicate: Callable[[services.Placement], bool],
 ) -> PlacementResult:
-    """Wait until `predicate` accepts the service's container count by machine. After a timeout, remove any leftover
-    interfaces and wait once more.
+    """Wait until `predicate` accepts the service's container count by machine. `description` names that condition.
 
-    A timeout is a result, not an error. Raises DaemonError if the manager cannot list the task errors.
+    After a timeout, remove any stale interfaces and wait once more. A timeout is a result, not an error. Raises
+    DaemonError if the manager cannot list the task errors.
     """
 
     def try_placement() -> tuple[bool, Message]:
         return try_wait(lambda: services.wait_for_placement(cluster, via_manager, name, description, predicate))
 
     is_placed, evidence = try_placement()
-    stuck = () if is_placed else machines_rejecting_tasks(cluster, via_manager, [name])
-    if stuck:
-        remove_stale_interfaces(cluster, stuck)
+    stuck_machines = () if is_placed else machines_rejecting_tasks(cluster, via_manager, [name])
+    if stuck_machines:
+        remove_stale_interfaces(cluster, stuck_machines)
         is_placed, evidence = try_placement()
-    return PlacementResult(is_placed, stuck, evidence)
+    return PlacementResult(is_placed, cleaned_machines=stuck_machines, evidence=evidence)
 
 
 def machines_rejecting_tasks(
@@ -124,9 +125,9 @@ def machines_rejecting_tasks(
     Raises DaemonError if the manager does not answer, and ConditionNotMet if it has no leader for 120 s (scaled).
     """
     why = message("read the task errors")
-    read = partial(list_rows, via_manager.engine, "service", "ps", "--no-trunc", *names, why=why)
-    list_tasks = partial(try_with_leader, via_manager, read)
-    tasks = cluster.wait(message("{machine} answers", machine=via_manager), list_tasks, seconds=ELECTION_SECONDS)
+    list_tasks = partial(list_rows, via_manager.engine, "service", "ps", "--no-trunc", *names, why=why)
+    poll_tasks = partial(try_with_leader, via_manager, list_tasks)
+    tasks = cluster.wait(message("{machine} answers", machine=via_manager), poll_tasks, seconds=ELECTION_SECONDS)
     rejected = (task for task in tasks if task["CurrentState"].startswith("Rejected"))
     hostnames = {task["Node"] for task in rejected if error in task["Error"]}
     return tuple(machine for machine in cluster.machines if machine.name in hostnames)
@@ -137,6 +138,6 @@ def read_task_errors(via_manager: Machine, name: str) -> Mapping[str, str]:
     tasks = list_rows(via_manager.engine, "service", "ps", "--no-trunc", name, why=message("read the task errors"))
     nodes_with_task = {task["Node"] for task in filter_running_tasks(tasks)}
     failed = [task for task in tasks if task["Error"] and task["Node"] not in nodes_with_task]
-    # A machine's newest task is listed first.
-    newest = {task["Node"]: task["Error"].strip('"') for task in reversed(failed)}
-    return dict(sorted(newest.items()))
+    # A machine's newest task is listed first, so in reverse order its error overwrites the older ones.
+    newest_errors = {task["Node"]: task["Error"].strip('"') for task in reversed(failed)}
+    return dict(sorted(newest_errors.items()))

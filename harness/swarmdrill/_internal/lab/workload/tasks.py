@@ -1,6 +1,7 @@
 """List a service's tasks, check where they are scheduled, and run commands in their containers.
 
-`via_manager` is the manager to query. A desired task is one that the managers want to run.
+`via_manager` is the manager to query, and `name` is the service's name. A desired task is one that the managers want to
+run. A "scaled" time is longer on a slow host. A poll returns `Done`, `NotYet` (poll again) or `Never` (give up).
 """
 
 import json
@@ -23,8 +24,7 @@ ANSWER_SECONDS = 120
 WATCH_SECONDS = 30
 # The scheduler's error for a task that fits no node (swarmkit manager/scheduler).
 UNSCHEDULABLE_ERROR = "no suitable node"
-# Errors of `docker exec` for a container that has exited or is exiting (moby daemon/exec.go, daemon/container.go;
-# runc).
+# Errors of `docker exec` for a container that has exited or is exiting (moby daemon/{exec,container}.go; runc).
 CONTAINER_GONE_ERRORS = ("No such container", "is not running", "OCI runtime exec failed")
 
 _TASK_FORMAT = "{{.ID}} {{.Status.State}} {{.DesiredState}} {{.NodeID}}"
@@ -44,14 +44,15 @@ class TaskView:
 
 def list_service_tasks(machine: Machine, name: str) -> tuple[TaskView, ...]:
     """Return the service's tasks, except any that vanish during the call. Raises EngineRefused without a leader."""
-    engine, why = machine.engine, message("list the tasks of {name}", name=name)
-    ids = engine.docker("service", "ps", "--no-trunc", "--quiet", name, why=why).or_raise().split()
+    why = message("list the tasks of {name}", name=name)
+    ids = machine.engine.docker("service", "ps", "--no-trunc", "--quiet", name, why=why).or_raise().split()
     if not ids:
         return ()
     why = message("read the state of each task")
-    reply = engine.docker("inspect", "--type", "task", "--format", _TASK_FORMAT, *ids, why=why)
+    reply = machine.engine.docker("inspect", "--type", "task", "--format", _TASK_FORMAT, *ids, why=why)
     errors = reply.stderr.splitlines()
-    if not errors or not all(map(_TASK_GONE.search, errors)):
+    only_missing_tasks = bool(errors) and all(_TASK_GONE.search(error) for error in errors)
+    if not only_missing_tasks:
         reply.or_raise()
     return tuple(TaskView(*line.split()) for line in reply.stdout.splitlines())
 
@@ -73,23 +74,23 @@ def has_running_task(tasks: Sequence[TaskView]) -> bool:
 
 
 def poll_no_task_on_node(via_manager: Machine, name: str, node_id: str) -> Answer[Message]:
-    """Return `Done` if the service has tasks meant to run and none is on the node; otherwise `Never` (stop polling)."""
+    """Return `Done` if the service has desired tasks and none is on the node, and `Never` otherwise."""
     # A replacement task's desired state is "ready" before it is "running" (swarmkit, orchestrator/restart).
     desired = [task for task in list_tasks_with_retry(via_manager, name) if task.desired_state in ("ready", "running")]
     if not desired:
         return Never(
             message("{through} lists no task of {name} whose desired state is running", through=via_manager, name=name)
         )
-    on_node = sum(task.node_id == node_id for task in desired)
+    on_node = [task for task in desired if task.node_id == node_id]
     if not on_node:
         return Done(message("none of {number} desired tasks is on the node", number=len(desired)))
-    if on_node == 1:
+    if len(on_node) == 1:
         return Never(message("1 of {number} desired tasks is on the node", number=len(desired)))
-    return Never(message("{there} of {number} desired tasks are on the node", number=len(desired), there=on_node))
+    return Never(message("{there} of {number} desired tasks are on the node", number=len(desired), there=len(on_node)))
 
 
 def verify_no_task_on_node(cluster: Cluster, via_manager: Machine, name: str, node_id: str) -> Message:
-    """Check for 30 s (scaled) that the service has no task meant to run on the node; return the last observation.
+    """Check for 30 s (scaled) that the service has no desired task on the node; return the last observation.
 
     Raises ConditionNotMet as soon as a task is assigned to the node or the manager lists no desired task.
     """
@@ -113,7 +114,7 @@ def wait_not_running(cluster: Cluster, via_manager: Machine, name: str, task_ids
 
 
 def poll_unschedulable(via_manager: Machine, name: str) -> Answer[Message]:
-    """Return `Done` once the service has no task meant to run, or one that is pending because no node suits it."""
+    """Return `Done` once the service has no desired task, or one that is pending because no node suits it."""
     why = message("check whether {name} can be scheduled", name=name)
     arguments = ("service", "ps", "--no-trunc", "--filter", "desired-state=running", name)
     try:
@@ -136,10 +137,11 @@ def wait_until_unschedulable(cluster: Cluster, via_manager: Machine, name: str) 
 
 def _locate_running_task(cluster: Cluster, service: str) -> Answer[tuple[Machine, str]]:
     """Return `Done` with the machine and container id of the service's running task, according to the first manager."""
-    engine, why = cluster.client, message("find the task of {service}", service=service)
+    why = message("find the task of {service}", service=service)
     try:
-        for task in running_tasks(engine, "service", service, why=why):
-            (inspected,) = json.loads(engine.docker("inspect", "--type", "task", task["ID"], why=why).or_raise())
+        for task in running_tasks(cluster.client, "service", service, why=why):
+            reply = cluster.client.docker("inspect", "--type", "task", task["ID"], why=why)
+            (inspected,) = json.loads(reply.or_raise())
             container = inspected["Status"].get("ContainerStatus", {}).get("ContainerID")
             if container:  # the state can be known before the container is
                 return Done((cluster.machine(task["Node"]), container))
@@ -174,10 +176,10 @@ def _try_command(cluster: Cluster, service: str, command: str, retry_statuses: f
         return NotYet(problem.message)
     if reply.exit_status == 0:
         return Done(reply.stdout)
-    status, stderr = reply.exit_status, reply.stderr.strip()
-    answer = message("{machine}: exit status {status}: {words}", machine=machine, status=status, words=stderr)
-    is_gone = any(sign in reply.stderr for sign in CONTAINER_GONE_ERRORS)
-    return NotYet(answer) if is_gone or reply.exit_status in retry_statuses else Never(answer)
+    stderr = reply.stderr.strip()
+    error = message("{machine}: exit status {status}: {words}", machine=machine, status=reply.exit_status, words=stderr)
+    is_container_gone = any(text in reply.stderr for text in CONTAINER_GONE_ERRORS)
+    return NotYet(error) if is_container_gone or reply.exit_status in retry_statuses else Never(error)
 
 
 def read_files(cluster: Cluster, service: str, *paths: str) -> str:
@@ -188,7 +190,7 @@ def read_files(cluster: Cluster, service: str, *paths: str) -> str:
 def served_page(cluster: Cluster, service: str) -> str:
     """Return the output of `curl localhost` in the service's container (steps 5b and 19 in `cold_backup.STEPS`).
 
-    Retries curl's exit statuses 7, 52 and 56, because a server that has just started may not answer yet.
+    A server may still be starting, so curl's statuses 7 (no connection), 52 (empty reply) and 56 (reset) are retried.
     """
     command = "curl --silent --show-error --fail localhost"
     return exec_in_service(cluster, service, command, retry_statuses=frozenset({7, 52, 56}))

@@ -28,7 +28,7 @@ def remove_when_unused(cluster: Cluster, machine: Machine, name: str) -> None:
 
 
 def write_file(cluster: Cluster, service: str, name: str) -> None:
-    """Have the service's task create a file in its volume. Raises ConditionNotMet."""
+    """Create the file `name` in the volume that the service's task mounts at /data. Raises ConditionNotMet."""
     exec_in_service(cluster, service, f"touch /data/{name}")
 
 

@@ -13,9 +13,10 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 
 PREFIX = "load"
 STARTED_SECONDS = 30
-# The number of large configs per batch, and a batch's timeout. A timeout per batch distinguishes a hung manager from a
-# busy host, where 600 configs can take more than 300 s.
-LARGE_BATCH, LARGE_SECONDS = 100, 300
+_MIN_INITIAL_CONFIGS = 5
+LARGE_BATCH = 100
+# A timeout per batch distinguishes a hung manager from a busy host, where 600 configs can take more than 300 s.
+LARGE_SECONDS = 300
 _STOP_FILE = "/run/swarmdrill-load-stop"
 _LARGE_FILE = "/root/large"
 
@@ -23,7 +24,7 @@ _LARGE_FILE = "/root/large"
 def written_config_ids(machine: Machine) -> frozenset[str]:
     """Return the ids of the configs that the load has created. Raises EngineRefused if there is no leader."""
     rows = machine.engine.listed(CONFIGS, {"name": PREFIX}, why=message("count the completed writes")).rows()
-    return frozenset(each["ID"] for each in rows)
+    return frozenset(row["ID"] for row in rows)
 
 
 def write_configs(machine: Machine, count: int) -> None:
@@ -38,10 +39,10 @@ def write_large_configs(machine: Machine, count: int, size_bytes: int) -> None:
     why = message("create a file of {size} bytes", size=size_bytes)
     machine.run(f"head --bytes={size_bytes} /dev/zero | tr '\\0' x > {_LARGE_FILE}", why=why)
     for start in range(0, count, LARGE_BATCH):
-        batch = min(LARGE_BATCH, count - start)
-        line = f"config create large{start}-$n {_LARGE_FILE}"
-        why = message("create {count} configs from the file", count=batch)
-        machine.engine.type_often(batch, line, why=why, timeout=LARGE_SECONDS).or_raise()
+        batch_size = min(LARGE_BATCH, count - start)
+        line = f"config create large{start}-$n {_LARGE_FILE}"  # `type_often` repeats it, with $n counting from 1
+        why = message("create {count} configs from the file", count=batch_size)
+        machine.engine.type_often(batch_size, line, why=why, timeout=LARGE_SECONDS).or_raise()
     machine.run(f"rm {_LARGE_FILE}", why=message("release the disk space"))
 
 
@@ -49,15 +50,16 @@ def write_large_configs(machine: Machine, count: int, size_bytes: int) -> None:
 def continuous_writes(cluster: Cluster, machine: Machine) -> Iterator[None]:
     """Create configs as fast as possible during the block, which begins once the first few exist."""
     with trace.step("{machine} creates configs continuously", machine=machine):
+        # Repeats the command in the background until the stop file appears, and then deletes that file.
         machine.engine.type_until(_STOP_FILE, f"config create {PREFIX}$n -", why=message("start the load"))
         try:
             cluster.wait(message("the load has begun"), partial(_poll_load_begun, machine), seconds=STARTED_SECONDS)
             yield
         finally:
-            stop = f"touch {_STOP_FILE}; while [ -e {_STOP_FILE} ]; do sleep 0.05; done"
-            machine.run(stop, why=message("stop the load"))
+            stop_and_wait = f"touch {_STOP_FILE}; while [ -e {_STOP_FILE} ]; do sleep 0.05; done"
+            machine.run(stop_and_wait, why=message("stop the load"))
 
 
 def _poll_load_begun(machine: Machine) -> Answer[None]:
     count = len(written_config_ids(machine))
-    return Done(None) if count >= 5 else NotYet(message("{count} configs so far", count=count))
+    return Done(None) if count >= _MIN_INITIAL_CONFIGS else NotYet(message("{count} configs so far", count=count))

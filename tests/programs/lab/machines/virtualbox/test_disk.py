@@ -27,7 +27,13 @@ from swarmdrill._internal.lab.machines.virtualbox import disk as virtualbox_disk
 
 OVF = "{http://schemas.dmtf.org/ovf/envelope/1}"
 RASD = "{http://schemas.dmtf.org/wbem/wscim/1/cim-schema/2/CIM_ResourceAllocationSettingData}"
+CIM_RESOURCE_TYPES = {"3": "processor", "4": "memory", "10": "Ethernet", "17": "disk", "20": "SATA"}
 MEGABYTE = 1 << 20
+SECTOR_BYTES = 512
+MBR_CODE_BYTES = 440  # the boot code, which precedes the disk signature and the partition table
+# The fields of a VMDK's sparse extent header, up to `overHead`.
+VMDK_HEADER_FORMAT = "<4sIIQQQQIQQQ"
+VMDK_COMPRESSED_WITH_MARKERS = 0x30000
 
 pytestmark = pytest.mark.skipif(
     not virtualbox.check_boot_loader_tools().ok or shutil.which("qemu-img") is None,
@@ -36,21 +42,21 @@ pytestmark = pytest.mark.skipif(
 
 
 @pytest.fixture
-def source(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Box:
-    """A box in the catalogue with a root file system of 16 MiB: data, a hole, data, and an empty end."""
+def libvirt_box(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Box:
+    """The box to convert, with a root file system of 16 MiB: data, a hole, data, and an empty end."""
     monkeypatch.setattr(virtualbox_disk, "ROOT_BYTES", 16 * MEGABYTE)
     monkeypatch.setenv(locations.STATE_VARIABLE, str(tmp_path))
     libvirt_box = Box("26.1.5.7", locations.boxes_directory() / "26.1.5.7")
     libvirt_box.directory.mkdir(parents=True)
-    noise = random.Random(1).randbytes
-    libvirt_box.part_path("vmlinuz").write_bytes(noise(3 * MEGABYTE))
-    libvirt_box.part_path("initrd").write_bytes(noise(MEGABYTE))
+    random_bytes = random.Random(1).randbytes
+    libvirt_box.part_path("vmlinuz").write_bytes(random_bytes(3 * MEGABYTE))
+    libvirt_box.part_path("initrd").write_bytes(random_bytes(MEGABYTE))
     raw = tmp_path / "root.raw"
     with raw.open("wb") as file:
         file.truncate(16 * MEGABYTE)
-        file.write(noise(2 * MEGABYTE))
+        file.write(random_bytes(2 * MEGABYTE))
         file.seek(9 * MEGABYTE)
-        file.write(noise(MEGABYTE))
+        file.write(random_bytes(MEGABYTE))
     subprocess.run(["qemu-img", "convert", "-O", "qcow2", raw, libvirt_box.part_path("box.img")], check=True)
     return libvirt_box
 
@@ -64,25 +70,28 @@ def scratch(tmp_path: Path) -> Path:
 
 
 def test_the_disk_has_a_boot_loader_the_kernel_and_the_root_file_system(
-    source: Box, scratch: Path, tmp_path: Path
+    libvirt_box: Box, scratch: Path, tmp_path: Path
 ) -> None:
     disk = scratch / "disk.raw"
-    virtualbox_disk.make_disk(source, disk)
+    virtualbox_disk.make_disk(libvirt_box, disk)
     sfdisk = find_program("sfdisk")
     assert sfdisk is not None
     table = json.loads(subprocess.run([sfdisk, "--json", disk], capture_output=True, check=True).stdout)
     boot, root = table["partitiontable"]["partitions"]
-    # Offsets and sizes are in sectors of 512 bytes. Partition type e is FAT16, and 83 is Linux.
+    # Offsets and sizes are in sectors. Partition type e is FAT16, and 83 is Linux.
     assert (boot["start"], boot["type"], boot["bootable"]) == (2048, "e", True)
     assert (root["start"], root["size"], root["type"]) == (133120, 32768, "83")
+
     content = disk.read_bytes()
-    assert content[:440] == virtualbox.MBR.read_bytes().ljust(440, b"\0")[:440]
-    assert content[boot["start"] * 512 + 3 :].startswith(b"SYSLINUX")
-    assert int.from_bytes(content[MEGABYTE + 0x1C : MEGABYTE + 0x20], "little") == boot["start"], "hidden sectors"
-    assert content[root["start"] * 512 :] == (tmp_path / "root.raw").read_bytes()
+    assert content[:MBR_CODE_BYTES] == virtualbox.MBR.read_bytes().ljust(MBR_CODE_BYTES, b"\0")[:MBR_CODE_BYTES]
+    # A FAT boot sector has the OEM name at offset 3, and at 0x1C the number of sectors that precede the partition.
+    boot_partition = content[boot["start"] * SECTOR_BYTES :]
+    assert boot_partition[3:].startswith(b"SYSLINUX")
+    assert int.from_bytes(boot_partition[0x1C:0x20], "little") == boot["start"]
+    assert content[root["start"] * SECTOR_BYTES :] == (tmp_path / "root.raw").read_bytes()
     for name in ("vmlinuz", "initrd"):
-        read = ["mcopy", "-i", f"{disk}@@1M", f"::{name}", "-"]
-        assert subprocess.run(read, capture_output=True, check=True).stdout == source.part_path(name).read_bytes()
+        mcopy = ["mcopy", "-i", f"{disk}@@1M", f"::{name}", "-"]  # prints a file of the FAT partition at 1 MiB
+        assert subprocess.run(mcopy, capture_output=True, check=True).stdout == libvirt_box.part_path(name).read_bytes()
 
 
 def read_as_virtualbox_does(vmdk: Path) -> Iterator[tuple[int, bytes]]:
@@ -91,24 +100,31 @@ def read_as_virtualbox_does(vmdk: Path) -> Iterator[tuple[int, bytes]]:
     This follows vmdkStreamReadSequential in src/VBox/Storage/VMDK.cpp of VirtualBox 7.1.
     """
     with vmdk.open("rb") as file:
-        magic, version, flags, _, grain, _, _, tables, _, _, overhead = struct.unpack("<4sIIQQQQIQQQ", file.read(72))
-        assert (magic, version, grain, tables) == (b"KDMV", 3, 128, 512)
-        assert flags & 0x30000 == 0x30000, "compressed, with markers"
-        file.seek(overhead * 512)
-        last = -1
+        header = struct.unpack(VMDK_HEADER_FORMAT, file.read(struct.calcsize(VMDK_HEADER_FORMAT)))
+        magic, version, flags, _, sectors_per_grain, _, _, entries_per_table, _, _, metadata_sectors = header
+        assert magic == b"KDMV"
+        assert version == 3
+        assert sectors_per_grain == 128
+        assert entries_per_table == 512
+        assert flags & VMDK_COMPRESSED_WITH_MARKERS == VMDK_COMPRESSED_WITH_MARKERS
+        file.seek(metadata_sectors * SECTOR_BYTES)
+        previous_sector = -1
         while True:
+            # Each block starts with a marker: its position on the disk, and its compressed size.
             sector, size = struct.unpack("<QI", file.read(12))
             if size == 0:
-                assert struct.unpack("<I", file.read(4)) == (0,), "end of stream"
+                (marker_type,) = struct.unpack("<I", file.read(4))
+                assert marker_type == 0, "expected the end-of-stream marker"
                 return
-            assert sector > last, "not in order"
-            last = sector
-            yield sector * 512, zlib.decompress(file.read(size))
-            file.seek(-file.tell() % 512, os.SEEK_CUR)
+            assert sector > previous_sector, "the blocks are not in order"
+            previous_sector = sector
+            yield sector * SECTOR_BYTES, zlib.decompress(file.read(size))
+            padding = -file.tell() % SECTOR_BYTES
+            file.seek(padding, os.SEEK_CUR)
 
 
-def test_the_vmdk_can_be_read_from_front_to_back(source: Box, scratch: Path) -> None:
-    virtualbox_disk._build(source, scratch)
+def test_the_vmdk_can_be_read_from_front_to_back(libvirt_box: Box, scratch: Path) -> None:
+    virtualbox_disk._build(libvirt_box, scratch)
     disk = bytearray((scratch / "disk.raw").stat().st_size)
     for offset, content in read_as_virtualbox_does(scratch / "box.vmdk"):
         disk[offset : offset + len(content)] = content
@@ -120,8 +136,8 @@ def test_the_vmdk_can_be_read_from_front_to_back(source: Box, scratch: Path) -> 
         list(read_as_virtualbox_does(scratch / "without.vmdk"))
 
 
-def test_box_contains_the_metadata_and_a_valid_ovf(source: Box, scratch: Path) -> None:
-    virtualbox_disk._build(source, scratch)
+def test_box_contains_the_metadata_and_a_valid_ovf(libvirt_box: Box, scratch: Path) -> None:
+    virtualbox_disk._build(libvirt_box, scratch)
     with tarfile.open(scratch / "box") as tar:
         assert tar.getnames() == ["metadata.json", "Vagrantfile", "box.ovf", "box.vmdk"]
         size = tar.getmember("box.vmdk").size
@@ -131,7 +147,8 @@ def test_box_contains_the_metadata_and_a_valid_ovf(source: Box, scratch: Path) -
     assert envelope.tag == f"{OVF}Envelope"
     sections = [child.tag.removeprefix(OVF) for child in envelope]
     assert sections == ["References", "DiskSection", "NetworkSection", "VirtualSystem"]
-    file, disk = envelope.find(f"{OVF}References/{OVF}File"), envelope.find(f"{OVF}DiskSection/{OVF}Disk")
+    file = envelope.find(f"{OVF}References/{OVF}File")
+    disk = envelope.find(f"{OVF}DiskSection/{OVF}Disk")
     assert file is not None
     assert disk is not None
     assert (file.attrib[f"{OVF}href"], int(file.attrib[f"{OVF}size"])) == ("box.vmdk", size)
@@ -139,37 +156,36 @@ def test_box_contains_the_metadata_and_a_valid_ovf(source: Box, scratch: Path) -
     assert int(disk.attrib[f"{OVF}capacity"]) == (scratch / "disk.raw").stat().st_size
     assert disk.attrib[f"{OVF}format"].endswith("vmdk.html#streamOptimized")
 
-    # Resource types of CIM: processor 3, memory 4, SATA 20, disk 17, Ethernet 10.
     items = [{child.tag.removeprefix(RASD): child.text or "" for child in item} for item in envelope.iter(f"{OVF}Item")]
-    by_type = {item["ResourceType"]: item for item in items}
-    assert sorted(by_type) == ["10", "17", "20", "3", "4"]
+    hardware = {CIM_RESOURCE_TYPES[item["ResourceType"]]: item for item in items}
+    assert hardware.keys() == set(CIM_RESOURCE_TYPES.values())
     assert len({item["InstanceID"] for item in items}) == len(items) == 5
-    assert by_type["17"]["HostResource"] == f"/disk/{disk.attrib[f'{OVF}diskId']}"
-    assert by_type["17"]["Parent"] == by_type["20"]["InstanceID"]
-    assert by_type["4"]["VirtualQuantity"] == str(virtualbox_disk.MEMORY_MB)
+    assert hardware["disk"]["HostResource"] == f"/disk/{disk.attrib[f'{OVF}diskId']}"
+    assert hardware["disk"]["Parent"] == hardware["SATA"]["InstanceID"]
+    assert hardware["memory"]["VirtualQuantity"] == str(virtualbox_disk.MEMORY_MB)
     network = envelope.find(f"{OVF}NetworkSection/{OVF}Network")
     assert network is not None
-    assert by_type["10"]["Connection"] == network.attrib[f"{OVF}name"] == "NAT"
+    assert hardware["Ethernet"]["Connection"] == network.attrib[f"{OVF}name"] == "NAT"
 
 
-def test_catalogue_lists_virtualbox_as_a_second_provider(source: Box) -> None:
+def test_catalogue_lists_virtualbox_as_a_second_provider(libvirt_box: Box) -> None:
     libvirt = {"name": "libvirt", "url": "file:///swarmdrill.box", "checksum_type": "sha256", "checksum": "a"}
-    versions = [{"version": version, "providers": [libvirt]} for version in ("26.1.5.6", source.version)]
+    versions = [{"version": version, "providers": [libvirt]} for version in ("26.1.5.6", libvirt_box.version)]
     box.catalogue_path().write_text(json.dumps({"name": box.BOX_NAME, "versions": versions}))
-    file = source.directory / "virtualbox-1.box"
+    file = libvirt_box.directory / "virtualbox-1.box"
     file.touch()
     file.with_suffix(".sha256").write_text("b")
     for _ in range(2):  # adding it twice changes nothing
         virtualbox_disk._add_to_catalogue()
-        older, ours = json.loads(box.catalogue_path().read_text())["versions"]
+        older, current = json.loads(box.catalogue_path().read_text())["versions"]
         assert older["providers"] == [libvirt]
-        assert ours["providers"] == [
+        assert current["providers"] == [
             libvirt,
             {"name": "virtualbox", "url": file.as_uri(), "checksum_type": "sha256", "checksum": "b"},
         ]
 
 
-def test_a_missing_tool_is_reported(source: Box, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_missing_tool_is_reported(libvirt_box: Box, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(virtualbox, "check_boot_loader_tools", lambda: ToolStatus(problem="missing: mcopy"))
     with pytest.raises(UsageProblem, match="missing: mcopy: run `make setup PROVIDER=virtualbox`"):
         virtualbox_disk._require_tools()

@@ -60,14 +60,14 @@ def lab(tmp_path: Path) -> Lab:
 
 @pytest.mark.skipif(not has_vagrant(), reason="Vagrant is not one of this system's Ruby libraries")
 class TestVagrantfile:
-    def environment(self, lab: Lab, **more: str) -> dict[str, str]:
+    def environment(self, lab: Lab, **overrides: str) -> dict[str, str]:
         return {
             **os.environ,
             "SWARMDRILL_LAB": str(lab.directory),
             "VAGRANT_HOME": str(lab.directory / "home"),
             "VAGRANT_DOTFILE_PATH": str(lab.dotfile),
             "LANG": "C.UTF-8",
-            **more,
+            **overrides,
         }
 
     def test_machine_configuration_matches_the_plan(self, lab: Lab) -> None:
@@ -84,37 +84,47 @@ class TestVagrantfile:
         assert config["name"] == f"swarmdrill-{lab.id}-manager2"
         assert provider.LAB_MACHINE_NAME.fullmatch(config["name"])
         assert (config["box"], config["version"]) == (box.BOX_NAME, "26.1.5.7")
-        assert (config["nic"], config["adapters"]) == ("virtio", {"1": ["nat", {}]})
-        assert (config["additions"], config["insert_key"]) == (False, False)
+        assert config["nic"] == "virtio"
+        assert config["adapters"] == {"1": ["nat", {}]}
+        assert config["additions"] is False
+        assert config["insert_key"] is False
+
         networks = dict(config["networks"])
         assert networks["forwarded_port"]["host_ip"] == "127.0.0.1"
-        private = networks["private_network"]
-        assert private["ip"] == "10.254.77.12"
-        assert private["virtualbox__intnet"] == f"swarmdrill-{lab.id}"
-        assert private["auto_config"] is False, "Vagrant must not restart the network, which is already configured"
+        private_network = networks["private_network"]
+        assert private_network["ip"] == "10.254.77.12"
+        assert private_network["virtualbox__intnet"] == f"swarmdrill-{lab.id}"
+        assert private_network["auto_config"] is False, (
+            "Vagrant must not restart the network, which is already configured"
+        )
 
         assert {event for event, _ in config["customizations"]} == {"pre-boot"}
         commands = [command for _, command in config["customizations"]]
         assert ["modifyvm", "id", "--natnet1", provider.NAT_NETWORK] in commands
-        extra = {command[2]: command[3] for command in commands if command[0] == "setextradata"}
+        # Each of these is ["setextradata", machine, key, value].
+        extra_data_commands = [command for command in commands if command[0] == "setextradata"]
+        extra_data = {key: value for _, _, key, value in extra_data_commands}
         # The machine learns its identity and SSH key from the firmware's DMI strings.
-        word, name, machine_id, address = extra[f"{FIRMWARE}/DmiSystemSKU"].split(" ")
-        assert (word, name, address) == ("swarmdrill", "manager2", "10.254.77.12/24")
+        prefix, name, machine_id, address = extra_data[f"{FIRMWARE}/DmiSystemSKU"].split(" ")
+        assert (prefix, name, address) == ("swarmdrill", "manager2", "10.254.77.12/24")
         assert len(bytes.fromhex(machine_id)) == 16
-        assert private["mac"] == f"02{machine_id[:10]}"
-        assert extra[f"{FIRMWARE}/DmiSystemSerial"] == "AAAAkey"
+        assert private_network["mac"] == f"02{machine_id[:10]}"
+        assert extra_data[f"{FIRMWARE}/DmiSystemSerial"] == "AAAAkey"
         # The DMI table has 768 bytes (VBOX_DMI_TABLE_SIZE, VirtualBox 7.1). VirtualBox itself uses about 420 of them,
         # and a real Ed25519 key 68. No string may exceed 255.
-        assert len(extra[f"{FIRMWARE}/DmiSystemSKU"]) < min(256, 768 - 420 - 68)
-        assert extra[provider.DIRECTORY_KEY] == str(lab.directory)
+        assert len(extra_data[f"{FIRMWARE}/DmiSystemSKU"]) < min(256, 768 - 420 - 68)
+        assert extra_data[provider.DIRECTORY_KEY] == str(lab.directory)
 
-    @pytest.mark.parametrize(("without_box", "problem"), [(False, ""), (True, "box must be specified")])
+    @pytest.mark.parametrize(
+        ("without_box", "problem"), [(False, ""), (True, "box must be specified")], ids=["complete plan", "no box"]
+    )
     def test_vagrant_validate_accepts_only_a_complete_plan(
         self, lab: Lab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, without_box: bool, problem: str
     ) -> None:
         """VBoxManage is faked, because Vagrant queries its version before it validates provider settings."""
         path = os.environ["PATH"]
-        only_shims(tmp_path / "bin", monkeypatch)("VBoxManage", "echo 7.0.20r163906")
+        install_program = only_shims(tmp_path / "bin", monkeypatch)
+        install_program("VBoxManage", "echo 7.0.20r163906")
         if without_box:
             plan = json.loads(lab.plan_file.read_text())
             plan["machine"]["box"] = None

@@ -31,14 +31,14 @@ def fake_build(release: releases.EngineRelease, scratch: Path) -> None:
     """Write the files that a real build would."""
     for name in ("swarmdrill.box", "box.img", "vmlinuz", "initrd"):
         (scratch / name).write_text(f"content of {name}")
-    sums = {path.name: {"size": path.stat().st_size, "sha256": box._file_sha256(path)} for path in scratch.iterdir()}
-    (scratch / box.MANIFEST_FILE).write_text(json.dumps({"engine": release.version, "files": sums}))
+    files = {path.name: {"size": path.stat().st_size, "sha256": box._file_sha256(path)} for path in scratch.iterdir()}
+    (scratch / box.MANIFEST_FILE).write_text(json.dumps({"engine": release.version, "files": files}))
 
 
 def test_version_combines_engine_version_and_content_digest(built_box: Box) -> None:
-    engine, _, content = built_box.version.rpartition(".")
-    assert engine == "26.1.5"
-    assert content.isdigit(), "Vagrant compares versions number by number"
+    engine_version, _, content_digest = built_box.version.rpartition(".")
+    assert engine_version == "26.1.5"
+    assert content_digest.isdigit(), "Vagrant compares versions number by number"
 
 
 def test_the_catalogue_has_version_file_and_checksum(built_box: Box) -> None:
@@ -58,9 +58,9 @@ def test_box_is_built_once(built_box: Box, monkeypatch: pytest.MonkeyPatch) -> N
     assert box.ensure_box(RELEASE) == built_box
 
 
-@pytest.mark.parametrize("damage", ["cut off", "no manifest", "a file missing"])
+@pytest.mark.parametrize("damage", ["truncated image", "no manifest", "a file missing"])
 def test_a_half_written_box_is_built_again(built_box: Box, damage: str) -> None:
-    if damage == "cut off":
+    if damage == "truncated image":
         built_box.part_path("box.img").write_text("content")
     elif damage == "a file missing":
         built_box.part_path("initrd").unlink()
@@ -114,7 +114,7 @@ def test_box_with_the_wrong_engine_is_refused(built_box: Box) -> None:
 def test_scratch_path_is_passed_as_an_argument_not_as_shell_code(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    class Reached(Exception):
+    class CommandReached(Exception):
         """Stops the build at the command under test."""
 
     def fake_rootfs(release: releases.EngineRelease, recipe: rootfs.Recipe, scratch: Path) -> Path:
@@ -123,16 +123,16 @@ def test_scratch_path_is_passed_as_an_argument_not_as_shell_code(
                 root.addfile(tarfile.TarInfo(f"./boot/{name}"))
         return scratch / "node.tar"
 
-    def run(command: Sequence[str]) -> None:
+    def record_and_stop(command: Sequence[str]) -> None:
         arguments.extend(command)
-        raise Reached
+        raise CommandReached
 
     arguments: list[str] = []
     monkeypatch.setattr(rootfs, "build_node_rootfs", fake_rootfs)
-    monkeypatch.setattr(sandbox, "run", run)
+    monkeypatch.setattr(sandbox, "run", record_and_stop)
     scratch = tmp_path / "Jürgen's scratch"
     scratch.mkdir()
-    with pytest.raises(Reached):
+    with pytest.raises(CommandReached):
         box._build(RELEASE, scratch)
     assert arguments[-1] == str(scratch)
     assert not any(scratch.name in word for word in arguments[:-1])
@@ -142,9 +142,9 @@ def test_digest_changes_with_every_input(tmp_path: Path) -> None:
     source = tmp_path / "source"
     source.write_text("one")
     recipe = rootfs.Recipe(("systemd",), overlays=("machine",))
-    digests = {rootfs.inputs_digest(RELEASE, recipe, [source])}
+    original = rootfs.inputs_digest(RELEASE, recipe, [source])
     source.write_text("two")
-    digests.add(rootfs.inputs_digest(RELEASE, recipe, [source]))
-    digests.add(rootfs.inputs_digest(RELEASE, rootfs.Recipe(("systemd", "dbus"), overlays=("machine",)), [source]))
-    digests.add(rootfs.inputs_digest(releases.find_release("28.5.2"), recipe, [source]))
-    assert len(digests) == 4
+    changed_source = rootfs.inputs_digest(RELEASE, recipe, [source])
+    changed_recipe = rootfs.inputs_digest(RELEASE, rootfs.Recipe(("systemd", "dbus"), overlays=("machine",)), [source])
+    changed_release = rootfs.inputs_digest(releases.find_release("28.5.2"), recipe, [source])
+    assert len({original, changed_source, changed_recipe, changed_release}) == 4

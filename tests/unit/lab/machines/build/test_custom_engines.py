@@ -1,4 +1,7 @@
-"""Custom engines from the user's files: content-addressed names, and rejection of invalid input."""
+"""Custom engines from the user's files: content-addressed names, and rejection of invalid input.
+
+`register_engine` copies the files and returns a name, by which `find_release` then finds the engine.
+"""
 
 import platform
 import tarfile
@@ -16,7 +19,9 @@ DOCKER_CE_DEB = "docker-ce_5%3a27.5.1-1~debian.12~bookworm_amd64.deb"
 PROGRAMS = ("dockerd", "docker", "containerd", "runc")
 DEB_MAGIC = b"!<arch>\n"
 # The start of an ELF header up to `e_machine`, which is 62 for x86-64 and 183 for AArch64.
-AMD64_ELF, ARM64_ELF = (b"\x7fELF\2\1" + bytes(12) + bytes([number, 0]) for number in (62, 183))
+ELF_PREFIX = b"\x7fELF\2\1" + bytes(12)
+AMD64_ELF = ELF_PREFIX + bytes([62, 0])
+ARM64_ELF = ELF_PREFIX + bytes([183, 0])
 
 
 @pytest.fixture(autouse=True)
@@ -31,7 +36,8 @@ def directory_with(directory: Path, *names: str, content: bytes = AMD64_ELF) -> 
     """Create files with this content in `directory`. A .deb also gets the magic number, unless `content` is empty."""
     directory.mkdir(exist_ok=True)
     for name in names:
-        (directory / name).write_bytes(DEB_MAGIC + content if content and name.endswith(".deb") else content)
+        magic = DEB_MAGIC if content and name.endswith(".deb") else b""
+        (directory / name).write_bytes(magic + content)
     return directory
 
 
@@ -44,24 +50,32 @@ def directory_with(directory: Path, *names: str, content: bytes = AMD64_ELF) -> 
     ],
 )
 def test_version_and_suite_are_read_from_package_names(file: str, version: str, suite: str, tmp_path: Path) -> None:
-    release = releases.find_release(
-        custom_engines.register_engine(directory_with(tmp_path / "debs", file, "docker-ce-cli_1.2.3_amd64.deb"))
-    )
-    assert (release.version, release.suite, release.source, len(release.debs)) == (version, suite, "debs", 2)
+    debs = directory_with(tmp_path / "debs", file, "docker-ce-cli_1.2.3_amd64.deb")
+    release = releases.find_release(custom_engines.register_engine(debs))
+    assert release.version == version
+    assert release.suite == suite
+    assert release.source == "debs"
+    assert len(release.debs) == 2
+    # The catalogue accepts an expired Release file only for forky, and the custom engine inherits that.
     assert release.expired_release_ok == (suite == "forky")
 
 
 def test_name_depends_on_content_and_does_not_shadow_the_catalogue(tmp_path: Path) -> None:
     file = "docker.io_26.1.5_amd64.deb"
-    one, same = (custom_engines.register_engine(directory_with(tmp_path / name, file)) for name in "ab")
-    other = custom_engines.register_engine(directory_with(tmp_path / "a", file, content=b"another"))
-    assert one == same != other
-    assert releases.find_release(one).debs[0].read_bytes() == DEB_MAGIC + AMD64_ELF, (
-        "the registered copy must not change with the original"
-    )
-    assert releases.find_release("26.1.5").files is None
-    assert len({image.node_image_tag(releases.find_release(each)) for each in (one, other, "26.1.5")}) == 3
-    assert {one, other} < releases.known_releases().keys()
+    original_name = custom_engines.register_engine(directory_with(tmp_path / "a", file))
+    same_content_name = custom_engines.register_engine(directory_with(tmp_path / "b", file))
+    # This overwrites the file that was registered first.
+    changed_name = custom_engines.register_engine(directory_with(tmp_path / "a", file, content=b"another"))
+    assert same_content_name == original_name
+    assert changed_name != original_name
+
+    registered_copy = releases.find_release(original_name).debs[0]
+    assert registered_copy.read_bytes() == DEB_MAGIC + AMD64_ELF, "the copy must not change with the original"
+
+    assert releases.find_release("26.1.5").files is None, "the plain version must still be the catalogue's engine"
+    image_tags = {image.node_image_tag(releases.find_release(name)) for name in (original_name, changed_name, "26.1.5")}
+    assert len(image_tags) == 3
+    assert {original_name, changed_name} < releases.known_releases().keys()
 
 
 def test_archive_of_binaries_is_flattened(tmp_path: Path) -> None:
@@ -72,14 +86,17 @@ def test_archive_of_binaries_is_flattened(tmp_path: Path) -> None:
             archive.addfile(member, BytesIO(AMD64_ELF))
     release = releases.find_release(custom_engines.register_engine(tmp_path / "docker-28.1.1.tgz"))
     assert release.programs is not None
-    assert (release.version, sorted(each.name for each in release.programs.iterdir())) == ("28.1.1", sorted(PROGRAMS))
+    assert release.version == "28.1.1"
+    assert sorted(path.name for path in release.programs.iterdir()) == sorted(PROGRAMS)
 
 
 def test_different_base_image_gives_a_different_engine() -> None:
-    one, other = (custom_engines.register_engine("26.1.5", "debian:13", each) for each in ("sha256:1", "sha256:2"))
-    assert image.node_image_tag(releases.find_release(one)) != image.node_image_tag(releases.find_release(other))
-    assert releases.find_release(one).source == "Debian trixie, on debian:13"
-    assert custom_engines.register_engine(one, "debian:13", "sha256:1") == one
+    # The same base image name with two different image ids.
+    first = custom_engines.register_engine("26.1.5", "debian:13", "sha256:1")
+    second = custom_engines.register_engine("26.1.5", "debian:13", "sha256:2")
+    assert image.node_image_tag(releases.find_release(first)) != image.node_image_tag(releases.find_release(second))
+    assert releases.find_release(first).source == "Debian trixie, on debian:13"
+    assert custom_engines.register_engine(first, "debian:13", "sha256:1") == first
 
 
 @pytest.mark.parametrize(
@@ -93,11 +110,20 @@ def test_different_base_image_gives_a_different_engine() -> None:
         ([DOCKER_CE_DEB], b"", "is not a Debian package"),
         (["docker-ce_28.1.1-1~ubuntu.24.04~noble_amd64.deb"], b"a", "is not a Debian package"),
     ],
+    ids=[
+        "no dockerd",
+        "arm64 binaries",
+        "unknown version",
+        "arm64 package",
+        "no engine package",
+        "empty package",
+        "Ubuntu package",
+    ],
 )
 def test_invalid_or_foreign_files_are_refused(names: list[str], content: bytes, error: str, tmp_path: Path) -> None:
     with pytest.raises(UsageProblem, match=error):
         custom_engines.register_engine(directory_with(tmp_path / "files", *names, content=content))
-    assert not [*releases.engines_directory().iterdir()]
+    assert list(releases.engines_directory().iterdir()) == []
 
 
 @pytest.mark.parametrize("options", ["", "[trusted=yes] ", "[signed-by=/key trusted=true] "])

@@ -5,16 +5,17 @@ import pytest
 from fresh import source_lists
 from swarmdrill._internal.lab.machines.build.mirror_lists import resolve_mirror
 
-NEAR, FAR = "http://near.example/debian", "https://far.example/debian"
+PREFERRED = "http://near.example/debian"
+OTHER = "https://far.example/debian"
 
 
 @pytest.mark.parametrize(
     ("text", "expected"),
     [
-        (f"# {FAR}\n\n{NEAR}\n{FAR}\n", NEAR),
-        (f"\ufeff{NEAR}\r\n", NEAR),
-        (f"{FAR}\n{FAR}\tpriority:10\n{NEAR}\tpriority:2\n", NEAR),
-        (f"file:/srv/debian\n{FAR}\tpriority:1 type:index\n{NEAR}\n", NEAR),
+        (f"# {OTHER}\n\n{PREFERRED}\n{OTHER}\n", PREFERRED),
+        (f"\ufeff{PREFERRED}\r\n", PREFERRED),
+        (f"{OTHER}\n{OTHER}\tpriority:10\n{PREFERRED}\tpriority:2\n", PREFERRED),
+        (f"file:/srv/debian\n{OTHER}\tpriority:1 type:index\n{PREFERRED}\n", PREFERRED),
         ("", None),
     ],
     ids=["first entry", "byte order mark", "lowest priority", "local and partial mirrors are skipped", "empty list"],
@@ -25,16 +26,21 @@ def test_preferred_complete_mirror_is_chosen(tmp_path, text, expected):
 
 
 def test_plain_url_is_returned_and_unusable_source_gives_none(tmp_path):
-    assert resolve_mirror(NEAR) == NEAR
+    assert resolve_mirror(PREFERRED) == PREFERRED
     assert resolve_mirror(f"mirror+file:{tmp_path}/missing.list") is None
     assert resolve_mirror("cdrom:[Debian]/") is None
 
 
-@pytest.mark.parametrize("text", [f"deb [arch=amd64] {NEAR} trixie main\n", f"# {FAR}\nTypes: deb\nURIs: {NEAR}\n"])
+@pytest.mark.parametrize(
+    "text",
+    [f"deb [arch=amd64] {PREFERRED} trixie main\n", f"# {OTHER}\nTypes: deb\nURIs: {PREFERRED}\n"],
+    ids=["one-line format", "deb822 format"],
+)
 def test_apt_sources_are_converted_to_mirror_lists_and_back(tmp_path, text):
     file = tmp_path / "sources.list"
     file.write_text(text)
     source_lists.use_mirror_lists(tmp_path)
-    assert [resolve_mirror(word) for word in file.read_text().split() if word.startswith("mirror+file:")] == [NEAR]
+    (mirror_list_uri,) = [word for word in file.read_text().split() if word.startswith("mirror+file:")]
+    assert resolve_mirror(mirror_list_uri) == PREFERRED
     source_lists.use_addresses(tmp_path)
     assert file.read_text() == text

@@ -1,4 +1,8 @@
-"""The catalogue of Docker Engine versions that nodes can have."""
+"""The catalogue of Docker Engine versions that nodes can have.
+
+`resolve_version` expands what the user typed to a full version, or returns it unchanged. `find_release` looks that up.
+A version outside the catalogue comes from Docker's apt repository, and `remember_release` records that it was used.
+"""
 
 import re
 from pathlib import Path
@@ -55,7 +59,9 @@ def test_catalogue_file_is_parsed(tmp_path: Path, monkeypatch: pytest.MonkeyPatc
     catalogue.write_text('[engine."9.9.9"]\nsuite = "sid"\npackages = ["a", "b"]\nexpired_release_ok = true\n')
     monkeypatch.setattr(releases, "CATALOGUE", catalogue)
     assert releases.builtin_releases() == {
-        "9.9.9": releases.EngineRelease("9.9.9", "sid", ("a", "b"), True, name="9.9.9")
+        "9.9.9": releases.EngineRelease(
+            "9.9.9", suite="sid", packages=("a", "b"), expired_release_ok=True, name="9.9.9"
+        )
     }
 
 
@@ -78,13 +84,16 @@ class TestUserCatalogue:
             '[engine."26.1.5"]\nsuite = "trixie"\npackages = ["docker-ce=5:26.1.5"]\n'
             'repository = "deb [signed-by=KEY] URL trixie stable"\n'
         )
-        debs, programs, repository = (releases.find_release(each) for each in ("28.1.1", "27.5.1", "26.1.5"))
-        assert [path.name for path in debs.debs] == ["docker-ce_28.1.1_amd64.deb"]
-        assert (debs.programs, programs.programs) == (None, catalogue_file.with_name("programs"))
-        assert repository.source == "deb [signed-by=KEY] URL trixie stable", (
-            "the user's entry must override the built-in"
+        from_debs = releases.find_release("28.1.1")
+        assert [path.name for path in from_debs.debs] == ["docker-ce_28.1.1_amd64.deb"]
+        assert from_debs.programs is None
+        from_binaries = releases.find_release("27.5.1")
+        assert from_binaries.programs == catalogue_file.with_name("programs")
+        from_repository = releases.find_release("26.1.5")  # the user's entry overrides the built-in one
+        assert from_repository.source == "deb [signed-by=KEY] URL trixie stable"
+        assert list(releases.builtin_releases()) == list(BUILT_IN), (
+            "the user's entries must not change the built-in list"
         )
-        assert [*releases.builtin_releases()] == [*BUILT_IN], "the user's entries must not change the built-in list"
 
     def test_changed_files_give_a_different_release(self, catalogue_file: Path) -> None:
         catalogue_file.write_text('[engine."28.1.1"]\nsuite = "trixie"\nfiles = "debs"\n')
@@ -108,6 +117,16 @@ class TestUserCatalogue:
             ("engine = 1", "each engine must be a TOML table, such as"),
             ("[engine", "Expected ']'"),
         ],
+        ids=[
+            "no suite",
+            "no packages",
+            "missing files",
+            "unknown field",
+            "archive with options",
+            "invalid suite",
+            "not a table",
+            "invalid TOML",
+        ],
     )
     def test_invalid_entry_is_reported_with_the_file_name(self, catalogue_file: Path, text: str, problem: str) -> None:
         catalogue_file.write_text(text)
@@ -125,7 +144,9 @@ def test_an_unambiguous_version_is_resolved(name):
 def test_dockers_own_build_is_selected_although_debian_has_the_version(tmp_path, monkeypatch):
     monkeypatch.setattr(locations, "state_directory", lambda: tmp_path)
     release = releases.find_release(releases.resolve_version("28.5.2+docker"))
-    assert (release.name, release.version, release.is_from_docker) == ("28.5.2+docker", "28.5.2", True)
+    assert release.name == "28.5.2+docker"
+    assert release.version == "28.5.2"
+    assert release.is_from_docker is True
     assert "containerd.io=1.*" in release.packages
     releases.remember_release(release)
     assert releases.known_releases() == {**BUILT_IN, "28.5.2+docker": release}
@@ -137,7 +158,7 @@ def test_prefix_selects_a_previously_used_engine_only_if_it_is_unique(tmp_path, 
     releases.remember_release(releases.find_release("29.7.2"))
     assert releases.resolve_version("29") == "29.7.2"
     releases.remember_release(releases.find_release("29.1.3"))
-    assert releases.resolve_version("29") == "29"
+    assert releases.resolve_version("29") == "29", "an ambiguous prefix must stay unresolved"
 
 
 @pytest.mark.parametrize("name", ["2", "20.10", "26.1.4", "26.1.5-rc.1", "26.1.5+0a1b2c"])

@@ -1,7 +1,7 @@
 """A probe finds out which privileges containers get. It runs once per host boot and Docker engine, and its result is
 cached.
 
-A shim is a shell script that stands in for a program. Each probe runs two containers.
+A shim is a shell script that stands in for a program.
 """
 
 from itertools import pairwise
@@ -17,6 +17,8 @@ from swarmdrill._internal.lab.machines.containers import privilege_probe
 from swarmdrill._internal.lab.machines.containers.privilege_probe import ContainerPrivileges
 from swarmdrill._internal.lab.machines.containers.provider import Containers
 
+CONTAINERS_PER_PROBE = 2
+
 
 @pytest.fixture
 def shim(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Shim:
@@ -31,14 +33,16 @@ def install_fake_client(shim: Shim, *, privileged: bool, own_disk: bool, name: s
     """Install a fake client whose containers have these privileges. Return the file that logs each `run`."""
     calls = locations.state_directory().with_name("calls")
     calls.touch()
+    privileged_status = 0 if privileged else 1
+    own_disk_status = 0 if own_disk else 1
     # The client answers `info` with the engine's `name`. A container that runs `true` is the probe for --privileged,
     # and any other is the probe for a disk of its own.
     shim(
         "docker",
         f"""case "$*" in
         *" info "*) echo {name} ;;
-        *" true") echo "$*" >> {calls}; exit {int(not privileged)} ;;
-        *) echo "$*" >> {calls}; exit {int(not own_disk)} ;;
+        *" true") echo "$*" >> {calls}; exit {privileged_status} ;;
+        *) echo "$*" >> {calls}; exit {own_disk_status} ;;
         esac""",
     )
     return calls
@@ -49,20 +53,18 @@ def install_fake_client(shim: Shim, *, privileged: bool, own_disk: bool, name: s
 def test_probe_reports_what_the_engine_allows(shim: Shim, privileged: bool, own_disk: bool) -> None:
     calls = install_fake_client(shim, privileged=privileged, own_disk=own_disk)
     assert privilege_probe.probe_privileges("image", host()) == ContainerPrivileges(privileged, own_disk)
-    first, second = calls.read_text().splitlines()
-    assert "--privileged image true" in first
-    assert ("--privileged" in second) is privileged, "the disk must be probed with a node's privileges"
-    assert "image node-disk /var/lib/swarmdrill" in second
+    privileged_probe, disk_probe = calls.read_text().splitlines()
+    assert "--privileged image true" in privileged_probe
+    assert ("--privileged" in disk_probe) is privileged, "the disk must be probed with a node's privileges"
+    assert "image node-disk /var/lib/swarmdrill" in disk_probe
 
 
 def test_probe_result_is_cached(shim: Shim) -> None:
     calls = install_fake_client(shim, privileged=False, own_disk=True)
-    assert (
-        privilege_probe.probe_privileges("image", host())
-        == privilege_probe.probe_privileges("image", host())
-        == privilege_probe.cached_privileges(host())
-    )
-    assert len(calls.read_text().splitlines()) == 2
+    first_result = privilege_probe.probe_privileges("image", host())
+    assert privilege_probe.probe_privileges("image", host()) == first_result
+    assert privilege_probe.cached_privileges(host()) == first_result
+    assert len(calls.read_text().splitlines()) == CONTAINERS_PER_PROBE
 
 
 def test_probe_is_repeated_for_another_engine(shim: Shim) -> None:
@@ -78,7 +80,7 @@ def test_probe_is_repeated_after_a_reboot(shim: Shim) -> None:
     privilege_probe.BOOT_ID.write_text("the next boot\n")
     assert privilege_probe.cached_privileges(host()) is None
     privilege_probe.probe_privileges("image", host())
-    assert len(calls.read_text().splitlines()) == 4
+    assert len(calls.read_text().splitlines()) == 2 * CONTAINERS_PER_PROBE
 
 
 def test_no_container_may_set_the_hosts_clock() -> None:
@@ -87,11 +89,16 @@ def test_no_container_may_set_the_hosts_clock() -> None:
     assert ("--cap-drop", "SYS_TIME") in pairwise(arguments)
 
 
-@pytest.mark.parametrize(("own_disk", "lacking"), [(True, ""), (False, "would fill the host's disk")])
-def test_own_disk_capability_follows_the_probe(shim: Shim, own_disk: bool, lacking: str) -> None:
+def describe_missing_own_disk(shim: Shim, *, own_disk: bool) -> str:
+    """Probe a fake engine, and return why its containers lack a disk of their own, or "" if they have one."""
     install_fake_client(shim, privileged=False, own_disk=own_disk)
     privilege_probe.probe_privileges("image", host())
-    assert lacking in capabilities.describe_missing_capabilities(Containers(host()), (capabilities.OWN_DISK,))
-    assert bool(lacking) is bool(
-        capabilities.describe_missing_capabilities(Containers(host()), (capabilities.OWN_DISK,))
-    )
+    return capabilities.describe_missing_capabilities(Containers(host()), (capabilities.OWN_DISK,))
+
+
+def test_own_disk_capability_is_present_after_a_successful_probe(shim: Shim) -> None:
+    assert describe_missing_own_disk(shim, own_disk=True) == ""
+
+
+def test_own_disk_capability_is_missing_after_a_failed_probe(shim: Shim) -> None:
+    assert "would fill the host's disk" in describe_missing_own_disk(shim, own_disk=False)

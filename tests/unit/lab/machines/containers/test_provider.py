@@ -26,22 +26,21 @@ def test_volume_labels_survive_special_characters_in_the_path(home: str) -> None
 
 
 @pytest.mark.parametrize(
-    ("free", "disk"),
+    ("free_gb", "disk_gb"),
     [(1000, 8.0), (64, 8.0), (40, 5.0), (8, 1.0), (2, 0.6)],
     ids=lambda value: f"{value} GB",
 )
 def test_disk_size_leaves_free_space_for_seven_full_nodes(
-    free: float, disk: float, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    free_gb: float, disk_gb: float, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The size is at most a virtual machine's, and at least a node's minimum.
-
-    Between those limits, it is an eighth of the host's free space.
-    """
+    """A node's disk is an eighth of the host's free space, but between 0.6 GB and a virtual machine's 8 GB."""
+    # The fake `docker info` reports `tmp_path` as the engine's data root.
     monkeypatch.setattr(Host, "docker", lambda *_: str(tmp_path))
-    monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(free=int(free * 1e9)))
-    assert Containers(host())._disk_bytes() == disk * 1e9
+    monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(free=int(free_gb * 1e9)))
+    assert Containers(host())._disk_bytes() == disk_gb * 1e9
 
 
 def test_remote_engine_gets_the_default_disk_size(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    # A remote engine's data root does not exist on this host.
     monkeypatch.setattr(Host, "docker", lambda *_: str(tmp_path / "not here"))
     assert Containers(host())._disk_bytes() == provider.DISK_BYTES

@@ -1,6 +1,7 @@
 """Cleanup removes only the Docker objects labelled with a lab's id and directory, and only swarmdrill's own images.
 
-A fake Docker client applies the label filters and logs each removal.
+A fake Docker client applies the label filters and logs each removal. `remove_built` removes swarmdrill's images, and
+returns a note for each labelled image that it keeps.
 """
 
 import json
@@ -16,9 +17,8 @@ from swarmdrill._internal.lab.machines.containers.provider import Containers
 
 NODE_IMAGE = "swarmdrill/node:26.1.5-3eabc6e2d967"
 FRESH_IMAGE = "swarmdrill/fresh:bookworm-b4ffd5c46962"
+# The history comments of an image that swarmdrill imported. An image derived from it has more entries.
 IMPORT_HISTORY = [built_images.IMPORTED]
-
-
 NODE_CONTAINER = "swarmdrill-run-1-manager1"
 
 
@@ -26,13 +26,16 @@ class FakeEngine:
     """A file-backed fake engine with labelled images, containers, networks and volumes."""
 
     def __init__(self, directory: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-        self._images, self._removed = directory / "images", directory / "removed"
-        self._things = directory / "things"
-        for path in (self._images, self._things):
+        self._images = directory / "images"
+        self._resources = directory / "resources"
+        self._removal_log = directory / "removed"
+        for path in (self._images, self._resources):
             path.mkdir()
-        self._removed.touch()
-        # Supports `--filter label=KEY` and `--filter label=KEY=VALUE`. Each resource is a file of labels.
-        # What the client prints for it is in the directory `.rows` beside that file.
+        self._removal_log.touch()
+        # Each resource is a file that contains its labels. The client's output for it is in the sibling directory
+        # `.rows`. The shell function `listed` prints the rows of the resources that match every `--filter label=KEY`
+        # and `--filter label=KEY=VALUE`. `shift 2` skips the client's global option, and `for last` finds the last
+        # argument.
         shim = only_shims(directory / "bin", monkeypatch)
         shim(
             "docker",
@@ -48,45 +51,45 @@ listed() {{
             case $word in label=*=*) case $labels in *" ${{word#label=}} "*) ;; *) fits= ;; esac ;;
             label=*) case $labels in *" ${{word#label=}}="*) ;; *) fits= ;; esac ;; esac
         done
-        [ -z "$fits" ] || cat "$file.row"
+        [ -z "$fits" ] || cat "${{file%/*}}/.rows/${{file##*/}}"
     done
 }}
 case $verb in
 images) listed {self._images} "$@" ;;
-ps) listed {self._things}/container "$@" ;;
-"network ls") listed {self._things}/network "$@" ;;
-"volume ls") listed {self._things}/volume "$@" ;;
-"image inspect") for last; do :; done; cat {self._images}/"$last".kind ;;
-history) for last; do :; done; cat {self._images}/"$last".history ;;
+ps) listed {self._resources}/container "$@" ;;
+"network ls") listed {self._resources}/network "$@" ;;
+"volume ls") listed {self._resources}/volume "$@" ;;
+"image inspect") for last; do :; done; cat {self._images}/.rows/"$last".kind ;;
+history) for last; do :; done; cat {self._images}/.rows/"$last".history ;;
 rmi)
     case "$*" in *used*) echo "conflict: container 1 is using it" >&2; exit 1 ;; esac
-    echo "rmi $*" >> {self._removed} ;;
-rm|"network rm"|"volume rm") echo "$verb $*" >> {self._removed} ;;
+    echo "rmi $*" >> {self._removal_log} ;;
+rm|"network rm"|"volume rm") echo "$verb $*" >> {self._removal_log} ;;
 *) echo "unexpected: $verb" >&2; exit 1 ;;
 esac
-""".replace("$file.row", "${file%/*}/.rows/${file##*/}")
-            .replace('"$last".kind', '.rows/"$last".kind')
-            .replace('"$last".history', '.rows/"$last".history'),
+""",
         )
 
     def add_image(self, name: str, identifier: str, label: str = "", comments: list[str] | None = None) -> None:
         """Add an image. `label` is the value of swarmdrill's image label, and `comments` are those of its history."""
-        self._add(self._images, identifier, f"{image.LABEL}={label}" if label else "", f"{name} {identifier}")
+        labels = f"{image.LABEL}={label}" if label else ""
+        self._add(self._images, identifier, labels, row=f"{name} {identifier}")
         rows = self._images / ".rows"
         (rows / f"{identifier}.kind").write_text(f"{label}\n")
         (rows / f"{identifier}.history").write_text("".join(f"{json.dumps(each)}\n" for each in comments or [""]))
 
     def add(self, kind: str, name: str, lab: str, directory: str) -> None:
         """Add a container, network or volume that is labelled with this lab id and lab directory."""
-        self._add(self._things / kind, name, f"swarmdrill.lab={lab} swarmdrill.directory={directory}", name)
+        self._add(self._resources / kind, name, f"swarmdrill.lab={lab} swarmdrill.directory={directory}", row=name)
 
-    def _add(self, where: Path, name: str, labels: str, row: str) -> None:
-        (where / ".rows").mkdir(parents=True, exist_ok=True)
-        (where / name).write_text(labels)
-        (where / ".rows" / name).write_text(f"{row}\n")
+    def _add(self, directory: Path, name: str, labels: str, row: str) -> None:
+        (directory / ".rows").mkdir(parents=True, exist_ok=True)
+        (directory / name).write_text(labels)
+        (directory / ".rows" / name).write_text(f"{row}\n")
 
     def removed(self) -> list[str]:
-        return self._removed.read_text().splitlines()
+        """Return the removal commands that the client has received, in order."""
+        return self._removal_log.read_text().splitlines()
 
 
 @pytest.fixture
@@ -124,7 +127,9 @@ class TestImages:
         engine.add_image("<none>:<none>", "sha256:2", "node", ["buildkit.dockerfile.v0", *IMPORT_HISTORY])
         engine.add_image("<none>:<none>", "sha256:3", "mine", IMPORT_HISTORY)
         notes = Containers(host()).remove_built()
-        assert [line.split()[3] for line in notes] == ["sha256:2:", "sha256:3:"]
+        derived_note, foreign_label_note = notes
+        assert derived_note.startswith("not removed: image sha256:2: ")
+        assert foreign_label_note.startswith("not removed: image sha256:3: ")
         assert engine.removed() == ["rmi sha256:1"]
 
     def test_unlabelled_images_are_ignored(self, engine: FakeEngine) -> None:
@@ -149,11 +154,11 @@ class TestLab:
     def populated_engine(self, engine: FakeEngine) -> FakeEngine:
         """Resources of the lab, of the same id in another directory, and of another id in the same directory."""
         # A container that has the lab's labels, but not the name of a node.
-        engine.add("container", "made-of-ours", "run-1", "/labs/run-1")
+        engine.add("container", "derived", lab="run-1", directory="/labs/run-1")
         for kind in ("container", "network", "volume"):
-            engine.add(kind, NODE_CONTAINER, "run-1", "/labs/run-1")
-            engine.add(kind, "planted", "run-1", "/home/me")
-            engine.add(kind, "theirs", "run-2", "/labs/run-1")
+            engine.add(kind, NODE_CONTAINER, lab="run-1", directory="/labs/run-1")
+            engine.add(kind, "other-directory", lab="run-1", directory="/home/me")
+            engine.add(kind, "other-id", lab="run-2", directory="/labs/run-1")
         return engine
 
     def test_other_directories_and_derived_containers_are_kept(self, populated_engine: FakeEngine) -> None:
@@ -165,7 +170,7 @@ class TestLab:
     def test_without_a_directory_everything_with_the_lab_id_is_removed(self, populated_engine: FakeEngine) -> None:
         Containers(host()).remove_lab("run-1", None)
         assert populated_engine.removed() == [
-            f"rm --force --volumes made-of-ours planted {NODE_CONTAINER}",
-            f"network rm planted {NODE_CONTAINER}",
-            f"volume rm --force planted {NODE_CONTAINER}",
+            f"rm --force --volumes derived other-directory {NODE_CONTAINER}",
+            f"network rm other-directory {NODE_CONTAINER}",
+            f"volume rm --force other-directory {NODE_CONTAINER}",
         ]

@@ -14,10 +14,11 @@ OWN_VOLUMES = (
     "swarmdrill-VAGRANTSLASH-node_vagrant_box_image_26.1.5.119091907_box.img",
     "vmlinuz-26.1.5.119091907",
     "initrd-26.1.5.119091907",
-    "half-4711-vmlinuz-26.1.5.119091907",
+    "half-4711-vmlinuz-26.1.5.119091907",  # an unfinished upload
     "swarmdrill-run-17021-b05703-040f5e14-manager1.img",
     "swarmdrill-default-040f5e14-worker2-vdb.qcow2",
 )
+# Other people's volumes, most with names that resemble swarmdrill's.
 FOREIGN_VOLUMES = (
     "thesis.qcow2",
     "vmlinuz-26.1.5",
@@ -33,7 +34,8 @@ class FakeVirsh:
     """A fake virsh with one pool. It logs every call except listings."""
 
     def __init__(self, names: list[str]) -> None:
-        self.names, self.calls = names, list[str]()
+        self.names = names
+        self.calls: list[str] = []
 
     def __call__(self, *arguments: str) -> str:
         if arguments[0] == "pool-list":
@@ -51,10 +53,11 @@ def state(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 def clean_pool(monkeypatch: pytest.MonkeyPatch, *names: str) -> tuple[list[str], list[str]]:
     """Clean a pool that has these volumes. Return the virsh calls, and the notes about volumes that were kept."""
-    libvirt, virsh = Libvirt(host()), FakeVirsh(list(names))
+    libvirt = Libvirt(host())
+    virsh = FakeVirsh(list(names))
     monkeypatch.setattr(libvirt, "_virsh", virsh)
     notes = libvirt.remove_built()
-    return virsh.calls, [str(line) for line in notes]
+    return virsh.calls, [str(note) for note in notes]
 
 
 def test_pool_is_removed_with_swarmdrills_volumes(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -68,16 +71,16 @@ def test_pool_is_removed_with_swarmdrills_volumes(monkeypatch: pytest.MonkeyPatc
 
 @pytest.mark.parametrize("foreign", FOREIGN_VOLUMES)
 def test_foreign_volume_and_its_pool_are_kept_and_reported(foreign: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    calls, (line,) = clean_pool(monkeypatch, foreign, *OWN_VOLUMES)
+    calls, (note,) = clean_pool(monkeypatch, foreign, *OWN_VOLUMES)
     assert calls == [f"vol-delete {name} --pool swarmdrill" for name in OWN_VOLUMES]
-    assert line.startswith(f"not removed: volume {foreign} in libvirt pool swarmdrill: ")
+    assert note.startswith(f"not removed: volume {foreign} in libvirt pool swarmdrill: ")
 
 
 def test_upload_in_progress_is_kept(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(provider, "is_being_uploaded", lambda name: name.startswith("half-"))
-    calls, (line,) = clean_pool(monkeypatch, *OWN_VOLUMES)
+    calls, (note,) = clean_pool(monkeypatch, *OWN_VOLUMES)
     assert len(calls) == len(OWN_VOLUMES) - 1
-    assert line.endswith(": another checkout is uploading it")
+    assert note.endswith(": another checkout is uploading it")
 
 
 def test_state_directory_is_left_alone(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
@@ -90,6 +93,5 @@ def test_state_directory_is_left_alone(monkeypatch: pytest.MonkeyPatch, tmp_path
 
 
 def test_every_uploaded_volume_matches_the_name_pattern() -> None:
-    assert all(
-        provider.OWN_VOLUME.fullmatch(name) for name in Libvirt(host())._box_volumes(box.Box("28.5.2.1", Path("/box")))
-    )
+    volume_names = Libvirt(host())._box_volumes(box.Box("28.5.2.1", Path("/box")))
+    assert all(provider.OWN_VOLUME.fullmatch(name) for name in volume_names)

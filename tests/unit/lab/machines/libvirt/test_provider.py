@@ -38,21 +38,19 @@ def test_network_metadata_records_the_lab_directory(network: ET.Element) -> None
 
 def test_pool_directory_may_contain_special_characters() -> None:
     pool = ET.fromstring(definitions.pool_xml("swarmdrill", Path(DIRECTORY)))
-    assert (pool.attrib, pool.findtext("name"), pool.findtext("target/path")) == (
-        {"type": "dir"},
-        "swarmdrill",
-        DIRECTORY,
-    )
+    assert pool.attrib == {"type": "dir"}
+    assert pool.findtext("name") == "swarmdrill"
+    assert pool.findtext("target/path") == DIRECTORY
 
 
 def test_every_possible_machine_has_a_unique_address(network: ET.Element) -> None:
-    hosts = {host.attrib["ip"]: host.attrib["mac"] for host in network.findall("ip/dhcp/host")}
+    mac_by_ip = {entry.attrib["ip"]: entry.attrib["mac"] for entry in network.findall("ip/dhcp/host")}
     # Managers start at .11 and workers at .21. The client is .30.
     managers = {f"10.213.7.{number}" for number in range(11, 18)}
     workers = {f"10.213.7.{number}" for number in range(21, 29)}
-    assert managers | workers | {"10.213.7.30"} <= hosts.keys()
-    assert len(set(hosts.values())) == len(hosts)
-    assert hosts["10.213.7.11"] == f"{mac_prefix(LAB)}:0b"
+    assert managers | workers | {"10.213.7.30"} <= mac_by_ip.keys()
+    assert len(set(mac_by_ip.values())) == len(mac_by_ip)
+    assert mac_by_ip["10.213.7.11"] == f"{mac_prefix(LAB)}:0b"  # 11 in hexadecimal
 
 
 def test_mac_prefixes_are_unique_and_locally_administered() -> None:
@@ -95,8 +93,8 @@ class TestCapabilities:
         )
 
     def test_virtual_machines_have_snapshots_clock_and_vips(self) -> None:
-        every = (capabilities.SNAPSHOTS, capabilities.OWN_CLOCK, capabilities.SERVICE_VIPS)
-        assert capabilities.describe_missing_capabilities(Libvirt(host()), every) == ""
+        required = (capabilities.SNAPSHOTS, capabilities.OWN_CLOCK, capabilities.SERVICE_VIPS)
+        assert capabilities.describe_missing_capabilities(Libvirt(host()), required) == ""
 
     def test_only_containers_can_change_their_engine(self) -> None:
         assert "same disk" in capabilities.describe_missing_capabilities(Libvirt(host()), (capabilities.ENGINE_CHANGE,))

@@ -28,7 +28,8 @@ class FakeVBoxManage:
     """A fake VBoxManage that tracks machine states and logs the calls that change something."""
 
     def __init__(self, directory: Path, shim: Shim) -> None:
-        self._log, self._directory = directory / "calls", directory / "machines"
+        self._log = directory / "calls"
+        self._directory = directory / "machines"  # one file per machine, which contains its state
         self._log.touch()
         self._directory.mkdir()
         shim("ip", "echo '[]'")
@@ -85,22 +86,30 @@ class TestProvider:
         shim("VBoxManage", "echo broken >&2; exit 1")
         assert not VirtualBox(host()).answers()
 
+    def test_recent_version_is_accepted(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+        shim = only_shims(tmp_path / "bin", monkeypatch)
+        shim("VBoxManage", "echo 7.0.20r163906")
+        assert virtualbox.check_virtualbox().ok
+
     @pytest.mark.parametrize(
         ("script", "problem"),
         [
-            ("echo 7.0.20r163906", ""),
             ("echo 6.0.4r128413", "6.1 or later is needed"),
             ("echo WARNING: The vboxdrv kernel module is not loaded.; echo 7.0.20r163906", "sudo /sbin/vboxconfig"),
         ],
+        ids=["old version", "missing driver"],
     )
     def test_old_version_and_missing_driver_are_reported(
         self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, script: str, problem: str
     ) -> None:
-        only_shims(tmp_path / "bin", monkeypatch)("VBoxManage", script)
-        assert problem in virtualbox.check_virtualbox().problem
-        assert virtualbox.check_virtualbox().ok == (not problem)
+        shim = only_shims(tmp_path / "bin", monkeypatch)
+        shim("VBoxManage", script)
+        status = virtualbox.check_virtualbox()
+        assert problem in status.problem
+        assert not status.ok
 
     def test_labels_come_from_machine_names_and_extra_data(self, client: FakeVBoxManage) -> None:
+        """The fake client has a lab directory in the extra data of manager1 only."""
         assert VirtualBox(host()).labels() == []
         for machine in (f"swarmdrill-{LAB}-manager1", "swarmdrill-run-2-c0ffee42-manager2", "swarmdrill-mine", "other"):
             client.add(machine)
@@ -134,7 +143,8 @@ class TestProvider:
         (tmp_path / "boxes").mkdir()
         now = int(time.time() * 1000)
         # The name of an import contains its start time in milliseconds. The old one started an hour ago.
-        old, current = (f"swarmdrill-node_{when}_123" for when in (now - 3_600_000, now))
+        old = f"swarmdrill-node_{now - 3_600_000}_123"
+        current = f"swarmdrill-node_{now}_123"
         for machine in (old, current):
             client.add(machine, "poweroff")
         VirtualBox(host()).remove_built()
@@ -144,10 +154,9 @@ class TestProvider:
     def test_network_is_named_after_the_lab_and_avoids_the_nat_subnet(
         self, tmp_path: Path, client: FakeVBoxManage
     ) -> None:
-        assert VirtualBox(host()).claim_network(LAB, tmp_path, "10.254.76.0/24") == (
-            f"swarmdrill-{LAB}",
-            "10.254.76.0/24",
-        )
+        network, subnet = VirtualBox(host()).claim_network(LAB, tmp_path, "10.254.76.0/24")
+        assert network == f"swarmdrill-{LAB}"
+        assert subnet == "10.254.76.0/24"
         with pytest.raises(UsageProblem, match="the machines' NAT uses it"):
             VirtualBox(host()).claim_network(LAB, tmp_path, provider.NAT_NETWORK)
 
@@ -164,36 +173,42 @@ class TestProvider:
         assert VirtualBox(host()).machine_options(LAB, Path("/labs/run-1"), "1")["memory"] == disk.MEMORY_MB
 
 
+def without_machine_name(call: str) -> str:
+    return " ".join(word for word in call.split() if word not in MANAGERS)
+
+
 class TestHypervisor:
     @pytest.fixture(autouse=True)
     def running(self, client: FakeVBoxManage) -> None:
         for machine in MANAGERS:
             client.add(f"swarmdrill-{LAB}-{machine}")
 
-    def verbs(self, client: FakeVBoxManage) -> list[str]:
-        """Return the VBoxManage calls without machine names, merging the two machines' identical calls into one."""
+    def steps(self, client: FakeVBoxManage) -> list[str]:
+        """Return the VBoxManage commands without machine names, one for each pair of consecutive calls.
+
+        Asserts that each pair is the same command for both machines, so that neither machine gets a step ahead.
+        """
         calls = [call.replace(f"swarmdrill-{LAB}-", "") for call in client.calls()]
         assert len(calls) % 2 == 0
         steps = []
         for first, second in zip(calls[::2], calls[1::2], strict=True):
-            named = {word for call in (first, second) for word in call.split() if word in MANAGERS}
-            assert named == set(MANAGERS), (first, second)
-            without = {" ".join(word for word in call.split() if word not in MANAGERS) for call in (first, second)}
-            assert len(without) == 1, without
-            steps.append(without.pop())
+            machines = {word for word in f"{first} {second}".split() if word in MANAGERS}
+            assert machines == set(MANAGERS), (first, second)
+            assert without_machine_name(first) == without_machine_name(second)
+            steps.append(without_machine_name(first))
         return steps
 
     def test_save_pauses_all_machines_before_the_first_snapshot(self, client: FakeVBoxManage) -> None:
         VirtualBox(host()).hypervisor.save(LAB, "golden", MANAGERS)
-        assert self.verbs(client) == ["controlvm pause", "snapshot take golden", "controlvm resume"]
+        assert self.steps(client) == ["controlvm pause", "snapshot take golden", "controlvm resume"]
 
     def test_restore_reverts_all_machines_before_the_first_start(self, client: FakeVBoxManage) -> None:
         VirtualBox(host()).hypervisor.restore(LAB, "golden", MANAGERS)
-        assert self.verbs(client) == ["controlvm poweroff", "snapshot restore golden", "startvm --type headless"]
+        assert self.steps(client) == ["controlvm poweroff", "snapshot restore golden", "startvm --type headless"]
 
     def test_power_and_snapshot_deletion_commands_are_issued(self, client: FakeVBoxManage) -> None:
         hypervisor = VirtualBox(host()).hypervisor
         hypervisor.cut_power(LAB, MANAGERS)
         hypervisor.power_on(LAB, MANAGERS)
         hypervisor.forget(LAB, "golden", MANAGERS)
-        assert self.verbs(client) == ["controlvm poweroff", "startvm --type headless", "snapshot delete golden"]
+        assert self.steps(client) == ["controlvm poweroff", "startvm --type headless", "snapshot delete golden"]

@@ -21,7 +21,7 @@ from swarmdrill._internal.lab.swarm.replies import EngineRefused, EngineSilent
 
 CONFIG_LIST = b'[{"ID": "c1", "Spec": {"Name": "page", "Data": "c2VjcmV0"}}]'
 NO_LEADER = b'{"message": "rpc error: The swarm does not have a leader."}'
-Daemon = Callable[[bytes], None]
+SetResponse = Callable[[bytes], None]
 
 
 def http_response(status: str, body: bytes) -> bytes:
@@ -31,18 +31,18 @@ def http_response(status: str, body: bytes) -> bytes:
 @pytest.fixture
 def remote() -> SimpleNamespace:
     """Return a fake SSH connection. Tests replace `forward_socket` to listen where the tunnel's socket would be."""
-    return SimpleNamespace(forward_socket=lambda local, there: None, is_connected=True)
+    return SimpleNamespace(forward_socket=lambda local, remote_path: None, is_connected=True)
 
 
 @pytest.fixture
 def engine(tmp_path: Path, remote: SimpleNamespace) -> Iterator[Engine]:
-    made = Engine(SimpleNamespace(name="manager1", clock=Clock(), remote=remote), tmp_path / "sockets", "docker")
-    yield made
-    made.close()
+    engine = Engine(SimpleNamespace(name="manager1", clock=Clock(), remote=remote), tmp_path / "sockets", "docker")
+    yield engine
+    engine.close()
 
 
 @pytest.fixture
-def daemon(remote: SimpleNamespace) -> Iterator[Daemon]:
+def set_response(remote: SimpleNamespace) -> Iterator[SetResponse]:
     """Return a function that makes a fake daemon send the given bytes to the next request and disconnect."""
     server = socket.socket(socket.AF_UNIX)
     threads: list[threading.Thread] = []
@@ -54,7 +54,7 @@ def daemon(remote: SimpleNamespace) -> Iterator[Daemon]:
             connection.sendall(response)
 
     def start(response: bytes) -> None:
-        def listen(local: Path, there: str) -> None:
+        def listen(local: Path, remote_path: str) -> None:
             server.bind(str(local))
             server.listen()
             threads.append(threading.Thread(target=answer, args=(response,)))
@@ -69,22 +69,30 @@ def daemon(remote: SimpleNamespace) -> Iterator[Daemon]:
 
 
 @pytest.fixture
-def finished() -> Iterator[list[CommandFinished]]:
+def command_events() -> Iterator[list[CommandFinished]]:
     """Collect the trace's events for finished commands."""
     events: list[CommandFinished] = []
-    unsubscribe = trace.TRACE.subscribe(lambda event: isinstance(event, CommandFinished) and events.append(event))
+
+    def collect(event: object) -> None:
+        if isinstance(event, CommandFinished):
+            events.append(event)
+
+    unsubscribe = trace.TRACE.subscribe(collect)
     yield events
     unsubscribe()
 
 
 def test_rows_and_trace_event_have_only_the_selected_columns(
-    engine: Engine, daemon: Daemon, finished: list[CommandFinished]
+    engine: Engine, set_response: SetResponse, command_events: list[CommandFinished]
 ) -> None:
-    daemon(http_response("200 OK", CONFIG_LIST))
+    set_response(http_response("200 OK", CONFIG_LIST))
     assert engine.listed(CONFIGS, why=message("which are there?")).rows() == ({"ID": "c1", "Name": "page"},)
-    (event,) = finished
-    assert (event.machine, event.command, event.exit_status) == ("manager1", "GET /configs", 0)
-    assert (event.stdout, event.why) == ('{"ID": "c1", "Name": "page"}\n', "which are there?")
+    (event,) = command_events
+    assert event.machine == "manager1"
+    assert event.command == "GET /configs"
+    assert event.exit_status == 0
+    assert event.stdout == '{"ID": "c1", "Name": "page"}\n'
+    assert event.why == "which are there?"
 
 
 def test_config_is_posted_without_a_client(engine: Engine, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -99,31 +107,35 @@ def test_config_is_posted_without_a_client(engine: Engine, monkeypatch: pytest.M
     assert posted == [("/configs/create", {"Name": "page", "Labels": {"a": "b"}, "Data": "c2VjcmV0"})]
 
 
-def test_refusal_has_the_daemons_message(engine: Engine, daemon: Daemon, finished: list[CommandFinished]) -> None:
-    daemon(http_response("503 Service Unavailable", NO_LEADER))
+def test_refusal_has_the_daemons_message(
+    engine: Engine, set_response: SetResponse, command_events: list[CommandFinished]
+) -> None:
+    set_response(http_response("503 Service Unavailable", NO_LEADER))
     with pytest.raises(
         EngineRefused, match=r"manager1: docker config ls: Error response from daemon: rpc error: The sw"
     ):
         engine.listed(CONFIGS).rows()
-    assert finished[0].exit_status == 1
+    assert command_events[0].exit_status == 1
 
 
 @pytest.mark.parametrize(
-    "response", [b"", http_response("200 OK", CONFIG_LIST)[:-5], http_response("200 OK", b"half"), b"what?\r\n\r\n"]
+    "response",
+    [b"", http_response("200 OK", CONFIG_LIST)[:-5], http_response("200 OK", b"half"), b"what?\r\n\r\n"],
+    ids=["nothing", "truncated body", "not JSON", "not HTTP"],
 )
 def test_incomplete_or_invalid_response_counts_as_unanswered(
-    engine: Engine, daemon: Daemon, finished: list[CommandFinished], response: bytes
+    engine: Engine, set_response: SetResponse, command_events: list[CommandFinished], response: bytes
 ) -> None:
-    daemon(response)
+    set_response(response)
     with pytest.raises(EngineSilent, match="manager1: docker config ls: no answer: "):
         engine.listed(CONFIGS).rows()
-    assert finished[0].exit_status is None
+    assert command_events[0].exit_status is None
 
 
 def test_daemon_that_sends_nothing_times_out(engine: Engine, remote: SimpleNamespace) -> None:
     with socket.socket(socket.AF_UNIX) as server:
 
-        def listen(local: Path, there: str) -> None:
+        def listen(local: Path, remote_path: str) -> None:
             server.bind(str(local))
             server.listen()
 
@@ -134,16 +146,17 @@ def test_daemon_that_sends_nothing_times_out(engine: Engine, remote: SimpleNames
 
 def test_trickling_response_times_out(engine: Engine, remote: SimpleNamespace) -> None:
     """The timeout covers the whole response, not each read."""
-    ended = threading.Event()
+    test_finished = threading.Event()
     with socket.socket(socket.AF_UNIX) as server:
 
         def trickle() -> None:
-            with server.accept()[0] as line, suppress(OSError):
-                line.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 1000000\r\n\r\n")
-                while not ended.wait(0.05):
-                    line.sendall(b" ")
+            connection, _ = server.accept()
+            with connection, suppress(OSError):
+                connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 1000000\r\n\r\n")
+                while not test_finished.wait(0.05):
+                    connection.sendall(b" ")
 
-        def listen(local: Path, there: str) -> None:
+        def listen(local: Path, remote_path: str) -> None:
             server.bind(str(local))
             server.listen()
             threading.Thread(target=trickle).start()
@@ -153,13 +166,13 @@ def test_trickling_response_times_out(engine: Engine, remote: SimpleNamespace) -
             with pytest.raises(EngineSilent, match="no answer within 1 s"):
                 engine.listed(CONFIGS, timeout=1).rows()
         finally:
-            ended.set()
+            test_finished.set()
 
 
 def test_lost_ssh_connection_is_not_blamed_on_the_daemon(
-    engine: Engine, daemon: Daemon, remote: SimpleNamespace
+    engine: Engine, set_response: SetResponse, remote: SimpleNamespace
 ) -> None:
-    daemon(b"")
+    set_response(b"")
     remote.is_connected = False
     with pytest.raises(MachineUnreachable, match="connection lost: manager1: docker config ls: no answer"):
         engine.listed(CONFIGS).rows()

@@ -8,14 +8,17 @@ import pytest
 from swarmdrill._internal.lab.swarm.api.lists import CONFIGS, CONTAINERS, NODES, SERVICES, TASKS, Document
 
 
-def node(**manager: object) -> Document:
-    return {
+def node(**manager_status: object) -> Document:
+    """Return a node as the Engine API lists it. A worker has no `ManagerStatus`."""
+    document: dict[str, object] = {
         "ID": "n1",
         "Spec": {"Availability": "active", "Role": "manager"},
         "Description": {"Hostname": "manager1", "Engine": {"EngineVersion": "26.1.5"}},
         "Status": {"State": "ready", "Addr": "10.0.0.1"},
-        **({"ManagerStatus": manager} if manager else {}),
     }
+    if manager_status:
+        document["ManagerStatus"] = manager_status
+    return document
 
 
 @pytest.mark.parametrize(
@@ -26,6 +29,7 @@ def node(**manager: object) -> Document:
         ({"Leader": False, "Reachability": "unreachable"}, "Unreachable"),
         ({}, ""),
     ],
+    ids=["leader", "follower", "unreachable manager", "worker"],
 )
 def test_node_row_matches_the_clients_format(manager: dict[str, object], status: str) -> None:
     assert json.loads(NODES.format_output([node(**manager)])) == {
@@ -45,15 +49,17 @@ def test_missing_field_gives_an_empty_column() -> None:
 
 def test_task_of_a_standalone_container_is_not_listed() -> None:
     running = {"DesiredState": "running", "Status": {"State": "running"}, "NodeID": "n1"}
-    output = TASKS.format_output([{"ID": "t1", "ServiceID": "s1", "Slot": 2, **running}, {"ID": "attached", **running}])
+    service_task = {"ID": "t1", "ServiceID": "s1", "Slot": 2, **running}
+    standalone_task = {"ID": "attached", **running}  # a container that is attached to an overlay network
+    output = TASKS.format_output([service_task, standalone_task])
     states = {"DesiredState": "Running", "CurrentState": "Running"}
     assert json.loads(output) == {"ID": "t1", "ServiceID": "s1", "Slot": "2", "NodeID": "n1", **states}
 
 
 def test_listing_of_whole_documents_returns_them_unchanged() -> None:
-    whole = CONFIGS.full_documents
-    assert whole.command == "config inspect $(docker config ls --quiet)"
-    assert json.loads(whole.format_output([{"ID": "c1", "Spec": {"Name": "page"}}])) == {
+    endpoint = CONFIGS.full_documents
+    assert endpoint.command == "config inspect $(docker config ls --quiet)"
+    assert json.loads(endpoint.format_output([{"ID": "c1", "Spec": {"Name": "page"}}])) == {
         "ID": "c1",
         "Spec": {"Name": "page"},
     }
