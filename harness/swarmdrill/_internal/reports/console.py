@@ -15,10 +15,8 @@ from swarmdrill._internal.base.text import display_width, truncate_to_width
 from swarmdrill._internal.reports import timing_chart
 from swarmdrill._internal.reports.results.claims import describe_verdict, is_expected_outcome
 
-# If the stream cannot be redrawn, a long wait prints a line at this interval, in seconds.
-PLAIN_WAIT_SECONDS = 10.0
-# The maximum width of a wait's reason, in columns.
-MAX_REASON_COLUMNS = 120
+PLAIN_WAIT_SECONDS = 10.0  # the interval at which a long wait prints a line, if the stream cannot be redrawn
+MAX_REASON_COLUMNS = 120  # the maximum width of a wait's reason
 
 CLEAR_LINE = "\r\x1b[K"
 _GREEN, _RED, _YELLOW = "32", "31", "33"
@@ -48,7 +46,7 @@ class Console:
     """A subscriber that writes phases, verdicts, trials and waits to `stream`.
 
     On a terminal, the running phase has a status line that is redrawn on each event. Other streams get only whole
-    lines. So does a console with a `prefix`: the name of a pytest-xdist worker, whose lines mix with those of others.
+    lines. So does a terminal that pytest-xdist workers share, where `prefix` is the worker's name.
     `environ` selects the language. Colours need a terminal and no NO_COLOR (no-color.org).
     """
 
@@ -90,7 +88,7 @@ class Console:
                 text = message("trial: {outcome}", outcome=event.outcome)
                 if factors:
                     text = message("{trial} ({factors:;})", trial=text, factors=factors)
-                self._print_line(f"{'  ' * max(1, self._depth(event.step))}{self._render(text)}")
+                self._print_line(f"{self._detail_indent(event)}{self._render(text)}")
             case events.Timed():
                 self._on_timing(event)
             case _:
@@ -110,11 +108,11 @@ class Console:
         text = event.observed
         if event.outcome in (events.Outcome.REFUTED, events.Outcome.VARIED):
             text = message("expected {expected}; observed {observed}", expected=event.expected, observed=event.observed)
-        verdict = self._colourize(self._render(describe_verdict(event.claims, event.outcome)), _colour(event))
-        self._print_line(f"{'  ' * max(1, self._depth(event.step))}{verdict}: {self._render(text)}")
+        verdict = self._colourize(self._render(describe_verdict(event.claims, event.outcome)), _verdict_colour(event))
+        self._print_line(f"{self._detail_indent(event)}{verdict}: {self._render(text)}")
 
     def _on_timing(self, event: events.Timed) -> None:
-        indent = "  " * max(1, self._depth(event.step))
+        indent = self._detail_indent(event)
         total = message("{title}: {seconds:.1f} s", title=event.title, seconds=event.seconds)
         self._print_line(f"{indent}{self._render(total)}")
         for row in timing_chart.format_timing_table(event, self._translated):
@@ -128,14 +126,14 @@ class Console:
             # The full reason can fill a page if it covers every machine. The transcript has all of it.
             why = self._truncate(self._render(event.why), MAX_REASON_COLUMNS)
             event = replace(event, why=message("{text}", text=why))
-            self._print_line(f"{'  ' * max(1, self._depth(event.step))}{self._ellipsis} {self._render(event.message)}")
+            self._print_line(f"{self._detail_indent(event)}{self._ellipsis} {self._render(event.message)}")
 
     def _redraw(self) -> None:
         if not self._can_redraw:
             return
         phases = [step for step in self._open_steps.values() if step.phase]
         if not phases:
-            self._erase()
+            self._erase_status_line()
             self._stream.flush()
             return
         phase = phases[-1]
@@ -161,28 +159,31 @@ class Console:
         return _one_line(self._translated(message))
 
     def _print_line(self, text: str) -> None:
-        self._erase()
+        self._erase_status_line()
         self._stream.write(f"{self._prefix}{text}\n")
         self._stream.flush()
 
-    def _erase(self) -> None:
+    def _erase_status_line(self) -> None:
         if self._has_status_line:
             self._stream.write(CLEAR_LINE)
             self._has_status_line = False
 
+    def _detail_indent(self, event: events.Event) -> str:
+        return "  " * max(1, self._depth(event.step))
+
     def _depth(self, step: int) -> int:
         """Return the number of open phases at and above `step`."""
         depth = 0
-        while (enclosing := self._open_steps.get(step)) is not None:
-            depth += enclosing.phase
-            step = enclosing.step
+        while step in self._open_steps:
+            depth += 1 if self._open_steps[step].phase else 0
+            step = self._open_steps[step].step  # the parent's id
         return depth
 
     def _colourize(self, text: str, colour: str) -> str:
         return f"\x1b[{colour}m{text}\x1b[0m" if self._use_colour else text
 
 
-def _colour(event: events.VerdictGiven) -> str:
+def _verdict_colour(event: events.VerdictGiven) -> str:
     """Return a verdict's colour. It matches the scenario's status, so an expected refutation is green."""
     if event.outcome in (events.Outcome.VARIED, events.Outcome.UNKNOWN):
         return _YELLOW

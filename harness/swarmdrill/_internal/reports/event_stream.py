@@ -80,7 +80,7 @@ def parse_event(record: Record) -> events.Event | None:
         case "Looked":
             return events.Looked(
                 **fields("machine", "runs", "tasks", "after_step"),
-                log=record["log"] and _parse_raft_log(record["log"]),
+                log=_parse_raft_log(record["log"]) if record["log"] else None,
                 copies=tuple(map(_parse_raft_log, record["copies"])),
                 probes=tuple(record["probes"]),
                 moments=tuple(map(_parse_moment, record["moments"])),
@@ -93,7 +93,7 @@ def _parse_span(record: Record) -> events.Span:
 
 
 def _parse_moment(record: Record) -> events.EngineMoment:
-    log = record["log"] and _parse_raft_log(record["log"])
+    log = _parse_raft_log(record["log"]) if record["log"] else None
     return events.EngineMoment(record["at"], record["kind"], record["term"], record["node"], record["other"], log)
 
 

@@ -12,8 +12,7 @@ from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.languages import LANGUAGES, translated
 from swarmdrill._internal.base.messages import message
 
-# A run id (`reports.results.records.new_run_id`) in a file name.
-RUN_ID_PATTERN = r"\d{8}T\d{6}Z-.+-[0-9a-f]{6}"
+RUN_ID_PATTERN = r"\d{8}T\d{6}Z-.+-[0-9a-f]{6}"  # see `reports.results.records.new_run_id`
 # The file names and first characters of each process's streams (`reports.transcript`). After a merge, the names include
 # the run id (`reports.fleet.merged_files`).
 _STREAMS = (
@@ -27,11 +26,9 @@ _ALLURE_FILE_NAME = re.compile(
     rf"{'|'.join(map(re.escape, SESSION_FILES))}"
     r"|[0-9a-f-]{36}-(result\.json|container\.json|attachment\b.*)(\.tmp)?"
 )
-# The categories match exceptions by qualified name, so only this project's contain this word.
-_OWN_CATEGORY_WORD = "swarmdrill"
+_OWN_CATEGORY_WORD = "swarmdrill"  # only this project's categories contain it, in qualified exception names
 _REPORT_TITLE = re.compile(r"<title>\s*swarmdrill\s*</title>")
-# The suite in a drill's JUnit file (pytest's `junit_suite_name`). A merge appends the shard number.
-JUNIT_SUITE_NAME = "swarmdrill"
+JUNIT_SUITE_NAME = "swarmdrill"  # pytest's `junit_suite_name` in a drill; a merge appends the shard number
 _JUNIT_SIGNATURE = re.compile(rf'<testsuite name="{JUNIT_SUITE_NAME}( \d+)*"')
 _CLAIMS_TITLE = message("Docker Swarm backups: which advice holds?")
 _HISTORY_SIGNATURE = re.compile(r'\A{\s*"schema": \d+,\s*"stored": \d+,\s*"runs": ')
@@ -46,8 +43,7 @@ _DOCUMENT_SIGNATURES = {
     ".md": re.compile(r"\A<!-- made by swarmdrill -->"),
 }
 _START_TIME_LINE = re.compile(r"Times are UTC\. Began (\d{4}-\d\d-\d\d \d\d:\d\d:\d\d)\.")
-# A file's title or first line is within this many characters.
-_HEAD_LENGTH = 1000
+_HEAD_LENGTH = 1000  # a file's title or first line is within this many characters
 
 
 def require_no_foreign_files(reports: Path, results: Path | None) -> None:
@@ -55,8 +51,8 @@ def require_no_foreign_files(reports: Path, results: Path | None) -> None:
 
     `results` is the Allure results directory, or None if the user chose it.
     """
-    for path, start in _find_streams(reports):
-        if not _starts_with(path, start):
+    for path, prefix in _find_streams(reports):
+        if not _starts_with(path, prefix):
             raise _foreign_file_error(path, "--reports-dir", reports)
     require_own_page(reports)
     if results is not None and results.exists() and not _is_own_results_dir(results):
@@ -95,7 +91,8 @@ def remove_documents(reports: Path, names: Iterable[str], option: str = "--repor
 
     If swarmdrill did not write one of them, this removes nothing and raises UsageProblem, which suggests `option`.
     """
-    existing = [path for name in names if (path := reports / name).exists() or path.is_symlink()]
+    paths = [reports / name for name in names]
+    existing = [path for path in paths if path.exists() or path.is_symlink()]
     for path in existing:
         signature = next(signature for suffix, signature in _DOCUMENT_SIGNATURES.items() if path.name.endswith(suffix))
         content = path.read_text(encoding="utf-8", errors="replace") if path.is_file() else None
@@ -122,8 +119,8 @@ def remove_last_run(reports: Path, results: Path | None) -> None:
 
     `results` is the Allure results directory, or None if the user chose it.
     """
-    for path, start in _find_streams(reports):
-        if _starts_with(path, start):
+    for path, prefix in _find_streams(reports):
+        if _starts_with(path, prefix):
             path.unlink()
     if results is not None and results.is_dir() and _is_own_results_dir(results):
         for path in allure_files(results):
@@ -133,13 +130,16 @@ def remove_last_run(reports: Path, results: Path | None) -> None:
 def remove_test_reports(reports: Path) -> None:
     """Remove the last run's JUnit files, Allure results and page. Files of other programs stay."""
     for path in (reports / "junit").glob("*.xml"):
-        # `suite[1]` is the shard number, which only the files of a merge have.
-        if (suite := _JUNIT_SIGNATURE.search(_read_head(path))) and (suite[1] or path.name == "scenarios.xml"):
+        signature = _JUNIT_SIGNATURE.search(_read_head(path))
+        # Group 1 is the shard number, which only the files of a merge have.
+        if signature and (signature[1] or path.name == "scenarios.xml"):
             path.unlink()
-    if _is_own_results_dir(results := reports / "allure-results"):
+    results = reports / "allure-results"
+    if _is_own_results_dir(results):
         for path in existing_results(results):
             path.unlink()
-    if _REPORT_TITLE.search(_read_head(page := reports / "html" / "index.html")):
+    page = reports / "html" / "index.html"
+    if _REPORT_TITLE.search(_read_head(page)):
         page.unlink()
 
 
@@ -174,17 +174,17 @@ def stream_run_id(stream: Path) -> str:
 def _find_streams(reports: Path) -> Iterator[tuple[Path, str]]:
     """Yield each file that is named like a stream, with the text that such a stream starts with."""
     for path in sorted(reports.iterdir()) if reports.is_dir() else ():
-        for name, start in _STREAMS:
+        for name, prefix in _STREAMS:
             if name.fullmatch(path.name):
-                yield path, start
+                yield path, prefix
 
 
-def _starts_with(path: Path, start: str) -> bool:
-    """Whether a regular file starts with `start`, or was truncated within it because the run was killed at once."""
+def _starts_with(path: Path, prefix: str) -> bool:
+    """Whether a regular file starts with `prefix`, or was truncated within it because the run was killed at once."""
     if path.is_symlink() or not path.is_file():
         return False
     head = _read_head(path)
-    return head.startswith(start) or start.startswith(head)
+    return head.startswith(prefix) or prefix.startswith(head)
 
 
 def _is_own_results_dir(results: Path) -> bool:

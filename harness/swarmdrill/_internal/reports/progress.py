@@ -18,8 +18,7 @@ from swarmdrill._internal.reports.results.trial_groups import STATUS_WORDS
 BAR_COLUMNS = 16
 REDRAW_SECONDS = 1.0
 PLAIN_LINE_SECONDS = 60.0
-# A scenario that overruns its estimate is assumed to need this fraction of the estimate in addition.
-OVERRUN_SHARE = 0.1
+OVERRUN_SHARE = 0.1  # a scenario that overruns its estimate is assumed to need this fraction of it in addition
 
 
 class Progress:
@@ -38,7 +37,7 @@ class Progress:
     ) -> None:
         self._status_words = status_words
         self._total = total
-        self._unfinished = dict(expected_seconds)
+        self._unfinished_estimates = dict(expected_seconds)
         self._workers = max(workers, 1)
         self._clock = clock
         self._run_started_at = clock()
@@ -54,22 +53,23 @@ class Progress:
     def mark_finished(self, nodeid: str, status: ScenarioStatus) -> None:
         """Record a result. Only passing scenarios calibrate the estimate: the others end early or time out."""
         self._counts[status] += 1
-        expected, started = self._unfinished.pop(nodeid, 0.0), self._start_times.pop(nodeid, None)
+        expected = self._unfinished_estimates.pop(nodeid, 0.0)
+        started = self._start_times.pop(nodeid, None)
         if status == "passed" and expected and started is not None:
             self._expected_seconds += expected
             self._actual_seconds += self._clock() - started
 
     def seconds_left(self) -> float:
         """Return the remaining work divided among the workers, but at least the longest remaining scenario."""
-        now, pace = self._clock(), self._actual_seconds / self._expected_seconds
-        remaining = [
-            max(seconds * pace - (now - self._start_times.get(nodeid, now)), seconds * pace * OVERRUN_SHARE)
-            for nodeid, seconds in self._unfinished.items()
-        ]
+        now = self._clock()
+        pace = self._actual_seconds / self._expected_seconds
+        remaining = []
+        for nodeid, seconds in self._unfinished_estimates.items():
+            elapsed = now - self._start_times.get(nodeid, now)
+            remaining.append(max(seconds * pace - elapsed, seconds * pace * OVERRUN_SHARE))
         return max([sum(remaining) / self._workers, *remaining])
 
     def elapsed_fraction(self) -> float:
-        """Return the elapsed fraction of the estimated duration, from 0 to 1."""
         elapsed = self._clock() - self._run_started_at
         return elapsed / (elapsed + self.seconds_left()) if elapsed else 0.0
 

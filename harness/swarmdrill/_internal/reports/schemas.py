@@ -10,7 +10,6 @@ from swarmdrill._internal.reports.results.json_schema import build_schema, write
 
 
 def schemas() -> Mapping[Path, dict[str, Any]]:
-    """Return each published JSON schema by the path of its file."""
     return {
         records.SCHEMA_FILE: build_schema(
             records.RUN_ADAPTER,

@@ -16,8 +16,7 @@ import swarmdrill
 from swarmdrill._internal.base import events
 
 Attributes = Mapping[str, str | int | tuple[str, ...]]
-# The step id of events outside any step. They belong to the scenario's span.
-_SCENARIO_STEP_ID = 0
+_SCENARIO_STEP_ID = 0  # the step id of events outside any step, which belong to the scenario's span
 _ERROR_STATUSES = (events.StepStatus.FAILED, events.StepStatus.BROKEN, "failed", "broken")
 
 
@@ -35,8 +34,7 @@ class SpanRecorder:
         self._provider = TracerProvider(resource=resource.merge(OTELResourceDetector().detect()))
         self._provider.add_span_processor(processor)
         self._tracer = self._provider.get_tracer("swarmdrill", swarmdrill.__version__)
-        # The open spans, by step id.
-        self._open_spans: dict[int, Span] = {}
+        self._open_spans: dict[int, Span] = {}  # by step id
 
     def __call__(self, event: events.Event) -> None:
         match event:
@@ -45,9 +43,9 @@ class SpanRecorder:
                 attributes: Attributes = {"test.case.name": event.name, **trial}
                 self._open_spans[_SCENARIO_STEP_ID] = self._start_span(event, event.at, attributes)
             case events.ScenarioFinished():
-                self._end_span(_SCENARIO_STEP_ID, event.at, event.status, "")
+                self._end_span(_SCENARIO_STEP_ID, event.at, event.status, error="")
             case events.StepStarted():
-                self._open_spans[event.id] = self._start_span(event, event.at, {})
+                self._open_spans[event.id] = self._start_span(event, event.at, attributes={})
             case events.StepFinished():
                 self._end_span(event.id, event.at, event.status, str(event.error))
             case events.CommandFinished():
@@ -56,7 +54,7 @@ class SpanRecorder:
                 attributes = {"swarmdrill.claims": event.claims, "swarmdrill.outcome": event.outcome.value}
                 self._add_event(event, "verdict", attributes)
             case events.TrialObserved():
-                self._add_event(event, "trial", {})
+                self._add_event(event, "trial", attributes={})
             case events.Observation():
                 self._add_event(event, "observation", {"host.name": event.machine} if event.machine else {})
 

@@ -18,8 +18,7 @@ from swarmdrill._internal.reports.results.trial_groups import (
 )
 
 _MARKS: dict[ScenarioStatus, str] = {"passed": "✓", "failed": "✗", "broken": "!", "skipped": "-"}
-# The brief summary gives this many scenarios two lines each, which fits a screen of 24 lines.
-MAX_LISTED_SCENARIOS = 6
+MAX_LISTED_SCENARIOS = 6  # in the brief summary; with two lines each, they fit a screen of 24 lines
 
 
 def as_text(records: Sequence[ScenarioRecord], report: Path | str | None) -> str:
@@ -47,12 +46,12 @@ def as_brief_text(records: Sequence[ScenarioRecord], width: int) -> str:
     lines = ["swarmdrill"]
     for scenario in listed[:MAX_LISTED_SCENARIOS]:
         reasons = [each.reason for each in scenario.records if each.status == scenario.status and each.reason]
-        lines.append(f"  {_trials_line(scenario, 0)}")
-        for detail in [*reasons, *scenario.describe_outcomes(), *scenario.describe_timings()][:1]:
-            text = f"      {collapse_whitespace(localized(detail))}"
+        lines.append(f"  {_trials_line(scenario, width=0)}")
+        if details := [*reasons, *scenario.describe_outcomes(), *scenario.describe_timings()]:
+            text = f"      {collapse_whitespace(localized(details[0]))}"
             # A short list leaves room for reasons that wrap.
-            room = width * max(1, MAX_LISTED_SCENARIOS // len(listed))
-            lines.append(text if display_width(text) <= room else f"{truncate_to_width(text, room - 3)}...")
+            max_width = width * max(1, MAX_LISTED_SCENARIOS // len(listed))
+            lines.append(text if display_width(text) <= max_width else f"{truncate_to_width(text, max_width - 3)}...")
     if remaining := len(listed[MAX_LISTED_SCENARIOS:]):
         lines.append("  " + localized(message("and {number} more, listed above", number=remaining)))
     lines.append(f"  {_totals_line(records)}")
@@ -64,7 +63,9 @@ def as_brief_text(records: Sequence[ScenarioRecord], width: int) -> str:
 
 def conclusion_lines(conclusions: Sequence[tuple[Message, Message]]) -> list[str]:
     """Format each question above its answer, with blank lines around the block."""
-    lines = [line for text, answer in conclusions for line in (f"  {localized(text)}", f"    {localized(answer)}")]
+    lines = []
+    for question, answer in conclusions:
+        lines += [f"  {localized(question)}", f"    {localized(answer)}"]
     return ["", *lines, ""] if lines else []
 
 
@@ -87,8 +88,8 @@ def scenario_line(record: ScenarioRecord, status_words: Mapping[ScenarioStatus, 
 def as_markdown(records: Sequence[ScenarioRecord], report: Path | str | None, problems: Sequence[str] = ()) -> str:
     """Return the summary for `GITHUB_STEP_SUMMARY`. It has no links, because the report is an artifact there."""
     lines = ["## swarmdrill", "", *(f"✗ {escape(localized(each))}\n" for each in problems), _totals_line(records), ""]
-    if details := _overhead_line(records):
-        lines += [f"{details[0].upper()}{details[1:]}", ""]
+    if overhead := _overhead_line(records):
+        lines += [overhead[0].upper() + overhead[1:], ""]
     if records:
         lines += [localized(message("| | scenario | seconds | claims |")), "|---|---|---:|---|"]
     for scenario in group_by_scenario(records):

@@ -66,7 +66,8 @@ def render_timing_svg(event: Timed, language: str = "en") -> str:
     seconds = ended - began or 1.0
     scale = (WIDTH - LABEL_WIDTH - 10) / seconds
     step = tick_interval_seconds(seconds)
-    lanes, colours = layout_lanes(event, scale), _colours(event)
+    lanes = layout_lanes(event, scale)
+    colours = _colours(event)
     return load_picture_template("timeline.svg", language).render(
         title=message("{title}: {seconds:.1f} s", title=event.title, seconds=event.seconds),
         lanes=lanes,
@@ -75,13 +76,13 @@ def render_timing_svg(event: Timed, language: str = "en") -> str:
         width=WIDTH,
         bar=BAR_HEIGHT,
         bottom=TITLE_HEIGHT + LANE_HEIGHT * len(lanes),
-        legend=WIDTH / max(len(colours), 1),
+        legend=WIDTH / max(len(colours), 1),  # the width of one entry in the legend
     )
 
 
 def layout_lanes(event: Timed, pixels_per_second: float) -> tuple[Lane, ...]:
-    """Lay out the lanes of the swarm and of each machine."""
-    (began, _), colours = _time_range(event), _colours(event)
+    began, _ = _time_range(event)
+    colours = _colours(event)
 
     def bar(span: Span) -> TimelineBar:
         width = span.seconds * pixels_per_second
@@ -96,9 +97,9 @@ def layout_lanes(event: Timed, pixels_per_second: float) -> tuple[Lane, ...]:
     names = dict.fromkeys(["", *sorted(span.machine for span in event.spans)])  # "" is the whole swarm
     return tuple(
         Lane(
-            name or message("swarm"),
-            TITLE_HEIGHT + LANE_HEIGHT * row,
-            tuple(bar(span) for span in event.spans if span.machine == name),
+            name=name or message("swarm"),
+            top=TITLE_HEIGHT + LANE_HEIGHT * row,
+            bars=tuple(bar(span) for span in event.spans if span.machine == name),
         )
         for row, name in enumerate(names)
     )
@@ -116,8 +117,8 @@ def _colours(event: Timed) -> dict[str, str]:
 
 def tick_interval_seconds(seconds: float) -> int:
     """Return the interval between the ticks of the time axis, in whole seconds: 1, 2, 5, 10, 20, ..."""
-    step, factors = 1, (2, 2.5, 2)
-    for factor in factors * 9:
+    step = 1
+    for factor in (2, 2.5, 2) * 9:  # each round multiplies the step by ten
         if seconds / step <= MAX_TICKS:
             break
         step = round(step * factor)

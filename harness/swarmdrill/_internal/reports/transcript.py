@@ -58,8 +58,7 @@ class TranscriptWriter:
     def __init__(self, events_stream: TextIO, text_stream: TextIO, started_at: float | None = None) -> None:
         self._events = events_stream
         self._text = text_stream
-        # The id of each open step's parent, by step id.
-        self._open_steps: dict[int, int] = {}
+        self._parent_by_open_step: dict[int, int] = {}
         self._last_wait: tuple[int, str, str] | None = None
         # Use UTC, because transcripts are read alongside the machines' own logs.
         self._write_line(f"Times are UTC. Began {time.strftime('%Y-%m-%d %H:%M:%S', time.gmtime(started_at))}.")
@@ -85,10 +84,10 @@ class TranscriptWriter:
             case events.ScenarioFinished():
                 self._write_line(f"{_format_time(event.at)} {event.message}")
             case events.StepStarted():
-                self._open_steps[event.id] = event.step
+                self._parent_by_open_step[event.id] = event.step
                 self._write_line(f"{prefix}▸ {event.title}")
             case events.StepFinished():
-                self._open_steps.pop(event.id, None)
+                self._parent_by_open_step.pop(event.id, None)
                 error = f": {event.error}" if event.error else ""
                 symbol = _SYMBOLS[event.status]
                 self._write_line(f"{prefix}{symbol} {event.title}   ({event.duration:.2f} s){error}")
@@ -139,9 +138,9 @@ class TranscriptWriter:
 
     def _depth(self, step: int) -> int:
         depth = 0
-        while step in self._open_steps:
+        while step in self._parent_by_open_step:
             depth += 1
-            step = self._open_steps[step]
+            step = self._parent_by_open_step[step]
         return depth
 
     def _write_block(self, text: str, indent: str) -> None:

@@ -38,7 +38,9 @@ def results(tmp_path: Path) -> Path:
 
 @pytest.fixture
 def generator(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """Return a fake generator that writes PAGE and saves its configuration."""
+    """Return a fake generator that writes PAGE. It saves its configuration as `used.json`, and a listing of the
+    results directory as `seen`.
+    """
     only_shims(tmp_path / "bin", monkeypatch)("node", "exit 0")
     (tmp_path / "page").write_text(PAGE, encoding="utf-8")
     return script(
@@ -61,9 +63,9 @@ def test_conclusion_is_shown_atop_the_page_and_as_the_title_of_its_scenario(
     conclusions.add_to_results(results.iterdir(), {"one": ("Is <one> enough?", "No.")})
     titles = [json.loads(each.read_bytes())["name"] for each in sorted(results.glob("*-result.json"))]
     assert titles == ["One manager restored", "Is <one> enough? No."]
-    top = generate().partition("<script>")[0]
-    assert "Is &lt;one&gt; enough?" in top
-    assert ">No.</strong>" in top
+    page_top, _, _ = generate().partition("<script>")
+    assert "Is &lt;one&gt; enough?" in page_top
+    assert ">No.</strong>" in page_top
 
 
 def test_analytics_are_removed_from_the_page(results: Path, generator: Path, tmp_path: Path) -> None:
@@ -87,17 +89,18 @@ def test_history_is_configured_only_if_a_file_is_given(results: Path, generator:
 
 
 @pytest.mark.parametrize(
-    ("text", "error"),
+    ("shell_code", "error"),
     [
         ("echo no such plugin >&2; exit 3", r"exit 3\nno such plugin"),
         ("echo plugin awesome error", r"it produced no HTML page\nplugin awesome error"),
         ("exec sleep 20", "timed out after 1 s"),
     ],
+    ids=["exits with an error", "writes no page", "hangs"],
 )
 def test_generator_failure_is_reported_with_its_output(
-    results: Path, generator: Path, tmp_path: Path, text: str, error: str
+    results: Path, generator: Path, tmp_path: Path, shell_code: str, error: str
 ) -> None:
-    script(generator, text)
+    script(generator, shell_code)
     with pytest.raises(allure_page.ReportError, match=error) as caught:
         allure_page.generate(results, tmp_path / "out", None, generator=generator, timeout_seconds=1)
     assert str(results) in str(caught.value)

@@ -95,6 +95,7 @@ def test_none_skipped():
 
 @pytest.fixture(scope="module")
 def allure_results(tmp_path_factory: pytest.TempPathFactory) -> list[dict[str, Any]]:
+    """Run RAISING_TESTS in a subprocess, and return the Allure result of each."""
     directory = tmp_path_factory.mktemp("categories")
     (directory / "test_raising.py").write_text(RAISING_TESTS, encoding="utf-8")
     environ = {name: value for name, value in os.environ.items() if not name.startswith(("PYTEST_", "ALLURE_"))}
@@ -110,23 +111,23 @@ def allure_results(tmp_path_factory: pytest.TempPathFactory) -> list[dict[str, A
         timeout=120,
     )
     results = [json.loads(path.read_text(encoding="utf-8")) for path in directory.glob("results/*-result.json")]
-    assert len(results) == 16, process.stdout + process.stderr
+    assert len(results) == RAISING_TESTS.count("def test_"), process.stdout + process.stderr
     return results
 
 
 def matching_categories(result: dict[str, Any], *, whole: bool) -> list[str]:
     """Return the categories that match a result. Allure 2 matches the `whole` message, Allure 3 any part of it."""
     message = result.get("statusDetails", {}).get("message", "")
+    matches = re.fullmatch if whole else re.search
     return [
-        row["name"]
-        for row in build_categories()
-        if result["status"] in row["matchedStatuses"]
-        and (re.fullmatch if whole else re.search)(row["messageRegex"], message)
+        category["name"]
+        for category in build_categories()
+        if result["status"] in category["matchedStatuses"] and matches(category["messageRegex"], message)
     ]
 
 
 @pytest.mark.session
-@pytest.mark.parametrize("whole", [False, True])
+@pytest.mark.parametrize("whole", [False, True], ids=["Allure 3", "Allure 2"])
 @pytest.mark.parametrize(
     "category",
     ["Claim refuted", "Outcome unknown", "Lab broken", "Harness error", "Other failure"],
@@ -150,9 +151,8 @@ def test_passed_and_skipped_tests_have_no_category(allure_results: list[dict[str
 
 def test_subclass_gets_the_category_of_its_base() -> None:
     message = f"{__name__}.CableCut: the cable was cut"
-    assert matching_categories({"status": "broken", "statusDetails": {"message": message}}, whole=True) == [
-        "Lab broken"
-    ]
+    result = {"status": "broken", "statusDetails": {"message": message}}
+    assert matching_categories(result, whole=True) == ["Lab broken"]
 
 
 def test_allure_3_configuration_uses_the_written_categories(tmp_path: Path) -> None:
@@ -179,14 +179,23 @@ def read_properties(raw: bytes) -> dict[str, str]:
     """Parse the java.util.Properties format, assuming one line per key."""
     properties = {}
     for line in raw.decode("ascii").splitlines():
-        key, value = re.match(r"((?:\\.|[^\\=: ])*)[=: ]\s*(.*)", line, re.DOTALL).groups()  # type: ignore[union-attr]
+        # The key ends at the first "=", ":" or space that is not escaped.
+        match = re.match(r"((?:\\.|[^\\=: ])*)[=: ]\s*(.*)", line, re.DOTALL)
+        assert match, line
+        key, value = match.groups()
         properties[unescape_property(key)] = unescape_property(value)
     return properties
 
 
 def unescape_property(text: str) -> str:
+    """Decode Java's backslash escapes, in which a character outside the BMP is a pair of UTF-16 surrogates."""
+
     def decode(match: re.Match[str]) -> str:
-        return chr(int(match[1], 16)) if match[1] else {"n": "\n", "r": "\r", "t": "\t"}.get(match[2], match[2])
+        hex_digits: str | None = match[1]
+        character: str = match[2]
+        if hex_digits:
+            return chr(int(hex_digits, 16))
+        return {"n": "\n", "r": "\r", "t": "\t"}.get(character, character)
 
     units = re.sub(r"\\(?:u([0-9a-f]{4})|(.))", decode, text)
     return units.encode("utf-16", errors="surrogatepass").decode("utf-16")
@@ -234,6 +243,7 @@ GITLAB = {
         ({}, {"name": "local", "type": "local"}),
         ({"GITHUB_ACTIONS": "true"}, {"name": "GitHub Actions", "type": "github"}),
     ],
+    ids=["GitHub", "GitLab", "no CI", "GitHub without details"],
 )
 def test_executor_is_detected_from_ci_variables(environ: dict[str, str], expected: dict[str, Any]) -> None:
     assert detect_executor(environ) == expected

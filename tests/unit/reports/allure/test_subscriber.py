@@ -18,15 +18,18 @@ from swarmdrill._internal.base.messages import NO_MESSAGE, message
 from swarmdrill._internal.reports.allure.subscriber import AllureReport
 
 ROOT = Path(__file__).resolve().parents[4]
-# Its hooks.py subscribes the report to the events of its 16 sample tests.
+# Its hooks.py subscribes the report to the events of the sample tests in its scenarios.py.
 FAKE_SESSION = ROOT / "tests" / "fakes" / "reporting"
+SAMPLE_TEST_COUNT = 16
 TOKEN = f"SWMTKN-1-{'a1' * 25}-{'b2c3d' * 5}"
 UNLOCK_KEY = f"SWMKEY-1-{'Zx9' * 14}A"
 PRIVATE_KEY = f"-----BEGIN EC PRIVATE KEY-----\n{'MHcCAQEE' * 8}\n-----END EC PRIVATE KEY-----"
+# A fragment of each secret above. None may appear in the results.
 SECRETS = ("a1a1a1", "b2c3db2c3d", "Zx9Zx9", "MHcCAQEE")
 
 
 def run_pytest(directory: Path, *arguments: str) -> Path:
+    """Run the sample tests in a subprocess, and return their Allure results directory."""
     shutil.copy(FAKE_SESSION / "hooks.py", directory / "conftest.py")
     shutil.copy(FAKE_SESSION / "scenarios.py", directory / "test_scenarios.py")
     (directory / "secrets").write_text("|".join((TOKEN, UNLOCK_KEY, PRIVATE_KEY)), encoding="utf-8")
@@ -50,6 +53,7 @@ def run_pytest(directory: Path, *arguments: str) -> Path:
 
 @pytest.fixture(scope="module")
 def results(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Return the Allure results directory of one serial run of the sample tests."""
     return run_pytest(tmp_path_factory.mktemp("allure"))
 
 
@@ -67,12 +71,29 @@ def child_steps(item: dict[str, Any]) -> list[dict[str, Any]]:
     return children
 
 
+def first_step(item: dict[str, Any]) -> dict[str, Any]:
+    return child_steps(item)[0]
+
+
+def lab_fixture_containers(results: Path) -> list[dict[str, Any]]:
+    """Return Allure's container for each instance of the fixture `lab`.
+
+    A container has a fixture's set-up (`befores`), its tear-down (`afters`) and the tests that used it (`children`).
+    """
+    return [
+        container
+        for container in read_json_files(results, "*-container.json")
+        if any(fixture["name"] == "lab" for fixture in container.get("befores", []))
+    ]
+
+
 def step_names(item: dict[str, Any]) -> list[str]:
     return [step["name"] for step in child_steps(item)]
 
 
-def read_attachment(results: Path, item: dict[str, Any], at: int = 0) -> str:
-    path: Path = results / item["attachments"][at]["source"]
+def read_attachment(results: Path, item: dict[str, Any], index: int = 0) -> str:
+    """Return the text of an attachment of `item`, which is a test or a step."""
+    path: Path = results / item["attachments"][index]["source"]
     return path.read_text(encoding="utf-8")
 
 
@@ -80,16 +101,16 @@ def read_attachment(results: Path, item: dict[str, Any], at: int = 0) -> str:
 def test_commands_of_parallel_threads_are_under_their_step(results: Path) -> None:
     (restore,) = child_steps(result_of_test(results, "test_tree"))
     (stop,) = child_steps(restore)
-    assert (restore["name"], stop["name"]) == (
-        "all managers: stop the docker service (procedure step 12)",
-        "stop docker",
-    )
+    assert restore["name"] == "all managers: stop the docker service (procedure step 12)"
+    assert stop["name"] == "stop docker"
     assert sorted(step_names(stop)) == [f"manager{n} $ service docker stop" for n in (1, 2, 3)]
     assert {step["status"] for step in child_steps(stop)} == {"passed"}
 
 
 def test_command_has_one_attachment_with_all_details(results: Path) -> None:
-    command = child_steps(child_steps(child_steps(result_of_test(results, "test_tree"))[0])[0])[0]
+    restore = first_step(result_of_test(results, "test_tree"))
+    stop = first_step(restore)
+    command = first_step(stop)
     machine = command["name"].split()[0]
     assert len(command["attachments"]) == 1
     text = read_attachment(results, command)
@@ -110,7 +131,7 @@ def test_step_times_come_from_the_events(results: Path) -> None:
     (stop,) = child_steps(restore)
     assert test["start"] <= restore["start"] <= stop["start"] <= stop["stop"] <= restore["stop"] <= test["stop"]
     for command in child_steps(stop):
-        assert command["stop"] - command["start"] == 500
+        assert command["stop"] - command["start"] == 500  # milliseconds
         assert stop["start"] <= command["stop"] <= stop["stop"]
 
 
@@ -149,7 +170,7 @@ def test_timing_is_a_step_with_a_chart_and_a_table(results: Path) -> None:
     assert timed["name"] == "recovery: 2.5 s"
     assert [each["type"] for each in timed["attachments"]] == ["image/svg+xml", "text/plain"]
     assert "manager1" in read_attachment(results, timed)
-    assert read_attachment(results, timed, 1) == "stop      2.5 s  at    2.5 s"
+    assert read_attachment(results, timed, index=1) == "stop      2.5 s  at    2.5 s"
 
 
 def test_a_refuted_claim_is_failed_and_a_broken_lab_is_broken(results: Path) -> None:
@@ -158,17 +179,15 @@ def test_a_refuted_claim_is_failed_and_a_broken_lab_is_broken(results: Path) -> 
         (phase,) = child_steps(test)
         (command,) = child_steps(phase)
         assert (test["status"], phase["status"], command["status"]) == (status,) * 3
-    assert child_steps(refuted)[0]["statusDetails"]["message"] == "the stack is back"
-    assert step_names(child_steps(refuted)[0]) == ["manager1 $ docker node ls (exit 1)"]
-    assert step_names(child_steps(broken)[0]) == ["manager1 $ service docker stop (no exit status)"]
+    assert first_step(refuted)["statusDetails"]["message"] == "the stack is back"
+    assert step_names(first_step(refuted)) == ["manager1 $ docker node ls (exit 1)"]
+    assert step_names(first_step(broken)) == ["manager1 $ service docker stop (no exit status)"]
 
 
 def test_accepted_exit_status_is_shown_but_passes(results: Path) -> None:
-    (command,) = child_steps(child_steps(result_of_test(results, "test_accepted_exit_status"))[0])
-    assert (command["name"], command["status"]) == (
-        "manager1 $ docker service inspect web (exit 1)",
-        "passed",
-    )
+    (command,) = child_steps(first_step(result_of_test(results, "test_accepted_exit_status")))
+    assert command["name"] == "manager1 $ docker service inspect web (exit 1)"
+    assert command["status"] == "passed"
 
 
 def test_repeated_identical_commands_become_one_step(results: Path) -> None:
@@ -183,28 +202,29 @@ def test_repeated_identical_commands_become_one_step(results: Path) -> None:
     assert len(child_steps(wait)) == 6
 
 
-def test_a_passing_test_shows_the_procedure_and_the_last_attempt_of_a_wait(results):
+def test_a_passing_test_shows_the_procedure_and_the_last_attempt_of_a_wait(results: Path) -> None:
     (restore,) = child_steps(result_of_test(results, "test_polling_passes"))
     assert step_names(restore) == ["manager1 $ cp -r swarm-bk swarm", "wait"]
-    assert sorted(step_names(child_steps(restore)[1])) == [
+    _, wait = child_steps(restore)
+    assert sorted(step_names(wait)) == [
         "manager1 $ curl localhost",
         "manager2 $ curl localhost (2 times)",
     ]
 
 
-def test_failed_tests_and_fixtures_keep_their_polling(results):
+def test_failed_tests_and_fixtures_keep_their_polling(results: Path) -> None:
     tests = [result_of_test(results, name) for name in ("test_polling_fails", "test_polling_then_teardown_breaks")]
     fixtures = [
         each for container in read_json_files(results, "*-container.json") for each in container.get("befores", [])
     ]
     (fixture,) = [each for each in fixtures if each["name"] == "broken_teardown"]
     for item in (*tests, fixture):
-        _, health, wait = child_steps(child_steps(item)[0])
+        _, health, wait = child_steps(first_step(item))
         assert ["polled output" in read_attachment(results, each) for each in child_steps(health)] == [True] * 3
         assert "manager1 $ curl localhost (exit 7)" in step_names(wait)
 
 
-def test_omitted_commands_leave_no_attachment_files(results):
+def test_omitted_commands_leave_no_attachment_files(results: Path) -> None:
     referenced = "".join(path.read_text(encoding="utf-8") for path in results.glob("*.json"))
     assert [path.name for path in results.glob("*-attachment.*") if path.name not in referenced] == []
 
@@ -220,28 +240,28 @@ def test_multiline_undecodable_and_long_commands_are_readable(results: Path) -> 
 
 
 def test_a_command_of_a_thread_without_a_step_belongs_to_the_test(results: Path) -> None:
-    first, second = "test_outside_of_steps", "test_outside_of_steps_in_the_same_thread"
-    assert step_names(result_of_test(results, first)) == ["manager1 $ journalctl"]
-    assert step_names(result_of_test(results, second)) == ["manager1 $ dmesg"]
+    first = result_of_test(results, "test_outside_of_steps")
+    second = result_of_test(results, "test_outside_of_steps_in_the_same_thread")
+    assert step_names(first) == ["manager1 $ journalctl"]
+    assert step_names(second) == ["manager1 $ dmesg"]
 
 
 def test_a_thread_that_outlives_its_step_still_reports_there(results: Path) -> None:
-    (around,) = child_steps(result_of_test(results, "test_thread_that_outlives_its_step"))
-    (inner,) = child_steps(around)
+    (outer,) = child_steps(result_of_test(results, "test_thread_that_outlives_its_step"))
+    (inner,) = child_steps(outer)
     assert step_names(inner) == ["manager1 $ late"]
 
 
 def test_a_session_fixture_shows_as_set_up_and_tear_down_of_every_test(results: Path) -> None:
-    (lab,) = [
-        container
-        for container in read_json_files(results, "*-container.json")
-        if any(fixture["name"] == "lab" for fixture in container.get("befores", []))
-    ]
-    (before,), (after,) = lab["befores"], lab["afters"]
-    assert len(lab["children"]) == 16
-    assert (step_names(before), step_names(after)) == (["boot"], ["destroy"])
-    assert (after["name"], after["status"]) == ("lab", "passed")
-    assert len(child_steps(child_steps(before)[0])) == 3
+    (lab,) = lab_fixture_containers(results)
+    (before,) = lab["befores"]
+    (after,) = lab["afters"]
+    assert len(lab["children"]) == SAMPLE_TEST_COUNT
+    assert step_names(before) == ["boot"]
+    assert step_names(after) == ["destroy"]
+    assert after["name"] == "lab"
+    assert after["status"] == "passed"
+    assert len(child_steps(first_step(before))) == 3
 
 
 def test_empty_fixtures_are_omitted(results: Path) -> None:
@@ -259,7 +279,7 @@ def test_events_outside_any_test_are_omitted(results: Path) -> None:
     assert "after every test" not in written
 
 
-def leaks(results: Path, test: dict[str, Any]) -> list[str]:
+def find_leaked_secrets(results: Path, test: dict[str, Any]) -> list[str]:
     """Return the secrets found in a test's result and its attachments."""
     text = json.dumps(test)
     for path in results.glob("*-attachment.txt"):
@@ -271,12 +291,13 @@ def leaks(results: Path, test: dict[str, Any]) -> list[str]:
 def test_no_secret_is_in_the_results(results: Path) -> None:
     test = result_of_test(results, "test_secrets")
     assert "[redacted]" in json.dumps(test)
-    assert "[redacted]" in read_attachment(results, child_steps(child_steps(test)[0])[0])
-    assert leaks(results, test) == []
+    command = first_step(first_step(test))
+    assert "[redacted]" in read_attachment(results, command)
+    assert find_leaked_secrets(results, test) == []
 
 
 def test_leak_check_detects_unredacted_secrets(results: Path) -> None:
-    assert leaks(results, result_of_test(results, "test_not_redacted")) == list(SECRETS)
+    assert find_leaked_secrets(results, result_of_test(results, "test_not_redacted")) == list(SECRETS)
 
 
 @pytest.mark.session
@@ -284,14 +305,9 @@ def test_xdist_workers_write_results(tmp_path: Path) -> None:
     pytest.importorskip("xdist")
     results = run_pytest(tmp_path, "-n", "2")
     (restore,) = child_steps(result_of_test(results, "test_tree"))
-    assert len(child_steps(child_steps(restore)[0])) == 3
-    assert len(read_json_files(results, "*-result.json")) == 16
-    booted = [
-        container
-        for container in read_json_files(results, "*-container.json")
-        if any(fixture["name"] == "lab" for fixture in container.get("befores", []))
-    ]
-    assert len(booted) == 2
+    assert len(child_steps(first_step(restore))) == 3
+    assert len(read_json_files(results, "*-result.json")) == SAMPLE_TEST_COUNT
+    assert len(lab_fixture_containers(results)) == 2  # one lab per worker
 
 
 def test_without_alluredir_nothing_is_written_and_nothing_breaks(
@@ -300,6 +316,8 @@ def test_without_alluredir_nothing_is_written_and_nothing_breaks(
     monkeypatch.chdir(tmp_path)
 
     class Plugins:
+        """A stub of pytest's plugin manager, in which allure-pytest is not registered."""
+
         def getplugin(self, _name: str) -> None:
             return None
 

@@ -22,7 +22,8 @@ from swarmdrill._internal.reports.results.claims import Provenance, all_claims
 
 def make_snapshot(text: str = make_claim().text) -> ClaimsSnapshot:
     """Return a snapshot in which claim D1 has this text, and held in 3 of 3 trials."""
-    return ClaimsSnapshot("abc1234", "2026-11-25", {"D1": SnapshotClaim("claim", CellFinding.HELD, 3, 3, text)})
+    claim = SnapshotClaim("claim", CellFinding.HELD, held=3, trials=3, text=text)
+    return ClaimsSnapshot("abc1234", "2026-11-25", {"D1": claim})
 
 
 @pytest.mark.parametrize(
@@ -31,6 +32,7 @@ def make_snapshot(text: str = make_claim().text) -> ClaimsSnapshot:
         (Outcome.HELD, "held, 1 of 1 | same finding"),
         (Outcome.REFUTED, "refuted, 1 of 1 | **another finding**; **unexpected**"),
     ],
+    ids=["same finding", "another finding"],
 )
 def test_row_shows_earlier_and_current_finding(outcome: Outcome, wording: str) -> None:
     page = markdown.as_markdown(build([make_claim()], [make_run(record(make_verdict("D1", outcome)))]), make_snapshot())
@@ -40,9 +42,8 @@ def test_row_shows_earlier_and_current_finding(outcome: Outcome, wording: str) -
 
 def test_outdated_runs_do_not_affect_the_comparison() -> None:
     matrix = build([make_claim()], [], outdated=[make_run(record(make_verdict("D1", Outcome.REFUTED)))])
-    assert (
-        changes_section(matrix, make_snapshot())[-1] == "| [D1](#D1) | held, 3 of 3 | not checked | not checked again |"
-    )
+    last_row = changes_section(matrix, make_snapshot())[-1]
+    assert last_row == "| [D1](#D1) | held, 3 of 3 | not checked | not checked again |"
 
 
 def test_difference_between_engines_is_listed_by_engine() -> None:
@@ -59,10 +60,11 @@ def test_row_mentions_a_needed_workaround() -> None:
 
 
 def test_narrowed_claim_links_to_the_claim_that_covers_its_counterexamples() -> None:
-    matrix = build(
-        [make_claim(written=Provenance(narrowed=("R1",)))], [make_run(record(make_verdict("D1", Outcome.HELD)))]
-    )
-    assert markdown.as_markdown(matrix, make_snapshot()).count("**narrowed after the observation**: see [R1](#R1)") == 2
+    claim = make_claim(written=Provenance(narrowed=("R1",)))
+    matrix = build([claim], [make_run(record(make_verdict("D1", Outcome.HELD)))])
+    page = markdown.as_markdown(matrix, make_snapshot())
+    # The link is in the matrix, and again in the table of changes.
+    assert page.count("**narrowed after the observation**: see [R1](#R1)") == 2
 
 
 def test_narrowed_claims_refer_to_registered_claims() -> None:
@@ -71,14 +73,18 @@ def test_narrowed_claims_refer_to_registered_claims() -> None:
 
 
 def test_claim_unchecked_on_both_pages_is_marked_never_checked() -> None:
-    page = ClaimsSnapshot("abc1234", "2026-11-25", {"D1": SnapshotClaim("claim", CellFinding.NOT_CHECKED, 0, 0, "")})
-    assert "| never checked;" in changes_section(build([make_claim()], []), page)[-1]
+    unchecked = SnapshotClaim("claim", CellFinding.NOT_CHECKED, held=0, trials=0, text="")
+    snapshot = ClaimsSnapshot("abc1234", "2026-11-25", {"D1": unchecked})
+    assert "| never checked;" in changes_section(build([make_claim()], []), snapshot)[-1]
 
 
-def test_added_dropped_and_reworded_claims_are_listed() -> None:
+def test_added_and_dropped_claims_are_listed() -> None:
     *_, added, dropped = changes_section(build([make_claim("D2")], []), make_snapshot("Old."))
     assert added == "| [D2](#D2) | \N{EN DASH} | not checked | added |"
     assert dropped == "| D1 | held, 3 of 3 | \N{EN DASH} | dropped: Old. |"
+
+
+def test_reworded_claim_shows_its_earlier_text() -> None:
     assert changes_section(build([make_claim()], []), make_snapshot("Old."))[-1].endswith("; reworded from: Old. |")
 
 

@@ -33,23 +33,24 @@ class Page(HTMLParser):
         super().__init__()
         self.elements: list[tuple[str, dict[str, str]]] = []
         self.text = ""
-        self._open: list[str] = []
+        self._open_tags: list[str] = []
         self.feed(page)
         self.close()
 
     def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
         self.elements.append((tag, {name: value or "" for name, value in attrs}))
-        self._open.append(tag)
+        self._open_tags.append(tag)
 
     def handle_endtag(self, tag: str) -> None:
-        while self._open and self._open.pop() != tag:
+        # Also close the elements inside it that have no end tag, such as <br>.
+        while self._open_tags and self._open_tags.pop() != tag:
             pass
 
     def handle_data(self, data: str) -> None:
-        if not {"style", "script"} & set(self._open):
+        if not {"style", "script"} & set(self._open_tags):
             self.text += data
 
-    def values(self, attribute: str) -> list[str]:
+    def attribute_values(self, attribute: str) -> list[str]:
         return [attributes[attribute] for _, attributes in self.elements if attribute in attributes]
 
     def count_class(self, class_: str) -> int:
@@ -61,16 +62,23 @@ class TestHostileText:
     parsed = Page(page)
 
     def test_markup_is_escaped(self) -> None:
-        assert {tag for tag, _ in self.parsed.elements} == {tag for tag, _ in Page(as_html(sample_matrix())).elements}
-        assert [tag for tag, _ in self.parsed.elements].count("script") == 1
-        assert not [name for _, attributes in self.parsed.elements for name in attributes if name.startswith("on")]
+        tags = [tag for tag, _ in self.parsed.elements]
+        harmless_page = Page(as_html(sample_matrix()))
+        assert set(tags) == {tag for tag, _ in harmless_page.elements}
+        assert tags.count("script") == 1  # the page's own
+        attribute_names = [name for _, attributes in self.parsed.elements for name in attributes]
+        event_handlers = [name for name in attribute_names if name.startswith("on")]
+        assert not event_handlers
 
     def test_escaped_text_is_complete(self) -> None:
-        for where in ("claim {}", "{}", "expected{}observed{}", "Docker {}", "run {}"):
-            assert where.format(HOSTILE, HOSTILE) in self.parsed.text
+        assert HOSTILE in self.parsed.text
+        assert f"claim {HOSTILE}" in self.parsed.text
+        assert f"expected{HOSTILE}observed{HOSTILE}" in self.parsed.text
+        assert f"Docker {HOSTILE}" in self.parsed.text
+        assert f"run {HOSTILE}" in self.parsed.text
 
     def test_only_http_urls_become_links(self) -> None:
-        links = [link for link in self.parsed.values("href") if not link.startswith("#")]
+        links = [link for link in self.parsed.attribute_values("href") if not link.startswith("#")]
         assert links
         assert all(link.startswith("https://example.org/") for link in links)
 
@@ -84,14 +92,14 @@ class TestPage:
     parsed = Page(page)
 
     def test_nothing_is_fetched(self) -> None:
-        assert self.parsed.values("src") == []
+        assert self.parsed.attribute_values("src") == []
         assert not [tag for tag, _ in self.parsed.elements if tag in ("link", "img", "iframe", "object")]
         assert not re.search(r"url\(|@import", self.page)
 
     def test_internal_links_have_targets(self) -> None:
-        ids = self.parsed.values("id")
+        ids = self.parsed.attribute_values("id")
         assert len(ids) == len(set(ids))
-        assert {unquote(link[1:]) for link in self.parsed.values("href") if link.startswith("#")} <= set(ids)
+        assert {unquote(link[1:]) for link in self.parsed.attribute_values("href") if link.startswith("#")} <= set(ids)
         assert {"D1", "moby-1", "D1-26.1.5-docker"} <= set(ids)
 
     def test_each_finding_has_a_text_label_beside_its_symbol(self) -> None:
@@ -99,20 +107,22 @@ class TestPage:
             assert re.search(rf"<b><span aria-hidden=\"true\">.</span> {word}</b>", self.page)
 
     def test_unexpected_result_is_marked_in_cell_and_evidence(self) -> None:
+        """D2 is refuted on both engines, which is unexpected only on 26.1.5."""
         (body,) = re.findall(r'<tbody class="claim" id="D2".*?</tbody>', self.page, re.DOTALL)
-        cells = re.findall(r'<td role="cell" data-engine="([^"]*)".*?</td>', body, re.DOTALL)
-        assert cells == ["20.10.5", "26.1.5"]
+        engines = re.findall(r'<td role="cell" data-engine="([^"]*)".*?</td>', body, re.DOTALL)
+        assert engines == ["20.10.5", "26.1.5"]
         assert body.count("! unexpected") == 2
         assert body.index('data-engine="26.1.5"') < body.index("! unexpected")
         assert "! unexpected (expected outcome: held)" in body
 
     def test_expected_result_is_not_marked(self) -> None:
-        matrix = build([make_claim()], [make_run(record(make_verdict("D1", HELD)))])
+        held = build([make_claim()], [make_run(record(make_verdict("D1", HELD)))])
         refuted = build([make_claim()], [make_run(record(make_verdict("D1", REFUTED)))])
         # Compare two pages, because the legend uses the class too.
-        assert Page(as_html(refuted)).count_class("unexpected") - Page(as_html(matrix)).count_class("unexpected") == 3
+        assert Page(as_html(refuted)).count_class("unexpected") - Page(as_html(held)).count_class("unexpected") == 3
 
     def test_evidence_shows_observation_date_setup_and_command(self) -> None:
+        """The texts come from `sample_matrix`. A label and its value ("observed", "oldest") have no space between."""
         for text in (
             "Title of drill-b[x y]",
             "drill-b[x y]",
@@ -125,13 +135,13 @@ class TestPage:
     def test_the_evidence_has_the_colours_of_the_matrix(self) -> None:
         """A reproduced issue is not a success, so `.trouble.held` has different colours from `.held`."""
         (body,) = re.findall(r'<tbody class="claim" id="moby-1".*?</tbody>', self.page, re.DOTALL)
-        classes = {each for each in Page(body).values("class") if "held" in each.split()}
+        classes = {each for each in Page(body).attribute_values("class") if "held" in each.split()}
         assert classes == {"mark trouble held", "verdict trouble held", "trouble held"}
 
     def test_linked_claim_highlights_only_its_statement(self) -> None:
         """`said` is the CSS class of a claim's statement."""
         assert "tbody.claim:target .said {" in self.page
-        assert self.parsed.count_class("said") == 8
+        assert self.parsed.count_class("said") == 8  # four claims and four known issues
 
     def test_trial_that_failed_before_its_verdict_shows_its_reason(self) -> None:
         failed = record(claims=("D1",), status="failed", reason="timed out")
@@ -141,9 +151,9 @@ class TestPage:
 
     def test_rationale_is_shown_only_if_the_result_confirms_it(self) -> None:
         claim = make_claim(because="It is so.", out_of_reach="No such host.")
-        for outcome, explanation in ((HELD, "It is so."), (REFUTED, None), (UNKNOWN, "No such host.")):
+        for outcome, explanations in ((HELD, ["It is so."]), (REFUTED, []), (UNKNOWN, ["No such host."])):
             page = as_html(build([claim], [make_run(record(make_verdict("D1", outcome)))]))
-            assert re.findall('<p class="why">(.*?)</p>', page) == ([explanation] if explanation else [])
+            assert re.findall('<p class="why">(.*?)</p>', page) == explanations
 
     def test_backticks_in_claim_text_become_code(self) -> None:
         page = as_html(build([make_claim(text="Say `a --b <c>` twice.")], []))

@@ -1,5 +1,6 @@
 """Tests for `claims.json` and its published schema."""
 
+import copy
 import json
 from typing import Any
 
@@ -20,14 +21,18 @@ def test_schema_is_valid() -> None:
     Draft202012Validator.check_schema(SCHEMA)
 
 
-@pytest.mark.parametrize("matrix", [sample_matrix(), hostile_matrix(), build([], []), build([make_claim()], [])])
+@pytest.mark.parametrize(
+    "matrix",
+    [sample_matrix(), hostile_matrix(), build([], []), build([make_claim()], [])],
+    ids=["sample", "markup in every text", "no claims", "no runs"],
+)
 def test_output_matches_the_schema(matrix: Any) -> None:
     assert schema_errors(json.loads(as_json(matrix))) == []
 
 
 def test_the_schema_describes_every_member() -> None:
-    """A member that the schema omits would never be validated."""
-    strict = json.loads(json.dumps(SCHEMA))
+    """A member that the schema omits would never be validated, so this uses a copy that forbids unknown members."""
+    strict = copy.deepcopy(SCHEMA)
     for part in (strict, *strict["$defs"].values()):
         for node in object_schemas(part):
             if "properties" in node:
@@ -48,7 +53,7 @@ def object_schemas(part: Any) -> list[dict[str, Any]]:
 
 
 @pytest.mark.parametrize(
-    ("where", "wrong"),
+    ("path", "invalid_value"),
     [
         (("schema",), 2),
         (("claims", 0, "finding"), "perhaps"),
@@ -57,32 +62,39 @@ def object_schemas(part: Any) -> list[dict[str, Any]]:
         (("claims", 0, "cells", 0, "scenarios", 0, "sightings", 0, "outcome"), "broken"),
         (("runs", 0, "started"), None),
     ],
+    ids=["other version", "unknown finding", "half an interval", "negative count", "status as outcome", "no start"],
 )
-def test_schema_rejects_invalid_values(where: tuple[str | int, ...], wrong: Any) -> None:
+def test_schema_rejects_invalid_values(path: tuple[str | int, ...], invalid_value: Any) -> None:
     document = json.loads(as_json(sample_matrix()))
-    part = document
-    for step in where[:-1]:
-        part = part[step]
-    assert part[where[-1]] != wrong
-    part[where[-1]] = wrong
+    *parent_keys, key = path
+    parent = document
+    for parent_key in parent_keys:
+        parent = parent[parent_key]
+    assert parent[key] != invalid_value
+    parent[key] = invalid_value
     assert schema_errors(document) != []
 
 
 def test_output_has_findings_counts_and_intervals() -> None:
     document = json.loads(as_json(sample_matrix()))
     assert document["summary"]["claim"] == {"held": 2, "refuted": 1, "varied": 1, "not checked": 0, "unexpected": 1}
-    d3 = document["claims"][2]["cells"][0]
-    assert (d3["finding"], d3["counts"]["held"], d3["counts"]["refuted"]) == ("varied", 1, 1)
-    assert d3["held_share_95"] == [0.0945, 0.9055]
+    # In the sample, the third claim (D3) held once and was refuted once on the first lab setup.
+    cell = document["claims"][2]["cells"][0]
+    assert cell["finding"] == "varied"
+    assert cell["counts"]["held"] == 1
+    assert cell["counts"]["refuted"] == 1
+    assert cell["held_share_95"] == [0.0945, 0.9055]  # the 95 % Wilson interval of 1 in 2
 
 
 def test_run_lists_records_of_other_procedures() -> None:
+    """The first run has one record of the procedure "document", and the second has two of the procedure "hot"."""
     document = json.loads(as_json(two_procedure_matrix("document")))
     assert schema_errors(document) == []
     assert {run["id"]: run.get("left_out") for run in document["runs"]} == {run_id(1): None, run_id(2): {"hot": 2}}
-    other = json.loads(as_json(two_procedure_matrix("hot")))
-    assert (other["procedure"], other["runs"][0]["left_out"]) == ("hot", {"document": 1})
-    assert "left_out" not in other["runs"][1]
+    hot_report = json.loads(as_json(two_procedure_matrix("hot")))
+    assert hot_report["procedure"] == "hot"
+    assert hot_report["runs"][0]["left_out"] == {"document": 1}
+    assert "left_out" not in hot_report["runs"][1]
 
 
 def test_output_is_deterministic() -> None:

@@ -6,6 +6,8 @@ D4) and four known issues. `record` makes one trial, `make_run` a stored run, an
 
 import re
 
+import pytest
+
 from fakes.stored_runs import (
     HELD,
     REFUTED,
@@ -20,6 +22,7 @@ from fakes.stored_runs import (
     sample_matrix,
     two_procedure_matrix,
 )
+from swarmdrill._internal.base.events import Outcome
 from swarmdrill._internal.reports.claims import markdown, track_record
 from swarmdrill._internal.reports.claims.escaping import code, escape_prose, escape_text, link
 from swarmdrill._internal.reports.results.claims import Provenance, all_claims
@@ -41,10 +44,20 @@ def tables(page: str) -> list[list[str]]:
     return [lines for lines in blocks if lines]
 
 
-def row(page: str, start: str) -> list[str]:
-    """Return the cells of the first table row that begins with `start`."""
+def row_cells(page: str, start: str) -> list[str]:
+    """Return the cells of the first table row that begins with `start`.
+
+    A row of the claims matrix has the id, the statement, and then, from index 2, one result per lab setup.
+    """
     line = next(line for line in page.splitlines() if line.startswith(f"| {start}"))
     return [cell.strip() for cell in CELL_SEPARATOR.split(line)[1:-1]]
+
+
+def claim_section(page: str, claim_id: str) -> str:
+    """Return the text from a claim's heading up to the next claim's."""
+    _, _, rest = page.partition(f'<a id="{claim_id}"></a>')
+    section, _, _ = rest.partition("###")
+    return section
 
 
 class TestText:
@@ -77,31 +90,31 @@ class TestClaims:
         assert "- **Runs with current evidence: 4**, 2025-11-10 to 2025-11-13; [all 4](#runs)." in self.page
 
     def test_matrix_cells_show_finding_counts_and_interval(self) -> None:
-        assert row(self.page, "id")[2:] == [
+        assert row_cells(self.page, "id")[2:] == [
             "Debian's 20.10.5, containers",
             "Debian's 26.1.5, containers",
             "Debian's 26.1.5, libvirt VMs",
         ]
-        assert row(self.page, "[D2]")[2:4] == [
+        assert row_cells(self.page, "[D2]")[2:4] == [
             f"[✗ refuted](#D2), 1 of 1 {ONE_REFUTED}",
             f"[✗ refuted](#D2), 1 of 1 {ONE_REFUTED} **unexpected**",
         ]
         varies = "held in 1 of 2 (95\N{NO-BREAK SPACE}%:\N{NO-BREAK SPACE}9\N{EN DASH}91\N{NO-BREAK SPACE}%)"
-        assert row(self.page, "[D3]")[2] == f"[~ varies](#D3), {varies}"
-        assert row(self.page, "[D4]")[3] == "[\N{EN DASH} not checked](#D4) (scenario skipped)"
-        assert row(self.page, "[moby#1]")[2] == f"[● reproduced](#moby-1), 1 of 1 {ONE_HELD}"
-        assert row(self.page, "[moby#2]")[2] == f"[○ not reproduced](#moby-2), 0 of 1 {ONE_REFUTED}"
+        assert row_cells(self.page, "[D3]")[2] == f"[~ varies](#D3), {varies}"
+        assert row_cells(self.page, "[D4]")[3] == "[\N{EN DASH} not checked](#D4) (scenario skipped)"
+        assert row_cells(self.page, "[moby#1]")[2] == f"[● reproduced](#moby-1), 1 of 1 {ONE_HELD}"
+        assert row_cells(self.page, "[moby#2]")[2] == f"[○ not reproduced](#moby-2), 0 of 1 {ONE_REFUTED}"
 
     def test_trials_that_failed_before_their_verdict_are_counted_as_unknown(self) -> None:
         failed = record(claims=("D1",), status="failed")
         page = markdown.as_markdown(build([make_claim()], [make_run(record(make_verdict("D1", HELD)), failed)]))
-        assert row(page, "[D1]")[2] == f"[✓ held](#D1), 1 of 1 {ONE_HELD}; 1 unknown"
-        assert row(page, "Debian's 26.1.5, containers")[2] == f"held, 1 of 1 {ONE_HELD}; 1 unknown"
+        assert row_cells(page, "[D1]")[2] == f"[✓ held](#D1), 1 of 1 {ONE_HELD}; 1 unknown"
+        assert row_cells(page, "Debian's 26.1.5, containers")[2] == f"held, 1 of 1 {ONE_HELD}; 1 unknown"
 
     def test_each_claim_has_a_section(self) -> None:
-        section = self.page.partition('<a id="D2"></a>')[2].partition("###")[0]
+        section = claim_section(self.page, "D2")
         assert "Source: [a manual](https://example.org/manual). Expected: held; refuted on 20.10.5." in section
-        assert row(section, "Debian's 26.1.5, containers") == [
+        assert row_cells(section, "Debian's 26.1.5, containers") == [
             "Debian's 26.1.5, containers",
             "Title of drill-a<br>`drill-a`",
             f"refuted, 1 of 1 {ONE_REFUTED}",
@@ -110,7 +123,7 @@ class TestClaims:
         assert ".venv/bin/pytest scenarios --scenario=drill-a --engine=26.1.5" in section
 
     def test_unchecked_claim_shows_the_reason(self) -> None:
-        section = self.page.partition('<a id="D4"></a>')[2].partition("###")[0]
+        section = claim_section(self.page, "D4")
         assert (
             "Not checked on Debian's 26.1.5, containers: scenario skipped: provider docker has no snapshots." in section
         )
@@ -122,7 +135,8 @@ class TestClaims:
         page = markdown.as_markdown(hostile_matrix())
         assert len(tables(page)) == 6
         for lines in tables(page):
-            assert len({len(CELL_SEPARATOR.findall(line)) for line in lines}) == 1
+            separator_counts = {len(CELL_SEPARATOR.findall(line)) for line in lines}
+            assert len(separator_counts) == 1
         blocks = re.findall(r"^```sh\n(.*?)\n```$", page, re.DOTALL | re.MULTILINE)
         assert [len(block.splitlines()) for block in blocks] == [1, 1]
         # Outside code blocks and backslash escapes, no markup may be left.
@@ -134,17 +148,20 @@ class TestClaims:
         old = make_run(record(make_verdict("D1", REFUTED, "gone"), status="failed"))
         page = markdown.as_markdown(build([make_claim()], [], outdated=[old]))
         assert "- **There is no current evidence**: what [1 stored run](#runs) found is outdated." in page
-        assert row(page, "[D1]")[2] == "[\N{EN DASH} not checked](#D1); outdated: refuted, 1 of 1"
+        assert row_cells(page, "[D1]")[2] == "[\N{EN DASH} not checked](#D1); outdated: refuted, 1 of 1"
         section = page.partition("Outdated, from an earlier revision:")[2]
-        assert row(section, "Debian's")[2:] == [f"refuted, 1 of 1 {ONE_REFUTED}", "refuted: gone (2025-11-10)"]
+        assert row_cells(section, "Debian's")[2:] == [f"refuted, 1 of 1 {ONE_REFUTED}", "refuted: gone (2025-11-10)"]
 
-    def test_outdated_finding_is_shown_only_if_it_differs(self) -> None:
+    @pytest.mark.parametrize(
+        ("current_outcome", "cell_ending"),
+        [(HELD, "%); outdated: refuted, 1 of 1"), (REFUTED, "**unexpected**")],
+        ids=["differs", "same"],
+    )
+    def test_outdated_finding_is_shown_only_if_it_differs(self, current_outcome: Outcome, cell_ending: str) -> None:
         old = make_run(record(make_verdict("D1", REFUTED, "gone"), status="failed"), id=run_id(2))
-        for current, suffix in ((HELD, "; outdated: refuted, 1 of 1"), (REFUTED, "")):
-            page = markdown.as_markdown(
-                build([make_claim()], [make_run(record(make_verdict("D1", current)))], outdated=[old])
-            )
-            assert row(page, "[D1]")[2].partition(")(")[0].endswith(f"%){suffix}" if suffix else "**unexpected**")
+        current = make_run(record(make_verdict("D1", current_outcome)))
+        page = markdown.as_markdown(build([make_claim()], [current], outdated=[old]))
+        assert row_cells(page, "[D1]")[2].endswith(cell_ending)
 
     def test_cell_counts_trials_that_needed_a_workaround(self) -> None:
         """A trial needed the workaround if it reproduced libnetwork#1765 before its last verdict on D1."""
@@ -158,27 +175,27 @@ class TestClaims:
         page = markdown.as_markdown(
             build([make_claim()], [make_run(without_workaround, after_workaround, before_workaround)])
         )
-        assert row(page, "[D1]")[2].endswith("; 1 of them after a workaround for libnetwork#1765")
+        assert row_cells(page, "[D1]")[2].endswith("; 1 of them after a workaround for libnetwork#1765")
 
     def test_every_run_is_listed_with_its_failures_and_evidence_status(self) -> None:
         runs = [make_run(record(make_verdict("D1", HELD)), id=run_id(1), commit="abcdef123", clean=True, load=16.0)]
         old = [make_run(record(status="failed"), record(status="broken"), id=run_id(2))]
         page = markdown.as_markdown(build([make_claim()], runs, outdated=old)).partition("## Runs")[2]
         # Columns: commit, host load, trials, failed, broken, and how many of the trials are current evidence.
-        assert row(page, f"`{run_id(1)}`")[1:] == ["abcdef1", "16", "1", "0", "0", "all"]
-        assert row(page, f"`{run_id(2)}`")[1:] == ["not known", "not known", "2", "1", "1", "none: outdated"]
+        assert row_cells(page, f"`{run_id(1)}`")[1:] == ["abcdef1", "16", "1", "0", "0", "all"]
+        assert row_cells(page, f"`{run_id(2)}`")[1:] == ["not known", "not known", "2", "1", "1", "none: outdated"]
 
     def test_version_change_gets_a_row_instead_of_a_column(self) -> None:
         across_versions = record(make_verdict("E4", HELD), engine="26.1.5 to 28.5.2")
         page = markdown.as_markdown(
             build([make_claim("E4"), make_claim()], [make_run(across_versions, record(make_verdict("D1", HELD)))])
         )
-        assert row(page, "id")[2:] == ["Debian's 26.1.5, containers"]
-        assert row(page, "engines")[1:] == ["[E4](#E4)"]
-        assert row(page, "Debian's 26.1.5 to 28.5.2, containers")[1] == f"[✓ held](#E4), 1 of 1 {ONE_HELD}"
+        assert row_cells(page, "id")[2:] == ["Debian's 26.1.5, containers"]
+        assert row_cells(page, "engines")[1:] == ["[E4](#E4)"]
+        assert row_cells(page, "Debian's 26.1.5 to 28.5.2, containers")[1] == f"[✓ held](#E4), 1 of 1 {ONE_HELD}"
 
     def test_an_expectation_says_whether_it_was_written_after_the_observation(self) -> None:
-        written = Provenance("2026-11-24", "f963c40", True, (run_id(1),))
+        written = Provenance(since="2026-11-24", commit="f963c40", hindsight=True, runs=(run_id(1),))
         page = markdown.as_markdown(
             build([make_claim(expected=VARIED, written=written)], [make_run(record(make_verdict("D1", HELD)))])
         )
@@ -188,14 +205,14 @@ class TestClaims:
 
     def test_page_names_the_procedure(self) -> None:
         assert "- **Procedure: document.**" in self.page
-        assert "- **Procedure: hot.**" in markdown.as_markdown(build([make_claim()], [], "hot"))
+        assert "- **Procedure: hot.**" in markdown.as_markdown(build([make_claim()], [], procedure="hot"))
 
     def test_other_procedures_are_named_and_left_out(self) -> None:
         page = markdown.as_markdown(two_procedure_matrix("document"))
         assert "- **Left out:** 2 scenarios of procedure hot." in page
-        assert row(page, f"`{run_id(2)}`")[0] == f"`{run_id(2)}` (left out: 2 scenarios of procedure hot)"
-        assert row(page, "id")[2:] == ["Debian's 26.1.5, containers"]
-        assert row(markdown.as_markdown(two_procedure_matrix("hot")), "id")[2:] == [
+        assert row_cells(page, f"`{run_id(2)}`")[0] == f"`{run_id(2)}` (left out: 2 scenarios of procedure hot)"
+        assert row_cells(page, "id")[2:] == ["Debian's 26.1.5, containers"]
+        assert row_cells(markdown.as_markdown(two_procedure_matrix("hot")), "id")[2:] == [
             "Debian's 26.1.5, containers, procedure hot"
         ]
 
@@ -217,7 +234,7 @@ class TestTrackRecord:
         assert "make claims ARGS=--docs" in self.page.splitlines()[2]
 
     def test_reproduced_issue_shows_setups_counts_and_command(self) -> None:
-        assert row(self.page, "[moby#4]")[1:] == [
+        assert row_cells(self.page, "[moby#4]")[1:] == [
             "**reproduced** on Debian's 20.10.5, containers (1 of 2); Debian's 26.1.5, containers (1 of 2)",
             "`.venv/bin/pytest scenarios --scenario=drill-c --engine=26.1.5`",
         ]
@@ -234,14 +251,14 @@ class TestTrackRecord:
             assert "--engine=26.1.5" not in page
 
     def test_unreproduced_issue_shows_setups_and_trials(self) -> None:
-        cell = row(self.page, "[moby#2]")[1]
+        cell = row_cells(self.page, "[moby#2]")[1]
         assert (
             cell
             == "**not reproduced** on Debian's 20.10.5, containers (1 trial); Debian's 26.1.5, containers (1 trial)"
         )
 
     def test_out_of_reach_issue_shows_the_reason(self) -> None:
-        assert row(self.page, "[moby#3]")[1:] == ["**out of reach**: no such engine", "\N{EN DASH}"]
+        assert row_cells(self.page, "[moby#3]")[1:] == ["**out of reach**: no such engine", "\N{EN DASH}"]
 
     def test_untried_issue_shows_the_reason(self) -> None:
         trouble = make_claim("moby#1", kind="trouble")
@@ -250,16 +267,16 @@ class TestTrackRecord:
         assert "**not tried**: no scenario that checks it was run here" in page
 
     def test_hostile_text_does_not_break_the_table(self) -> None:
-        ((*lines,),) = tables(track_record.as_markdown(hostile_matrix()))
-        assert {len(CELL_SEPARATOR.findall(line)) for line in lines} == {4}
+        (lines,) = tables(track_record.as_markdown(hostile_matrix()))
+        assert {len(CELL_SEPARATOR.findall(line)) for line in lines} == {4}  # three columns
 
     def test_reported_case_registered_as_a_claim_has_a_row(self) -> None:
         page = track_record.as_markdown(
             build(list(all_claims().values()), [make_run(record(make_verdict("R10", REFUTED)))])
         )
-        assert row(page, "[R10]")[1] == "**refuted** on Debian's 26.1.5, containers (1 of 1)"
+        assert row_cells(page, "[R10]")[1] == "**refuted** on Debian's 26.1.5, containers (1 of 1)"
         for id_ in track_record.FIELD_CASES.keys() - {"R10"}:
-            assert row(page, f"[{id_}]")[1].startswith("**not tried**")
+            assert row_cells(page, f"[{id_}]")[1].startswith("**not tried**")
 
     def test_page_renders_without_known_issues(self) -> None:
         assert track_record.as_markdown(build([make_claim()], [])).endswith("There are none yet.\n")

@@ -13,7 +13,7 @@ import pytest
 
 from fakes.stored_runs import make_run, record
 from swarmdrill._internal.base import trace
-from swarmdrill._internal.base.errors import UsageProblem
+from swarmdrill._internal.base.errors import ExitStatus, UsageProblem
 from swarmdrill._internal.base.events import Span
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.cli import main
@@ -26,7 +26,10 @@ HOSTILE = "<script>alert(1)</script>"
 
 
 def write_events(reports: Path, *scenarios: str, log: str = "level=fatal") -> Transcript:
-    """Write the events of consecutive scenarios, as one process would."""
+    """Write the events of consecutive scenarios, as one process would.
+
+    Each has the title "Restore", a phase "start every manager", an engine log with `log` and HOSTILE, and a timing.
+    """
     transcript = Transcript(reports)
     unsubscribe = trace.TRACE.subscribe(transcript)
     for name in scenarios:
@@ -74,7 +77,7 @@ def test_each_failed_or_broken_scenario_gets_its_own_events_and_result(tmp_path:
 
 
 def test_events_survive_a_round_trip(tmp_path: Path) -> None:
-    """This makes an archive's transcript equal to the run's own."""
+    """An archive's transcript is rebuilt from parsed events, and must equal the run's own after its header line."""
     first = write_events(tmp_path, "one")
     second = Transcript(tmp_path / "again")
     for event in read_events(first.events_path):
@@ -84,9 +87,9 @@ def test_events_survive_a_round_trip(tmp_path: Path) -> None:
 
 
 def test_events_of_a_killed_process_are_exported(tmp_path: Path) -> None:
-    written = write_events(tmp_path, "bad").events_path
-    lines = written.read_text().splitlines(keepends=True)
-    written.write_text("".join(lines[:-1]) + lines[-1][:20])
+    events_file = write_events(tmp_path, "bad").events_path
+    lines = events_file.read_text().splitlines(keepends=True)
+    events_file.write_text("".join(lines[:-1]) + lines[-1][:20])  # the kill truncated the last line
     (archive,) = archives.export(recent_run(record(name="bad", status="broken")), tmp_path, tmp_path / "out")
     assert "start every manager" in read_archive_files(archive)["transcript.txt"]
 
@@ -103,6 +106,7 @@ def test_events_of_another_run_are_ignored(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("kilobytes", "omission_note"),
     [(3000, ""), (800, "events.jsonl was omitted"), (300, "the start of the transcript")],
+    ids=["everything fits", "events omitted", "transcript cut too"],
 )
 def test_archive_is_shrunk_to_the_size_limit(tmp_path: Path, kilobytes: int, omission_note: str) -> None:
     """The log is random, so it cannot be compressed."""
@@ -121,9 +125,13 @@ def _temporary_state_dir(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Non
 
 
 @pytest.mark.usefixtures("_temporary_state_dir")
-def test_command_exports_passed_scenarios_only_with_all(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    assert main.main(["export", f"--reports-dir={tmp_path}"]) == 2
+def test_command_fails_without_a_stored_run(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    assert main.main(["export", f"--reports-dir={tmp_path}"]) == ExitStatus.BAD_REQUEST
     assert "no stored run found" in capsys.readouterr().err
+
+
+@pytest.mark.usefixtures("_temporary_state_dir")
+def test_command_exports_passed_scenarios_only_with_all(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     write_events(tmp_path, "good")
     stored = recent_run(record(name="good", title="Good one"))
     write_run(stored, tmp_path / "results")
@@ -151,10 +159,14 @@ def test_unreachable_size_limit_is_reported_and_leaves_no_file(tmp_path: Path) -
     assert not [*(tmp_path / "out").iterdir()]
 
 
-@pytest.mark.parametrize("end", [b'{"event": "ScenarioStarted", "na', '{"event": "復'.encode()[:-1]])
-def test_stream_truncated_mid_line_is_exported(tmp_path: Path, end: bytes) -> None:
-    written = write_events(tmp_path, "bad").events_path
-    written.write_bytes(written.read_bytes() + end)
+@pytest.mark.parametrize(
+    "partial_line",
+    [b'{"event": "ScenarioStarted", "na', '{"event": "復'.encode()[:-1]],
+    ids=["within a scenario's first event", "within a UTF-8 character"],
+)
+def test_stream_truncated_mid_line_is_exported(tmp_path: Path, partial_line: bytes) -> None:
+    events_file = write_events(tmp_path, "bad").events_path
+    events_file.write_bytes(events_file.read_bytes() + partial_line)
     (archive,) = archives.export(recent_run(record(name="bad", status="broken")), tmp_path, tmp_path / "out")
     assert "start every manager" in read_archive_files(archive)["transcript.txt"]
 
@@ -170,13 +182,15 @@ def test_stream_truncated_mid_line_is_exported(tmp_path: Path, end: bytes) -> No
     ids=["join token", "unlock key", "private key", "network key"],
 )
 def test_planted_secret_is_redacted_in_every_file(tmp_path: Path, secret: str) -> None:
-    written = write_events(tmp_path, "bad", log="PLANTED").events_path
-    written.write_text(written.read_text().replace("PLANTED", json.dumps(secret)[1:-1]))
+    events_file = write_events(tmp_path, "bad", log="PLANTED").events_path
+    # Events are redacted when they are created, so the secret has to be planted in the file afterwards.
+    escaped_secret = json.dumps(secret)[1:-1]  # without the quotes
+    events_file.write_text(events_file.read_text().replace("PLANTED", escaped_secret))
     (archive,) = archives.export(
         recent_run(record(name="bad", status="failed", reason=secret)), tmp_path, tmp_path / "out"
     )
     for text in read_archive_files(archive).values():
-        assert "1a2b31a2b3" not in text
+        assert "1a2b31a2b3" not in text  # every secret above contains this
         assert "redacted" in text
 
 

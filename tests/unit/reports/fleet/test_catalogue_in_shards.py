@@ -17,7 +17,8 @@ from swarmdrill._internal.reports.results.scenario_durations import shipped_dura
 @pytest.mark.session
 def test_longest_shard_is_within_10_percent_of_the_ideal_split() -> None:
     """The ideal split boots one lab per shard, or one per shape if there are more shapes."""
-    scenarios, durations = collect_in_subprocess(["scenarios"], ROOT), shipped_durations("docker")
+    scenarios = collect_in_subprocess(["scenarios"], ROOT)
+    durations = shipped_durations("docker")
     assert scenarios
     estimates = [
         # Prefer the measured duration to the scenario's own estimate, which is 0 if it is skipped.
@@ -25,15 +26,17 @@ def test_longest_shard_is_within_10_percent_of_the_ideal_split() -> None:
         for each in scenarios
     ]
 
-    def duration(part: list[ScenarioEstimate], labs: int = 1) -> float:
-        return sum(each.seconds for each in part) + LAB_SECONDS * max(labs, len({each.shape for each in part}))
+    def total_seconds(part: list[ScenarioEstimate], min_labs: int = 1) -> float:
+        lab_count = max(min_labs, len({estimate.shape for estimate in part}))
+        return sum(estimate.seconds for estimate in part) + LAB_SECONDS * lab_count
 
+    longest_scenario = max(total_seconds([estimate]) for estimate in estimates)
     excess_by_shard_count = {}
-    for shards in range(2, 17):
-        parts = split_scenarios([each.name for each in scenarios], estimates, shards, LAB_SECONDS)
-        ideal = max(duration(estimates, shards) / shards, *(duration([each]) for each in estimates))
-        excess_by_shard_count[shards] = (
-            max(duration([estimates[index] for index in part]) for part in parts) / ideal - 1
-        )
+    for shard_count in range(2, 17):
+        shards = split_scenarios([each.name for each in scenarios], estimates, shard_count, LAB_SECONDS)
+        longest_shard = max(total_seconds([estimates[index] for index in indices]) for indices in shards)
+        even_share = total_seconds(estimates, min_labs=shard_count) / shard_count
+        ideal = max(even_share, longest_scenario)
+        excess_by_shard_count[shard_count] = longest_shard / ideal - 1
     print(len(scenarios), {shards: f"{each:.1%}" for shards, each in excess_by_shard_count.items()})
     assert max(excess_by_shard_count.values()) <= 0.1

@@ -1,5 +1,7 @@
 """Tests for grouping scenarios into work units (lists of scenario indices) by shape, the lab layout they need."""
 
+from itertools import groupby
+
 import pytest
 
 from swarmdrill._internal.reports.fleet.grouping import ScenarioEstimate, group_into_units
@@ -16,72 +18,80 @@ def default_shape_scenarios(*seconds: float) -> list[ScenarioEstimate]:
 
 
 def test_custom_shape_is_grouped_and_default_scenarios_follow_longest_first() -> None:
-    items = [*default_shape_scenarios(20, 300, 50), *five_manager_scenarios(30, 90, 60)]
-    assert group_into_units(items, 2, BOOT_SECONDS) == [[4, 5, 3], [1], [2], [0]]
+    estimates = [*default_shape_scenarios(20, 300, 50), *five_manager_scenarios(30, 90, 60)]
+    assert group_into_units(estimates, workers=2, boot_seconds=BOOT_SECONDS) == [[4, 5, 3], [1], [2], [0]]
 
 
 def test_unit_with_boot_is_limited_to_three_quarters_of_a_workers_share() -> None:
     """The total is 1,650 s, so the limit is 619 s for two workers and 413 s for three."""
-    items = [*five_manager_scenarios(*[130] * 5), *default_shape_scenarios(*[100] * 10)]
-    assert [len(unit) for unit in group_into_units(items, 2, BOOT_SECONDS)[:2]] == [3, 2]
-    assert [len(unit) for unit in group_into_units(items, 3, BOOT_SECONDS)[:3]] == [2, 2, 1]
+    estimates = [*five_manager_scenarios(*[130] * 5), *default_shape_scenarios(*[100] * 10)]
+    assert [len(unit) for unit in group_into_units(estimates, workers=2, boot_seconds=BOOT_SECONDS)[:2]] == [3, 2]
+    assert [len(unit) for unit in group_into_units(estimates, workers=3, boot_seconds=BOOT_SECONDS)[:3]] == [2, 2, 1]
 
 
 def test_unit_may_be_as_long_as_the_longest_scenario() -> None:
     """Even with one worker per scenario, the run lasts as long as the 600 s scenario."""
-    items = [*five_manager_scenarios(100, 100, 100), *default_shape_scenarios(600)]
-    assert group_into_units(items, 10, BOOT_SECONDS)[0] == [0, 1, 2]
+    estimates = [*five_manager_scenarios(100, 100, 100), *default_shape_scenarios(600)]
+    assert group_into_units(estimates, workers=10, boot_seconds=BOOT_SECONDS)[0] == [0, 1, 2]
 
 
 def test_shapes_share_a_unit_if_both_boots_fit() -> None:
-    other = ScenarioEstimate("workers=1", 50)
-    # The limit is 500 s, and 150 + 50 s with two boots fit.
-    items = [*five_manager_scenarios(150), other, *default_shape_scenarios(400, 400)]
-    assert group_into_units(items, 3, BOOT_SECONDS)[0] == [0, 1]
-    # The limit is 400 s, and 250 + 50 s with two boots do not.
-    items = [*five_manager_scenarios(250), other, *default_shape_scenarios(300, 300)]
-    assert group_into_units(items, 3, BOOT_SECONDS)[:2] == [[0], [1]]
+    """The limit is 500 s, and 150 + 50 s with two boots fit."""
+    estimates = [*five_manager_scenarios(150), ScenarioEstimate("workers=1", 50), *default_shape_scenarios(400, 400)]
+    assert group_into_units(estimates, workers=3, boot_seconds=BOOT_SECONDS)[0] == [0, 1]
+
+
+def test_shapes_get_separate_units_if_both_boots_do_not_fit() -> None:
+    """The limit is 400 s, and 250 + 50 s with two boots exceed it."""
+    estimates = [*five_manager_scenarios(250), ScenarioEstimate("workers=1", 50), *default_shape_scenarios(300, 300)]
+    assert group_into_units(estimates, workers=3, boot_seconds=BOOT_SECONDS)[:2] == [[0], [1]]
 
 
 def test_scenario_joins_its_shape_even_if_an_earlier_unit_has_room() -> None:
     other = [ScenarioEstimate("workers=1", 200), ScenarioEstimate("workers=1", 50)]
-    items = [*five_manager_scenarios(300), *other, *default_shape_scenarios(225, 225)]
-    assert group_into_units(items, 2, BOOT_SECONDS)[:2] == [[0], [1, 2]]
+    estimates = [*five_manager_scenarios(300), *other, *default_shape_scenarios(225, 225)]
+    assert group_into_units(estimates, workers=2, boot_seconds=BOOT_SECONDS)[:2] == [[0], [1, 2]]
 
 
 def test_scenarios_of_one_shape_are_adjacent_within_a_unit() -> None:
-    items = [*five_manager_scenarios(200, 30, 200), ScenarioEstimate("workers=1", 20), *default_shape_scenarios(200)]
-    for unit in group_into_units(items, 2, 10):
-        shapes = [items[index].shape for index in unit]
-        # Each shape forms one block if there are as many blocks as shapes.
-        assert len(set(shapes)) == sum(a != b for a, b in zip(["-", *shapes], shapes, strict=False))
+    estimates = [
+        *five_manager_scenarios(200, 30, 200),
+        ScenarioEstimate("workers=1", 20),
+        *default_shape_scenarios(200),
+    ]
+    for unit in group_into_units(estimates, workers=2, boot_seconds=10):
+        shapes = [estimates[index].shape for index in unit]
+        blocks = [shape for shape, _ in groupby(shapes)]
+        assert len(blocks) == len(set(shapes))
 
 
 def test_longest_unit_comes_first() -> None:
-    items = [*five_manager_scenarios(100, 100, 100), ScenarioEstimate("workers=1", 200)]
-    assert group_into_units(items, 9, BOOT_SECONDS) == [[0, 1], [3], [2]]
+    estimates = [*five_manager_scenarios(100, 100, 100), ScenarioEstimate("workers=1", 200)]
+    assert group_into_units(estimates, workers=9, boot_seconds=BOOT_SECONDS) == [[0, 1], [3], [2]]
 
 
 def test_repeated_trials_are_spread_over_all_workers() -> None:
-    units = group_into_units(five_manager_scenarios(*[148.7] * 20), 10, BOOT_SECONDS)
+    units = group_into_units(five_manager_scenarios(*[148.7] * 20), workers=10, boot_seconds=BOOT_SECONDS)
     assert len(units) >= 10
     assert max(len(unit) for unit in units) <= 2
 
 
 @pytest.mark.parametrize("workers", [1, 2, 9])
 @pytest.mark.parametrize(
-    "items",
+    "estimates",
     [
         [],
         default_shape_scenarios(0, 0),
         five_manager_scenarios(0),
         [*default_shape_scenarios(7, 8), *five_manager_scenarios(1, 2, 3), ScenarioEstimate("x", 4)],
     ],
+    ids=["no scenarios", "default shape of 0 s", "custom shape of 0 s", "three shapes"],
 )
-def test_every_scenario_is_in_exactly_one_unit(workers: int, items: list[ScenarioEstimate]) -> None:
-    units = group_into_units(items, workers, BOOT_SECONDS)
-    assert sorted(index for unit in units for index in unit) == [*range(len(items))]
+def test_every_scenario_is_in_exactly_one_unit(workers: int, estimates: list[ScenarioEstimate]) -> None:
+    units = group_into_units(estimates, workers, BOOT_SECONDS)
+    assert sorted(index for unit in units for index in unit) == [*range(len(estimates))]
 
 
 def test_equal_scenarios_keep_their_order() -> None:
-    assert group_into_units(default_shape_scenarios(*[5] * 8), 2, BOOT_SECONDS) == [[index] for index in range(8)]
+    estimates = default_shape_scenarios(*[5] * 8)
+    assert group_into_units(estimates, workers=2, boot_seconds=BOOT_SECONDS) == [[index] for index in range(8)]

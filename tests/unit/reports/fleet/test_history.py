@@ -1,4 +1,7 @@
-"""Tests for the run history: its index, its grid of results, change detection, and the `history` command."""
+"""Tests for the run history: its index, its grid of results, change detection, and the `history` command.
+
+The grid has a column per run, newest first, and a row per scenario or claim (such as D1). `record` makes one trial.
+"""
 
 import json
 import os
@@ -10,7 +13,8 @@ import jsonschema
 import pytest
 
 from fakes.stored_runs import HELD, HOSTILE, REFUTED, make_run, make_verdict, record, run_id
-from swarmdrill._internal.base.errors import UsageProblem
+from swarmdrill._internal.base.errors import ExitStatus, UsageProblem
+from swarmdrill._internal.base.events import Outcome
 from swarmdrill._internal.cli import main
 from swarmdrill._internal.reports.fleet.history import html, json_report
 from swarmdrill._internal.reports.fleet.history.grid import Grid, RowKind, build_history_grid
@@ -22,7 +26,7 @@ from swarmdrill._internal.reports.results.run_plan import ShardRecord
 
 
 def store_run(directory: Path, number: int, *records: ScenarioRecord, **fields: Any) -> Path:
-    """Store a run. A higher number is a later run."""
+    """Store a run. `number` is its id and its day of the month, so a higher number is a later run."""
     run_fields = {"id": run_id(number), "started": f"2025-11-{number:02}T09:00:00Z", **fields}
     return write_run(make_run(*records, **run_fields), directory)
 
@@ -40,17 +44,16 @@ def build_grid(run_index: RunIndex, directory: Path, max_runs: int = 9) -> Grid:
 
 
 def trial_counts_by_run(grid: Grid, name: str) -> list[dict[str, int] | None]:
+    """Return a row's trial counts by outcome for each run, newest first. None means that a run has no result."""
     (row,) = (row for row in grid.rows if row.name == name)
     return [None if cell is None else dict(cell.counts) for cell in row.cells]
 
 
 def test_grid_lists_newest_run_first_with_trial_counts(tmp_path: Path, run_index: RunIndex) -> None:
     store_run(tmp_path, 1, record(make_verdict("D1", HELD), name="a"))
-    store_run(
-        tmp_path,
-        2,
-        *(record(make_verdict("D1", outcome), name="a", trial=n) for n, outcome in ((1, HELD), (2, REFUTED))),
-    )
+    held = record(make_verdict("D1", HELD), name="a", trial=1)
+    refuted = record(make_verdict("D1", REFUTED), name="a", trial=2)
+    store_run(tmp_path, 2, held, refuted)
     store_run(
         tmp_path, 3, record(name="procedure[machines-lost]", status="broken", reason="no disk"), record(name="upgrade")
     )
@@ -58,8 +61,10 @@ def test_grid_lists_newest_run_first_with_trial_counts(tmp_path: Path, run_index
     assert [column.first.id for column in grid.columns] == [run_id(3), run_id(2), run_id(1)]
     assert trial_counts_by_run(grid, "D1") == [None, {"held": 1, "refuted": 1}, {"held": 1}]
     (row,) = grid.rows_of_kind(RowKind.CLAIM)
-    assert row.cells[1] is not None
-    assert (row.cells[1].outcome, row.cells[1].share) == ("refuted", "1/2")
+    mixed_cell = row.cells[1]
+    assert mixed_cell is not None
+    assert mixed_cell.outcome == "refuted"  # the worse of the two
+    assert mixed_cell.share == "1/2"
     assert [row.name for row in grid.rows_of_kind(RowKind.PROCEDURE)] == ["procedure[machines-lost]"]
     assert [row.name for row in grid.rows_of_kind(RowKind.UPGRADE)] == ["upgrade"]
 
@@ -76,22 +81,26 @@ def test_different_outcome_on_the_same_lab_setup_is_a_change(tmp_path: Path, run
     store_run(tmp_path, 2, record(name="a", status="failed", reason="refuted"), engine="28.5.2")
     store_run(tmp_path, 3, record(name="b", status="failed", reason="refuted"), record(name="a"))
     (change,) = build_grid(run_index, tmp_path).changes
-    assert (change.row.name, change.before.outcome, change.after.outcome) == ("b", "passed", "failed")
+    assert change.row.name == "b"  # "a" differs only on another engine
+    assert (change.before.outcome, change.after.outcome) == ("passed", "failed")
     assert change.earlier_column.first.id == run_id(1)
+
+
+def store_shard(directory: Path, night: int, shard_number: int, trial: ScenarioRecord, hour: int = 9) -> None:
+    """Store a shard of a nightly run whose shard 1 is to run scenario "a", and whose shard 2 is to run "b".
+
+    The shards of night 1 are the runs 3 and 4, those of night 2 the runs 5 and 6, and so on.
+    """
+    planned = (("a",), ("b",))
+    shard = ShardRecord(shard_number, partition_digest(planned), planned)
+    store_run(directory, 2 * night + shard_number, trial, shard=shard, started=f"2025-11-{night:02}T{hour:02}:00:00Z")
 
 
 def test_shards_of_one_night_share_a_column(tmp_path: Path, run_index: RunIndex) -> None:
     """Two nightly runs have two shards (parallel CI jobs) each. The result changes in the shard that starts first."""
-    planned = (("a",), ("b",))
-    for night, status in ((1, "passed"), (2, "failed")):
-        for part, name in ((1, "a"), (2, "b")):
-            run_fields = {
-                "shard": ShardRecord(part, partition_digest(planned), planned),
-                "started": f"2025-11-{night:02}T0{part}:00:00Z",
-            }
-            store_run(
-                tmp_path, 2 * night + part, record(name=name, status=status if name == "a" else "passed"), **run_fields
-            )
+    for night, status_of_a in ((1, "passed"), (2, "failed")):
+        store_shard(tmp_path, night, shard_number=1, trial=record(name="a", status=status_of_a), hour=1)
+        store_shard(tmp_path, night, shard_number=2, trial=record(name="b"), hour=2)
     grid = build_grid(run_index, tmp_path)
     assert grid.stored_run_count == 2
     assert trial_counts_by_run(grid, "a") == [{"failed": 1}, {"passed": 1}]
@@ -100,25 +109,31 @@ def test_shards_of_one_night_share_a_column(tmp_path: Path, run_index: RunIndex)
 
 
 @pytest.mark.parametrize(
-    ("nights", "changed"),
-    [("HR H", False), ("HR HH", True), ("HH R", True), ("HR H HR", False), ("HH H HR", True)],
+    ("nights", "is_change"),
+    [
+        pytest.param([[HELD, REFUTED], [HELD]], False, id="the refuting shard is missing"),
+        pytest.param([[HELD, REFUTED], [HELD, HELD]], True, id="complete and better"),
+        pytest.param([[HELD, HELD], [REFUTED]], True, id="incomplete but worse"),
+        pytest.param([[HELD, REFUTED], [HELD], [HELD, REFUTED]], False, id="same as the last complete night"),
+        pytest.param([[HELD, HELD], [HELD], [HELD, REFUTED]], True, id="worse than the last complete night"),
+    ],
 )
-def test_missing_shard_alone_is_not_a_change(tmp_path: Path, run_index: RunIndex, nights: str, changed: bool) -> None:
-    """In `nights`, each word is a night and each letter is one of two shards, in which D1 held or was refuted."""
-    planned = (("a",), ("b",))
-    for night, shards in enumerate(nights.split(), start=1):
-        for shard_number, letter in enumerate(shards, start=1):
-            trial = record(make_verdict("D1", HELD if letter == "H" else REFUTED), name=planned[shard_number - 1][0])
-            run_fields = {
-                "shard": ShardRecord(shard_number, partition_digest(planned), planned),
-                "started": f"2025-11-0{night}T09:00:00Z",
-            }
-            store_run(tmp_path, 2 * night + shard_number, trial, **run_fields)
-    grid, missing = build_grid(run_index, tmp_path), [2 - len(each) for each in reversed(nights.split())]
-    assert ("D1" in [change.row.name for change in grid.changes]) == changed
-    assert [run["missing"] for run in json.loads(json_report.as_json(grid))["runs"]] == missing
-    assert html.as_html(grid).count(">1 missing<") == sum(missing)
-    assert ("The newest run is incomplete" in html.as_html(grid)) == bool(missing[0])
+def test_missing_shard_alone_is_not_a_change(
+    tmp_path: Path, run_index: RunIndex, nights: list[list[Outcome]], is_change: bool
+) -> None:
+    """`nights` has D1's outcome in each shard, oldest night first. A night with one outcome lacks its second shard."""
+    for night, outcomes in enumerate(nights, start=1):
+        for shard_number, outcome in enumerate(outcomes, start=1):
+            trial = record(make_verdict("D1", outcome), name="a" if shard_number == 1 else "b")
+            store_shard(tmp_path, night, shard_number, trial)
+    grid = build_grid(run_index, tmp_path)
+    changed_rows = [change.row.name for change in grid.changes]
+    assert ("D1" in changed_rows) == is_change
+    missing_counts = [2 - len(outcomes) for outcomes in reversed(nights)]  # newest first, like the grid
+    assert [run["missing"] for run in json.loads(json_report.as_json(grid))["runs"]] == missing_counts
+    page = html.as_html(grid)
+    assert page.count(">1 missing<") == sum(missing_counts)
+    assert ("The newest run is incomplete" in page) == (missing_counts[0] > 0)
 
 
 @pytest.mark.parametrize(
@@ -129,15 +144,12 @@ def test_significantly_different_failure_rate_is_a_change(
 ) -> None:
     """`failed` is the number of failures among 20 trials, in the first run and in the second."""
     for number, failures in enumerate(failed, start=1):
-        store_run(
-            tmp_path,
-            number,
-            *(record(name="a", trial=n, status="failed" if n <= failures else "passed") for n in range(1, 21)),
-        )
+        trials = [record(name="a", trial=n, status="failed" if n <= failures else "passed") for n in range(1, 21)]
+        store_run(tmp_path, number, *trials)
     assert len(build_grid(run_index, tmp_path).changes) == changes
 
 
-@pytest.mark.parametrize("other", [{"managers": 5}, {"workers": 2}, {"provider": "libvirt"}])
+@pytest.mark.parametrize("other", [{"managers": 5}, {"workers": 2}, {"provider": "libvirt"}], ids=str)
 def test_runs_on_different_lab_setups_are_not_compared(
     tmp_path: Path, run_index: RunIndex, other: dict[str, Any]
 ) -> None:
@@ -150,7 +162,7 @@ def test_run_stored_in_two_directories_counts_once(tmp_path: Path, run_index: Ru
     for place in ("here", "there"):
         store_run(tmp_path / place, 1, record(name="a"))
     run_index.update([tmp_path / "here", tmp_path / "there"])
-    assert trial_counts_by_run(build_history_grid(run_index, 9), "a") == [{"passed": 1}]
+    assert trial_counts_by_run(build_history_grid(run_index, max_runs=9), "a") == [{"passed": 1}]
 
 
 def test_broken_reasons_differing_only_in_numbers_are_grouped(tmp_path: Path, run_index: RunIndex) -> None:
@@ -164,16 +176,18 @@ def test_broken_reasons_differing_only_in_numbers_are_grouped(tmp_path: Path, ru
 
 
 def test_index_tracks_deleted_and_changed_files(tmp_path: Path, run_index: RunIndex) -> None:
-    first, second = store_run(tmp_path, 1, record(name="a")), store_run(tmp_path, 2, record(name="a"))
+    first = store_run(tmp_path, 1, record(name="a"))
+    second = store_run(tmp_path, 2, record(name="a"))
     assert build_grid(run_index, tmp_path).stored_run_count == 2
     first.unlink()
     store_run(tmp_path, 2, record(name="a", status="failed"))
-    os.utime(second, (1, 1))
+    os.utime(second, (1, 1))  # the size is the same, so make sure that the modification time differs
     grid = build_grid(run_index, tmp_path)
-    assert (grid.stored_run_count, trial_counts_by_run(grid, "a")) == (1, [{"failed": 1}])
+    assert grid.stored_run_count == 1
+    assert trial_counts_by_run(grid, "a") == [{"failed": 1}]
 
 
-@pytest.mark.parametrize("content", [b"no database", b""])
+@pytest.mark.parametrize("content", [b"no database", b""], ids=["text", "empty"])
 def test_index_file_that_is_not_a_database_is_rebuilt(tmp_path: Path, content: bytes) -> None:
     file = tmp_path / "history.sqlite"
     file.write_bytes(content)
@@ -189,7 +203,10 @@ def test_page_escapes_recorded_text(tmp_path: Path, run_index: RunIndex) -> None
     page = html.as_html(build_grid(run_index, tmp_path))
     assert "<script" not in page
     assert "<img" not in page
-    assert html.as_html(Grid((), (), (), 0))
+
+
+def test_page_renders_without_runs() -> None:
+    assert html.as_html(Grid(columns=(), rows=(), lab_failures=(), stored_run_count=0))
 
 
 def test_json_matches_the_published_schema(tmp_path: Path, run_index: RunIndex) -> None:
@@ -231,7 +248,8 @@ def test_command_writes_html_and_json_and_prints_changes(tmp_path: Path, capsys:
 def test_corrupt_index_is_rebuilt(tmp_path: Path) -> None:
     reports = tmp_path / "reports"
     for number in range(1, 40):
-        store_run(reports / "results", number % 28 + 1, record(name=f"a{number}"), id=run_id(number))
+        day_of_month = number % 28 + 1
+        store_run(reports / "results", day_of_month, record(name=f"a{number}"), id=run_id(number))
     assert main.main(["history", f"--reports-dir={reports}"]) == 0
     index = tmp_path / "state" / "history.sqlite"
     content = index.read_bytes()
@@ -248,17 +266,19 @@ def test_command_does_not_overwrite_user_files(tmp_path: Path) -> None:
     user_file = tmp_path / "history" / "history.json"
     user_file.parent.mkdir()
     user_file.write_text("[]")
-    assert main.main(["history", f"--reports-dir={tmp_path}"]) == 2
+    assert main.main(["history", f"--reports-dir={tmp_path}"]) == ExitStatus.BAD_REQUEST
     assert user_file.read_text() == "[]"
 
 
 @pytest.mark.usefixtures("_temporary_state_dir")
-@pytest.mark.parametrize("options", [["--results={}/nowhere"], ["--last=0"], []])
+@pytest.mark.parametrize(
+    "options",
+    [["--results={}/nowhere"], ["--last=0"], []],
+    ids=["missing directory", "zero runs asked for", "no stored run"],
+)
 def test_command_rejects_missing_runs_and_invalid_options(tmp_path: Path, options: list[str]) -> None:
-    assert (
-        main.main(["history", f"--reports-dir={tmp_path / 'reports'}", *(each.format(tmp_path) for each in options)])
-        == 2
-    )
+    arguments = [option.format(tmp_path) for option in options]
+    assert main.main(["history", f"--reports-dir={tmp_path / 'reports'}", *arguments]) == ExitStatus.BAD_REQUEST
 
 
 def test_broken_reasons_differing_only_in_lab_or_id_are_grouped(tmp_path: Path, run_index: RunIndex) -> None:
@@ -272,8 +292,8 @@ def test_broken_reasons_differing_only_in_lab_or_id_are_grouped(tmp_path: Path, 
 def test_older_runs_are_loaded_on_demand_and_counted_once(tmp_path: Path, run_index: RunIndex) -> None:
     store_run(tmp_path, 1, record(name="a", status="failed"))
     store_run(tmp_path, 2, record(name="a"))
-    assert trial_counts_by_run(build_grid(run_index, tmp_path, 1), "a") == [{"passed": 1}]
-    assert trial_counts_by_run(build_grid(run_index, tmp_path, 2), "a") == [{"passed": 1}, {"failed": 1}]
+    assert trial_counts_by_run(build_grid(run_index, tmp_path, max_runs=1), "a") == [{"passed": 1}]
+    assert trial_counts_by_run(build_grid(run_index, tmp_path, max_runs=2), "a") == [{"passed": 1}, {"failed": 1}]
 
 
 def test_invalid_run_file_is_named_in_the_error(tmp_path: Path, run_index: RunIndex) -> None:

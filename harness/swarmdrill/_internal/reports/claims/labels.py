@@ -1,9 +1,7 @@
-"""Format the labels that the claims reports share. A claim is a public statement about Swarm.
+"""Format the labels that the claims reports share. A claim is a public statement about Swarm, and a trial is one run
+that tests it. A cell has one claim's trials on one lab setup, and its finding is their combined result.
 
-A trial is one run that tests a claim. A finding is the combined result of the trials. A cell has one claim's trials on
-one lab setup.
-
-`kind` is "claim", or "trouble" for a known issue. `counts.seen` are the trials with a verdict.
+`kind` is "claim", or "trouble" for a known issue. `counts.seen` is the number of trials with a verdict.
 """
 
 import re
@@ -31,8 +29,6 @@ MACHINE_KINDS = {
 
 @dataclass(frozen=True)
 class FindingSign:
-    """The symbol and the word that display a finding."""
-
     symbol: str
     word: str
 
@@ -41,7 +37,6 @@ class FindingSign:
 
     @property
     def text(self) -> Message:
-        """The symbol followed by the word."""
         return message("{symbol} {word}", symbol=self.symbol, word=self.word)
 
 
@@ -63,7 +58,6 @@ _SIGNS = {
 
 
 def finding_sign(kind: str, finding: CellFinding) -> FindingSign:
-    """Return the symbol and word for a finding. They depend on whether `kind` is a claim or a known issue."""
     return _SIGNS[kind][finding]
 
 
@@ -105,11 +99,10 @@ def outdated(kind: str, cell: Cell) -> str:
 
     Trials are outdated if the scenario or claim has changed since they ran.
     """
-    counts = cell.outdated
     if not cell.differs_from_outdated:
         return ""
-    word = finding_sign(kind, cells.classify_counts(counts)).word
-    return message("outdated: {word}, {tally}", word=word, tally=format_counts(kind, counts))
+    word = finding_sign(kind, cells.classify_counts(cell.outdated)).word
+    return message("outdated: {word}, {tally}", word=word, tally=format_counts(kind, cell.outdated))
 
 
 def workarounds(trials_by_issue: Mapping[str, int]) -> str:
@@ -123,7 +116,8 @@ def workarounds(trials_by_issue: Mapping[str, int]) -> str:
 
 def describe_result(kind: str, counts: TrialCounts) -> str:
     """Describe one scenario's result with its interval: "held, 12 of 12", or "varies, held in 7 of 12"."""
-    word, tally = finding_sign(kind, cells.classify_counts(counts)).word, format_counts(kind, counts)
+    word = finding_sign(kind, cells.classify_counts(counts)).word
+    tally = format_counts(kind, counts)
     return message("{word}, {tally} ({interval})", word=word, tally=tally, interval=format_interval(counts.interval))
 
 
@@ -135,7 +129,7 @@ def describe_unknown(counts: TrialCounts) -> str:
 def failures(matrix: Matrix) -> str:
     """Describe how many current and outdated trials failed or broke.
 
-    A failure often leads to a change that outdates it, so the current trials alone would look too good.
+    A scenario is often changed after it fails, which outdates that trial. The current trials alone would look too good.
     """
     trials, tally = _count_trials(matrix.runs), _count_failures(matrix.runs)
     current = message("Current evidence: {trials}, of which {ended}", trials=trials, ended=tally)
@@ -176,23 +170,23 @@ def short_reason(cell: Cell) -> str:
 
 
 def machine_kind(provider: str) -> str:
-    """Return the label for a provider's machines, such as "containers", or else the provider's name."""
     return MACHINE_KINDS.get(provider, provider)
 
 
 def column_name(column: Column) -> str:
     """Return a column's engine, machines and any non-default procedure: "Debian's 26.1.5, containers"."""
-    return with_procedure(_join(engine_label(column.engine), machine_kind(column.provider)), column.procedure)
+    lab_setup = _join_nonempty(engine_label(column.engine), machine_kind(column.provider))
+    return with_procedure(lab_setup, column.procedure)
 
 
 def with_procedure(label: str, procedure: str) -> str:
     """Append the procedure to an engine or column label, unless it is the default one."""
-    if procedure in ("", PROCEDURES[0]):
+    if procedure in ("", PROCEDURES[0]):  # the default procedure is the first
         return label
     return message("{where}, procedure {procedure}", where=label, procedure=procedure)
 
 
-def _join(*parts: str) -> Message:
+def _join_nonempty(*parts: str) -> Message:
     return message("{each:,}", each=filter(None, parts)) if any(parts) else NO_MESSAGE
 
 
@@ -223,8 +217,9 @@ def describe_provenance(row: ClaimRow) -> str:
     provenance = row.claim.written
     parts = []
     if provenance.since:
-        since, commit = provenance.since, provenance.commit
-        day = message("{since} (commit {commit})", since=since, commit=commit) if commit else since
+        day = provenance.since
+        if provenance.commit:
+            day = message("{since} (commit {commit})", since=provenance.since, commit=provenance.commit)
         if provenance.hindsight:
             parts.append(message("Written on {day}, after the outcome had been observed.", day=day))
         else:
@@ -247,13 +242,12 @@ def _expected_word(row: ClaimRow, outcome: Outcome | None) -> str:
 
 
 def run_date(run: RunRecord) -> str:
-    """Return the run's date, in UTC."""
-    return run.started[:10]
+    return run.started[:10]  # YYYY-MM-DD, in UTC
 
 
 def describe_lab_shape(run: RunRecord) -> str:
-    """Describe how many managers and workers the run had."""
-    return _join(pluralize(run.managers, "manager"), pluralize(run.workers, "worker") if run.workers else "")
+    workers = pluralize(run.workers, "worker") if run.workers else ""
+    return _join_nonempty(pluralize(run.managers, "manager"), workers)
 
 
 def short_lab_shape(run: RunRecord) -> str:
@@ -263,9 +257,9 @@ def short_lab_shape(run: RunRecord) -> str:
 
 def describe_host(run: RunRecord) -> str:
     host = run.host
-    kernel = host.kernel and message("kernel {kernel}", kernel=host.kernel)
+    kernel = message("kernel {kernel}", kernel=host.kernel) if host.kernel else ""
     parts = (host.system, message("{cores} cores", cores=host.cores), f"{host.memory_gib:g} GiB", kernel)
-    return _join(*parts, host.engine and f"Docker {host.engine}")
+    return _join_nonempty(*parts, f"Docker {host.engine}" if host.engine else "")
 
 
 def summarize_findings(rows: tuple[ClaimRow, ...], kind: str) -> str:
@@ -277,7 +271,7 @@ def summarize_findings(rows: tuple[ClaimRow, ...], kind: str) -> str:
             word = finding_sign(kind, finding).word
             word = message("vary") if word == "varies" and number > 1 else word
             parts.append(message("{number} {status}", number=number, status=word))
-    return _join(*parts)
+    return _join_nonempty(*parts)
 
 
 def slug(*parts: str) -> str:

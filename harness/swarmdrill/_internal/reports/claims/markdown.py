@@ -1,4 +1,7 @@
-"""Render the claims matrix and its evidence as Markdown. The matrix has each claim's results by engine version."""
+"""Render the claims matrix as Markdown: a row per claim (a statement about Swarm), and a column per lab setup.
+
+`counts.seen` is the number of trials with a verdict. A trial is outdated if its scenario or claim has changed since.
+"""
 
 from swarmdrill._internal.base.events import Outcome
 from swarmdrill._internal.base.settings import PROCEDURES
@@ -28,7 +31,7 @@ _LEGEND = (
 
 def as_markdown(matrix: Matrix, snapshot: changes.ClaimsSnapshot | None = None) -> str:
     """Render the page, with the changes since `snapshot` if one is given."""
-    lines = ["# Which advice holds", "", escaping.GENERATED_NOTICE, "", *_summary(matrix), "", _LEGEND, ""]
+    lines = ["# Which advice holds", "", escaping.GENERATED_NOTICE, "", *_summary_lines(matrix), "", _LEGEND, ""]
     lines += [
         "The scenarios that reproduce known issues are in [track-record.md](track-record.md). `make claims` makes "
         "the same as a page to search and filter, and as JSON.",
@@ -36,7 +39,7 @@ def as_markdown(matrix: Matrix, snapshot: changes.ClaimsSnapshot | None = None) 
     ]
     for kind, heading in labels.HEADINGS.items():
         if rows := matrix.rows_of_kind(kind):
-            lines += [f"## {heading}", "", *_matrix(matrix, rows), ""]
+            lines += [f"## {heading}", "", *_matrix_table(matrix, rows), ""]
     if version_changes := [column for column in matrix.columns if column.is_version_change]:
         lines += ["## Across Docker versions", "", *_version_change_table(matrix, version_changes), ""]
     if matrix.failures:
@@ -46,12 +49,13 @@ def as_markdown(matrix: Matrix, snapshot: changes.ClaimsSnapshot | None = None) 
     lines += ["## Evidence", ""]
     for row in matrix.rows:
         lines += [*_evidence_section(matrix, row), ""]
-    lines += ["## Runs", "", *runs.runs_section(matrix), ""]
-    return "\n".join(lines[:-1]) + "\n"
+    lines += ["## Runs", "", *runs.runs_section(matrix)]
+    return "\n".join(lines) + "\n"
 
 
-def _summary(matrix: Matrix) -> list[str]:
-    hint = "" if matrix.procedure != PROCEDURES[0] else " Select another with: `--procedure`."  # 0 is the default
+def _summary_lines(matrix: Matrix) -> list[str]:
+    is_default_procedure = matrix.procedure == PROCEDURES[0]
+    hint = " Select another with: `--procedure`." if is_default_procedure else ""
     lines = [f"- **Procedure: {escape_text(matrix.procedure)}.** Only its results are shown.{hint}"]
     left_out = runs.describe_other_procedures(matrix.ledger, matrix.procedure)
     if left_out:
@@ -73,7 +77,8 @@ def _summary(matrix: Matrix) -> list[str]:
         names = ", ".join(claim_link(row.claim.id) for row in constant)
         lines.append(f"- **Expected to vary, but constant so far: {len(constant)}.** {names}.")
     if matrix.runs:
-        first, last = (escape_text(labels.run_date(stored.run)) for stored in (matrix.runs[0], matrix.runs[-1]))
+        first = escape_text(labels.run_date(matrix.runs[0].run))
+        last = escape_text(labels.run_date(matrix.runs[-1].run))
         dates = first if first == last else f"{first} to {last}"
         all_runs = f"[all {len(matrix.ledger)}](#runs)"
         lines.append(f"- **Runs with current evidence: {len(matrix.runs)}**, {dates}; {all_runs}.")
@@ -87,7 +92,7 @@ def _summary(matrix: Matrix) -> list[str]:
     return lines
 
 
-def _matrix(matrix: Matrix, rows: tuple[ClaimRow, ...]) -> list[str]:
+def _matrix_table(matrix: Matrix, rows: tuple[ClaimRow, ...]) -> list[str]:
     columns = [column for column in matrix.columns if not column.is_version_change]
     head = ["id", "statement", *(escape_text(labels.column_name(column)) for column in columns)]
     body = [
@@ -99,8 +104,8 @@ def _matrix(matrix: Matrix, rows: tuple[ClaimRow, ...]) -> list[str]:
 
 
 def _statement(row: ClaimRow) -> str:
-    narrowed = changes.counterexample_links(row)
-    return escape_prose(row.claim.text) + (f"<br>({narrowed})" if narrowed else "")
+    links = changes.counterexample_links(row)
+    return escape_prose(row.claim.text) + (f"<br>({links})" if links else "")
 
 
 def _version_change_table(matrix: Matrix, columns: list[Column]) -> list[str]:
@@ -128,8 +133,9 @@ def _describe_cell(row: ClaimRow, cell: Cell) -> str:
         text += f" ({escape_text(reason)})"
     if interval := labels.describe_interval(cell):
         text += f" ({interval})"
-    notes = labels.workarounds(cell.workarounds), labels.describe_unknown(cell.counts)
-    for note in filter(None, (*notes, labels.outdated(row.claim.kind, cell))):
+    notes = [labels.workarounds(cell.workarounds), labels.describe_unknown(cell.counts)]
+    notes.append(labels.outdated(row.claim.kind, cell))
+    for note in filter(None, notes):
         text += f"; {escape_text(note)}"
     return text + (" **unexpected**" if cell.unexpected else "")
 
@@ -170,17 +176,15 @@ def _evidence_section(matrix: Matrix, row: ClaimRow) -> list[str]:
 
 def _evidence_row(row: ClaimRow, cell: Cell, scenario: ScenarioEvidence) -> list[str]:
     kind = row.claim.kind
-    observations = [
-        f"{labels.outcome_word(kind, observation.outcome)}: "
-        + escape_text("; ".join(pair.observed for pair in observation.comparisons))
-        + f" ({escape_text(labels.run_date(observation.run))})"
-        for observation in scenario.observations
-        if observation.outcome is not Outcome.UNKNOWN
-    ]
-    # Show one observation per outcome; the HTML page and the JSON have the others.
-    newest_by_outcome = {text.partition(":")[0]: text for text in reversed(observations)}
-    newest = reversed(newest_by_outcome.values())
+    # Show only the newest observation of each outcome. The HTML page and the JSON have the others.
+    newest_by_outcome: dict[Outcome, str] = {}
+    for observation in scenario.observations:  # grouped by outcome, newest first
+        if observation.outcome is not Outcome.UNKNOWN:
+            word = labels.outcome_word(kind, observation.outcome)
+            observed = escape_text("; ".join(comparison.observed for comparison in observation.comparisons))
+            date = escape_text(labels.run_date(observation.run))
+            newest_by_outcome.setdefault(observation.outcome, f"{word}: {observed} ({date})")
     name = f"{escape_text(scenario.title or scenario.name)}<br>{code(scenario.name)}"
     notes = labels.workarounds(scenario.workarounds), labels.describe_unknown(scenario.counts)
     result = "; ".join(filter(None, [labels.describe_result(kind, scenario.counts), *notes]))
-    return [escape_text(labels.column_name(cell.column)), name, result, "<br>".join(newest)]
+    return [escape_text(labels.column_name(cell.column)), name, result, "<br>".join(newest_by_outcome.values())]

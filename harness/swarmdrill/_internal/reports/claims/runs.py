@@ -27,7 +27,6 @@ _TABLE_HEADER = ["run", "commit", "load at start", "scenarios", "failed", "broke
 
 
 def runs_section(matrix: Matrix) -> list[str]:
-    """Return the Markdown lines that explain which trials are current and list the stored runs."""
     if not matrix.ledger:
         return [CURRENT_TRIAL_RULE]
     return [CURRENT_TRIAL_RULE, "", *table(_TABLE_HEADER, [_row(entry, matrix.procedure) for entry in matrix.ledger])]
@@ -57,16 +56,15 @@ def describe_evidence_status(entry: LedgerEntry) -> str:
 
 def describe_other_procedures(entries: Iterable[LedgerEntry], procedure: str) -> str:
     """Describe the records of other procedures, such as "3 scenarios of procedure hot", or return ""."""
-    numbers = sum((entry.count_other_procedures(procedure) for entry in entries), Counter[str]())
+    scenario_counts = sum((entry.count_other_procedures(procedure) for entry in entries), Counter[str]())
     parts = [
-        message("{amount} of procedure {name}", amount=pluralize(numbers[name], "scenario"), name=name)
-        for name in sorted(numbers)
+        message("{amount} of procedure {name}", amount=pluralize(count, "scenario"), name=name)
+        for name, count in sorted(scenario_counts.items())
     ]
     return message("{each:,}", each=parts) if parts else ""
 
 
 def describe_commit(entry: LedgerEntry) -> str:
-    """Return the run's short commit hash, with a note if the checkout had local changes."""
     run = entry.stored.run
     if not run.commit:
         return message("not known")

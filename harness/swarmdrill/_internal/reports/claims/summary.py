@@ -22,14 +22,15 @@ def as_markdown(matrix: Matrix) -> str:
     if tested := [escape_text(labels.column_name(column)) for column in matrix.columns if not column.is_version_change]:
         lines.append(f"Stored runs cover: {'; '.join(tested)}.")
     for kind, heading in (("claim", "Advice and predictions"), ("trouble", "Reported bugs")):
-        rows = [_cells(row) for row in matrix.rows_of_kind(kind)]
+        rows = [_table_row(row) for row in matrix.rows_of_kind(kind)]
         lines += ["", f"## {heading}", "", *table(["ID", "Statement", "Result", "Trials"], rows)]
     return "\n".join(lines) + "\n"
 
 
-def _cells(row: ClaimRow) -> list[str]:
+def _table_row(row: ClaimRow) -> list[str]:
     claim = row.claim  # `claim.written` says when and how its expected outcome was registered
-    held, trials = sum(cell.counts.held for cell in row.cells), sum(cell.counts.seen for cell in row.cells)
+    held = sum(cell.counts.held for cell in row.cells)
+    trials = sum(cell.counts.seen for cell in row.cells)  # only those with a verdict
     exceptions = f" (Exceptions: {escape_text(', '.join(claim.written.narrowed))}.)" if claim.written.narrowed else ""
     result = str(labels.finding_sign(claim.kind, row.finding)) + (" †" if claim.written.hindsight else "")
     return [

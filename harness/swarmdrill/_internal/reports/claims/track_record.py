@@ -48,8 +48,9 @@ def _field_case_row(row: ClaimRow) -> list[str]:
     outdated = (cell for cell in row.cells if cell.differs_from_outdated)
     findings += [f"outdated: {_describe_finding(cell, cell.outdated)}" for cell in outdated]
     case = f"{claim_link(id_, 'claims.md')} {FIELD_CASES[id_]}: {escape_prose(row.claim.text)}"
-    scenarios = [each for cell in row.cells for each in (*cell.scenarios, *cell.outdated_scenarios) if each.counts.seen]
-    most_tried = max(scenarios, key=lambda each: each.counts.seen, default=None)
+    scenarios = [scenario for cell in row.cells for scenario in (*cell.scenarios, *cell.outdated_scenarios)]
+    with_verdicts = [scenario for scenario in scenarios if scenario.counts.seen]
+    most_tried = max(with_verdicts, key=lambda scenario: scenario.counts.seen, default=None)
     results = "<br>".join(findings) or _explain_not_tried(row)
     return [case, results, code(most_tried.command) if most_tried else "\N{EN DASH}"]
 
@@ -79,7 +80,7 @@ def _explain_not_tried(row: ClaimRow) -> str:
 
 
 def _describe_reproductions(cells: list[tuple[Cell, TrialCounts]]) -> list[str]:
-    """List the columns that reproduced the issue, with counts, and those that did not."""
+    """List the lab setups that reproduced the issue (its claim `held`), with counts, and those that did not."""
     reproduced = [f"{_column_name(cell)} ({counts.held} of {counts.seen})" for cell, counts in cells if counts.held]
     not_reproduced = [
         f"{_column_name(cell)} ({pluralize(counts.seen, 'trial')})"

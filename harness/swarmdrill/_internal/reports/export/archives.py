@@ -27,10 +27,8 @@ FAILED_STATUSES: Collection[records.ScenarioStatus] = ("failed", "broken")
 EXECUTED_STATUSES: Collection[records.ScenarioStatus] = (*FAILED_STATUSES, "passed")
 PAGE, TRANSCRIPT, EVENTS = "index.html", "transcript.txt", "events.jsonl"
 MAX_ARCHIVE_BYTES = 20_000_000
-# The tolerance in seconds between event times and the stored run's times, which are whole seconds of the same clock.
-CLOCK_TOLERANCE_SECONDS = 2.0
-# A scenario's name and trial number, as in its record.
-Scenario = tuple[str, int | None]
+CLOCK_TOLERANCE_SECONDS = 2.0  # between event times and the stored run's, which are whole seconds of the same clock
+Scenario = tuple[str, int | None]  # its name and trial number
 _SCENARIO_STARTED_PREFIX = '{"event": "ScenarioStarted"'
 
 
@@ -68,7 +66,7 @@ def read_scenario_events(reports: Path, run_id: str, scenarios: Collection[Scena
         if stream.suffix != ".jsonl" or owned_files.stream_run_id(stream) not in ("", run_id):
             continue
         lines: list[str] = []
-        scenario: Scenario | None = None
+        scenario: Scenario | None = None  # None while the lines are of a scenario that was not asked for
         with stream.open(encoding="utf-8", errors="replace") as file:
             for line in file:
                 if not line.endswith("\n"):
@@ -77,8 +75,9 @@ def read_scenario_events(reports: Path, run_id: str, scenarios: Collection[Scena
                     if scenario:
                         yield _parse_scenario_events(scenario, lines)
                     record = json.loads(line)
-                    started = record["name"], record["trial"]
-                    scenario, lines = (started if started in scenarios else None), []
+                    name_and_trial = record["name"], record["trial"]
+                    scenario = name_and_trial if name_and_trial in scenarios else None
+                    lines = []
                 if scenario:
                     lines.append(line)
         if scenario:
@@ -95,10 +94,7 @@ def archive_directory(out: Path, stored: records.StoredRun) -> Path:
 
 
 def read_last_runs(reports: Path, results: Path) -> list[records.StoredRun]:
-    """Return all runs that `swarmdrill merge` combined in `reports`, or else the newest run in `results`.
-
-    Raises UsageProblem if there is none.
-    """
+    """Return the runs that were merged in `reports`, or else the newest in `results`. Raises UsageProblem if none."""
     merged_run_ids = {owned_files.stream_run_id(stream) for stream in owned_files.list_streams(reports)} - {""}
     if merged_run_ids:
         return [records.read_run(results / f"{id_}.json") for id_ in sorted(merged_run_ids)]
@@ -123,54 +119,57 @@ def export(
         return []
     earliest = stored.run.start_timestamp - CLOCK_TOLERANCE_SECONDS
     latest = stored.run.end_timestamp + CLOCK_TOLERANCE_SECONDS
-    found = read_scenario_events(reports, stored.run.id, selected.keys())
-    sections = {section.scenario: section for section in found if earliest <= section.started_at <= latest}
+    all_events = read_scenario_events(reports, stored.run.id, selected.keys())
+    events_by_scenario = {each.scenario: each for each in all_events if earliest <= each.started_at <= latest}
     out.mkdir(parents=True, exist_ok=True)
     return [
-        _write(record, stored.run, sections.get(scenario), out / _archive_name(number, scenario), max_bytes)
+        _write(record, stored.run, events_by_scenario.get(scenario), out / _archive_name(number, scenario), max_bytes)
         for number, (scenario, record) in enumerate(selected.items(), start=1)
     ]
 
 
 def _write(
-    record: records.ScenarioRecord, run: records.RunRecord, section: ScenarioEvents | None, target: Path, max_bytes: int
+    record: records.ScenarioRecord, run: records.RunRecord, history: ScenarioEvents | None, target: Path, max_bytes: int
 ) -> Archive:
     """Build the archive in memory, so that a kill leaves no partial files, and write it to `target`."""
     texts = {"results.json": redact_json(records.as_json(records.StoredRun(run, (record,))))}
-    if section:
+    if history:
         events, transcript = StringIO(), StringIO()
-        writer = TranscriptWriter(events, transcript, section.started_at)
-        for event in section.events:
+        writer = TranscriptWriter(events, transcript, history.started_at)
+        for event in history.events:
             writer(event)
         texts |= {EVENTS: redact_json(events.getvalue()), TRANSCRIPT: redact(transcript.getvalue())}
-    for left_out in _shrink_stepwise(texts, partial(page.as_html, record, run, section.events if section else ())):
-        if left_out:
-            texts["left-out.txt"] = f"{localized(left_out)}\n"
-        if len(packed := _zip(texts, target.stem)) <= max_bytes:
+    render_page = partial(page.as_html, record, run, history.events if history else ())
+    for omissions in _shrink_stepwise(texts, render_page):
+        if omissions:
+            texts["left-out.txt"] = f"{localized(omissions)}\n"
+        packed = _zip(texts, folder=target.stem)
+        if len(packed) <= max_bytes:
             _write_atomically(packed, target)
-            return Archive(target, record, left_out)
+            return Archive(target, record, omissions)
     raise UsageProblem(
         message("{file} was not written: it exceeds {most} bytes even without logs", file=target, most=max_bytes)
     )
 
 
-def _shrink_stepwise(texts: dict[str, str], as_html: Callable[[int], str]) -> Iterator[str]:
+def _shrink_stepwise(texts: dict[str, str], render_page: Callable[[int], str]) -> Iterator[str]:
     """Add the page to `texts`, then shrink them in place. Yield "" first, then what is omitted after each step.
 
     The events go first. Then the transcript or the page's texts are halved, whichever is longer, until nothing is left.
     """
     max_text_length = page.MAX_TEXT_LENGTH
-    texts[PAGE] = redact(as_html(max_text_length))
+    texts[PAGE] = redact(render_page(max_text_length))
     yield ""
     if texts.pop(EVENTS, None) is None:
         return
     yield message("events.jsonl was omitted because it is too large")
-    while (transcript := texts[TRANSCRIPT]) or max_text_length > 1:
+    while texts[TRANSCRIPT] or max_text_length > 1:
+        transcript = texts[TRANSCRIPT]
         if max_text_length > 1 and len(_encoded(texts[PAGE])) > len(_encoded(transcript)):
             max_text_length //= 2
-            texts[PAGE] = redact(as_html(max_text_length))
+            texts[PAGE] = redact(render_page(max_text_length))
         else:
-            texts[TRANSCRIPT] = transcript[len(transcript) // 2 + 1 :].partition("\n")[2]
+            texts[TRANSCRIPT] = transcript[len(transcript) // 2 + 1 :].partition("\n")[2]  # keep whole lines
         yield message("events.jsonl and the start of the transcript were omitted because they are too large")
 
 

@@ -16,8 +16,7 @@ from swarmdrill._internal.reports.results.trial_groups import translatable_title
 from swarmdrill._internal.reports.timeline import lanes
 from swarmdrill._internal.reports.timeline.scenes import ScenarioTimeline
 
-# The maximum number of characters of one text on the page. The transcript has the full text.
-MAX_TEXT_LENGTH = 200_000
+MAX_TEXT_LENGTH = 200_000  # characters of one text on the page; the transcript has the full text
 # The scenario ids of `certify`, `verify` and `upgrade`. Only `RunRecord.command` can rerun them, and old runs lack it.
 USER_DRILLS = ("procedure", "backup", "upgrade")
 MARKS = {"ok": "✓", "refused": "✓", "failed": "✗", "broken": "!"}
@@ -48,7 +47,7 @@ def as_html(
         record=record,
         title=translatable_title(record.title, record.name),
         run=run,
-        sentence=lambda text: messages.get(text) or from_stored_text(text),
+        sentence=lambda text: messages.get(text) or from_stored_text(text),  # makes a stored text translatable
         again=run.command or shlex.join(build_rerun_command(record, run)),  # the command that reruns it
         phases=list_phases(events),
         pictures=map(Markup, pictures),
@@ -84,13 +83,12 @@ def build_rerun_command(record: ScenarioRecord, run: RunRecord) -> list[str]:
 def list_phases(events: Sequence[Event]) -> list[NestedPhase]:
     """Return the finished phases in the order in which they started."""
     finished = {event.id: event for event in events if isinstance(event, StepFinished)}
-    # The number of phases at and above each step, by step id.
-    depths = {0: 0}
+    depths = {0: 0}  # by step id, the number of phases at and above that step; id 0 is outside any step
     phases = []
     for event in events:
         if isinstance(event, StepStarted):
             depth = depths.get(event.step, 0)
-            depths[event.id] = depth + event.phase
+            depths[event.id] = depth + 1 if event.phase else depth
             if event.phase and event.id in finished:
                 phases.append(NestedPhase(finished[event.id], depth))
     return phases

@@ -26,8 +26,7 @@ FILE = "batch.json"
 JOBS_DIR = "jobs"
 _EXPECTED_DRILLS_FILE = "expected-drills.json"
 _DOCUMENT = re.compile(r"(certificate|upgrade)\.(dsse\.json|json|html|svg|md)")
-# Records come from other machines, so a name must not escape its directory.
-FileName = Annotated[str, Field(pattern=r"^\w[^/\\]*$")]
+FileName = Annotated[str, Field(pattern=r"^\w[^/\\]*$")]  # from other machines, so it must not escape its directory
 
 
 @dataclass(frozen=True, config=FORBID_UNKNOWN_FIELDS)
@@ -150,8 +149,9 @@ def record_expected_drills(record: BatchRecord, jobs: Iterable[str], reports: Pa
     A job whose drill name is unknown is expected under its own name. A batch of only upgrades records nothing.
     """
     if record.drills:
-        by_job = {**read_expected_drills(reports), **dict(record.drills)}
-        drills = {job: by_job.get(job, job) for job in (*jobs, *sorted(set(record.profile) - set(record.requests)))}
+        drill_by_job = {**read_expected_drills(reports), **dict(record.drills)}
+        only_in_profile = sorted(set(record.profile) - set(record.requests))
+        drills = {job: drill_by_job.get(job, job) for job in (*jobs, *only_in_profile)}
         expected = _ExpectedDrills("swarmdrill.expected-drills/1", drills)
         _store(reports / _EXPECTED_DRILLS_FILE, _DRILLS_ADAPTER.dump_json(expected))
 
@@ -180,7 +180,8 @@ def document_digests(directory: Path) -> dict[str, str]:
 def worst_exit_status(statuses: Iterable[ExitStatus]) -> ExitStatus:
     """Combine exit statuses. A failure outranks a missing verdict, which outranks a refused request."""
     problems = set(statuses) - {ExitStatus.GOOD}
-    return min(problems, key=lambda each: (each is ExitStatus.BAD_REQUEST, each), default=ExitStatus.GOOD)
+    # A lower status is worse, except that BAD_REQUEST comes last.
+    return min(problems, key=lambda status: (status is ExitStatus.BAD_REQUEST, status), default=ExitStatus.GOOD)
 
 
 def job_status_line(name: str, status: ExitStatus) -> Message:

@@ -4,8 +4,8 @@ from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
-# A unit may fill at most this fraction of one worker's time. The rest goes to scenarios of the default shape, which any
-# worker can run, and which absorb errors in the estimates. Helping with a longer unit would cost another lab boot.
+# A unit may fill at most this fraction of one worker's time, as sharing an overlong unit would cost another lab boot.
+# The rest goes to scenarios of the default shape, which any worker can run, and which absorb errors in the estimates.
 MAX_UNIT_SHARE = 0.75
 
 
@@ -43,19 +43,21 @@ def group_into_units(estimates: Sequence[ScenarioEstimate], workers: int, boot_s
     for index in custom_shaped:
         seconds_by_shape[estimates[index].shape] += estimates[index].seconds
     seconds = [each.seconds for each in estimates]
-    limit = max(MAX_UNIT_SHARE * sum(seconds) / max(workers, 1), max(seconds, default=0) + boot_seconds)
+    share_limit = MAX_UNIT_SHARE * sum(seconds) / max(workers, 1)
+    limit = max(share_limit, max(seconds, default=0) + boot_seconds)
     units: list[WorkUnit] = []
     # Place the shapes with the most work first, and within a shape the longest scenarios.
     custom_shaped.sort(key=lambda i: (-seconds_by_shape[estimates[i].shape], estimates[i].shape, -estimates[i].seconds))
     for index in custom_shaped:
-        each = estimates[index]
-        fitting = [unit for unit in units if unit.seconds_with(each, boot_seconds) <= limit]
+        estimate = estimates[index]
+        fitting = [unit for unit in units if unit.seconds_with(estimate, boot_seconds) <= limit]
+        if not fitting:
+            fitting = [WorkUnit()]
+            units += fitting
         # Prefer a unit that already boots this shape.
-        unit = max(fitting, key=lambda unit: each.shape in unit.indices_by_shape, default=None)
-        if unit is None:
-            units.append(unit := WorkUnit())
-        unit.seconds = unit.seconds_with(each, boot_seconds)
-        unit.indices_by_shape[each.shape].append(index)
+        unit = next((unit for unit in fitting if estimate.shape in unit.indices_by_shape), fitting[0])
+        unit.seconds = unit.seconds_with(estimate, boot_seconds)
+        unit.indices_by_shape[estimate.shape].append(index)
     units.sort(key=lambda unit: -unit.seconds)
     custom_units = [[index for indices in unit.indices_by_shape.values() for index in indices] for unit in units]
     return custom_units + [[index] for index in sorted(default_shaped, key=lambda i: -estimates[i].seconds)]

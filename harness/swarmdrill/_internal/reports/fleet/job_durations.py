@@ -7,8 +7,7 @@ from itertools import pairwise
 from pathlib import Path
 from statistics import median_low
 
-# `python -m nightly.job_seconds` writes it from `docs/measured`.
-JOB_DURATIONS_FILE = Path(__file__).with_suffix(".json")
+JOB_DURATIONS_FILE = Path(__file__).with_suffix(".json")  # from `docs/measured`, by `python -m nightly.job_seconds`
 
 
 @cache

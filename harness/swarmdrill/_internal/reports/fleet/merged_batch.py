@@ -1,8 +1,7 @@
-"""Merge the results of a batch of `certify` or `upgrade` jobs that was split into shards, one per CI runner. The merged
-result has every job once, with its signed documents unchanged. Each shard writes a record: a file with its plan and its
-jobs' results.
+"""Merge the results of a batch of `certify` or `upgrade` jobs that was split into shards, one per CI runner.
 
-The profile is a file that lists the jobs which the batch must include.
+Each shard writes a record: a file with its plan, and the results of the jobs that `ended`. A profile is a file that
+lists the jobs which the batch must include. The merged result has every job once, with its signed documents unchanged.
 """
 
 import json
@@ -53,13 +52,12 @@ def is_batch_shard(directory: Path) -> bool:
 
 
 def _died_early(directory: Path) -> bool:
-    """Whether a shard died before it wrote its record.
-
-    That is assumed if the record is missing, unless the newest stored run is readable and was not a job of a batch.
-    """
-    newest = (read_run(directory / "results" / f"{id_}.json") for id_ in attempts.stored_run_ids(directory)[-1:])
+    """Whether a shard died before it wrote its record. False if the newest stored run was not a job of a batch."""
+    run_ids = attempts.stored_run_ids(directory)
+    if (directory / batch.FILE).exists():
+        return False
     try:
-        return not (directory / batch.FILE).exists() and all(each.run.job for each in newest)
+        return not run_ids or bool(read_run(directory / "results" / f"{run_ids[-1]}.json").run.job)
     except UsageProblem:  # neither a record nor a readable run
         return True
 
@@ -83,9 +81,7 @@ def read_fresh_records(
     directories: Sequence[Path], max_age: timedelta
 ) -> tuple[list[tuple[Path, batch.BatchRecord]], list[Message]]:
     """Return the usable records, and a message for each shard that is damaged or stale, or that exited with an error
-    although all its jobs passed.
-
-    Raises UsageProblem if no record is usable.
+    although all its jobs passed. Raises UsageProblem if no record is usable.
     """
     shards, fresh, problems = [], [], []
     for directory in directories:
@@ -122,14 +118,14 @@ def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> Me
             message("{directory} is not a shard: run certify or upgrade with --shard", directory=non_shards[0])
         )
     shards, shard_problems = read_fresh_records(directories, max_age)
-    merging.require_same("version", [(path, each.version) for path, each in shards])
-    merging.require_same("partition", [(path, each.shard.partition) for path, each in shards])
-    merging.require_same("profile", [(path, ", ".join(each.profile) or "none") for path, each in shards])
-    plan = shards[0][1]
-    for name in plan.requests:
-        merging.require_same(name, [(path, each.requests.get(name, "")[:12]) for path, each in shards])
-    merging.require_no_duplicates([(path, list(each.ended)) for path, each in shards])
-    jobs = {path / batch.JOBS_DIR / name: job for path, each in shards for name, job in each.ended.items()}
+    merging.require_same("version", [(path, record.version) for path, record in shards])
+    merging.require_same("partition", [(path, record.shard.partition) for path, record in shards])
+    merging.require_same("profile", [(path, ", ".join(record.profile) or "none") for path, record in shards])
+    _, plan = shards[0]  # every shard's record has the plan of the whole batch
+    for name in plan.requests:  # compare the digests of each job's request
+        merging.require_same(name, [(path, record.requests.get(name, "")[:12]) for path, record in shards])
+    merging.require_no_duplicates([(path, list(record.ended)) for path, record in shards])
+    jobs = {path / batch.JOBS_DIR / name: job for path, record in shards for name, job in record.ended.items()}
     changed = [path for path, job in jobs.items() if batch.document_digests(path) != job.documents]
     missing = [message("{directory}: its documents are missing or were changed", directory=path) for path in changed]
     missing += [*shard_problems, *find_damaged_junit(jobs)]
@@ -145,9 +141,11 @@ def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> Me
     for path, job in jobs.items():
         if damage := _describe_damage(path, job):
             missing.append(damage)
-            jobs[path] = batch.JobRecord(batch.worst_exit_status([job.status, ExitStatus.LAB_BROKE]), job.documents, ())
+            status = batch.worst_exit_status([job.status, ExitStatus.LAB_BROKE])
+            jobs[path] = batch.JobRecord(status, documents=job.documents, runs=())
     for path in changed:
-        jobs[path] = batch.JobRecord(batch.worst_exit_status([jobs[path].status, ExitStatus.LAB_BROKE]), {}, ())
+        status = batch.worst_exit_status([jobs[path].status, ExitStatus.LAB_BROKE])
+        jobs[path] = batch.JobRecord(status, documents={}, runs=())
     return MergedBatch(jobs, missing, plan.unmet_requirements, plan)
 
 
@@ -184,6 +182,7 @@ def collect_job_results(merged: MergedBatch, reports: Path) -> Path:
         if job.documents and not job.runs and (job_dir / "certificates").is_dir():
             # A damaged run must not remove its job's verdict from the certificate history.
             shutil.copytree(job_dir / "certificates", reports / "certificates", dirs_exist_ok=True)
+        # A failed job must also show as failed in the merged JUnit file and Allure results.
         if job.status is ExitStatus.FAILED and not (job.runs and merged_files.has_failure(job_dir)):
             reason = merged.failure_reasons.get(job_dir, batch.job_status_line(job_dir.name, job.status))
             merged_files.add_failure(reason, reports)
@@ -191,7 +190,7 @@ def collect_job_results(merged: MergedBatch, reports: Path) -> Path:
 
 
 def _prefix_with_job(path: Path, job: str) -> None:
-    """Add the job to an Allure result's ids. Otherwise one disaster in two jobs shows as a retry, hiding the first."""
+    """Add the job to an Allure result's ids. Otherwise Allure hides two jobs' equal tests as retries of each other."""
     result = json.loads(path.read_bytes())
     result |= {key: f"{job}: {result[key]}" for key in ("name", "fullName", "historyId", "testCaseId") if key in result}
     path.write_text(json.dumps(result), encoding="utf-8")

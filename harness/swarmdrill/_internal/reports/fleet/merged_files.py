@@ -21,8 +21,7 @@ _ENVIRONMENT_FIELDS = ("provider", "engine", "managers", "workers")
 _DOCUMENT = re.compile(r"(certificate|upgrade)\.[a-z.]+")
 _MERGED_DOCUMENT = re.compile(rf"(certificate|upgrade)-{owned_files.RUN_ID_PATTERN}\.[a-z.]+")
 _MERGED_SUITE = re.compile(rf"{owned_files.JUNIT_SUITE_NAME}( \d+)+")
-# Shards are numbered from 1, so suite 0 holds the problems that belong to no scenario.
-_PROBLEMS_SUITE = f"{owned_files.JUNIT_SUITE_NAME} 0"
+_PROBLEMS_SUITE = f"{owned_files.JUNIT_SUITE_NAME} 0"  # for problems of no scenario; shards are numbered from 1
 
 
 def write(merged: MergedRun, reports: Path) -> Path:
@@ -118,7 +117,8 @@ def _write_missing_verdicts(problems: Sequence[Message], reports: Path) -> None:
 
 def add_failure(problem: Message, reports: Path) -> None:
     """Add a failure that belongs to no scenario to the JUnit file and the Allure results."""
-    path, suites = owned_files.junit_file_path(reports), ElementTree.Element("testsuites")
+    path = owned_files.junit_file_path(reports)
+    suites = ElementTree.Element("testsuites")
     suites.extend(read_junit_suites(path))
     suite = ElementTree.SubElement(suites, "testsuite", name=_PROBLEMS_SUITE, tests="1", errors="0", failures="1")
     case = ElementTree.SubElement(suite, "testcase", classname="verdict", name=problem)
@@ -139,6 +139,6 @@ def has_failure(reports: Path) -> bool:
 
 def _environment(shards: Sequence[ShardRun]) -> dict[str, str]:
     """Return the Allure environment of all shards. Values that differ between shards are joined by commas."""
-    runs = [part.stored.run for part in shards]
+    runs = [shard.stored.run for shard in shards]
     values = {name: dict.fromkeys(str(getattr(run, name)) for run in runs) for name in _ENVIRONMENT_FIELDS}
-    return {**{name: ", ".join(distinct) for name, distinct in values.items()}, "shards": str(len(shards))}
+    return {name: ", ".join(distinct) for name, distinct in values.items()} | {"shards": str(len(shards))}

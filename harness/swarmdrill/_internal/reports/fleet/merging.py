@@ -5,7 +5,6 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import timedelta
-from functools import reduce
 from pathlib import Path
 
 from swarmdrill._internal.base.errors import ExitStatus, UsageProblem
@@ -41,7 +40,7 @@ class MergedRun:
 
     @property
     def records(self) -> list[ScenarioRecord]:
-        return [record for part in self.shards for record in part.stored.scenarios]
+        return [record for shard in self.shards for record in shard.stored.scenarios]
 
     @property
     def status(self) -> ExitStatus:
@@ -60,44 +59,52 @@ def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> Me
     Raises UsageProblem if no directory has a run or a failure, or if the shards are not from one run: they differ in
     commit or partition (the assignment of scenarios to shards), or a scenario appears twice.
     """
-    # Each entry is a run, or a message that explains why a shard has no usable run.
-    entries = [each for directory in directories for each in shard_files.read_shard_runs(directory)]
-    runs = [each for each in entries if isinstance(each, ShardRun)]
-    entries = [(_check_age(each, runs, max_age) or each) if isinstance(each, ShardRun) else each for each in entries]
-    usable_runs = tuple(each for each in entries if isinstance(each, ShardRun))
+    runs_or_problems = [each for directory in directories for each in shard_files.read_shard_runs(directory)]
+    runs = [each for each in runs_or_problems if isinstance(each, ShardRun)]
+    usable_runs: list[ShardRun] = []
     # Report the others' results even if a shard died. It still fails the merge: it may be the only one for its engine.
-    missing = [each for each in entries if not isinstance(each, ShardRun)]
-    missing += shard_files.find_damaged_junit(part.directory for part in usable_runs)
+    missing: list[Message] = []
+    for entry in runs_or_problems:
+        if not isinstance(entry, ShardRun):
+            missing.append(entry)
+        elif too_old := _check_age(entry, runs, max_age):
+            missing.append(too_old)
+        else:
+            usable_runs.append(entry)
+    missing += shard_files.find_damaged_junit(shard.directory for shard in usable_runs)
     # A killed run left only a checkpoint. Its failures count, but its passes do not.
     checkpoints = filter(None, map(shard_files.find_killed_run, directories))
     killed = [each for each in checkpoints if not _check_age(each, runs, max_age)]
-    failed = [failure for each in killed for failure in shard_files.list_failures_before_kill(each)]
+    failures = [failure for each in killed for failure in shard_files.list_failures_before_kill(each)]
     failed_merges = [each for each in directories if shard_files.is_failed_merge(each, max_age)]
-    failed += [describe_exit_status(each, ExitStatus.FAILED) for each in failed_merges]
-    if not usable_runs and not failed:
+    failures += [describe_exit_status(each, ExitStatus.FAILED) for each in failed_merges]
+    if not usable_runs and not failures:
         raise UsageProblem(missing[0])
-    if counted := (*usable_runs, *killed):
+    if counted := [*usable_runs, *killed]:
         _require_same_in_runs(
             counted, "version", lambda run: describe_version(run.swarmdrill, commit=run.commit, is_clean=run.clean)
         )
     runs_by_setup: defaultdict[tuple[object, ...], list[ShardRun]] = defaultdict(list)
-    for part in usable_runs:
-        runs_by_setup[part.lab_setup].append(part)
+    for shard in usable_runs:
+        runs_by_setup[shard.lab_setup].append(shard)
     unmet: list[Message] = []
     for shards in runs_by_setup.values():
         _require_same_in_runs(shards, "partition", lambda run: run.shard.partition if run.shard else "none")
         _require_same_in_runs(shards, "profile", lambda run: _describe_profile(run.profile))
         _require_same_in_runs(shards, "daemon.json", lambda run: run.daemon_json or "none")
         _require_one_procedure(shards)
-        require_no_duplicates([(part.directory, part.labels) for part in shards])
+        require_no_duplicates([(shard.directory, shard.labels) for shard in shards])
         missing += _find_missing(shards)
         unmet += _check_profile(shards)
-    return reduce(_apply_exit_status, usable_runs, MergedRun(usable_runs, tuple(missing), tuple(unmet), tuple(failed)))
+    merged = MergedRun(tuple(usable_runs), tuple(missing), tuple(unmet), tuple(failures))
+    for shard in usable_runs:
+        merged = _apply_exit_status(merged, shard)
+    return merged
 
 
 def _apply_exit_status(merged: MergedRun, shard: ShardRun) -> MergedRun:
     """Add a shard's exit status as a problem if it is worse than the merged status so far."""
-    attempt = attempts.read_last_attempt(shard.directory)
+    attempt = attempts.read_last_attempt(shard.directory)  # the record of the last command that ran there
     if attempt and attempt.status is not None:
         exit_code = status = attempt.status
     else:
@@ -107,12 +114,12 @@ def _apply_exit_status(merged: MergedRun, shard: ShardRun) -> MergedRun:
         return merged
     problem = describe_exit_status(shard.directory, exit_code)
     if status == ExitStatus.FAILED:
-        worse = replace(merged, failures=(*merged.failures, problem))
+        with_problem = replace(merged, failures=(*merged.failures, problem))
     elif status == ExitStatus.BAD_REQUEST:
-        worse = replace(merged, unmet_requirements=(*merged.unmet_requirements, problem))
+        with_problem = replace(merged, unmet_requirements=(*merged.unmet_requirements, problem))
     else:
-        worse = replace(merged, missing_results=(*merged.missing_results, problem))
-    return merged if worse.status == merged.status else worse
+        with_problem = replace(merged, missing_results=(*merged.missing_results, problem))
+    return merged if with_problem.status == merged.status else with_problem
 
 
 def describe_version(package: str, *, commit: str = "", is_clean: bool | None = None) -> str:
@@ -133,21 +140,21 @@ def _check_age(shard: ShardRun, all_runs: Sequence[ShardRun], max_age: timedelta
 
 
 def _require_same_in_runs(shards: Sequence[ShardRun], what: str, value: Callable[[RunRecord], str]) -> None:
-    require_same(what, [(part.directory, value(part.stored.run)) for part in shards])
+    require_same(what, [(shard.directory, value(shard.stored.run)) for shard in shards])
 
 
 def require_same(what: str, values: Sequence[tuple[Path, str]]) -> None:
     """Raise UsageProblem unless all directories have the same value. `what` names it in the error."""
-    (first, one), *others = values
-    for other, another in others:
-        if another != one:
+    (first_directory, first_value), *others = values
+    for directory, value in others:
+        if value != first_value:
             problem = message(
                 "{first} and {other} are from different runs ({what}: {one} versus {another})",
-                first=first,
-                other=other,
+                first=first_directory,
+                other=directory,
                 what=what,
-                one=one,
-                another=another,
+                one=first_value,
+                another=value,
             )
             raise UsageProblem(problem)
 
@@ -176,7 +183,8 @@ def check_shard_age(
             hours=(now - started_at) / 3600,
         )
     # One clock that is far ahead must not make all other shards look old.
-    hours = (min(now, max(start_times, default=started_at)) - started_at) / 3600
+    latest_start = min(now, max(start_times, default=started_at))
+    hours = (latest_start - started_at) / 3600
     if is_same_run(timedelta(hours=hours)):
         return None
     return message(
@@ -185,33 +193,35 @@ def check_shard_age(
 
 
 def _require_one_procedure(shards: Sequence[ShardRun]) -> None:
-    procedures = sorted({record.procedure for part in shards for record in part.stored.scenarios if record.procedure})
+    procedures = sorted({record.procedure for shard in shards for record in shard.stored.scenarios} - {""})
     if len(procedures) > 1:
         raise UsageProblem(message("the shards drilled several procedures: {found:,}", found=procedures))
 
 
 def _find_missing(shards: Sequence[ShardRun]) -> Iterator[Message]:
     """Report each scenario that was planned for a shard, or selected in an unsharded run, but did not run."""
-    completed = Counter(name for part in shards for name in part.labels)
-    shard = shards[0].stored.run.shard
-    if shard is None:
-        for part in shards:
-            for name in Counter(part.stored.run.selected) - completed:
-                yield message("missing: {name}, which was selected in {directory}", name=name, directory=part.directory)
+    completed = Counter(name for shard in shards for name in shard.labels)
+    plan = shards[0].stored.run.shard  # every shard records the plan of all shards
+    if plan is None:
+        for shard in shards:
+            for name in Counter(shard.stored.run.selected) - completed:
+                yield message(
+                    "missing: {name}, which was selected in {directory}", name=name, directory=shard.directory
+                )
         return
-    for number, planned in enumerate(shard.planned, start=1):
+    for number, planned in enumerate(plan.planned, start=1):
         for name in Counter(planned) - completed:
             yield message(
                 "missing: {name}, from shard {number}/{of}, on {engine}",
                 name=name,
                 number=number,
-                of=shard.shard_count,
+                of=plan.shard_count,
                 engine=shards[0].stored.run.engine,
             )
 
 
 def _check_profile(shards: Sequence[ShardRun]) -> list[Message]:
-    """Return a message for each profile requirement that the shards together do not meet."""
     run = shards[0].stored.run
     all_skipped = message("nothing was drilled on {engine}: every scenario was skipped", engine=run.engine)
-    return check_run_complete((record for part in shards for record in part.stored.scenarios), run.profile, all_skipped)
+    records = (record for shard in shards for record in shard.stored.scenarios)
+    return check_run_complete(records, run.profile, all_skipped)

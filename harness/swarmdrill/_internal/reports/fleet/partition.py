@@ -7,8 +7,7 @@ from itertools import combinations, product
 
 from swarmdrill._internal.reports.fleet.grouping import ScenarioEstimate, group_into_units
 
-# Enough to tell two assignments apart, and short enough for a line on the terminal.
-_DIGEST_DIGITS = 12
+_DIGEST_DIGITS = 12  # enough to tell two assignments apart, and short enough for a line on the terminal
 
 
 def split_scenarios(
@@ -20,29 +19,27 @@ def split_scenarios(
     that stay together. The split is deterministic and independent of the input order, so that every shard computes its
     own part without contacting the others.
     """
-    order = sorted(range(len(labels)), key=lambda index: (labels[index], index))
-    units = [
-        [order[position] for position in unit]
-        for unit in group_into_units([estimates[index] for index in order], shard_count, boot_seconds)
-    ]
+    order = sorted(range(len(labels)), key=lambda index: (labels[index], index))  # the indices, sorted by label
+    units_of_positions = group_into_units([estimates[index] for index in order], shard_count, boot_seconds)
+    units = [[order[position] for position in unit] for unit in units_of_positions]
     shard_seconds = [0.0] * shard_count
     shard_shapes: list[set[str]] = [set() for _ in range(shard_count)]
-    parts: list[list[int]] = [[] for _ in range(shard_count)]
+    shards: list[list[int]] = [[] for _ in range(shard_count)]
 
-    def seconds_with(shard: int, unit: Sequence[int]) -> float:
+    def seconds_with_unit(shard: int, unit: Sequence[int]) -> float:
         new_shapes = {estimates[index].shape for index in unit} - shard_shapes[shard]
         return shard_seconds[shard] + sum(estimates[index].seconds for index in unit) + boot_seconds * len(new_shapes)
 
     for unit in sorted(units, key=lambda unit: -sum(estimates[index].seconds for index in unit)):
-        shard = min(range(shard_count), key=lambda each: seconds_with(each, unit))
-        shard_seconds[shard] = seconds_with(shard, unit)
+        shard = min(range(shard_count), key=lambda each: seconds_with_unit(each, unit))
+        shard_seconds[shard] = seconds_with_unit(shard, unit)
         shard_shapes[shard] |= {estimates[index].shape for index in unit}
-        parts[shard] += unit
-    for part in parts:
-        # Split a unit if a shard would otherwise stay empty.
+        shards[shard] += unit
+    for part in shards:
+        # An empty shard takes a scenario from the fullest one, even if that splits a unit.
         if not part and len(labels) >= shard_count:
-            part.append(max(parts, key=len).pop())
-    return [sorted(part) for part in parts]
+            part.append(max(shards, key=len).pop())
+    return [sorted(part) for part in shards]
 
 
 def split_jobs(seconds_by_job: Mapping[str, int], shard_count: int) -> tuple[tuple[str, ...], ...]:
@@ -53,11 +50,13 @@ def split_jobs(seconds_by_job: Mapping[str, int], shard_count: int) -> tuple[tup
     names = sorted(seconds_by_job)
     estimates = [ScenarioEstimate(seconds=seconds_by_job[name]) for name in names]
     assignment = split_scenarios(names, estimates, shard_count, boot_seconds=0)
-    parts = [{names[index]: seconds_by_job[names[index]] for index in part} for part in assignment]
+    shards = [{names[index]: seconds_by_job[names[index]] for index in part} for part in assignment]
     # Try every pair of shards, until a whole round makes no swap.
-    while sum(_swap_jobs(one, other) for one, other in combinations(parts, 2)):
-        pass
-    return tuple(tuple(sorted(part)) for part in parts)
+    has_swapped = True
+    while has_swapped:
+        swap_results = [_swap_jobs(one, other) for one, other in combinations(shards, 2)]
+        has_swapped = any(swap_results)
+    return tuple(tuple(sorted(part)) for part in shards)
 
 
 def _swap_jobs(one: dict[str, int], other: dict[str, int]) -> bool:

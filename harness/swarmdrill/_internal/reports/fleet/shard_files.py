@@ -1,7 +1,6 @@
-"""Read the results of the last command in the reports directory of a shard (one part of a split run). A killed run
-leaves only a checkpoint: a file with its results so far.
+"""Read the results of the last command in the reports directory of a shard (one part of a split run).
 
-An attempt is the record of a command's start and end.
+An attempt is the record of a command's start and end. A killed run leaves only a checkpoint with its results so far.
 """
 
 import time
@@ -51,29 +50,31 @@ def read_shard_runs(directory: Path) -> Sequence[ShardRun | Message]:
         return [problem]
     try:
         files = (directory / "results" / f"{id_}.json" for id_ in _last_run_ids(directory))
-        parts = [ShardRun(directory, read_run(file)) for file in files]
+        runs = [ShardRun(directory, read_run(file)) for file in files]
     except UsageProblem as error:
         return [error.message]
     # Start times are stored in whole seconds, so the run may have ended up to a second later.
-    began = max(owned_files.read_start_times(directory, include_merged=False), default=0)
-    if all(began > part.stored.run.end_timestamp + 1 for part in parts):
+    last_start = max(owned_files.read_start_times(directory, include_merged=False), default=0)
+    if all(last_start > each.stored.run.end_timestamp + 1 for each in runs):
         return [message("{directory}: a later run was interrupted before it stored any results", directory=directory)]
-    if any(scenario_id_of(record.name) in _BATCH_SCENARIOS for part in parts for record in part.stored.scenarios):
+    if any(scenario_id_of(record.name) in _BATCH_SCENARIOS for run in runs for record in run.stored.scenarios):
         raise UsageProblem(
             message("{directory} is not a shard: run certify or upgrade with --shard", directory=directory)
         )
-    return parts
+    return runs
 
 
 def _last_run_ids(directory: Path) -> Sequence[str]:
     """Return the last command's run ids: several for a merge, one for a drill, none if it failed early."""
-    stored, attempt = attempts.stored_run_ids(directory), attempts.read_last_attempt(directory)
+    stored_ids = attempts.stored_run_ids(directory)  # oldest first
+    attempt = attempts.read_last_attempt(directory)
     if attempt is None:
         merged_ids = {owned_files.stream_run_id(stream) for stream in owned_files.list_streams(directory)} - {""}
-        return sorted(merged_ids) or stored[-1:]
+        return sorted(merged_ids) or stored_ids[-1:]
     if attempt.command == attempts.MERGE_COMMAND and not owned_files.read_start_times(directory, include_merged=False):
         return attempt.runs
-    return [each for each in stored if each not in attempt.earlier][-1:]
+    new_ids = [id_ for id_ in stored_ids if id_ not in attempt.earlier]
+    return new_ids[-1:]
 
 
 def find_killed_run(directory: Path) -> ShardRun | None:
@@ -82,11 +83,12 @@ def find_killed_run(directory: Path) -> ShardRun | None:
     if checkpoint is None or checkpoint.stem <= max(attempts.stored_run_ids(directory), default=""):
         return None
     try:
-        stored, attempt = read_run(checkpoint), attempts.read_last_attempt(directory)
+        stored = read_run(checkpoint)
+        attempt = attempts.read_last_attempt(directory)
     except UsageProblem:  # the run is still reported as missing
         return None
-    # Start times are stored in whole seconds.
-    return None if attempt and attempt.began > stored.run.start_timestamp + 1 else ShardRun(directory, stored)
+    has_later_command = attempt and attempt.began > stored.run.start_timestamp + 1  # runs store whole seconds
+    return None if has_later_command else ShardRun(directory, stored)
 
 
 def list_failures_before_kill(killed_run: ShardRun) -> list[Message]:
@@ -103,7 +105,7 @@ def is_failed_merge(directory: Path, max_age: timedelta) -> bool:
     last = attempts.read_last_attempt(directory)
     if last is None or time.time() - last.began > max_age.total_seconds():
         return False
-    return (last.command, last.status, last.runs) == (attempts.MERGE_COMMAND, ExitStatus.FAILED, ())
+    return last.command == attempts.MERGE_COMMAND and last.status == ExitStatus.FAILED and not last.runs
 
 
 def read_junit_suites(path: Path) -> list[ElementTree.Element]:

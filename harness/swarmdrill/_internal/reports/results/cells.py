@@ -1,8 +1,6 @@
 """Define the claims matrix: a row per claim (a public statement about Swarm), a column per lab setup, and cells that
 combine trials. A trial is one run of a scenario that checks the claim. It is outdated if the scenario or the claim has
-changed since.
-
-`counts.seen` is the number of trials that reached a verdict.
+changed since. `counts.seen` is the number of trials that reached a verdict.
 """
 
 import re
@@ -30,7 +28,6 @@ class CellFinding(StrEnum):
 
 
 def classify_counts(counts: TrialCounts) -> CellFinding:
-    """Return the finding for these trial counts: held, refuted, varied or not checked."""
     if not counts.seen:
         return CellFinding.NOT_CHECKED
     if not counts.is_unanimous:
@@ -180,16 +177,19 @@ class ClaimRow:
 
     @property
     def rerun_candidates(self) -> list[ScenarioEvidence]:
-        """The scenarios with evidence, best to repeat first: current before outdated, the last column first.
+        """The scenarios with evidence, best to repeat first: current before outdated, and then the last column first.
 
         Within a column, they are sorted by how often the claim held. For a known issue, those that reproduced it lead.
         """
+        current = [cell.scenarios for cell in reversed(self.cells)]
+        outdated = [cell.outdated_scenarios for cell in reversed(self.cells)]
         candidates: list[ScenarioEvidence] = []
-        last_first = self.cells[::-1]
-        for scenarios in (*(cell.scenarios for cell in last_first), *(cell.outdated_scenarios for cell in last_first)):
+        for scenarios in current + outdated:
             with_evidence = [each for each in scenarios if each.counts.seen]
             candidates += sorted(with_evidence, key=lambda each: -each.counts.held / each.counts.seen)
-        return sorted(candidates, key=lambda each: self.claim.kind == "trouble" and not each.counts.held)
+        if self.claim.kind == "trouble":  # a known issue, for which "held" means reproduced
+            candidates.sort(key=lambda each: each.counts.held == 0)
+        return candidates
 
     @property
     def varying_counts(self) -> TrialCounts:
@@ -201,5 +201,5 @@ class ClaimRow:
     def never_varied(self) -> bool:
         """Whether the claim is expected to vary somewhere, yet all stored trials have the same outcome."""
         counts = self.varying_counts
-        expected = Outcome.VARIED in (self.claim.expected, *self.claim.expected_on.values())
-        return expected and not counts.varied and not (counts.held and counts.refuted)
+        should_vary = Outcome.VARIED in (self.claim.expected, *self.claim.expected_on.values())
+        return should_vary and not counts.varied and not (counts.held and counts.refuted)

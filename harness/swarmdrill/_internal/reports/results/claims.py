@@ -68,7 +68,7 @@ class Claim:
         return self.expected_on.get(engine, self.expected)
 
     def expected_outcomes(self, engine: str) -> frozenset[Outcome]:
-        """Return the set of outcomes expected on `engine`, or on any version if `engine` is empty."""
+        """Return the outcomes expected on `engine`, or on any version if `engine` is empty."""
         return frozenset({self.expected_outcome(engine)} if engine else {self.expected, *self.expected_on.values()})
 
 
@@ -215,12 +215,12 @@ def describe_verdict(claims: Sequence[str], outcome: Outcome) -> Message:
 def is_expected_outcome(claims: Sequence[str], outcome: Outcome, engine: str = "") -> bool:
     """Whether the registry expects `outcome` for all `claims` on `engine`, or on any version if that is empty.
 
-    A claim that is expected to vary accepts any outcome. An unregistered claim, or a check without claims, is expected
-    to hold.
+    A claim that is expected to vary accepts any outcome. An unregistered claim is expected to hold.
     """
     known = all_claims()
-    expected = [known[id_].expected_outcomes(engine) if id_ in known else {Outcome.HELD} for id_ in claims or ("",)]
-    return all(each & {outcome, Outcome.VARIED} for each in expected)
+    ids = claims or ("",)  # a check without claims counts as one unregistered claim
+    expectations = [known[id_].expected_outcomes(engine) if id_ in known else {Outcome.HELD} for id_ in ids]
+    return all(outcome in expected or Outcome.VARIED in expected for expected in expectations)
 
 
 def get_claim(id_: str) -> Claim:

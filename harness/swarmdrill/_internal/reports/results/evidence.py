@@ -14,10 +14,8 @@ from swarmdrill._internal.base.statistics import fisher_p_value, wilson_interval
 from swarmdrill._internal.reports.results.precedence import verdict_on, workarounds_before
 from swarmdrill._internal.reports.results.records import RunRecord, ScenarioRecord
 
-# The number of distinct observations shown per outcome, newest first. The rest are only counted.
-MAX_OBSERVATIONS_SHOWN = 3
-# The significance level for comparing two shares. A cell has up to two comparisons.
-SIGNIFICANCE_LEVEL = 0.05
+MAX_OBSERVATIONS_SHOWN = 3  # distinct ones per outcome, newest first; the rest are only counted
+SIGNIFICANCE_LEVEL = 0.05  # for comparing two shares; a cell has up to two comparisons
 # A fixed reference set, the "first campaign": all runs that started between these times, whatever they found.
 REFERENCE_FROM, REFERENCE_UNTIL = "2026-12-25T18:00:00Z", "2026-12-27T00:00:00Z"
 Records = Sequence[tuple[RunRecord, ScenarioRecord]]
@@ -95,38 +93,36 @@ class ScenarioEvidence:
 
 
 def share_differs(claim: str, current: Records, stored: Records, reference_ids: Sequence[str]) -> bool | None:
-    """Whether the share of trials in which the claim holds differs significantly between the current trials and the
-    reference runs. The reference runs (`reference_ids`) are those on which the claim's expected outcome is based.
+    """Whether the claim's share in the `current` trials differs significantly from its share in earlier trials.
 
-    Uses Fisher's exact test. Comparing the current share with the stored interval would not work: the share of a single
-    trial is 0 or 1, outside the interval of any claim that varies. Returns None if there are so few verdicts that the
-    test would accept any share.
-
-    `stored` has the outdated records as well as the `current` ones. Many expectations are based on few trials, so
-    trials after the first campaign (see `REFERENCE_FROM`) are also compared with that campaign.
+    The earlier trials are picked from `stored`, which has both outdated and current ones. There are two comparisons:
+    with the runs that the expected outcome is based on (`reference_ids`), and, because those are often few, with the
+    first campaign (see `REFERENCE_FROM`). Returns None if both comparisons have too few trials.
     """
     reference = [(run, record) for run, record in stored if run.id in reference_ids]
     others = [(run, record) for run, record in current if run.id not in reference_ids]
     campaign = [(run, record) for run, record in stored if REFERENCE_FROM <= run.started < REFERENCE_UNTIL]
     later = [(run, record) for run, record in current if run.started >= REFERENCE_UNTIL]
-    results = {_compare_shares(claim, reference, others), _compare_shares(claim, campaign, later)} - {None}
-    return any(results) if results else None
+    results = {_compare_shares(claim, reference, others), _compare_shares(claim, campaign, later)}
+    return None if results == {None} else any(results)
 
 
-def _compare_shares(claim: str, before: Records, others: Records) -> bool | None:
-    """Whether the claim's share differs significantly between `before` and `others`. Return None if there are so few
-    trials that not even a share of 0 % or 100 % would be a significant difference.
+def _compare_shares(claim: str, earlier: Records, later: Records) -> bool | None:
+    """Whether the claim's two shares differ by Fisher's exact test. None if the trials are too few to ever differ.
+
+    The earlier confidence interval would be no test: one trial's share is 0 or 1, outside that of any varying claim.
     """
-    if not before or not others:
+    if not earlier or not later:
         return None
-    then, now = collect_evidence(claim, before).counts, collect_evidence(claim, others).counts
-    if not then.seen or not now.seen:
+    before, after = collect_evidence(claim, earlier).counts, collect_evidence(claim, later).counts
+    if not before.seen or not after.seen:
         return None
 
-    def differs(held: int) -> bool:
-        return fisher_p_value(then.held, then.seen, held, now.seen) < SIGNIFICANCE_LEVEL
+    def is_significant(held: int) -> bool:
+        return fisher_p_value(before.held, before.seen, held, after.seen) < SIGNIFICANCE_LEVEL
 
-    return differs(now.held) if differs(0) or differs(now.seen) else None
+    has_enough_trials = is_significant(held=0) or is_significant(held=after.seen)
+    return is_significant(after.held) if has_enough_trials else None
 
 
 def collect_evidence(claim: str, records: Records) -> ScenarioEvidence:
@@ -147,21 +143,23 @@ def collect_evidence(claim: str, records: Records) -> ScenarioEvidence:
                 Comparison(verdict.expected, verdict.observed)
                 for verdict in record.verdicts
                 if verdict.claim == claim and verdict.outcome is outcome
-            ) or (Comparison("a verdict", f"the scenario failed before this check: {record.reason}"),)
+            )
+            if not comparisons:
+                comparisons = (Comparison("a verdict", f"the scenario failed before this check: {record.reason}"),)
             # Pop and reinsert, to keep the dict ordered by most recent occurrence.
             previous = observations.pop((outcome, comparisons), None)
             times = previous.trial_count + 1 if previous else 1
             observations[outcome, comparisons] = DistinctObservation(outcome, comparisons, run, record.trial, times)
     shown = _newest_per_outcome(observations.values())
-    run, record = records[-1]
+    newest_run, newest = records[-1]
     return ScenarioEvidence(
-        name=record.name,
-        title=record.title,
+        name=newest.name,
+        title=newest.title,
         counts=counts,
         observations=shown,
         unlisted_trials=sum(each.trial_count for each in observations.values() if each not in shown),
         reason="" if counts.seen else next((reason for reason in reversed(reasons) if reason), ""),
-        command=rerun_command(run, record.name, record.procedure),
+        command=rerun_command(newest_run, newest.name, newest.procedure),
         workarounds=dict(sorted(workarounds.items())),
     )
 
@@ -191,10 +189,7 @@ def _newest_per_outcome(observations: Iterable[DistinctObservation]) -> tuple[Di
 
 
 def rerun_command(run: RunRecord, name: str, procedure: str = "") -> str:
-    """Return the shell command that reruns exactly this scenario on the run's lab setup.
-
-    The command suits the current installation: pytest in a checkout, otherwise `swarmdrill drill`.
-    """
+    """Return the shell command that reruns this scenario on the run's lab setup. In a checkout, it uses pytest."""
     setup = {"provider": run.provider, "managers": str(run.managers), "workers": str(run.workers)}
     setup |= {"procedure": procedure or _DEFAULTS["procedure"]}
     options = [f"--engine={run.engine}"]

@@ -1,7 +1,6 @@
-"""List the digest that each scenario's source code had at revision 1. The digests identify results that were stored
-before scenarios had revision numbers.
+"""List the digest that each scenario's source code had at revision 1. The table is never updated.
 
-A trial stored without a revision belongs to revision 1 if it has this digest. The table is never updated.
+A trial that was stored before scenarios had revision numbers belongs to revision 1 if it has this digest.
 """
 
 FIRST_REVISION_DIGESTS = {

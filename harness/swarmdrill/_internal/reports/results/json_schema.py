@@ -27,7 +27,6 @@ def build_schema(adapter: TypeAdapter[Any], version: int, **annotations: str) ->
 
 
 def write_schemas(schemas: Mapping[Path, dict[str, Any]]) -> None:
-    """Write each schema to its file and print the path."""
     for path, schema in schemas.items():
         path.write_text(serialize_schema(schema), encoding="utf-8")
         print(path)

@@ -21,8 +21,7 @@ from swarmdrill._internal.reports.results import first_revision
 from swarmdrill._internal.reports.results.names import scenario_id_of
 from swarmdrill._internal.reports.results.records import RunRecord, ScenarioRecord, StoredRun
 
-# A directory beside the stored runs, with one file per commit: the source digest of each scenario, by id.
-COMMIT_DIGESTS_DIR = "sources"
+COMMIT_DIGESTS_DIR = "sources"  # beside the stored runs; one file per commit has each scenario's source digest
 
 
 class EvidenceStatus(StrEnum):
@@ -46,18 +45,18 @@ class CurrentSources:
     revisions: Mapping[str, int] = field(default_factory=dict)
 
     def classify(self, run: RunRecord, record: ScenarioRecord) -> EvidenceStatus:
-        """Classify a record as current, outdated or unknown, without looking at its outcome."""
         scenario = scenario_id_of(record.name)
         digest = record.source or self.digests_by_commit.get(run.commit, {}).get(scenario, "")
-        # A record from before revisions existed belongs to revision 1 if its digest is that revision's.
-        revision = record.revision or (1 if digest == first_revision.FIRST_REVISION_DIGESTS.get(scenario) else None)
+        revision = record.revision
+        if not revision and digest == first_revision.FIRST_REVISION_DIGESTS.get(scenario):
+            revision = 1  # the record is from before revisions existed
         if revision and scenario in self.revisions:
-            current = revision == self.revisions[scenario]
+            is_current = revision == self.revisions[scenario]
         elif digest:
-            current = digest == self.digests.get(scenario)
+            is_current = digest == self.digests.get(scenario)
         else:
             return EvidenceStatus.UNKNOWN
-        if not current or self._has_changed_claim(record):
+        if not is_current or self._has_changed_claim(record):
             return EvidenceStatus.OUTDATED
         # The sources of a checkout with local changes cannot be derived from its commit.
         return EvidenceStatus.TODAY if record.revision or record.source or run.clean else EvidenceStatus.UNKNOWN
@@ -65,8 +64,9 @@ class CurrentSources:
     def _has_changed_claim(self, record: ScenarioRecord) -> bool:
         """Whether the text of a claim in the record has changed since, other than by a listed rewording."""
         return any(
-            each.text and self.claim_texts.get(each.claim, each.text) not in (each.text, current_wording(each.text))
-            for each in record.verdicts
+            self.claim_texts[verdict.claim] not in (verdict.text, current_wording(verdict.text))
+            for verdict in record.verdicts
+            if verdict.text and verdict.claim in self.claim_texts
         )
 
 
@@ -89,10 +89,10 @@ class LedgerEntry:
         procedures = (record.procedure for record in self.stored.scenarios)
         return Counter(each for each in procedures if each not in ("", procedure))
 
-    def filter_by_evidence(self, *standings: EvidenceStatus) -> StoredRun:
+    def filter_by_evidence(self, *statuses: EvidenceStatus) -> StoredRun:
         """Return the run with only the records that have one of these evidence statuses."""
         pairs = zip(self.stored.scenarios, self.evidence_statuses, strict=True)
-        return replace(self.stored, scenarios=tuple(record for record, status in pairs if status in standings))
+        return replace(self.stored, scenarios=tuple(record for record, status in pairs if status in statuses))
 
 
 def classify_runs(stored: Iterable[StoredRun], digests: CurrentSources) -> tuple[LedgerEntry, ...]:

@@ -57,16 +57,18 @@ def build_matrix(claims: Iterable[Claim], stored: Iterable[LedgerEntry], procedu
     custom_procedure = procedure if procedure != PROCEDURES[0] else ""
     current_by_column = _by_column(runs, custom_procedure)
     outdated_by_column = _by_column(outdated_runs, custom_procedure)
-    registry = sorted(claims, key=lambda claim: claim.kind != "claim")
+    registry = sorted(claims, key=lambda claim: claim.kind != "claim")  # known issues last
     current_scenarios = _scenarios_by_claim(record for each in runs for record in each.scenarios)
     outdated_scenarios = _scenarios_by_claim(record for each in outdated_runs for record in each.scenarios)
     columns = tuple(sorted({*current_by_column, *outdated_by_column}, key=lambda column: column.sort_key))
 
     def cell(claim: Claim, column: Column) -> Cell:
-        records, names = current_by_column.get(column, ()), current_scenarios.get(claim.id, set())
-        outdated_records = outdated_by_column.get(column, ())
-        outdated = _records_by_scenario(claim, outdated_records, outdated_scenarios.get(claim.id, set()))
-        result = _build_cell(claim, column, _records_by_scenario(claim, records, names), outdated)
+        names = current_scenarios.get(claim.id, set())
+        outdated_names = outdated_scenarios.get(claim.id, set())
+        records = current_by_column.get(column, ())
+        current = _records_by_scenario(claim, records, names)
+        outdated = _records_by_scenario(claim, outdated_by_column.get(column, ()), outdated_names)
+        result = _build_cell(claim, column, current, outdated)
         if result.counts.seen:
             return result
         passed = sum(record.name in names and record.status == "passed" for _, record in records)
@@ -88,11 +90,12 @@ def _by_column(runs: Iterable[StoredRun], procedure: str) -> Mapping[Column, Rec
 
 def _select_runs(entries: Iterable[LedgerEntry], procedure: str, *statuses: EvidenceStatus) -> tuple[StoredRun, ...]:
     """Drop the records of other procedures or evidence statuses, and the runs that have no records left."""
-    filtered = (
-        StoredRun(stored.run, tuple(record for record in stored.scenarios if record.procedure in ("", procedure)))
-        for stored in (entry.filter_by_evidence(*statuses) for entry in entries)
-    )
-    return tuple(stored for stored in filtered if stored.scenarios)
+    selected = []
+    for entry in entries:
+        stored = entry.filter_by_evidence(*statuses)
+        if records := tuple(record for record in stored.scenarios if record.procedure in ("", procedure)):
+            selected.append(StoredRun(stored.run, records))
+    return tuple(selected)
 
 
 def _scenarios_by_claim(records: Iterable[ScenarioRecord]) -> Mapping[str, set[str]]:
@@ -100,19 +103,19 @@ def _scenarios_by_claim(records: Iterable[ScenarioRecord]) -> Mapping[str, set[s
 
     A scenario that passed without a verdict on a declared claim did not check that claim.
     """
-    judged: Mapping[str, set[str]] = defaultdict(set)
+    with_verdict: Mapping[str, set[str]] = defaultdict(set)
     declared: Mapping[str, set[str]] = defaultdict(set)
     passed: set[tuple[str, str]] = set()
     for record in records:
         for verdict in record.verdicts:
-            judged[verdict.claim].add(record.name)
+            with_verdict[verdict.claim].add(record.name)
         for claim in record.claims:
             declared[claim].add(record.name)
             if record.status == "passed":
                 passed.add((claim, record.name))
     return {
-        claim: judged[claim] | {name for name in declared[claim] if (claim, name) not in passed}
-        for claim in {*judged, *declared}
+        claim: with_verdict[claim] | {name for name in declared[claim] if (claim, name) not in passed}
+        for claim in {*with_verdict, *declared}
     }
 
 
@@ -138,10 +141,10 @@ def _build_cell(claim: Claim, column: Column, current: Mapping[str, Records], ou
     }
     return Cell(
         column,
-        tuple(collect_evidence(claim.id, records) for records in current.values()),
-        claim.expected_outcome(column.engine),
-        "",  # the reason for "not checked", which the caller fills in
-        tuple(collect_evidence(claim.id, records) for records in outdated.values()),
+        scenarios=tuple(collect_evidence(claim.id, records) for records in current.values()),
+        expected=claim.expected_outcome(column.engine),
+        reason="",  # the caller fills it in if the claim is not checked
+        outdated_scenarios=tuple(collect_evidence(claim.id, records) for records in outdated.values()),
         deviating_scenarios=tuple(name for name, is_different in differs.items() if is_different),
         compared_scenarios=tuple(name for name, is_different in differs.items() if is_different is not None),
     )

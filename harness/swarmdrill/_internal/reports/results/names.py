@@ -37,4 +37,5 @@ def trial_label(name: str, trial: int | None) -> str:
 
 def find_version_change(observed: Iterable[str]) -> str:
     """Return the version change that prefixes a scenario's observations, such as `26.1.5 to 28.5.2`, or ""."""
-    return next((match[1] for text in observed if (match := re.match(r"(\d+\.\d+\.\d+ to \d+\.\d+\.\d+): ", text))), "")
+    matches = (re.match(r"(\d+\.\d+\.\d+ to \d+\.\d+\.\d+): ", text) for text in observed)
+    return next((match[1] for match in matches if match), "")

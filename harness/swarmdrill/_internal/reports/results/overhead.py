@@ -22,8 +22,7 @@ class DockerTimeTracker:
 
     def __init__(self) -> None:
         self._intervals: list[Interval] = []
-        # The latest pause of each wait, by step id. It is counted only if another poll follows.
-        self._pauses: dict[int, Interval] = {}
+        self._pauses: dict[int, Interval] = {}  # each wait's latest pause by step id; counted if a poll follows
 
     def __call__(self, event: Event) -> None:
         match event:
@@ -44,10 +43,11 @@ class DockerTimeTracker:
 
 def covered_seconds(intervals: Iterable[Interval], start: float, stop: float) -> float:
     """Return the number of seconds between `start` and `stop` that at least one interval covers."""
-    seconds, reached = 0.0, start
+    seconds = 0.0
+    counted_until = start
     for began, ended in sorted(intervals):
-        begin, end = max(began, reached), min(ended, stop)
-        if end > begin:
-            seconds += end - begin
-            reached = end
+        clipped_start, clipped_end = max(began, counted_until), min(ended, stop)
+        if clipped_end > clipped_start:
+            seconds += clipped_end - clipped_start
+            counted_until = clipped_end
     return seconds

@@ -22,14 +22,12 @@ def worst_status(statuses: Iterable[ScenarioStatus]) -> ScenarioStatus:
 
 
 def verdict_on(claim: str, record: ScenarioRecord, engine: str = "") -> Outcome | None:
-    """Return one trial's verdict on `claim`, or None if it gives none.
+    """Return one trial's verdict on `claim`, or None. `engine` is the run's version, which the record may override.
 
-    `engine` is the run's version. Its expectations apply unless the record names another version.
-
-    Three kinds of verdict count whatever happened afterwards, because every machine had passed its health check by
-    then: one that contradicts the registry, one that refutes a claim, and one that reproduces a known issue. Other
-    verdicts count only if the scenario finished. If it failed earlier, its declared claims are unknown; if it broke, it
-    gives no verdict.
+    Three kinds of verdict count even if the trial failed or broke later, because every machine was healthy when they
+    were given: one that contradicts the registry, one that refutes a claim, and one that reproduces a known issue.
+    Other verdicts count only if the scenario finished. If it failed earlier, its declared claims are unknown; if it
+    broke, it gives no verdict.
     """
     if record.status == "skipped":
         return None
@@ -39,7 +37,8 @@ def verdict_on(claim: str, record: ScenarioRecord, engine: str = "") -> Outcome 
             return outcome
     if record.reached_all_verdicts:
         return next((outcome for outcome in _VERDICT_PRECEDENCE if outcome in outcomes), None)
-    return Outcome.UNKNOWN if record.status == "failed" and (outcomes or claim in record.claims) else None
+    checks_claim = bool(outcomes) or claim in record.claims
+    return Outcome.UNKNOWN if record.status == "failed" and checks_claim else None
 
 
 def workarounds_before(claim: str, record: ScenarioRecord) -> frozenset[str]:

@@ -31,8 +31,7 @@ from swarmdrill._internal.reports.results.run_plan import ProfileRecord, ShardRe
 
 SCHEMA = 1
 SCHEMA_FILE = Path(__file__).with_name("results.schema.json")
-# A subdirectory of the stored runs, for the checkpoints of running or killed sessions.
-CHECKPOINTS_DIR = "unfinished"
+CHECKPOINTS_DIR = "unfinished"  # a subdirectory of the stored runs, for running or killed sessions
 ScenarioStatus = Literal["passed", "failed", "broken", "skipped"]
 Seconds = Annotated[float, Field(ge=0)]
 Count = Annotated[int, Field(ge=0)]

@@ -23,12 +23,11 @@ def shipped_durations(provider: str) -> Mapping[str, float]:
 
 def as_json(runs_dir: Path) -> str:
     """Generate the content of `DURATIONS_FILE` from the runs in `runs_dir`."""
-    by_provider = {provider: longest_seconds([runs_dir], provider) for provider in PROVIDERS}
-    rounded = {
-        provider: {name: round(seconds) for name, seconds in sorted(each.items())}
-        for provider, each in by_provider.items()
-    }
-    return json.dumps(rounded, indent=1, ensure_ascii=False) + "\n"
+    by_provider = {}
+    for provider in PROVIDERS:
+        durations = longest_seconds([runs_dir], provider)
+        by_provider[provider] = {name: round(seconds) for name, seconds in sorted(durations.items())}
+    return json.dumps(by_provider, indent=1, ensure_ascii=False) + "\n"
 
 
 def longest_seconds(directories: Iterable[Path], provider: str, max_trials: int = 5) -> dict[str, float]:
@@ -44,8 +43,8 @@ def longest_seconds(directories: Iterable[Path], provider: str, max_trials: int 
                 stored = read_run(path)
             except UsageProblem:
                 continue
-            for each in reversed(stored.scenarios):
-                if each.status in ("passed", "failed") and trial_counts[each.name] < max_trials:
-                    trial_counts[each.name] += 1
-                    seconds[each.name] = max(each.seconds, seconds.get(each.name, 0.0))
+            for record in reversed(stored.scenarios):
+                if record.status in ("passed", "failed") and trial_counts[record.name] < max_trials:
+                    trial_counts[record.name] += 1
+                    seconds[record.name] = max(record.seconds, seconds.get(record.name, 0.0))
     return seconds

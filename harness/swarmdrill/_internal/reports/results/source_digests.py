@@ -23,8 +23,7 @@ FIXTURE_MODULES = {
 _PACKAGE = "swarmdrill"
 # The scenarios behind commands such as `certify`. They import most of the package, and test no claim.
 _COMMAND_SCENARIOS = "_internal/pytestplugin/jobs"
-# Enough to tell sources apart, and short enough for a table.
-_DIGEST_DIGITS = 16
+_DIGEST_DIGITS = 16  # enough to tell sources apart, and short enough for a table
 
 # Returns a module's text by its path in the package, such as `_internal/observe/state.py`, or None if absent.
 SourceReader = Callable[[str], str | None]
@@ -35,8 +34,9 @@ class SourceDigester:
 
     def __init__(self, read_source: SourceReader) -> None:
         self._read_source = read_source
+        # The new location (`module` or `module:name`) of each module and name that has moved since an earlier release.
         self._moves = json.loads(read_source("compat/moves.json") or '{"modules": {}, "names": {}}')
-        self._module = cache(self._parse_module)
+        self._parse_module_cached = cache(self._parse_module)
 
     def digest(self, text: str) -> str:
         """Return the digest of a scenario module's source: 16 hexadecimal digits. Raises SyntaxError."""
@@ -54,7 +54,8 @@ class SourceDigester:
         ]
         while pending:
             name = pending.pop()
-            if name not in code_by_module and (module := self._module(name)) is not None:
+            module = self._parse_module_cached(name)
+            if module is not None and name not in code_by_module:
                 code_by_module[name], imports = module
                 pending += imports
         parts = [_normalize(tree), *(f"{name} {code_by_module[name]}" for name in sorted(code_by_module))]
@@ -65,7 +66,8 @@ class SourceDigester:
         path = name.removeprefix(f"{_PACKAGE}.")
         module, _, attribute = path.rpartition(".")
         moved = self._moves["modules"].get(path) or self._moves["names"].get(module, {}).get(attribute)
-        return f"{_PACKAGE}.{moved.partition(':')[0]}" if moved and path != name else name
+        is_in_package = path != name
+        return f"{_PACKAGE}.{moved.partition(':')[0]}" if moved and is_in_package else name
 
     def _parse_module(self, name: str) -> tuple[str, frozenset[str]] | None:
         """Return a module's normalized code and its imports, or None if it is excluded or not swarmdrill's."""
@@ -83,7 +85,6 @@ class SourceDigester:
 
 
 def read_package_source(name: str) -> str | None:
-    """Return the source of a module of the running package, or None if it is absent."""
     path = locations.PACKAGE_DIRECTORY / name
     return path.read_text(encoding="utf-8") if path.is_file() else None
 
@@ -162,8 +163,8 @@ def _titles_by_id(tree: ast.AST) -> dict[str, str]:
     by_id = {}
     for id_, arguments in _declarations(tree):
         # Take the first constant in the title's expression, or else the id.
-        title = ast.walk(arguments.get("title", arguments["id"]))
-        by_id[id_] = str(next((each.value for each in title if isinstance(each, ast.Constant)), ""))
+        title_nodes = ast.walk(arguments.get("title", arguments["id"]))
+        by_id[id_] = str(next((each.value for each in title_nodes if isinstance(each, ast.Constant)), ""))
     return by_id
 
 
@@ -172,7 +173,8 @@ def _declarations(tree: ast.AST) -> Iterator[tuple[str, dict[str | None, ast.exp
     for node in ast.walk(tree):
         if isinstance(node, ast.Call) and isinstance(node.func, ast.Name) and node.func.id == "scenario":
             arguments = {each.arg: each.value for each in node.keywords}
-            if isinstance(id_ := arguments.get("id"), ast.Constant):
+            id_ = arguments.get("id")
+            if isinstance(id_, ast.Constant):
                 yield str(id_.value), arguments
 
 
@@ -188,4 +190,5 @@ def _normalize(node: object) -> str:
         fields["body"] = node.body[1:]
     if isinstance(node, ast.JoinedStr):  # Python 3.12.1 ends some f-strings with an empty constant
         fields["values"] = [part for part in node.values if not (isinstance(part, ast.Constant) and part.value == "")]
-    return f"{type(node).__name__}({','.join(f'{name}={_normalize(value)}' for name, value in fields.items())})"
+    field_list = ",".join(f"{name}={_normalize(value)}" for name, value in fields.items())
+    return f"{type(node).__name__}({field_list})"

@@ -12,8 +12,7 @@ from swarmdrill._internal.reports.results.records import read_run
 
 # Exists only in a checkout: the wheel has neither documentation nor stored runs.
 DOCS = (locations.CHECKOUT or locations.PACKAGE_DIRECTORY) / "docs"
-# The committed runs. Local runs are in the reports directory.
-COMMITTED_RUNS = DOCS / "results"
+COMMITTED_RUNS = DOCS / "results"  # local runs are in the reports directory instead
 
 
 def load_matrix(directories: Iterable[Path], procedure: str = PROCEDURES[0]) -> Matrix:

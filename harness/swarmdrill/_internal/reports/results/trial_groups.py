@@ -62,18 +62,18 @@ class ScenarioTrials:
     @cached_property
     def outcome_distribution(self) -> Distribution:
         """The distribution of the reported outcomes, without trials that broke before they finished."""
-        return count_outcomes(self.name, self._trials)
+        return count_outcomes(self.name, self._trial_outcomes)
 
     @property
-    def _trials(self) -> list[Trial]:
+    def _trial_outcomes(self) -> list[Trial]:
         usable = [each for each in self.records if each.status != "broken" or each.reached_all_verdicts]
         return [each.trial_outcome for each in usable if each.trial_outcome]
 
     def describe_trials(self) -> str:
         """Return a summary such as `20 trials, 61.2 s each`, with counts by status unless all passed."""
         text = message("1 trial, {seconds:.1f} s", seconds=self.mean_seconds)
-        if (number := len(self.records)) > 1:
-            text = message("{number} trials, {seconds:.1f} s each", number=number, seconds=self.mean_seconds)
+        if len(self.records) > 1:
+            text = message("{number} trials, {seconds:.1f} s each", number=len(self.records), seconds=self.mean_seconds)
         if all(record.status == "passed" for record in self.records):
             return localized(text)
         return localized(message("{what}: {why}", what=text, why=count_statuses(self.records)))
@@ -84,7 +84,7 @@ class ScenarioTrials:
             return []
         if self.is_repeated:
             return [_localized_line(self.outcome_distribution.summary_line())]
-        (trial,) = self._trials
+        (trial,) = self._trial_outcomes
         factors = [
             message("{name}: {value}", name=from_stored_text(name), value=from_stored_text(value))
             for name, value in trial.factors.items()
@@ -99,12 +99,12 @@ class ScenarioTrials:
 
     def describe_timings(self) -> list[str]:
         """Describe each timing: by part for a single run, or as a median and range across trials."""
-        timed = [timing for record in self.records for timing in record.times]
+        timings = [timing for record in self.records for timing in record.times]
         if not self.is_repeated:
-            return [_localized_line(_describe_timing(timing)) for timing in timed]
+            return [_localized_line(_describe_timing(timing)) for timing in timings]
         return [
-            _localized_line(_describe_timing_range(title, [each.seconds for each in timed if each.title == title]))
-            for title in dict.fromkeys(timing.title for timing in timed)
+            _localized_line(_describe_timing_range(title, [each.seconds for each in timings if each.title == title]))
+            for title in dict.fromkeys(timing.title for timing in timings)
         ]
 
     def describe_verdicts(self) -> list[str]:
@@ -118,7 +118,8 @@ class ScenarioTrials:
 def group_by_scenario(records: Sequence[ScenarioRecord]) -> list[ScenarioTrials]:
     groups: dict[tuple[str, bool], list[ScenarioRecord]] = {}
     for record in records:
-        groups.setdefault((record.name, record.trial is None), []).append(record)
+        is_single_run = record.trial is None
+        groups.setdefault((record.name, is_single_run), []).append(record)
     return [ScenarioTrials(tuple(sorted(each, key=lambda record: record.trial or 0))) for each in groups.values()]
 
 
@@ -135,7 +136,7 @@ def count_statuses(records: Sequence[ScenarioRecord]) -> Message:
 
 def translatable_title(title: str, name: str) -> Message:
     """Return a scenario's title as a translatable message, even if it was stored as text with its case appended."""
-    case = name.partition("[")[2].removesuffix("]")
+    case = name.partition("[")[2].removesuffix("]")  # "leader" in `restore-one[leader]`
     if isinstance(title, Message) or not title.endswith(f": {case}"):
         return from_stored_text(title or name)
     return message("{title}: {case}", title=from_stored_text(title.removesuffix(f": {case}")), case=case)
@@ -170,7 +171,8 @@ def _describe_verdict(verdict: Verdict) -> str:
 
 def _summarize_verdicts(claim: str, records: Sequence[ScenarioRecord]) -> str:
     """Return `D6 varies: held 13 of 20, refuted 7 of 20`, or `D6 held in 20 of 20: ...` and the last observation."""
-    judged = [(outcome, each) for each in records if (outcome := verdict_on(claim, each)) is not None]
+    results = [(verdict_on(claim, record), record) for record in records]
+    judged = [(outcome, record) for outcome, record in results if outcome is not None]
     if not judged:
         return message("{claim} unknown: the lab broke in every trial that checked it", claim=claim)
     counts = Counter(outcome for outcome, _ in judged)

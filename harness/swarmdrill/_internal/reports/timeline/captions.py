@@ -10,13 +10,13 @@ from swarmdrill._internal.reports.timeline.scenes import DOWN_ROLES, EngineRole,
 
 def caption_scenes(timeline: ScenarioTimeline, kinds: tuple[str, ...] = ()) -> list[tuple[RunScene, Message]]:
     """Return the scenes since the scenario began that have a caption, each with its caption. `kinds` filters them."""
-    return [
-        (scene, message("{machine}: {what}", machine=scene.machine, what=caption))
-        for scene in timeline.scenes
-        if scene.at >= timeline.start_event.at
-        and (not kinds or scene.kind in kinds)
-        and (caption := _describe_action(scene) or _describe_raft_event(scene))
-    ]
+    captioned = []
+    for scene in timeline.scenes:
+        if scene.at < timeline.start_event.at or (kinds and scene.kind not in kinds):
+            continue
+        if caption := _describe_action(scene) or _describe_raft_event(scene):
+            captioned.append((scene, message("{machine}: {what}", machine=scene.machine, what=caption)))
+    return captioned
 
 
 def _describe_action(scene: RunScene) -> Message | None:
@@ -35,31 +35,30 @@ def _describe_action(scene: RunScene) -> Message | None:
 
 
 def _describe_state_change(scene: RunScene) -> Message | None:
-    before, now = scene.before, scene.after
-    if before.log and not now.log:
+    before, after = scene.before, scene.after
+    if before.log and not after.log:
         return message("has no readable log")
-    if not now.state_letter or now.state_letter == before.state_letter:
+    if not after.state_letter or after.state_letter == before.state_letter:
         return None
     leaders = scenes.find_raft_leaders(scene.machines)
-    if before.state_letter and now.role is EngineRole.FOLLOWER and len(leaders) == 1:
+    if before.state_letter and after.role is EngineRole.FOLLOWER and len(leaders) == 1:
         return message(
             "gets entries from {leader}, and holds state {new} instead of {old}",
             leader=leaders[0],
-            new=now.state_letter,
+            new=after.state_letter,
             old=before.state_letter,
         )
-    return message("holds state {state}", state=now.state_letter)
+    return message("holds state {state}", state=after.state_letter)
 
 
 def _describe_raft_event(scene: RunScene) -> Message | None:
-    term, peer, log = scene.after.term, scene.peer, scene.after.log
     match scene.kind:
-        case "start" if log:
-            last_term, entries = scenes.last_log_position(log)
+        case "start" if scene.after.log:
+            last_term, entries = scenes.last_log_position(scene.after.log)
             return message("starts with {entries} entries, the last in term {term}", entries=entries, term=last_term)
         case "ignored":
-            return message("ignores {other}'s vote request", other=peer)
-    return describe_election_event(scene.kind, term, peer)
+            return message("ignores {other}'s vote request", other=scene.peer)
+    return describe_election_event(scene.kind, scene.after.term, scene.peer)
 
 
 def describe_election_event(kind: str, term: int, peer: str) -> Message | None:

@@ -4,7 +4,7 @@ the swarm's data, identified by a letter.
 
 from collections.abc import Callable, Iterator
 from functools import partial
-from itertools import groupby, pairwise
+from itertools import groupby
 from typing import TypeVar
 
 from swarmdrill._internal.base.languages import translated
@@ -29,7 +29,6 @@ _RECOVERY_ROWS = {message("discovery whole"): message("discovery"), message("ser
 
 
 def time_to_x(at: float, timeline: ScenarioTimeline) -> float:
-    """Return the x position of a time, in pixels."""
     share = max(at - timeline.start_event.at, 0) / _duration(timeline)
     return round(LEFT_X + min(share, 1) * (RIGHT_X - LEFT_X), 1)
 
@@ -49,8 +48,9 @@ def as_svg(timeline: ScenarioTimeline, title: Message, language: str = "en") -> 
         canvas.add_machine_lane(name)
     canvas.add_recovery_rows()
     canvas.add_probe_row()
-    bottom, began, seconds = canvas.top, timeline.start_event.at, _duration(timeline)
+    chart_bottom = canvas.top
     canvas.add_legend()
+    began, seconds = timeline.start_event.at, _duration(timeline)
     captions = [
         message("{seconds:.0f} s, {what}", seconds=scene.at - began, what=caption)
         for scene, caption in caption_scenes(timeline, _CAPTIONED_KINDS)
@@ -58,10 +58,10 @@ def as_svg(timeline: ScenarioTimeline, title: Message, language: str = "en") -> 
     tick_seconds = range(0, int(seconds) + 1, timing_chart.tick_interval_seconds(seconds))
     return timing_chart.load_picture_template("lanes.svg", language).render(
         title=canvas.translate(title),
-        description=canvas.translate(message("{each:;}", each=[*captions, *canvas.states.values()])),
+        description=canvas.translate(message("{each:;}", each=[*captions, *canvas.state_captions.values()])),
         ticks=[(time_to_x(began + at, timeline), at) for at in tick_seconds],
         sheet=canvas,
-        bottom=bottom,
+        bottom=chart_bottom,
         width=timing_chart.WIDTH,
         height=canvas.top,
     )
@@ -71,16 +71,17 @@ class _Canvas:
     """Collects the picture's boxes, texts and marks. Each public method adds rows below the previous ones."""
 
     def __init__(self, timeline: ScenarioTimeline, language: str) -> None:
-        self._timeline, self._x_position = timeline, partial(time_to_x, timeline=timeline)
+        self._timeline = timeline
+        self._x_position = partial(time_to_x, timeline=timeline)
         self.translate = partial(translated, language=language)
-        self.states = {
+        self.state_captions = {
             letter: message("state {letter}: {objects}", letter=letter, objects=objects)
             for letter, objects in timeline.state_descriptions.items()
         }
-        self.top = 42
+        self.top = 42  # the y position of the next row; the first is below the title
         self.boxes: list[SvgBox] = []
-        self.texts: list[tuple[float, float, str]] = []
-        self.marks: list[tuple[float, float, str]] = []
+        self.texts: list[tuple[float, float, str]] = []  # x, y, text
+        self.marks: list[tuple[float, float, str]] = []  # x, y, scene kind
 
     def add_phase_row(self) -> None:
         """Add a row of the steps (timed phases) that are not nested in another step."""
@@ -89,10 +90,11 @@ class _Canvas:
             if not any(other.began < step.began and step.ended < other.ended for other in steps):
                 left, right = self._x_position(step.began), self._x_position(step.ended)
                 title = self.translate(step.what).strip()
-                short = f"{truncate_to_width(title, max(int((right - left) / timing_chart.CHARACTER_WIDTH) - 4, 6))}..."
-                # Only the numbered steps of a procedure have `who`. Their number is the shortest label.
+                box_columns = int((right - left) / timing_chart.CHARACTER_WIDTH)
+                short_title = f"{truncate_to_width(title, max(box_columns - 4, 6))}..."
+                # Only a procedure's numbered steps have `who` in their title's message. Their number is a label too.
                 number = str(step.what.args.get("number", "")) if "who" in step.what.args else ""
-                self._add_box(left, right, THIN_HEIGHT, "step", title, short, number)
+                self._add_box(left, right, THIN_HEIGHT, "step", title, short_title, number)
         if steps:
             self._end_row(message("steps"), THIN_HEIGHT)
 
@@ -130,7 +132,7 @@ class _Canvas:
             self._add_state_box(left, right, state)
         self.texts.append((10, self.top + ROW_HEIGHT + 3, name))
         self.top += ROW_HEIGHT + 1
-        for left, right, (role, term) in self._segments(lambda machines: _role(machines, name)):
+        for left, right, (role, term) in self._segments(lambda machines: _role_and_term(machines, name)):
             role_and_term = message("{role}, term {term}", role=role, term=term)
             labels = [role_and_term, message("term {term}", term=term), str(term)] if term else [as_message(role)]
             self._add_box(left, right, THIN_HEIGHT, role.name.lower(), *labels)
@@ -138,31 +140,33 @@ class _Canvas:
 
     def add_recovery_rows(self) -> None:
         """Add rows for the time until service discovery worked and until users were served, if those were timed."""
-        for what, name in _RECOVERY_ROWS.items():
+        for phase, row_label in _RECOVERY_ROWS.items():
             intervals = [
-                (each.cluster_spans[0].began, span.ended)
-                for each in self._timeline.timings
-                for span in each.cluster_spans
-                if span.what == what
+                (timing.cluster_spans[0].began, span.ended)
+                for timing in self._timeline.timings
+                for span in timing.cluster_spans
+                if span.what == phase
             ]
             for began, ended in intervals:
-                label = message("{what} after {seconds:.0f} s", what=what, seconds=ended - began)
+                label = message("{what} after {seconds:.0f} s", what=phase, seconds=ended - began)
                 self._add_box(self._x_position(began), self._x_position(ended), THIN_HEIGHT, "leaderless", label)
             if intervals:
-                self._end_row(name, THIN_HEIGHT)
+                self._end_row(row_label, THIN_HEIGHT)
 
     def add_probe_row(self) -> None:
         """Add a row of how many tasks answer probes, summed over all machines."""
 
-        def answers(machines: Machines) -> tuple[int, int] | None:
+        def count_answering_and_probed(machines: Machines) -> tuple[int, int] | None:
             probes = [each.sample.probes for each in machines.values() if each.sample]
             return (sum(answering for answering, _ in probes), sum(probed for _, probed in probes)) if probes else None
 
         if any(probed for _, probed in (sample.probes for sample in self._timeline.samples)):
-            for left, right, counts in self._segments(answers):
+            for left, right, counts in self._segments(count_answering_and_probed):
                 if counts:
                     answering, probed = counts
-                    style = "crashed" if answering < probed else "answers" if answering else "stopped"
+                    style = "answers" if answering else "stopped"
+                    if answering < probed:
+                        style = "crashed"  # borrowed from the role, for its colour
                     short_label = f"{answering}/{probed}" if probed else ""
                     self._add_box(left, right, THIN_HEIGHT, style, describe_probes(answering, probed), short_label)
             self._end_row(message("probes"), THIN_HEIGHT)
@@ -183,7 +187,7 @@ class _Canvas:
             self.texts.append((left + 23, self.top + 12, self.translate(meaning)))
             left += round(text_width(self.translate(meaning))) + 38
         self.top += THIN_HEIGHT + GAP
-        for letter, meaning in self.states.items():
+        for letter, meaning in self.state_captions.items():
             self._add_state_box(10, 28, letter)
             self.texts.append((33, self.top + 14, self.translate(meaning)))
             self.top += ROW_HEIGHT + 3
@@ -193,7 +197,8 @@ class _Canvas:
         """Yield (left, right, value) for each stretch in which `value` stays the same, in pixels."""
         grouped = groupby(self._timeline.scenes, lambda scene: value(scene.machines))
         starts = [(self._x_position(next(group).at), current) for current, group in grouped]
-        for (left, current), (right, _) in pairwise([*starts, (RIGHT_X + END_WIDTH, starts[-1][1])]):
+        ends = [left for left, _ in starts[1:]] + [RIGHT_X + END_WIDTH]
+        for (left, current), right in zip(starts, ends, strict=True):
             if right > left:
                 yield left, right, current
 
@@ -210,9 +215,10 @@ class _Canvas:
         self.top += height + GAP
 
 
-def _role(machines: Machines, name: str) -> tuple[EngineRole, int]:
-    """Return the role and term to draw. A candidate is drawn as leaderless, since it has its own mark."""
+def _role_and_term(machines: Machines, name: str) -> tuple[EngineRole, int]:
+    """Return the role and term (0: none) to draw. A candidate is drawn as leaderless, since it has its own mark."""
     machine = machines[name]
     if machine.role in (EngineRole.LEADER, EngineRole.FOLLOWER):
         return machine.role, machine.term
-    return EngineRole.LEADERLESS if machine.role is EngineRole.CANDIDATE else machine.role, 0
+    role = EngineRole.LEADERLESS if machine.role is EngineRole.CANDIDATE else machine.role
+    return role, 0

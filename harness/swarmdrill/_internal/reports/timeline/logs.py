@@ -1,7 +1,5 @@
 """Draw one scene (an event on one machine) as SVG: the managers' Raft logs with their indices and terms, and the
-messages between the managers.
-
-A manager's "state" is a letter that stands for the swarm objects in its log.
+messages between the managers. A manager's "state" is a letter that stands for the swarm objects in its log.
 """
 
 from collections.abc import Callable, Iterator
@@ -25,10 +23,11 @@ def render_scene_svg(timeline: ScenarioTimeline, scene: RunScene, caption: Messa
     """Render a scene. All scenes of a timeline share one size and scale, so that they can be shown in sequence."""
     translate = partial(translated, language=language)
     log_lengths = [(each.machine, each.after.log.last_index) for each in timeline.scenes if each.after.log]
-    scale = MAX_LOG_WIDTH / max([1, *(index for _, index in log_lengths)])
-    row_tops = {name: 32 + ROW_HEIGHT * at for at, name in enumerate(sorted({name for name, _ in log_lengths}))}
+    scale = MAX_LOG_WIDTH / max([1, *(length for _, length in log_lengths)])
+    managers = sorted({name for name, _ in log_lengths})
+    row_tops = {name: 32 + ROW_HEIGHT * row for row, name in enumerate(managers)}
     boxes: list[SvgBox] = []
-    texts: list[tuple[float, float, str]] = [(STATE_X - 2, 20, translate(message("state")))]
+    texts: list[tuple[float, float, str]] = [(STATE_X - 2, 20, translate(message("state")))]  # x, y, text
     texts.append((LOG_X, 20, translate(message("its own log"))))
     descriptions = []
     for name, top in row_tops.items():
@@ -48,7 +47,7 @@ def render_scene_svg(timeline: ScenarioTimeline, scene: RunScene, caption: Messa
     arrows = [
         (row_tops[sender] + 12, row_tops[receiver] + 12)
         for sender, receiver in _arrows(scene)
-        if sender != receiver and {sender, receiver} <= {*row_tops}
+        if sender != receiver and sender in row_tops and receiver in row_tops
     ]
     return load_picture_template("logs.svg", language).render(
         title=translate(caption),
@@ -67,7 +66,8 @@ def _term_boxes(log: SeenLog, top: int, scale: float, translate: Callable[[Messa
     """Yield a box for each term's entries. `scale` is in pixels per entry."""
     # `log.terms` has (first index, term) pairs. The index is 0 if only the engine's startup line is known.
     for (first, term), (next_first, _) in pairwise([*log.terms, (log.last_index + 1, 0)]):
-        last, offset = next_first - 1, max(first - 1, 0)
+        last = next_first - 1
+        offset = max(first - 1, 0)  # the number of entries before this term
         full_label = message("term {term}: {first} to {last}", term=term, first=first, last=last)
         labels = [full_label, message("term {term}", term=term)]
         if not first:

@@ -98,7 +98,6 @@ class RunScene:
 
     @property
     def after(self) -> MachineState:
-        """The state of `machine` after the event."""
         return self.machines[self.machine]
 
 
@@ -114,19 +113,18 @@ class ScenarioTimeline:
         self.start_event = LooksBegan(at=0, step=0, machines=())  # marks the start of sampling
         self.samples: list[Looked] = []
         self.steps: list[Span] = []
-        # passed, failed, broken or skipped; empty if unknown.
-        self.final_status = ""
+        self.final_status = ""  # passed, failed, broken or skipped; empty if unknown
         self.timings: list[Timed] = []
-        self._letters: dict[frozenset[tuple[str, str]], str] = {}
+        self._letters: dict[frozenset[tuple[str, str]], str] = {}  # by swarm state: (name, digest) of each object
         self._scenes: list[RunScene] | None = None
         for event in events:
             self.add_event(event)
 
     def add_event(self, event: Event) -> None:
-        """Add an event to the timeline. Events that it does not show are ignored."""
         match event:
             case LooksBegan():
-                self.start_event, self.steps = event, []
+                self.start_event = event
+                self.steps = []
             case StepFinished(phase=True):
                 self.steps.append(Span(event.title, event.at - event.duration, event.at))
             case ScenarioFinished():
@@ -163,14 +161,14 @@ class ScenarioTimeline:
         first_letter_by_names: dict[frozenset[str], str] = {}
         for objects, letter in self._letters.items():
             names = [name for name, _ in sorted(objects, key=lambda each: (occurrences[each], each))]
-            first, remaining = names[:MAX_NAMED_OBJECTS], len(names) - MAX_NAMED_OBJECTS
+            listed = names[:MAX_NAMED_OBJECTS]
             earliest = first_letter_by_names.setdefault(frozenset(names), letter)
             if earliest != letter:
                 text = message("same object names as {letter}, but changed or recreated", letter=earliest)
-            elif remaining > 0:
-                text = message("{names:,} and {more} more", names=first, more=remaining)
+            elif len(names) > MAX_NAMED_OBJECTS:
+                text = message("{names:,} and {more} more", names=listed, more=len(names) - MAX_NAMED_OBJECTS)
             else:
-                text = message("{names:,}", names=first) if names else message("an empty swarm")
+                text = message("{names:,}", names=listed) if names else message("an empty swarm")
             descriptions[letter] = text
         return descriptions
 
@@ -180,17 +178,18 @@ class ScenarioTimeline:
         machine_by_raft_id = {each.node: name for name, each in moments if each.node}
         events: list[tuple[str, Looked | EngineMoment]] = []
         for sample in self.samples:
-            events += [*((sample.machine, each) for each in sample.moments), (sample.machine, sample)]
+            events += [(sample.machine, moment) for moment in sample.moments]
+            events.append((sample.machine, sample))
         machines = dict.fromkeys(self.start_event.machines, MachineState())
         for name, event in sorted(events, key=lambda pair: pair[1].at):
             before = machines.get(name, MachineState())
             if isinstance(event, Looked):
-                now, kind, other = self._apply_sample(before, event), SAMPLE_KIND, ""
+                machines = {**machines, name: self._apply_sample(before, event)}
+                yield RunScene(event.at, SAMPLE_KIND, machine=name, peer="", before=before, machines=machines)
             else:
-                now, kind = _apply_engine_event(before, event), event.kind
-                other = machine_by_raft_id.get(event.other, event.other)
-            machines = {**machines, name: now}
-            yield RunScene(event.at, kind, name, other, before, machines)
+                machines = {**machines, name: _apply_engine_event(before, event)}
+                peer = machine_by_raft_id.get(event.other, event.other)
+                yield RunScene(event.at, event.kind, machine=name, peer=peer, before=before, machines=machines)
 
     def _apply_sample(self, before: MachineState, sample: Looked) -> MachineState:
         """Return the machine's state after a sample. Raft roles come only from engine events, not from samples."""
@@ -211,7 +210,6 @@ class ScenarioTimeline:
 
 
 def _apply_engine_event(before: MachineState, moment: EngineMoment) -> MachineState:
-    """Return the machine's state after an event in its engine's log."""
     role = _ROLE_AFTER_EVENT.get(moment.kind, before.engine_role)
     # In "elected" and "leader_changed", `other` is the new leader. "follower" names none, so it only ends a role.
     if moment.kind in ("elected", "leader_changed"):
@@ -220,13 +218,15 @@ def _apply_engine_event(before: MachineState, moment: EngineMoment) -> MachineSt
         role = EngineRole.LEADERLESS
     elif moment.kind == "killed" and before.engine_role in DOWN_ROLES:
         role = before.engine_role
-    now = replace(before, engine_role=role, term=moment.term if moment.kind in _KINDS_WITH_OWN_TERM else before.term)
+    term = moment.term if moment.kind in _KINDS_WITH_OWN_TERM else before.term
+    after = replace(before, engine_role=role, term=term)
     # The engine started with a log other than the sampled one, so its state is unknown until the next sample.
     if moment.log and (before.log is None or last_log_position(before.log) != last_log_position(moment.log)):
-        return replace(now, log=moment.log, state_letter="")
-    return now
+        return replace(after, log=moment.log, state_letter="")
+    return after
 
 
 def last_log_position(log: SeenLog) -> tuple[int, int]:
     """Return the term and index of the log's last entry. The greater pair belongs to the newer log."""
-    return log.terms[-1][1], log.last_index
+    _, last_term = log.terms[-1]
+    return last_term, log.last_index

@@ -41,7 +41,7 @@ _USER_DRILL_KINDS = {"procedure": RowKind.PROCEDURE, "backup": RowKind.PROCEDURE
 
 @dataclass(frozen=True)
 class GridColumn:
-    """A run, or all shards of one run, newest first."""
+    """A run, or all shards (parallel parts) of one run, newest first."""
 
     runs: tuple[IndexedRun, ...]
 
@@ -65,7 +65,7 @@ class GridCell:
     @property
     def outcome(self) -> str:
         """The worst outcome among the trials."""
-        return next(each for each in _WORST_FIRST if each in self.counts)
+        return next(outcome for outcome in _WORST_FIRST if outcome in self.counts)
 
     @property
     def share(self) -> str:
@@ -96,10 +96,7 @@ class GridRow:
 
 @dataclass(frozen=True)
 class RowChange:
-    """A row whose result in the newest run differs from that in `earlier_column`.
-
-    That column is the most recent earlier run with this row and the same lab setup.
-    """
+    """A row whose newest result differs from that in `earlier_column`, its previous run on the same lab setup."""
 
     row: GridRow
     before: GridCell
@@ -130,22 +127,23 @@ class Grid:
 
     @property
     def incomplete_warning(self) -> Message:
-        """A warning if the newest run lacks scenarios, otherwise an empty message."""
-        if self.columns and (missing := self.columns[0].missing_count):
+        missing = self.columns[0].missing_count if self.columns else 0
+        if missing:
             return message("The newest run is incomplete: it lacks {number} of its scenarios.", number=missing)
         return NO_MESSAGE
 
     @property
     def changes(self) -> list[RowChange]:
         """The rows whose result in the newest run differs from the previous comparable run."""
-        changes = (self._change(row) for row in self.rows)
+        changes = (self._find_change(row) for row in self.rows)
         return [change for change in changes if change is not None]
 
-    def _change(self, row: GridRow) -> RowChange | None:
-        if not self.columns or (after := row.cells[0]) is None:
+    def _find_change(self, row: GridRow) -> RowChange | None:
+        after = row.cells[0] if self.columns else None
+        if after is None:
             return None
-        newest, *others = self.columns
-        for column, before in zip(others, row.cells[1:], strict=True):
+        newest, *older = self.columns
+        for column, before in zip(older, row.cells[1:], strict=True):
             is_same_setup = column.first.lab_setup == newest.first.lab_setup
             if before is None or not is_same_setup or _may_be_incomplete(column, before, after):
                 continue
@@ -173,18 +171,18 @@ def build_history_grid(index: RunIndex, max_runs: int) -> Grid:
 
 def _group_shards(runs: Iterable[IndexedRun]) -> Iterator[GridColumn]:
     """Group the shards that share a plan (`partition`) and started close together. `runs` must be newest first."""
-    open_groups: dict[tuple[str, ...], list[IndexedRun]] = {}
+    last_group_by_plan: dict[tuple[str, ...], list[IndexedRun]] = {}
     groups: list[list[IndexedRun]] = []
     for run in runs:
-        key = (run.partition, run.commit, run.lab_setup)
-        others = open_groups.get(key, []) if run.partition else []
-        is_new_shard = run.shard_number not in {each.shard_number for each in others}
-        if others and is_new_shard and is_same_run(_start_time(others[0]) - _start_time(run)):
-            others.append(run)
-            continue
-        open_groups[key] = [run]
-        groups.append(open_groups[key])
-    return (GridColumn(tuple(each)) for each in groups)
+        plan = (run.partition, run.commit, run.lab_setup)
+        group = last_group_by_plan.get(plan, []) if run.partition else []
+        is_new_shard = run.shard_number not in {shard.shard_number for shard in group}
+        if group and is_new_shard and is_same_run(_start_time(group[0]) - _start_time(run)):
+            group.append(run)
+        else:
+            last_group_by_plan[plan] = [run]
+            groups.append(last_group_by_plan[plan])
+    return (GridColumn(tuple(group)) for group in groups)
 
 
 def _start_time(run: IndexedRun) -> datetime:

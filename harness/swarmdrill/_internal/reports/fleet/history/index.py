@@ -12,8 +12,7 @@ from pydantic import TypeAdapter, ValidationError
 from swarmdrill._internal.reports.results.precedence import verdict_on
 from swarmdrill._internal.reports.results.records import SCHEMA, RunRecord, StoredRun, read_run
 
-# An index with any other version is rebuilt.
-_SCHEMA_VERSION = 4
+_SCHEMA_VERSION = 4  # an index with any other version is rebuilt
 # `run` has the fields of `IndexedRun`, some under other names: made_of is the commit, machines the lab setup, part the
 # shard number, and drilled the scenario count. `stamp` changes with the file. `found` has the `IndexedResult`s.
 _TABLES = """
@@ -93,33 +92,32 @@ class RunIndex:
         self._database.close()
 
     def update(self, directories: Iterable[Path]) -> None:
-        """Index new and changed files, and drop runs that are no longer in `directories`.
-
-        Raises UsageProblem for a file that is not a stored run.
-        """
+        """Index new and changed files, and drop runs not in `directories`. Raises UsageProblem for an invalid file."""
         stats = {str(path): path.stat() for each in directories for path in each.glob("*.json")}
-        on_disk = {path: f"{stat.st_mtime_ns} {stat.st_size}" for path, stat in stats.items()}
-        indexed = dict(self._database.execute("SELECT path, stamp FROM run"))
+        disk_stamps = {path: f"{stat.st_mtime_ns} {stat.st_size}" for path, stat in stats.items()}
+        indexed_stamps = dict(self._database.execute("SELECT path, stamp FROM run"))
         with self._database:
-            unchanged = {path for path, stamp in on_disk.items() if indexed.get(path) == stamp}
-            for path in indexed.keys() - unchanged:
+            unchanged = {path for path, stamp in disk_stamps.items() if indexed_stamps.get(path) == stamp}
+            for path in indexed_stamps.keys() - unchanged:
                 self._database.execute("DELETE FROM run WHERE path = ?", (path,))
                 self._database.execute("DELETE FROM found WHERE path = ?", (path,))
-            for path, stamp in on_disk.items():
-                if indexed.get(path) != stamp:
-                    self._add(path, stamp, _read_summary(Path(path)))
+            for path, stamp in disk_stamps.items():
+                if path not in unchanged:
+                    self._add_run(path, stamp, _read_summary(Path(path)))
 
-    def _add(self, path: str, stamp: str, stored: _RunSummary | StoredRun) -> None:
+    def _add_run(self, path: str, stamp: str, stored: _RunSummary | StoredRun) -> None:
         run = stored.run
         procedures = sorted({record.procedure for record in stored.scenarios if record.procedure})
         lab_setup = " ".join((run.provider, run.engine, f"{run.managers}+{run.workers}", *procedures))
-        shard = (run.shard.partition, run.shard.number) if run.shard else ("", 0)
-        columns = (path, stamp, run.id, run.started, run.commit, lab_setup, run.engine, run.provider, *shard)
-        counts = (len(stored.scenarios), sum(map(len, run.shard.planned)) if run.shard else len(run.selected))
-        self._database.execute("INSERT INTO run VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", (*columns, *counts))
+        identity = (path, stamp, run.id, run.started, run.commit, lab_setup, run.engine, run.provider)
+        partition_and_number = (run.shard.partition, run.shard.number) if run.shard else ("", 0)
+        planned_count = sum(map(len, run.shard.planned)) if run.shard else len(run.selected)
+        row = (*identity, *partition_and_number, len(stored.scenarios), planned_count)
+        self._database.execute("INSERT INTO run VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", row)
 
     def _add_results(self, path: str) -> None:
-        rows = [(path, *row, times) for row, times in Counter(_result_rows(read_run(Path(path)))).items()]
+        row_counts = Counter(_result_rows(read_run(Path(path))))
+        rows = [(path, *row, count) for row, count in row_counts.items()]
         self._database.executemany("INSERT INTO found VALUES (?, ?, ?, ?, ?, ?, ?)", rows)
 
     def runs(self) -> list[IndexedRun]:

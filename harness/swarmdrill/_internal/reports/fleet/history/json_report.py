@@ -9,7 +9,7 @@ from pydantic import Field, TypeAdapter
 from pydantic.dataclasses import dataclass
 
 from swarmdrill._internal.base.serialization import IGNORE_UNKNOWN_FIELDS, Text, sanitize_json
-from swarmdrill._internal.reports.fleet.history.grid import Grid, GridCell, RowKind
+from swarmdrill._internal.reports.fleet.history.grid import Grid, GridCell, GridColumn, RowChange, RowKind
 
 SCHEMA = 1
 SCHEMA_FILE = Path(__file__).with_name("history.schema.json")
@@ -76,24 +76,26 @@ HISTORY_ADAPTER: TypeAdapter[HistoryDocument] = TypeAdapter(HistoryDocument)
 
 
 def as_json(grid: Grid) -> str:
-    runs = ((column.first, column.missing_count) for column in grid.columns)
     rows = (HistoryRow(_kind(row.kind), row.name, row.title, tuple(map(_counts, row.cells))) for row in grid.rows)
     document = HistoryDocument(
         stored=grid.stored_run_count,
-        runs=tuple(
-            HistoryRun(run.id, run.started, run.provider, run.engine, run.commit, missing) for run, missing in runs
-        ),
+        runs=tuple(map(_run, grid.columns)),
         rows=tuple(rows),
-        changes=tuple(
-            HistoryChange(
-                _kind(each.row.kind), each.row.name, each.before.counts, each.after.counts, each.earlier_column.first.id
-            )
-            for each in grid.changes
-        ),
+        changes=tuple(map(_change, grid.changes)),
         broken=tuple(BrokenReason(each.example, each.occurrences, each.scenarios) for each in grid.lab_failures),
     )
     content = {"schema": SCHEMA, **sanitize_json(HISTORY_ADAPTER.dump_python(document))}
     return json.dumps(content, indent=1, ensure_ascii=False) + "\n"
+
+
+def _run(column: GridColumn) -> HistoryRun:
+    run = column.first
+    return HistoryRun(run.id, run.started, run.provider, run.engine, run.commit, missing=column.missing_count)
+
+
+def _change(change: RowChange) -> HistoryChange:
+    since = change.earlier_column.first.id
+    return HistoryChange(_kind(change.row.kind), change.row.name, change.before.counts, change.after.counts, since)
 
 
 def _kind(kind: RowKind) -> str:

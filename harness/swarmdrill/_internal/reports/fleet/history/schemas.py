@@ -9,7 +9,6 @@ from swarmdrill._internal.reports.results.json_schema import build_schema, write
 
 
 def schemas() -> Mapping[Path, dict[str, Any]]:
-    """Return the JSON schema of `history.json`, keyed by the path of its file."""
     return {
         json_report.SCHEMA_FILE: build_schema(
             json_report.HISTORY_ADAPTER,
