@@ -158,6 +158,9 @@ class TestErrors:
     def test_foreign_error_is_shown_by_its_first_line(self, problem: Exception, line: str) -> None:
         assert summarize_error(problem).record() == {"key": "{text}", "args": {"text": line}}
 
+    def test_error_without_text_is_shown_by_its_type(self) -> None:
+        assert message("no login: {problem}", problem=TimeoutError()) == "no login: TimeoutError"
+
 
 class TestRedaction:
     def test_arguments_are_redacted(self) -> None:

@@ -116,10 +116,10 @@ def join_messages(messages: Iterable[Argument], *, if_empty: Message | None = No
 
 
 def message_from_error(error: BaseException) -> Message:
-    """Return an error's full text as a message, including its details."""
+    """Return an error's full text as a message, including its details. An error without text gives its type."""
     summary, details = getattr(error, "message", None), getattr(error, "details", "")
     if not isinstance(summary, Message):
-        return quoted(str(error))
+        return quoted(str(error) or type(error).__name__)
     return message("{message}\n{details}", message=summary, details=details) if details else summary
 
 
