@@ -46,8 +46,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "`up` boots the labs, `serve` accepts logins, `start` starts a challenge for everyone, `board` shows the "
         "scores, `down` ends the class"
     )
-    add("action", nargs="?", default="board", choices=ACTIONS, metavar="WHAT", help=action_help)
-    add("challenge", nargs="?", metavar="CHALLENGE", help=message("with `start`: the challenge's name or number"))
+    add("what", nargs="?", default="board", choices=ACTIONS, metavar="WHAT", help=action_help)
+    add("which", nargs="?", metavar="CHALLENGE", help=message("with `start`: the challenge's name or number"))
     notice_help = message("with `start`: how long to warn trainees before their shells end (default 15)")
     add("--notice", type=int, default=NOTICE_SECONDS, metavar="SECONDS", help=notice_help)
     add("--labs", type=int, metavar="N", help=message("with `up`: number of labs, one per trainee"))
@@ -65,14 +65,14 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     language = resolve_language(arguments.lang)
-    has_challenge_name = arguments.challenge is not None
-    if has_challenge_name != (arguments.action == "start"):
+    action, challenge_name = arguments.what, arguments.which
+    if (challenge_name is not None) != (action == "start"):
         raise UsageProblem(message("`class start` requires a challenge name; the other class commands take none"))
-    match arguments.action:
+    match action:
         case "up":
             return _boot_class(arguments, settings, language)
         case "start":
-            return _start_challenge(arguments.challenge, arguments.notice, language)
+            return _start_challenge(challenge_name, arguments.notice, language)
         case "serve":
             _serve(arguments.listen, arguments.port, language)
         case "board" if arguments.csv:
