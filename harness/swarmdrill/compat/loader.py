@@ -56,12 +56,17 @@ def _current_names_by_old_name() -> dict[str, list[str]]:
     return current_names
 
 
+def install_released_members() -> None:
+    """Add the old member and parameter names to the current classes. Calling this again does nothing."""
+    install_aliases(_PREFIX, moves()["members"], moves()["keywords"])
+
+
 def find_spec(name: str) -> ModuleSpec | None:
     """Return the spec of an old module, or None if there was no such module."""
     path = name.removeprefix(_PREFIX)
     if path not in moves()["modules"]:
         return None
-    install_aliases(_PREFIX, moves()["members"], moves()["keywords"])
+    install_released_members()
     is_package = any(each.startswith(f"{path}.") for each in moves()["modules"])
     return ModuleSpec(name, _ReleasedLoader(path), is_package=is_package)
 

@@ -120,3 +120,18 @@ def test_released_plugin_name_registers_the_plugin_once(tmp_path, plugin, option
     finished = run_python("-m", "pytest", *options, *plugin_options, "-Werror", "--fixtures", tmp_path)
     assert finished.returncode == 0, finished.stdout + finished.stderr
     assert finished.stdout.count("\ncluster -- ") == 1, finished.stdout  # the fixture `cluster` is listed once
+
+
+FIXTURE_ONLY_TEST = """
+def test_old_member_name(drill_settings):
+    from swarmdrill._internal.lab.workload.canaries import Canaries  # stands for an object that a fixture returns
+
+    assert Canaries.plant == Canaries.create
+"""
+
+
+def test_test_that_only_uses_fixtures_gets_the_released_members(tmp_path):
+    """The test imports no old module path, which is the other way to get the old names."""
+    (tmp_path / "test_fixture_only.py").write_text(FIXTURE_ONLY_TEST)
+    finished = run_python("-m", "pytest", "-q", f"--rootdir={tmp_path}", tmp_path)
+    assert "1 passed" in finished.stdout, finished.stdout + finished.stderr

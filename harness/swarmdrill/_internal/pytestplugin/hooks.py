@@ -41,6 +41,7 @@ pytest_plugins = (
     "swarmdrill._internal.pytestplugin.collecting.repeat",
     "swarmdrill._internal.pytestplugin.collecting.sharding",
     "swarmdrill._internal.pytestplugin.xdist.hooks",
+    "swarmdrill.compat.pytest_plugin",
 )
 
 
