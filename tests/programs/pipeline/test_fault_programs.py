@@ -24,19 +24,23 @@ watcher.run.__globals__["STEP_SHELL"] = re.compile(b"/bin/bash\\0" + re.escape(s
 watcher(json.loads(sys.argv[3])).run()
 """
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the programs need /proc and inotify")
+# A shell's exit status for a command that a signal ended is 128 plus the number of the signal.
+TERMINATED_STATUS, KILLED_STATUS = 143, 137
 
 
 class Machine:
     """A fake machine: a local directory of backups, in which a backup step runs while `watch-backup` watches."""
 
     def __init__(self, directory):
-        self.directory, self.backups, self.script = directory, directory / "backups", directory / "step.sh"
+        self.directory = directory
+        self.backups = directory / "backups"
+        self.script = directory / "step.sh"
         self.backups.mkdir()
         (self.backups / "old").write_text("a backup")
 
     @contextmanager
     def watching(self, keep="", **trigger):
-        """Watch the directory of backups, or only the file `keep` in it."""
+        """Watch the directory of backups, or only the file `keep` in it. `trigger` sets the signal and its moment."""
         destination = str(self.backups / keep)
         config = {"directories": [destination], "containers": {}, "data_root": "/nowhere", "trigger": trigger}
         config |= {"address": "127.0.0.1", "peers": ["127.0.0.1"], "port": 0}
@@ -49,8 +53,10 @@ class Machine:
                 self.watcher.kill()
 
     def next_event(self, kind):
+        """Return the next JSON event of this kind that the watcher prints. Fail after 20 s without any output."""
         while select.select([self.watcher.stdout], [], [], 20)[0]:
-            if (event := json.loads(self.watcher.stdout.readline()))["event"] == kind:
+            event = json.loads(self.watcher.stdout.readline())
+            if event["event"] == kind:
                 return event
         raise AssertionError(f"no event {kind}")
 
@@ -73,7 +79,8 @@ def machine(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("signal_number", "status", "is_trapped"), [(signal.SIGTERM, 143, True), (signal.SIGKILL, 137, False)]
+    ("signal_number", "status", "is_trapped"),
+    [(signal.SIGTERM, TERMINATED_STATUS, True), (signal.SIGKILL, KILLED_STATUS, False)],
 )
 def test_signal_follows_the_deletion_of_an_old_backup(machine, signal_number, status, is_trapped):
     with machine.watching(point="delete", signal=signal_number):
@@ -89,7 +96,8 @@ def test_exit_status_of_a_trap_that_hides_the_signal_is_recorded(machine):
 
 def test_signal_is_sent_at_the_second_file_written(machine):
     with machine.watching(point="write", ordinal=2, signal=signal.SIGKILL):
-        assert machine.run_step("echo 1 > lock; mv lock log; mkdir day; echo data > day/new; sleep 60; true") == 137
+        status = machine.run_step("echo 1 > lock; mv lock log; mkdir day; echo data > day/new; sleep 60; true")
+        assert status == KILLED_STATUS
         assert machine.next_event("triggered")["path"].endswith("/day/new")
 
 
@@ -98,14 +106,15 @@ def test_signal_is_sent_at_the_second_file_written(machine):
 )
 def test_keep_path_that_is_a_single_file_is_watched_and_its_neighbours_are_not(machine, write, is_complete):
     with machine.watching(keep="old", point="write", ordinal=1, signal=signal.SIGKILL):
-        assert machine.run_step(f"echo started > older; {write}; sleep 60; true") == 137
+        assert machine.run_step(f"echo started > older; {write}; sleep 60; true") == KILLED_STATUS
         event = machine.next_event("triggered")
     assert (event["path"], event["is_complete"]) == (str(machine.backups / "old"), is_complete)
 
 
 def test_directory_that_is_deleted_and_created_again_is_still_watched(machine):
     with machine.watching(point="write", ordinal=1, signal=signal.SIGKILL):
-        assert machine.run_step("cd ..; rm -r backups; mkdir backups; echo data > backups/new; sleep 60; true") == 137
+        status = machine.run_step("cd ..; rm -r backups; mkdir backups; echo data > backups/new; sleep 60; true")
+        assert status == KILLED_STATUS
 
 
 def test_replacing_a_backup_sends_no_signal_and_the_summary_names_the_largest_write(machine):
@@ -113,18 +122,22 @@ def test_replacing_a_backup_sends_no_signal_and_the_summary_names_the_largest_wr
         assert machine.run_step("echo 1 > lock; seq 999 > partial; mv partial old; rm lock; sleep 0.3") == 0
         machine.watcher.send_signal(signal.SIGUSR1)  # asks for the summary
         summary = machine.next_event("summary")
-    assert (summary["ordinal"], summary["size"]) == (2, (machine.backups / "old").stat().st_size)
+    assert summary["ordinal"] == 2  # `partial`, written after `lock`
+    assert summary["size"] == (machine.backups / "old").stat().st_size
 
 
-def backup_files(*arguments):
+def run_backup_files(*arguments):
     return subprocess.check_output([sys.executable, "-IS", str(PROGRAMS / "backup-files"), *arguments])
 
 
 def test_truncation_cuts_content_and_not_just_preallocated_zeros(tmp_path):
-    (file := tmp_path / "log.wal").write_bytes(b"entries!" + bytes(3 << 20))
+    """Half of the content remains, and the modification time is unchanged."""
+    file = tmp_path / "log.wal"
+    file.write_bytes(b"entries!" + bytes(3 * 1024 * 1024))
     modified = file.stat().st_mtime_ns
-    backup_files("truncate", file)
-    assert (file.read_bytes(), file.stat().st_mtime_ns) == (b"entr", modified)
+    run_backup_files("truncate", file)
+    assert file.read_bytes() == b"entr"
+    assert file.stat().st_mtime_ns == modified
 
 
 def test_listing_shows_a_change_that_keeps_size_and_time(tmp_path):
@@ -132,5 +145,6 @@ def test_listing_shows_a_change_that_keeps_size_and_time(tmp_path):
     for content in ("one", "two", "one"):
         (tmp_path / "a backup").write_text(content)
         os.utime(tmp_path / "a backup", (1, 1))
-        listings.append(backup_files("list", tmp_path, tmp_path / "missing"))
-    assert listings[0] == listings[2] != listings[1]
+        listings.append(run_backup_files("list", tmp_path, tmp_path / "missing"))
+    original, changed, changed_back = listings
+    assert original == changed_back != changed

@@ -21,7 +21,7 @@ from swarmdrill._internal.commands.certify.certificate import files
 from swarmdrill._internal.pipeline import signature
 from swarmdrill._internal.reports import owned_files
 
-# The real command, with only setup and the lab faked. The drill's verdict is $FINDS, which a job's `finds` sets.
+# The real command, with only setup and the lab faked. The fake runner passes the job's verdict in $FINDS.
 SWARMDRILL = f"""
 import os, runpy, sys
 runpy.run_path({str(STARTUP / "sitecustomize.py")!r})
@@ -47,11 +47,11 @@ def runner(tmp_path: Path) -> CiRunner:
     return runner
 
 
-def text(file: Path) -> str:
+def read_text(file: Path) -> str:
     return file.read_text(encoding="utf-8")
 
 
-def keys_left(runner: CiRunner) -> list[Path]:
+def files_with_private_key(runner: CiRunner) -> list[Path]:
     """Return the files in the repository and the temporary directory that contain a private key."""
     candidates = [
         path for place in ("a repository", "temp") for path in (runner.home / place).rglob("*") if path.is_file()
@@ -59,7 +59,7 @@ def keys_left(runner: CiRunner) -> list[Path]:
     return [path for path in candidates if b"PRIVATE KEY" in path.read_bytes()]
 
 
-def next_run(runner: CiRunner) -> Path:
+def keep_only_cached_certificates(runner: CiRunner) -> Path:
     """Delete the reports except the cached certificates, as between CI runs, and return their directory."""
     reports = runner.repository / "reports"
     (reports / files.HISTORY_DIRECTORY).rename(runner.home / "cache")
@@ -69,79 +69,93 @@ def next_run(runner: CiRunner) -> Path:
 
 
 @pytest.mark.parametrize("job", [github, gitlab])
-@pytest.mark.parametrize(("finds", "status"), [("restores", 0), ("does-not-restore", 1), ("unknown", 3)])
+@pytest.mark.parametrize(("verdict", "status"), [("restores", 0), ("does-not-restore", 1), ("unknown", 3)])
 def test_job_signs_with_the_secret_and_exits_with_the_drills_status(
-    runner: CiRunner, job: Job, finds: str, status: int
+    runner: CiRunner, job: Job, verdict: str, status: int
 ) -> None:
     options = "--publish-as-host --trials=1"
-    done = job(runner, finds, key=text(runner.home / "ops.key").strip(), options=options, package="dist/a b.whl")
-    assert done.status == status, done.log
+    run = job(runner, verdict, key=read_text(runner.home / "ops.key").strip(), options=options, package="dist/a b.whl")
+    assert run.status == status, run.log
     envelope = (runner.repository / "reports" / files.ENVELOPE).read_bytes()
-    found = signature.verify_envelope(envelope, signature.read_public_key(runner.home / "ops.key.pub")).certificate
-    assert (found["verdict"], "ports" in found["lab"]) == (finds, True)
-    assert text(runner.home / "package") == "dist/a b.whl\n"
-    assert keys_left(runner) == []
-    assert "PRIVATE KEY" not in done.log
+    public_key = signature.read_public_key(runner.home / "ops.key.pub")
+    certificate = signature.verify_envelope(envelope, public_key).certificate
+    assert certificate["verdict"] == verdict
+    assert "ports" in certificate["lab"]  # shows that --publish-as-host reached the drill
+    assert read_text(runner.home / "package") == "dist/a b.whl\n"  # the package that the job installed
+    assert files_with_private_key(runner) == []
+    assert "PRIVATE KEY" not in run.log
     if job is github:
-        assert done.outputs["verdict"] == finds
-        assert (REASON in done.summary) is (status == 1)
-        assert "No verdict" not in done.summary
+        assert run.outputs["verdict"] == verdict
+        assert (REASON in run.summary) is (status == 1)
+        assert "No verdict" not in run.summary
 
 
 def test_leftover_key_is_detected(runner: CiRunner) -> None:
     shutil.copy(runner.home / "ops.key", runner.repository)
-    assert keys_left(runner)
+    assert files_with_private_key(runner)
 
 
 @pytest.mark.parametrize("job", [github, gitlab])
 def test_job_warns_without_a_key_and_fails_if_a_disaster_is_dropped(runner: CiRunner, job: Job) -> None:
-    done = job(runner, "restores")
-    assert (done.status, "nobody can check" in done.log, keys_left(runner)) == (0, True, [])
-    next_run(runner)
-    write_drill(runner.repository, "stack-removed")
-    done = job(runner, "restores")
-    assert (done.status, "since its last passing certificate: swarm-left" in done.log) == (1, True)
-    assert job is gitlab or done.summary.startswith("## ✗ the drill covers less than before")
+    run = job(runner, "restores")
+    assert run.status == 0
+    assert "nobody can check" in run.log
+    assert files_with_private_key(runner) == []
+
+    keep_only_cached_certificates(runner)
+    write_drill(runner.repository, "stack-removed")  # the drill no longer has the disaster swarm-left
+    run = job(runner, "restores")
+    assert run.status == 1
+    assert "since its last passing certificate: swarm-left" in run.log
+    if job is github:
+        assert run.summary.startswith("## ✗ the drill covers less than before")
 
 
 @pytest.mark.parametrize("job", [github, gitlab])
 def test_job_fails_if_a_failed_certificate_is_removed_from_the_cache(runner: CiRunner, job: Job) -> None:
-    # A variable of the type File holds a path.
-    key = text(runner.home / "ops.key") if job is github else str(runner.home / "ops.key")
+    # GitHub passes the key itself. GitLab passes a path, because the key is in a CI variable of the type File.
+    key = read_text(runner.home / "ops.key") if job is github else str(runner.home / "ops.key")
     assert job(runner, "restores", key=key).status == 0
-    before = set(next_run(runner).iterdir())
+    before = set(keep_only_cached_certificates(runner).iterdir())
     assert job(runner, "does-not-restore", key=key).status == 1
-    bad = set(next_run(runner).iterdir()) - before
+    failed_run_files = set(keep_only_cached_certificates(runner).iterdir()) - before
     assert job(runner, "restores", key=key).status == 0
-    next_run(runner)
-    for path in bad:
+    keep_only_cached_certificates(runner)
+    for path in failed_run_files:
         path.unlink()
-    done = job(runner, "restores", key=key)
-    assert (done.status, "was removed or replaced" in done.log) == (1, True)
-    assert job is gitlab or done.summary.startswith("## ✗ The earlier certificates did not pass")
+    run = job(runner, "restores", key=key)
+    assert run.status == 1
+    assert "was removed or replaced" in run.log
+    if job is github:
+        assert run.summary.startswith("## ✗ The earlier certificates did not pass")
 
 
 def test_action_installs_itself_and_reports_a_missing_certificate(runner: CiRunner) -> None:
-    done = github(runner, "restores", drill="none.yaml")
-    assert (done.status, done.outputs["verdict"]) == (2, "unknown")
-    assert "## ? no verdict\n\n- " in done.summary
-    assert "none.yaml" in done.summary
+    run = github(runner, "restores", drill="none.yaml")
+    assert run.status == 2
+    assert run.outputs["verdict"] == "unknown"
+    assert "## ? no verdict\n\n- " in run.summary
+    assert "none.yaml" in run.summary
+    # Without a `package` input, the action packs its own directory and mounts it read-only into the container.
     with tarfile.open(runner.home / "tar") as package:
         assert "./examples/ci/in-debian" in package.getnames()
-    private = Path(text(runner.home / "package").strip()).parent
-    assert f"--env DRILLED_REPOSITORY --volume {private}:{private}:ro " in text(runner.home / "docker")
+    package_directory = Path(read_text(runner.home / "package").strip()).parent
+    docker_calls = read_text(runner.home / "docker")
+    assert f"--env DRILLED_REPOSITORY --volume {package_directory}:{package_directory}:ro " in docker_calls
 
 
 def test_template_delegates_cgroups_and_requires_a_package(runner: CiRunner) -> None:
     for name, content in (("type", ""), ("procs", "1\n"), ("controllers", "cpu pids\n")):
         (runner.home / "cgroup" / f"cgroup.{name}").write_text(content, encoding="ascii")
     assert "says which swarmdrill" in gitlab(runner, package="").log
-    assert text(runner.home / "cgroup" / "cgroup.subtree_control") == "+cpu +pids\n"
-    assert GITLAB_JOB["image"] in text(ROOT / "examples/ci/in-debian")
+    assert read_text(runner.home / "cgroup" / "cgroup.subtree_control") == "+cpu +pids\n"
+    assert GITLAB_JOB["image"] in read_text(ROOT / "examples/ci/in-debian")
 
 
 def test_certificates_are_always_cached_and_reports_always_uploaded(tmp_path: Path) -> None:
-    restore, _, save, upload = (inputs for _, inputs in CiRunner(tmp_path).github("1").used)
+    failed_run = CiRunner(tmp_path).github("1")  # the drill exits with status 1
+    # `used` lists the other actions that the action called, each as (name, inputs).
+    restore, _, save, upload = (inputs for _, inputs in failed_run.used)
     assert restore["path"] == save["path"] == f"reports/{files.HISTORY_DIRECTORY}"
     # The fake runner's run id is 7, and its attempt is 1.
     assert restore["key"] == save["key"] == f"{restore['restore-keys']}7-1"
@@ -154,7 +168,7 @@ def test_certificates_are_always_cached_and_reports_always_uploaded(tmp_path: Pa
 
 @pytest.mark.parametrize("name", ["certify", "upgrade"])
 def test_workflow_passes_only_inputs_that_the_action_declares(name: str) -> None:
-    job = yaml.safe_load(text(ROOT / f"examples/ci/github/{name}.yml"))["jobs"][name]
+    job = yaml.safe_load(read_text(ROOT / f"examples/ci/github/{name}.yml"))["jobs"][name]
     (step,) = (each for each in job["steps"] if each.get("uses") == "OWNER/swarmdrill@COMMIT")
     assert {"key"} <= set(step["with"]) <= set(ACTION["inputs"])
     assert int(ACTION["inputs"]["minutes"]["default"]) < job["timeout-minutes"]

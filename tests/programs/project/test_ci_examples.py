@@ -21,16 +21,21 @@ from swarmdrill._internal.lab.machines.build import releases
 CI = ROOT / "examples" / "ci"
 EXAMPLES = [str(path.relative_to(ROOT)) for path in sorted(CI.rglob("*.yml"))]
 # These examples run `certify` or `upgrade`; test_certify_examples.py executes them. The others run `swarmdrill drill`.
-CERTIFYING = ["examples/ci/github/certify.yml", "examples/ci/github/upgrade.yml", "examples/ci/gitlab/certify.yml"]
-DRILLING = [each for each in EXAMPLES if each not in CERTIFYING]
+CERTIFY_EXAMPLES = [
+    "examples/ci/github/certify.yml",
+    "examples/ci/github/upgrade.yml",
+    "examples/ci/gitlab/certify.yml",
+]
+DRILL_EXAMPLES = [each for each in EXAMPLES if each not in CERTIFY_EXAMPLES]
 JUNIT = "reports/junit/scenarios.xml"
+# The top-level keys of a GitLab pipeline that are not jobs.
 GITLAB_KEYWORDS = {"default", "variables"}
 # External actions and images, whose tags can be moved.
-EXTERNAL = re.compile(r"^\s*(?:- )?(?:uses: |image: |image=)(?!OWNER/swarmdrill@COMMIT$)(\S+)", re.M)
-PINNED = re.compile(r"@(?:sha256:[0-9a-f]{64}|[0-9a-f]{40})$")
+EXTERNAL_REFERENCE = re.compile(r"^\s*(?:- )?(?:uses: |image: |image=)(?!OWNER/swarmdrill@COMMIT$)(\S+)", re.M)
+DIGEST_SUFFIX = re.compile(r"@(?:sha256:[0-9a-f]{64}|[0-9a-f]{40})$")
 
 
-def tox(section: str) -> list[list[str]]:
+def tox_commands(section: str) -> list[list[str]]:
     """Return the commands of a tox environment, without substitutions applied."""
     parser = configparser.ConfigParser(interpolation=None)
     parser.read(ROOT / "tox.ini", encoding="utf-8")
@@ -38,31 +43,30 @@ def tox(section: str) -> list[list[str]]:
     return [shlex.split(line) for line in lines if line]
 
 
-VALIDATIONS = [command for command in tox("lint") if command[0] == "check-jsonschema"]
+SCHEMA_CHECKS = [command for command in tox_commands("lint") if command[0] == "check-jsonschema"]
 
 
 def lint_errors(directory: Path, example: str) -> str:
     """Run the lint command that validates `example` in `directory`; return its errors."""
-    (command,) = (each for each in VALIDATIONS if example in each)
+    (command,) = (each for each in SCHEMA_CHECKS if example in each)
     done = subprocess.run(
         [sys.executable, "-m", "check_jsonschema", *command[1:]], cwd=directory, capture_output=True, text=True
     )
     return done.stdout + done.stderr if done.returncode else ""
 
 
-def read(example: str) -> Any:
+def load_yaml(example: str) -> Any:
     return YAML(typ="safe", pure=True).load(ROOT / example)
 
 
-def jobs(content: Any) -> dict[str, Any]:
+def jobs_in(content: Any) -> dict[str, Any]:
     """Return the jobs of a GitHub workflow or GitLab pipeline, by name."""
-    found: dict[str, Any] = content.get("jobs") or {
-        name: value for name, value in content.items() if name not in GITLAB_KEYWORDS
-    }
-    return found
+    if content.get("jobs"):  # GitHub
+        return dict(content["jobs"])
+    return {name: value for name, value in content.items() if name not in GITLAB_KEYWORDS}
 
 
-def snippets(content: Any) -> Iterator[str]:
+def shell_snippets(content: Any) -> Iterator[str]:
     """Yield every shell snippet in a workflow or pipeline."""
     if isinstance(content, dict):
         for key, value in content.items():
@@ -71,10 +75,10 @@ def snippets(content: Any) -> Iterator[str]:
             elif key == "run" and isinstance(value, str):
                 yield value
             else:
-                yield from snippets(value)
+                yield from shell_snippets(value)
     elif isinstance(content, list):
         for value in content:
-            yield from snippets(value)
+            yield from shell_snippets(value)
 
 
 def shell_problem(snippet: str) -> str:
@@ -84,26 +88,32 @@ def shell_problem(snippet: str) -> str:
     return subprocess.run(["bash", "-n"], input=snippet, capture_output=True, text=True).stderr
 
 
-def versions(content: Any) -> set[str]:
+def engine_versions(content: Any) -> set[str]:
     """Return every engine version that an example names."""
-    if isinstance(content, dict):
-        named = [value for key, value in content.items() if key in ("SWARMDRILL_ENGINE", "engine")]
-        flat = {each for value in named for each in (value if isinstance(value, list) else [value])}
-        return {each for each in flat if "${{" not in each}.union(*map(versions, content.values()))
-    return set().union(*map(versions, content)) if isinstance(content, list) else set()
+    versions: set[str] = set()
+    if isinstance(content, list):
+        for item in content:
+            versions |= engine_versions(item)
+    elif isinstance(content, dict):
+        for key, value in content.items():
+            if key in ("SWARMDRILL_ENGINE", "engine"):
+                values = value if isinstance(value, list) else [value]
+                versions |= {each for each in values if "${{" not in each}  # skip references to a matrix
+            versions |= engine_versions(value)
+    return versions
 
 
 def test_lint_validates_every_example() -> None:
     assert len(EXAMPLES) >= 4
-    validated = {path for command in VALIDATIONS for path in command if path.endswith(".yml")}
+    validated = {path for command in SCHEMA_CHECKS for path in command if path.endswith(".yml")}
     assert {path for path in validated if not path.startswith(".github/")} == {*EXAMPLES, "action.yml"}
 
 
 @pytest.mark.parametrize("example", EXAMPLES)
 def test_lint_rejects_an_unknown_key_in_a_job(example: str, tmp_path: Path) -> None:
     shutil.copytree(CI, tmp_path / "examples" / "ci")
-    content = read(example)
-    job = next(iter(jobs(content).values()))
+    content = load_yaml(example)
+    job = next(iter(jobs_in(content).values()))
     job["colour"] = "red"
     YAML().dump(content, tmp_path / example)
     assert "colour" in lint_errors(tmp_path, example)
@@ -112,62 +122,65 @@ def test_lint_rejects_an_unknown_key_in_a_job(example: str, tmp_path: Path) -> N
 @pytest.mark.parametrize("example", EXAMPLES)
 def test_no_job_is_hidden_from_the_schema(example: str) -> None:
     """GitLab's schema accepts anything in a job whose name starts with a dot."""
-    assert [name for name in jobs(read(example)) if name.startswith(".")] == []
+    assert [name for name in jobs_in(load_yaml(example)) if name.startswith(".")] == []
 
 
-@pytest.mark.parametrize("example", [*DRILLING, "examples/ci/gitlab/certify.yml", "action.yml"])
+@pytest.mark.parametrize("example", [*DRILL_EXAMPLES, "examples/ci/gitlab/certify.yml", "action.yml"])
 def test_shell_snippets_are_valid(example: str) -> None:
-    found = list(snippets(read(example)))
-    assert any(re.search(r'swarmdrill (drill|"\$_command")|/run-action"', each) for each in found)
-    assert [problem for each in found if (problem := shell_problem(each))] == []
+    snippets = list(shell_snippets(load_yaml(example)))
+    assert any(re.search(r'swarmdrill (drill|"\$_command")|/run-action"', each) for each in snippets)
+    assert [shell_problem(each) for each in snippets] == [""] * len(snippets)
 
 
 @pytest.mark.parametrize(
-    "planted",
+    "bad_example",
     [{"run": "if true"}, {"script": ["echo 'open"]}, {"run": "swarmdrill drill -k ${{ inputs.which }}"}],
 )
-def test_invalid_or_injectable_shell_is_detected(planted: dict[str, Any]) -> None:
-    assert [shell_problem(each) != "" for each in snippets({"jobs": [planted]})] == [True]
+def test_invalid_or_injectable_shell_is_detected(bad_example: dict[str, Any]) -> None:
+    (snippet,) = shell_snippets({"jobs": [bad_example]})
+    assert shell_problem(snippet)
 
 
 @pytest.mark.parametrize("file", ["examples/ci/in-debian", ".github/workflows/check.yml", "action.yml", *EXAMPLES])
 def test_actions_and_images_are_pinned_by_digest(file: str) -> None:
-    references = EXTERNAL.findall((ROOT / file).read_text(encoding="utf-8"))
+    references = EXTERNAL_REFERENCE.findall((ROOT / file).read_text(encoding="utf-8"))
     assert references
-    assert [each for each in references if not PINNED.search(each)] == []
+    assert [each for each in references if not DIGEST_SUFFIX.search(each)] == []
 
 
 @pytest.mark.parametrize(
-    "planted",
+    "bad_example",
     ["      - uses: actions/checkout@v4", "  image: debian:trixie", "image=debian@sha256:35b8", "uses: a/b@main"],
 )
-def test_unpinned_action_or_image_is_detected(planted: str) -> None:
-    assert [each for each in EXTERNAL.findall(planted) if not PINNED.search(each)]
+def test_unpinned_action_or_image_is_detected(bad_example: str) -> None:
+    assert [each for each in EXTERNAL_REFERENCE.findall(bad_example) if not DIGEST_SUFFIX.search(each)]
 
 
-@pytest.mark.parametrize("example", [*DRILLING, "examples/ci/github/certify.yml"])
+@pytest.mark.parametrize("example", [*DRILL_EXAMPLES, "examples/ci/github/certify.yml"])
 def test_examples_use_supported_engine_versions(example: str) -> None:
-    named = versions(read(example))
+    named = engine_versions(load_yaml(example))
     assert named
     assert named <= set(releases.builtin_releases())
 
 
 def test_examples_for_several_versions_use_a_version_matrix() -> None:
-    content = [read(example) for example in EXAMPLES]
+    content = [load_yaml(example) for example in EXAMPLES]
     # The number of engine versions that each example names: two of them have a matrix of three.
-    assert sorted(len(versions(each)) for each in content) == [0, 0, 1, 1, 1, 1, 3, 3]
+    assert sorted(len(engine_versions(each)) for each in content) == [0, 0, 1, 1, 1, 1, 3, 3]
 
 
-@pytest.mark.parametrize("example", DRILLING)
+@pytest.mark.parametrize("example", DRILL_EXAMPLES)
 def test_examples_use_the_real_report_and_box_paths(example: str) -> None:
     text = (ROOT / example).read_text(encoding="utf-8")
-    assert any(f"--junitxml={JUNIT}" in command for command in tox("scenarios"))
+    assert any(f"--junitxml={JUNIT}" in command for command in tox_commands("scenarios"))
     assert " reports/" in text
-    paths = {path.rstrip("/") for path in re.findall(r" (\.swarmdrill/\S+)", text)}
-    assert paths == ({str(locations.boxes_directory().relative_to(ROOT))} if "PROVIDER: libvirt" in text else set())
+    # Only the examples for libvirt name a path in .swarmdrill: the directory of the Vagrant boxes.
+    state_paths = {path.rstrip("/") for path in re.findall(r" (\.swarmdrill/\S+)", text)}
+    boxes = str(locations.boxes_directory().relative_to(ROOT))
+    assert state_paths == ({boxes} if "PROVIDER: libvirt" in text else set())
 
 
-@pytest.mark.parametrize("example", DRILLING)
+@pytest.mark.parametrize("example", DRILL_EXAMPLES)
 def test_examples_use_known_settings_and_need_no_checkout(example: str) -> None:
     text = (ROOT / example).read_text(encoding="utf-8")
     assert set(re.findall(r"\bSWARMDRILL_[A-Z_]+", text)) <= {option.environment_variable for option in OPTIONS}
@@ -177,14 +190,14 @@ def test_examples_use_known_settings_and_need_no_checkout(example: str) -> None:
 
 
 def test_projects_own_workflow_sets_the_package_and_installs_make() -> None:
-    (check,) = [step for step in read(".github/workflows/check.yml")["jobs"]["check"]["steps"] if "run" in step]
+    (check,) = [step for step in load_yaml(".github/workflows/check.yml")["jobs"]["check"]["steps"] if "run" in step]
     assert check["env"]["PACKAGE"] == ".", "prepare-debian refuses to go on without it"
     assert "install --quiet --yes --no-install-recommends make && .ci/run" in check["run"]
 
 
-@pytest.mark.parametrize("example", [each for each in DRILLING if "github" in each])
+@pytest.mark.parametrize("example", [each for each in DRILL_EXAMPLES if "github" in each])
 def test_github_examples_always_upload_reports(example: str) -> None:
-    for job in jobs(read(example)).values():
+    for job in jobs_in(load_yaml(example)).values():
         drill, upload = job["steps"][-2:]
         assert (upload["uses"].split("@")[0], upload["if"]) == ("actions/upload-artifact", "always()")
         assert drill["timeout-minutes"] < job["timeout-minutes"]
@@ -192,13 +205,14 @@ def test_github_examples_always_upload_reports(example: str) -> None:
 
 def test_gitlab_example_always_uploads_reports() -> None:
     """GitLab does not merge a job's own artifacts with the default (gitlab-org/gitlab#440672)."""
-    pipeline = read("examples/ci/gitlab/.gitlab-ci.yml")
+    pipeline = load_yaml("examples/ci/gitlab/.gitlab-ci.yml")
     default_artifacts = pipeline["default"]["artifacts"]
     assert default_artifacts["reports"]["junit"] == JUNIT
-    for name, job in jobs(pipeline).items():
+    for name, job in jobs_in(pipeline).items():
         artifacts = job.get("artifacts", default_artifacts)
         assert (artifacts.get("when"), artifacts.get("paths")) == ("always", ["reports/"]), name
-        assert "timeout" in pipeline.get(job.get("extends"), job), "that of `default` is ignored (gitlab#213634)"
+        base_job = pipeline.get(job.get("extends"), job)  # the job that it extends, or else the job itself
+        assert "timeout" in base_job, "GitLab ignores a timeout under `default` (gitlab#213634)"
 
 
 @pytest.mark.nightly

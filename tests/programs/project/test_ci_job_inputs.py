@@ -9,6 +9,7 @@ import pytest
 from fakes.ci_runner import CiRunner, pull_request
 from fakes.programs import script
 
+# The CI job's environment. Every secret value starts with "hunter", so that a leak is easy to find.
 JOB_VARIABLES = {
     "TAG": 'v1 "$(touch x)"',
     "name": "lower",
@@ -19,9 +20,10 @@ JOB_VARIABLES = {
     "SWARMDRILL_UNLOCK_KEY": "hunter6",
 }
 # The output of the step `list-variables`: each variable that the drill uses, after its kind.
-USED = "password LOGIN\n" + "".join(
+USED_VARIABLES = "password LOGIN\n" + "".join(
     f"stack {name}\n" for name in ("TAG", "name", "DB_PASSWORD", "ACTIONS_RUNTIME_TOKEN", "INPUT_KEY", "UNSET")
 )
+NO_VERDICT_STATUS = 3
 MERGE_REQUEST = {"CI_MERGE_REQUEST_PROJECT_ID": "1", "CI_MERGE_REQUEST_SOURCE_PROJECT_ID": "1"}
 FORKED_MERGE_REQUEST = MERGE_REQUEST | {"CI_MERGE_REQUEST_SOURCE_PROJECT_ID": "2"}
 GITLAB_LOGIN = {"CI_REGISTRY": "private", "CI_REGISTRY_USER": "me", "CI_REGISTRY_PASSWORD": "a-password"}
@@ -34,7 +36,7 @@ def runner(tmp_path):
     `images` are those that the job's engine already has. Pulling private/* needs a login.
     """
     runner = CiRunner(tmp_path)
-    runner.write("list-variables", USED)
+    runner.write("list-variables", USED_VARIABLES)
     runner.write("prepare", "built:1\nprivate/db:1\npublic@sha256:ab\n")
     runner.write("images", "built:1\nunused:1\n")
     runner.write(".docker/config.json", "a-password")
@@ -42,28 +44,37 @@ def runner(tmp_path):
     return runner
 
 
-def job_variables(runner):
+def variables_passed_to_drill(runner):
+    """Return those of `JOB_VARIABLES` that reached the drill."""
     return {name: value for name, value in runner.drill_environment().items() if name in JOB_VARIABLES}
 
 
 def cache_steps(run):
-    return [(name.rpartition("/")[2], each["key"]) for name, each in run.used if name.startswith("actions/cache")]
+    """Return ("restore" or "save", cache key) for each call of GitHub's cache action."""
+    return [(name.rpartition("/")[2], inputs["key"]) for name, inputs in run.used if name.startswith("actions/cache")]
+
+
+def signed_with_real_key(runner):
+    """Return whether the drill used the operator's key, `ops.key`, rather than a throwaway one."""
+    return runner.read("used.key").strip() == runner.read("ops.key").strip()
 
 
 def test_action_passes_the_variables_and_images_that_the_drill_uses(runner):
     run = runner.github(env=JOB_VARIABLES | {"EXTRA": "1"}, key=runner.read("ops.key"), variables="EXTRA")
     assert run.status == 0, run.log
-    assert job_variables(runner) == {
+    assert variables_passed_to_drill(runner) == {
         name: JOB_VARIABLES[name] for name in ("TAG", "name", "DB_PASSWORD", "LOGIN", "SWARMDRILL_UNLOCK_KEY")
     }
     environment = runner.drill_environment()
-    assert (environment["EXTRA"], "INPUT_KEY" in environment) == ("1", False)
+    assert environment["EXTRA"] == "1"
+    assert "INPUT_KEY" not in environment
     assert environment["SWARMDRILL_JOB_IMAGES"] == "built:1 private/db:1 public@sha256:ab"
     assert "pull --quiet -- built:1" not in runner.read("docker")
     assert "tag-pinned-image public@sha256:ab" in runner.read("steps")
     assert "built:1 sha256:1234 (from the job)" in run.summary
     assert "hunter" not in runner.read("docker") + run.log + run.summary
-    assert runner.read("used.key").strip() == runner.read("ops.key").strip()
+    assert signed_with_real_key(runner)
+    # One cache has the certificates (run 7, attempt 1), and the other the lab's nodes (key from `save-cache`).
     assert cache_steps(run) == [
         ("restore", "swarmdrill-certificate--run-7-1"),
         ("restore", "swarmdrill-certificate--nodes-X64-newest"),
@@ -76,28 +87,37 @@ def test_action_passes_the_variables_and_images_that_the_drill_uses(runner):
 def test_pull_request_gets_logins_but_neither_the_key_nor_earlier_certificates(runner, context):
     run = runner.github(context=context, env=JOB_VARIABLES, key=runner.read("ops.key"))
     assert run.status == 0, run.log
-    assert runner.read("used.key").strip() != runner.read("ops.key").strip()
+    assert not signed_with_real_key(runner)
     assert "certificates" not in runner.read("commands")
     assert [key for _, key in cache_steps(run) if "--run-" in key] == []
     assert "private/db:1" in runner.drill_environment()["SWARMDRILL_JOB_IMAGES"]
-    assert "LOGIN" in job_variables(runner)
+    assert "LOGIN" in variables_passed_to_drill(runner)
 
 
 @pytest.mark.parametrize(
     ("context", "saves_cache"),
     [
-        (pull_request("stranger/app"), True),
-        (pull_request(None), True),
-        (pull_request("stranger/app", "pull_request_target"), False),
-        ({"event_name": "issue_comment", "event": {"issue": {"pull_request": {"url": "u"}}}}, False),
-        ({"event_name": "workflow_run", "event": {"workflow_run": {"event": "pull_request"}}}, False),
+        pytest.param(pull_request("stranger/app"), True, id="pull request from a fork"),
+        pytest.param(pull_request(None), True, id="deleted fork"),
+        pytest.param(pull_request("stranger/app", "pull_request_target"), False, id="pull_request_target"),
+        pytest.param(
+            {"event_name": "issue_comment", "event": {"issue": {"pull_request": {"url": "u"}}}},
+            False,
+            id="comment on a pull request",
+        ),
+        pytest.param(
+            {"event_name": "workflow_run", "event": {"workflow_run": {"event": "pull_request"}}},
+            False,
+            id="workflow after a pull request",
+        ),
     ],
 )
 def test_fork_gets_no_credentials_and_cannot_write_to_a_shared_cache(runner, context, saves_cache):
+    """Only a plain `pull_request` event may save, because GitHub gives it a cache of its own."""
     run = runner.github(context=context, env=JOB_VARIABLES, key=runner.read("ops.key"))
-    assert job_variables(runner).keys() == {"TAG", "name"}
+    assert variables_passed_to_drill(runner).keys() == {"TAG", "name"}
     assert runner.drill_environment()["SWARMDRILL_JOB_IMAGES"] == "built:1 public@sha256:ab"
-    assert runner.read("used.key").strip() != runner.read("ops.key").strip()
+    assert not signed_with_real_key(runner)
     assert "private/db:1 (the job cannot pull it)" in run.summary
     assert ("save" in dict(cache_steps(run))) is saves_cache
 
@@ -117,10 +137,10 @@ def test_template_takes_images_from_artifacts_and_from_the_projects_registry(run
 def test_merge_request_gets_a_throwaway_key_and_a_fork_no_credentials(runner, variables, is_fork):
     run = runner.gitlab(key=runner.read("ops.key"), DB_PASSWORD="x", TAG="1", **GITLAB_LOGIN, **variables)
     assert run.status == 0, run.log
-    assert runner.read("used.key").strip() != runner.read("ops.key").strip()
+    assert not signed_with_real_key(runner)
     assert "certificates" not in runner.read("commands")
     assert ("private/db:1" not in runner.drill_environment()["SWARMDRILL_JOB_IMAGES"]) is is_fork
-    assert job_variables(runner).keys() == ({"TAG"} if is_fork else {"TAG", "DB_PASSWORD"})
+    assert variables_passed_to_drill(runner).keys() == ({"TAG"} if is_fork else {"TAG", "DB_PASSWORD"})
 
 
 @pytest.mark.parametrize(
@@ -135,33 +155,41 @@ def test_merge_request_gets_a_throwaway_key_and_a_fork_no_credentials(runner, va
 )
 def test_jobs_run_upgrade_and_verify(runner, command, options, expected, is_signed):
     run = runner.github("1", command=command, options=options)
-    assert (run.status, run.outputs["verdict"]) == (1, "failed")
+    assert run.status == 1
+    assert run.outputs["verdict"] == "failed"
     assert runner.gitlab("1", options=options, DRILL_COMMAND=command).status == 1
-    lines = [line for line in runner.read("commands").splitlines() if line != "setup"]
-    assert [(line.endswith(f" {expected}"), "--key=" in line) for line in lines] == [(True, is_signed)] * 2
+    github_call, gitlab_call = (line for line in runner.read("commands").splitlines() if line != "setup")
+    for call in (github_call, gitlab_call):
+        assert call.endswith(f" {expected}")
+        assert ("--key=" in call) is is_signed
 
 
-@pytest.mark.parametrize("inputs", [{"command": "clean"}, {"minutes": "soon"}])
-def test_action_rejects_bad_inputs_before_it_starts_a_container(runner, inputs):
-    run = runner.github(**inputs)
-    assert (run.status, runner.read("docker")) == (2, "")
-    assert run.summary.startswith(f"## ? No verdict\n\nThe input `{next(iter(inputs))}` must be")
+@pytest.mark.parametrize(("name", "bad_value"), [("command", "clean"), ("minutes", "soon")])
+def test_action_rejects_bad_inputs_before_it_starts_a_container(runner, name, bad_value):
+    run = runner.github(**{name: bad_value})
+    assert run.status == 2
+    assert runner.read("docker") == ""
+    assert run.summary.startswith(f"## ? No verdict\n\nThe input `{name}` must be")
 
 
 def test_failed_setup_is_no_verdict_on_the_backup(runner):
     script(runner.home / "bin" / "swarmdrill", "exit 1")
     run = runner.github()
-    assert (run.status, run.outputs, runner.gitlab().status) == (3, {"verdict": "unknown", "junit": ""}, 3)
+    assert run.status == NO_VERDICT_STATUS
+    assert run.outputs == {"verdict": "unknown", "junit": ""}
+    assert runner.gitlab().status == NO_VERDICT_STATUS
     assert "rm --force --volumes the-container" in runner.read("docker")
 
 
 def test_timeout_is_no_verdict_on_the_backup(runner):
     run = runner.github("124")  # the exit status of `timeout`
-    assert (run.status, "did not end within 50 minutes" in run.summary) == (3, True)
+    assert run.status == NO_VERDICT_STATUS
+    assert "did not end within 50 minutes" in run.summary
 
 
 def test_action_still_runs_an_older_package(runner):
-    script(runner.home / "bin" / "python", "exit 1")
+    script(runner.home / "bin" / "python", "exit 1")  # an older package lacks the module `cli.ci_job`
     run = runner.github(package="old.whl", env=JOB_VARIABLES, variables="TAG")
-    assert (run.status, "too old" in run.log) == (0, True)
+    assert run.status == 0
+    assert "too old" in run.log
     assert runner.drill_environment()["TAG"] == JOB_VARIABLES["TAG"]

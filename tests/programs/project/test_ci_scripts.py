@@ -24,12 +24,13 @@ def checkout(tmp_path: Path) -> Path:
         program = tmp_path / "bin" / name
         program.write_text(f'#!/bin/sh\necho "{name} $*"\nexit "${{DOCKER_STATUS:-0}}"\n', encoding="utf-8")
         program.chmod(0o755)
+    # prepare-debian runs pip and swarmdrill from a virtual environment at $PLACE, so the fakes must be there too.
     (tmp_path / "place").mkdir()
     (tmp_path / "place" / "bin").symlink_to(tmp_path / "bin")
     return root
 
 
-def call(checkout: Path, script: str, *command: str, **variables: str) -> tuple[int, list[str]]:
+def run_script(checkout: Path, script: str, *command: str, **variables: str) -> tuple[int, list[str]]:
     """Run a script with a fake cgroup directory. Return its exit status and output lines."""
     inherited = {
         key: value for key, value in os.environ.items() if not key.startswith(("GITHUB_", "OWNER", "SWARMDRILL_"))
@@ -54,7 +55,7 @@ def call(checkout: Path, script: str, *command: str, **variables: str) -> tuple[
 
 
 def test_in_debian_runs_the_command_in_a_privileged_container(checkout: Path) -> None:
-    status, output = call(checkout, "in-debian", "swarmdrill", "drill", "-n", "auto", SWARMDRILL_ENGINE="28.5.2")
+    status, output = run_script(checkout, "in-debian", "swarmdrill", "drill", "-n", "auto", SWARMDRILL_ENGINE="28.5.2")
     assert status == 0
     assert output[0].startswith("docker run --rm --init")
     assert f"--privileged --volume /var/lib/docker --volume {checkout}:{checkout} --workdir {checkout}" in output[0]
@@ -62,16 +63,20 @@ def test_in_debian_runs_the_command_in_a_privileged_container(checkout: Path) ->
     assert "--env SWARMDRILL_ENGINE " in output[0]
     assert "--env PACKAGE " in output[0]
     assert "GITHUB_STEP_SUMMARY" not in output[0]
-    _, output = call(checkout, "in-debian", "true", GITHUB_STEP_SUMMARY="/some/summary")
+
+
+def test_in_debian_mounts_githubs_summary_file(checkout: Path) -> None:
+    _, output = run_script(checkout, "in-debian", "true", GITHUB_STEP_SUMMARY="/some/summary")
     assert "--env GITHUB_STEP_SUMMARY --volume /some/summary:/some/summary" in output[0]
 
 
 def test_in_debian_returns_the_commands_exit_status(checkout: Path) -> None:
-    assert call(checkout, "in-debian", "swarmdrill", "drill", DOCKER_STATUS="2")[0] == 2
+    status, _ = run_script(checkout, "in-debian", "swarmdrill", "drill", DOCKER_STATUS="2")
+    assert status == 2
 
 
 def test_prepare_debian_installs_prerequisites_and_restores_file_ownership(checkout: Path) -> None:
-    status, output = call(checkout, "prepare-debian", "sh", "-c", "pwd; exit 3", OWNER="1000:1000")
+    status, output = run_script(checkout, "prepare-debian", "sh", "-c", "pwd; exit 3", OWNER="1000:1000")
     assert status == 3
     assert output[0] == "apt-get update --quiet"
     assert output[1].endswith("--no-install-recommends ca-certificates git python3 python3-venv")
@@ -81,31 +86,39 @@ def test_prepare_debian_installs_prerequisites_and_restores_file_ownership(check
         "swarmdrill setup",
     ]
     assert output[5:] == [str(checkout), "chown --recursive --no-dereference 1000:1000 ."]
-    assert call(checkout, "prepare-debian", "true")[1][5:] == []
+
+
+def test_prepare_debian_changes_no_ownership_without_an_owner(checkout: Path) -> None:
+    _, output = run_script(checkout, "prepare-debian", "true")
+    assert output[5:] == []  # nothing follows the five installation commands
 
 
 def test_a_lock_file_next_to_the_script_pins_the_dependencies(checkout: Path) -> None:
     lock = "# made by uv\na==1 \\\n    --hash=sha256:00 \\\n    --hash=sha256:11\nb==2 ; os_name != 'nt' \\\n"
     (checkout / "ci/swarmdrill/requirements.lock").write_text(lock)
     (checkout.parent / "bin/pip").write_text('#!/bin/sh\ncat "$PIP_CONSTRAINT"\n')
-    _, output = call(checkout, "prepare-debian", "true")
+    _, output = run_script(checkout, "prepare-debian", "true")
+    # After the first three installation commands, the fake pip prints its constraints: the lock without hashes.
     assert [line.strip() for line in output[3:]] == ["a==1", "b==2 ; os_name != 'nt'", "swarmdrill setup"]
 
 
-@pytest.mark.parametrize("nested", [True, False])
-def test_cgroup_controllers_are_delegated_only_in_a_container(checkout: Path, nested: bool) -> None:
+@pytest.mark.parametrize("in_container", [True, False])
+def test_cgroup_controllers_are_delegated_only_in_a_container(checkout: Path, in_container: bool) -> None:
     """A host's root group, which has no cgroup.type, must stay as it is."""
     cgroup = checkout.parent / "cgroup"
     cgroup.mkdir()
     for name, content in (("cgroup.procs", "1\n7\n"), ("cgroup.controllers", "cpu memory pids\n")):
         (cgroup / name).write_text(content, encoding="ascii")
-    if nested:
+    if in_container:
         (cgroup / "cgroup.type").touch()
-    assert call(checkout, "prepare-debian", "true")[0] == 0
-    assert (cgroup / "init" / "cgroup.procs").exists() is nested
+    status, _ = run_script(checkout, "prepare-debian", "true")
+    assert status == 0
+    assert (cgroup / "init" / "cgroup.procs").exists() is in_container
     control = cgroup / "cgroup.subtree_control"
-    assert (control.read_text(encoding="ascii") if control.exists() else "") == ("+cpu +memory +pids\n" * nested)
+    delegated = control.read_text(encoding="ascii") if control.exists() else ""
+    assert delegated == ("+cpu +memory +pids\n" if in_container else "")
 
 
 def test_prepare_debian_execs_the_command_so_that_it_gets_signals(checkout: Path) -> None:
-    assert call(checkout, "prepare-debian", "sh", "-c", "echo $PPID")[1][-1] == str(os.getpid())
+    _, output = run_script(checkout, "prepare-debian", "sh", "-c", "echo $PPID")
+    assert output[-1] == str(os.getpid())  # no shell is left between this test and the command

@@ -1,12 +1,11 @@
 """The commands of the CI examples run every shard (one CI job's share of the scenarios) once, and merge all results.
 
-The examples call a shard a part. Each function below plays one CI system, and yields the output of `swarmdrill merge`.
+The examples call a shard a part. Each `run_*_example` imitates one CI system, and returns the output of the merge.
 """
 
 import os
 import re
 import subprocess
-from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -17,7 +16,7 @@ from fakes import ROOT
 from fakes.programs import python_script, script
 
 CI = ROOT / "examples" / "ci"
-PARTS = 4
+SHARD_COUNT = 4
 # A swarmdrill whose `drill` only writes the requested shard's results. All other commands are real.
 SWARMDRILL = f"""
 import sys, time
@@ -42,7 +41,7 @@ write_run(make_run(record(name=planned[shard.number - 1][0]), **about), settings
 """
 
 
-def read(name: str) -> Any:
+def load_example(name: str) -> Any:
     return YAML(typ="safe", pure=True).load(CI / name)
 
 
@@ -56,15 +55,16 @@ def merge_command_in(name: str) -> str:
 def repository(tmp_path: Path) -> Path:
     """A repository with stub CI scripts that only run their arguments."""
     for name in ("in-debian", "prepare-debian"):
-        place = tmp_path / "repository" / "ci" / "swarmdrill" / name
-        place.parent.mkdir(parents=True, exist_ok=True)
-        script(place, 'exec "$@"')
+        path = tmp_path / "repository" / "ci" / "swarmdrill" / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        script(path, 'exec "$@"')
     (tmp_path / "bin").mkdir()
     python_script(tmp_path / "bin" / "swarmdrill", SWARMDRILL)
     return tmp_path / "repository"
 
 
 def run(repository: Path, command: list[str], **variables: str) -> str:
+    """Run a command that must succeed, with the fake swarmdrill on the PATH. Return its output."""
     clean = {key: value for key, value in os.environ.items() if not key.startswith(("SWARMDRILL_", "GITHUB_"))}
     path = f"{repository.parent / 'bin'}{os.pathsep}{clean['PATH']}"
     done = subprocess.run(
@@ -79,52 +79,56 @@ def run(repository: Path, command: list[str], **variables: str) -> str:
     return done.stdout
 
 
-def github(repository: Path) -> Iterator[str]:
+def run_github_example(repository: Path) -> str:
     """Run the GitHub example's shards and merge. Each shard's reports/ artifact is moved below parts/."""
-    jobs = read("github/shards.yml")["jobs"]
-    assert jobs["drill"]["strategy"]["matrix"]["part"] == list(range(1, PARTS + 1))
-    drill, merge = (next(each["run"] for each in jobs[job]["steps"] if "run" in each) for job in ("drill", "merge"))
+    jobs = load_example("github/shards.yml")["jobs"]
+    assert jobs["drill"]["strategy"]["matrix"]["part"] == list(range(1, SHARD_COUNT + 1))
+    drill = next(step["run"] for step in jobs["drill"]["steps"] if "run" in step)
+    merge = next(step["run"] for step in jobs["merge"]["steps"] if "run" in step)
     for part in jobs["drill"]["strategy"]["matrix"]["part"]:
         shard = jobs["drill"]["env"]["SWARMDRILL_SHARD"].replace("${{ matrix.part }}", str(part))
         run(repository, ["bash", "-c", drill], SWARMDRILL_SHARD=shard)
         (repository / "parts").mkdir(exist_ok=True)
         (repository / "reports").rename(repository / "parts" / f"part-{part}")
-    yield run(repository, ["bash", "-c", merge], **jobs["merge"]["env"])
+    return run(repository, ["bash", "-c", merge], **jobs["merge"]["env"])
 
 
-def gitlab(repository: Path) -> Iterator[str]:
+def run_gitlab_example(repository: Path) -> str:
     """Run the GitLab example's shards and merge in one directory, as GitLab puts all artifacts into one."""
-    jobs = read("gitlab/.gitlab-ci.yml")
-    assert jobs["drill in parts"]["parallel"] == PARTS
-    (drill,), (merge,) = (jobs[job]["script"] for job in ("drill in parts", "put the parts together"))
-    given = {"RUN": jobs["variables"]["RUN"], "CI_NODE_TOTAL": str(PARTS)}
-    for part in range(1, PARTS + 1):
-        run(repository, ["bash", "-c", drill], CI_NODE_INDEX=str(part), **given)
-    yield run(repository, ["bash", "-c", merge], **given)
+    jobs = load_example("gitlab/.gitlab-ci.yml")
+    assert jobs["drill in parts"]["parallel"] == SHARD_COUNT
+    (drill,) = jobs["drill in parts"]["script"]
+    (merge,) = jobs["put the parts together"]["script"]
+    variables = {"RUN": jobs["variables"]["RUN"], "CI_NODE_TOTAL": str(SHARD_COUNT)}
+    for part in range(1, SHARD_COUNT + 1):
+        run(repository, ["bash", "-c", drill], CI_NODE_INDEX=str(part), **variables)
+    return run(repository, ["bash", "-c", merge], **variables)
 
 
-def kubernetes(repository: Path) -> Iterator[str]:
+def run_kubernetes_example(repository: Path) -> str:
     """Run the Kubernetes example's shards and merge. The pods of an indexed job count from 0."""
-    job = read("kubernetes/job.yaml")["spec"]
+    job = load_example("kubernetes/job.yaml")["spec"]
     (container,) = job["template"]["spec"]["containers"]
-    assert (job["completions"], job["completionMode"]) == (PARTS, "Indexed")
-    assert (job.get("backoffLimit"), job["backoffLimitPerIndex"]) == (None, 0), "a red pod would end the others"
-    for index in range(PARTS):
+    assert (job["completions"], job["completionMode"]) == (SHARD_COUNT, "Indexed")
+    assert (job.get("backoffLimit"), job["backoffLimitPerIndex"]) == (None, 0), "a failed pod would end the others"
+    for index in range(SHARD_COUNT):
         run(repository, container["command"], JOB_COMPLETION_INDEX=str(index))
-    yield run(repository, ["sh", "-c", merge_command_in("kubernetes/job.yaml")])
+    return run(repository, ["sh", "-c", merge_command_in("kubernetes/job.yaml")])
 
 
-def slurm(repository: Path) -> Iterator[str]:
+def run_slurm_example(repository: Path) -> str:
     """Run the Slurm example's shards, one per array task, and its merge."""
     ((first, last),) = re.findall(r"#SBATCH --array=(\d+)-(\d+)", (CI / "slurm" / "drill.sbatch").read_text())
     for task in range(int(first), int(last) + 1):
-        array = {"SLURM_ARRAY_TASK_ID": str(task), "SLURM_ARRAY_TASK_COUNT": str(PARTS), "SLURM_JOB_ID": "7"}
+        array = {"SLURM_ARRAY_TASK_ID": str(task), "SLURM_ARRAY_TASK_COUNT": str(SHARD_COUNT), "SLURM_JOB_ID": "7"}
         run(repository, [str(CI / "slurm" / "drill.sbatch")], **array)
-    yield run(repository, ["sh", "-c", merge_command_in("slurm/drill.sbatch")])
+    return run(repository, ["sh", "-c", merge_command_in("slurm/drill.sbatch")])
 
 
-@pytest.mark.parametrize("run_example", [github, gitlab, kubernetes, slurm])
+@pytest.mark.parametrize(
+    "run_example", [run_github_example, run_gitlab_example, run_kubernetes_example, run_slurm_example]
+)
 def test_example_commands_run_each_shard_once(repository: Path, run_example: Any) -> None:
-    (output,) = run_example(repository)
-    assert f"  {PARTS} passed; scenario times" in output
-    assert len(list((repository / "reports" / "results").iterdir())) == PARTS
+    output = run_example(repository)
+    assert f"  {SHARD_COUNT} passed; scenario times" in output
+    assert len(list((repository / "reports" / "results").iterdir())) == SHARD_COUNT

@@ -24,8 +24,8 @@ from swarmdrill._internal.pipeline.request.drill_file import Step
 MANAGERS = ("manager1", "manager2", "manager3")
 # The period of the backup or restore under test.
 BEGAN, ENDED = 100.0, 200.0
-# A file of the previous backup: path, size in bytes, time of writing, and an identity that survives a rename.
-EARLIER_FILE = BackupFile("/srv/a", 5000, 50, "the first")
+# A file of the previous backup. A file's identity survives a rename.
+EARLIER_FILE = BackupFile("/srv/a", size_bytes=5000, written_at=50, identity="earlier")
 
 
 def causes(reasons: object) -> list[Cause]:
@@ -33,22 +33,39 @@ def causes(reasons: object) -> list[Cause]:
 
 
 def backups_with_files(*files: BackupFile) -> Mapping[str, MachineBackup]:
+    """Return the backups of two machines. Only manager1 has files, and it had `EARLIER_FILE` before the backup."""
     return {
-        "manager1": MachineBackup("manager1", files, None, (EARLIER_FILE,)),
-        "manager2": MachineBackup("manager2", (), None),
+        "manager1": MachineBackup("manager1", files=files, archive=None, preexisting_files=(EARLIER_FILE,)),
+        "manager2": MachineBackup("manager2", files=(), archive=None),
     }
 
 
 @pytest.mark.parametrize(
     ("activity", "expected"),
     [
-        ({}, []),
-        ({name: [(110, "down"), (111, "cold"), (112, "up")] for name in MANAGERS}, [Cause.QUORUM_LOST]),
-        ({"manager1": [(110, "down"), (120, "up")], "manager2": [(130, "down"), (140, "up")]}, []),
-        ({"manager1": [(110, "down"), (120, "up")], "manager2": [(115, "down"), (140, "up")]}, [Cause.QUORUM_LOST]),
-        ({"manager1": [(50, "down")], "manager2": [(115, "down"), (140, "up")]}, [Cause.QUORUM_LOST]),
-        ({"manager2": [(150, "hot")]}, [Cause.HOT_COPY]),
-        ({"manager2": [(50, "hot"), (250, "hot")]}, []),
+        pytest.param({}, [], id="no activity"),
+        pytest.param(
+            {name: [(110, "down"), (111, "cold"), (112, "up")] for name in MANAGERS},
+            [Cause.QUORUM_LOST],
+            id="all stop at once",
+        ),
+        pytest.param(
+            {"manager1": [(110, "down"), (120, "up")], "manager2": [(130, "down"), (140, "up")]},
+            [],
+            id="two stop in turn",
+        ),
+        pytest.param(
+            {"manager1": [(110, "down"), (120, "up")], "manager2": [(115, "down"), (140, "up")]},
+            [Cause.QUORUM_LOST],
+            id="two stops overlap",
+        ),
+        pytest.param(
+            {"manager1": [(50, "down")], "manager2": [(115, "down"), (140, "up")]},
+            [Cause.QUORUM_LOST],
+            id="one was already down",
+        ),
+        pytest.param({"manager2": [(150, "hot")]}, [Cause.HOT_COPY], id="hot copy"),
+        pytest.param({"manager2": [(50, "hot"), (250, "hot")]}, [], id="hot reads outside the backup"),
     ],
 )
 def test_watcher_logs_reveal_hot_copies_and_quorum_loss(
@@ -57,21 +74,29 @@ def test_watcher_logs_reveal_hot_copies_and_quorum_loss(
     assert causes(backup_checks.check_engine_stops(activity, MANAGERS, BEGAN, ENDED)) == expected
 
 
+def staggered_restarts(*, interval: float, downtime: float) -> backup_checks.EngineActivity:
+    """Return a log in which the managers stop `interval` seconds apart, each for `downtime` seconds."""
+    stop_times = {name: 110 + number * interval for number, name in enumerate(MANAGERS)}
+    return {name: [(stop, "down"), (stop + downtime, "up")] for name, stop in stop_times.items()}
+
+
 @pytest.mark.parametrize(
     ("activity", "expected"),
     [
-        ({}, []),
-        ({name: [(110, "down"), (112, "up")] for name in MANAGERS}, []),
-        ({name: [(90, "down"), (112, "up")] for name in MANAGERS}, []),
-        ({name: [(110 + at, "down"), (115 + at, "up")] for at, name in enumerate(MANAGERS)}, []),
-        # The managers restart one after another: without overlap, then overlapping only with the next one.
-        ({name: [(110 + 9 * at, "down"), (115 + 9 * at, "up")] for at, name in enumerate(MANAGERS)}, MANAGERS[1:]),
-        ({name: [(110 + at, "down"), (111.5 + at, "up")] for at, name in enumerate(MANAGERS)}, MANAGERS[2:]),
-        (
-            {"manager1": [(1, "up")], "manager2": [(110, "down"), (112, "up")], "manager3": [(1, "up")]},
-            (MANAGERS[0], MANAGERS[2]),
+        pytest.param({}, [], id="no activity"),
+        pytest.param({name: [(110, "down"), (112, "up")] for name in MANAGERS}, [], id="all restart together"),
+        pytest.param({name: [(90, "down"), (112, "up")] for name in MANAGERS}, [], id="all stopped before the restore"),
+        pytest.param(staggered_restarts(interval=1, downtime=5), [], id="all are down before the first starts"),
+        pytest.param(
+            staggered_restarts(interval=9, downtime=5), ["manager2", "manager3"], id="restarts do not overlap"
         ),
-        ({"manager2": [(110, "down"), (112, "up")]}, []),  # the other managers have no log
+        pytest.param(staggered_restarts(interval=1, downtime=1.5), ["manager3"], id="each overlaps only with the next"),
+        pytest.param(
+            {"manager1": [(1, "up")], "manager2": [(110, "down"), (112, "up")], "manager3": [(1, "up")]},
+            ["manager1", "manager3"],
+            id="only one restarts",
+        ),
+        pytest.param({"manager2": [(110, "down"), (112, "up")]}, [], id="the others have no log"),
     ],
 )
 def test_starting_a_restored_manager_while_others_still_run_is_reported(
@@ -85,14 +110,42 @@ def test_starting_a_restored_manager_while_others_still_run_is_reported(
 @pytest.mark.parametrize(
     ("files", "state_expected", "expected"),
     [
-        ([], True, [Cause.NOTHING_BACKED_UP]),
-        ([BackupFile("/srv/a", 5000, 150, "another")], True, []),
-        ([EARLIER_FILE], True, [Cause.STALE_BACKUP]),
-        ([BackupFile("/srv/renamed", 5000, 150, EARLIER_FILE.identity)], True, [Cause.STALE_BACKUP]),
-        ([EARLIER_FILE, BackupFile("/srv/after the clock went back", 5000, 20, "another")], True, []),
-        ([EARLIER_FILE, BackupFile("/srv/b", 0, 150, "another")], True, [Cause.NOTHING_BACKED_UP]),
-        ([BackupFile("/srv/a", 45, 150, "another")], True, [Cause.NOTHING_BACKED_UP]),
-        ([BackupFile("/srv/a", 45, 150, "another")], False, []),
+        pytest.param([], True, [Cause.NOTHING_BACKED_UP], id="no file"),
+        pytest.param([BackupFile("/srv/a", size_bytes=5000, written_at=150, identity="new")], True, [], id="new file"),
+        pytest.param([EARLIER_FILE], True, [Cause.STALE_BACKUP], id="only the earlier file"),
+        pytest.param(
+            [BackupFile("/srv/renamed", size_bytes=5000, written_at=150, identity=EARLIER_FILE.identity)],
+            True,
+            [Cause.STALE_BACKUP],
+            id="renamed earlier file",
+        ),
+        pytest.param(
+            [
+                EARLIER_FILE,
+                BackupFile("/srv/after the clock went back", size_bytes=5000, written_at=20, identity="new"),
+            ],
+            True,
+            [],
+            id="new file with an older time",
+        ),
+        pytest.param(
+            [EARLIER_FILE, BackupFile("/srv/b", size_bytes=0, written_at=150, identity="new")],
+            True,
+            [Cause.NOTHING_BACKED_UP],
+            id="new file is empty",
+        ),
+        pytest.param(
+            [BackupFile("/srv/a", size_bytes=45, written_at=150, identity="new")],
+            True,
+            [Cause.NOTHING_BACKED_UP],
+            id="too small for the state",
+        ),
+        pytest.param(
+            [BackupFile("/srv/a", size_bytes=45, written_at=150, identity="new")],
+            False,
+            [],
+            id="small, but no state is expected",
+        ),
     ],
 )
 def test_only_new_files_count_as_a_backup(files: list[BackupFile], state_expected: bool, expected: list[Cause]) -> None:
@@ -101,41 +154,39 @@ def test_only_new_files_count_as_a_backup(files: list[BackupFile], state_expecte
     assert causes(findings) == expected
 
 
-def backup_step_run(status: int | None, *, allowed: bool = False) -> StepRun:
-    return StepRun(
-        "backup",
-        "manager1",
-        Step(run="./backup.sh\ntrue", allow_failure=allowed),
-        CommandExit(status, message("timed out after 5 s") if status is None else NO_MESSAGE, "one\ntwo\n"),
-        BEGAN,
-        ENDED,
-    )
+def backup_step_run(exit_code: int | None, *, allow_failure: bool = False) -> StepRun:
+    """Return the run of a two-line step that printed "one" and "two". Without an exit code, it timed out."""
+    interruption = message("timed out after 5 s") if exit_code is None else NO_MESSAGE
+    step = Step(run="./backup.sh\ntrue", allow_failure=allow_failure)
+    result = CommandExit(exit_code, interruption, output_tail="one\ntwo\n")
+    return StepRun("backup", "manager1", step, result, BEGAN, ENDED)
 
 
-def test_failed_steps_are_reported() -> None:
-    failed, timed_out = backup_checks.check_steps([backup_step_run(0), backup_step_run(3), backup_step_run(None)])
-    assert (failed.cause, str(failed.text)) == (Cause.STEP_FAILED, "backup: `./backup.sh ...`: exit status 3: two")
-    assert (timed_out.cause, str(timed_out.text)) == (
-        Cause.STEP_TIMED_OUT,
-        "backup: `./backup.sh ...`: timed out after 5 s",
-    )
-    (allowed,) = backup_checks.check_steps([backup_step_run(3, allowed=True)])
-    assert (failed.severity, allowed.severity) == (Severity.LOSS, Severity.WARNING)
+def test_failed_and_timed_out_steps_are_reported() -> None:
+    runs = [backup_step_run(exit_code) for exit_code in (0, 3, None)]
+    failed, timed_out = backup_checks.check_steps(runs)
+    assert failed.cause == Cause.STEP_FAILED
+    assert failed.severity == Severity.LOSS
+    assert str(failed.text) == "backup: `./backup.sh ...`: exit status 3: two"
+    assert timed_out.cause == Cause.STEP_TIMED_OUT
+    assert str(timed_out.text) == "backup: `./backup.sh ...`: timed out after 5 s"
+
+
+def test_allowed_failure_is_only_a_warning() -> None:
+    (reason,) = backup_checks.check_steps([backup_step_run(exit_code=3, allow_failure=True)])
+    assert reason.severity == Severity.WARNING
 
 
 def test_interrupted_step_fails_with_its_cause() -> None:
-    (reason,) = backup_checks.check_steps(
-        [replace(backup_step_run(1), result=CommandExit(1, message("the machine rebooted while it ran"), ""))]
-    )
-    assert (reason.cause, reason.text) == (
-        Cause.STEP_FAILED,
-        "backup: `./backup.sh ...`: the machine rebooted while it ran",
-    )
+    interrupted = CommandExit(exit_code=1, interruption=message("the machine rebooted while it ran"), output_tail="")
+    (reason,) = backup_checks.check_steps([replace(backup_step_run(exit_code=1), result=interrupted)])
+    assert reason.cause == Cause.STEP_FAILED
+    assert reason.text == "backup: `./backup.sh ...`: the machine rebooted while it ran"
 
 
 def test_the_most_severe_cause_decides_the_verdict() -> None:
     def verdict_of(*failures: Cause) -> DrillVerdict:
-        return derive_verdict(Reason(each, message("so")) for each in failures)
+        return derive_verdict(Reason(each, message("any text")) for each in failures)
 
     assert verdict_of() is DrillVerdict.RESTORES
     assert verdict_of(Cause.HOT_COPY, Cause.QUORUM_LOST) is DrillVerdict.RESTORES
@@ -159,7 +210,7 @@ def test_overall_verdict_is_the_worst_of_all_disasters(verdicts: list[DrillVerdi
 
 def raft_position(last: int, commit: int) -> StartPosition:
     """Return the Raft position of a manager with this last log index and commit index."""
-    return StartPosition(200.0, "a", 3, commit, last, 3)
+    return StartPosition(time=200.0, raft_id="a", term=3, commit=commit, last_index=last, last_term=3)
 
 
 @pytest.mark.parametrize(
@@ -189,6 +240,8 @@ def test_an_archive_with_a_wrong_checksum_is_damaged(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(("name", "title"), [(None, "./job.sh"), ("copy\nthe state", "copy the state")])
 def test_a_failed_step_is_reported_by_its_name_with_its_command_as_evidence(name, title):
-    run = StepRun("backup", "manager1", Step(run="./job.sh", name=name), CommandExit(1, NO_MESSAGE, ""), 0, 1)
+    result = CommandExit(exit_code=1, interruption=NO_MESSAGE, output_tail="")
+    run = StepRun("backup", "manager1", Step(run="./job.sh", name=name), result, started_at=0, ended_at=1)
     (reason,) = backup_checks.check_steps([run])
-    assert (reason.text, reason.evidence) == (f"backup: `{title}`: exit status 1", ("$ ./job.sh",))
+    assert reason.text == f"backup: `{title}`: exit status 1"
+    assert reason.evidence == ("$ ./job.sh",)

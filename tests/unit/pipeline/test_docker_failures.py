@@ -1,5 +1,10 @@
-"""Each known Docker bug explains only the failures that it can cause."""
+"""Each known Docker bug explains only the failures that it can cause.
 
+The bugs are recognized by errors in the engine logs or in a step's output. If they explain all of a drill's failures
+(`Cause`), Docker is blamed instead of the user's procedure.
+"""
+
+from collections.abc import Sequence
 from datetime import UTC, datetime
 
 import pytest
@@ -25,37 +30,44 @@ from swarmdrill._internal.pipeline.request.drill_file import Step, Targets
 READ_AT = 1000 + NETWORK_RECOVERY_SECONDS
 
 
-def log(text: str, *times: int) -> dict[str, str]:
-    """Return manager2's engine log, with the error `text` logged at each of `times`."""
-    lines = (f'time="{datetime.fromtimestamp(at, UTC).isoformat()}" level=error msg="{text}"' for at in times)
-    return {"manager2": "\n".join(lines)}
+def engine_log(error: str, at: Sequence[int]) -> str:
+    """Return the text of an engine log that has `error` at each of these Unix times."""
+    timestamps = (datetime.fromtimestamp(seconds, UTC).isoformat() for seconds in at)
+    return "\n".join(f'time="{timestamp}" level=error msg="{error}"' for timestamp in timestamps)
+
+
+def logs_of_manager2(text: str) -> dict[str, EngineLog]:
+    return {"manager2": EngineLog(text, READ_AT)}
 
 
 @pytest.mark.parametrize(
-    ("logs", "is_reported", "explains"),
+    ("log_text", "is_reported", "explains"),
     [
-        (log(STALE_INTERFACE_ERROR, 900, 1001), True, True),
-        (log(STALE_INTERFACE_ERROR, 900), True, False),
-        (log(STALE_INTERFACE_ERROR, 2800), True, False),  # the clock went back since
-        (log(SWARM_INACTIVE_ERROR, 4500, 1001), True, True),
-        (log(SWARM_INACTIVE_ERROR, 900, 1001), True, True),
-        (log(SWARM_INACTIVE_ERROR, 700, 825), True, True),
-        (log(SWARM_INACTIVE_ERROR, 900, 902), False, False),
-        ({"manager2": f"{log(SWARM_INACTIVE_ERROR, 700, 825)['manager2']}\n{STARTUP_LINE}"}, False, False),
-        (log(SWARM_INACTIVE_ERROR, 1001), False, False),
-        (log("something else", 900, 1001), False, False),
+        pytest.param(engine_log(STALE_INTERFACE_ERROR, at=[900, 1001]), True, True, id="stale interface, recent"),
+        pytest.param(engine_log(STALE_INTERFACE_ERROR, at=[900]), True, False, id="stale interface, old"),
+        pytest.param(engine_log(STALE_INTERFACE_ERROR, at=[2800]), True, False, id="stale interface, clock went back"),
+        pytest.param(engine_log(SWARM_INACTIVE_ERROR, at=[4500, 1001]), True, True, id="inactive, clock went back"),
+        pytest.param(engine_log(SWARM_INACTIVE_ERROR, at=[900, 1001]), True, True, id="inactive for long, recent"),
+        pytest.param(engine_log(SWARM_INACTIVE_ERROR, at=[700, 825]), True, True, id="inactive for long, old"),
+        pytest.param(engine_log(SWARM_INACTIVE_ERROR, at=[900, 902]), False, False, id="inactive briefly"),
+        pytest.param(
+            f"{engine_log(SWARM_INACTIVE_ERROR, at=[700, 825])}\n{STARTUP_LINE}", False, False, id="restarted since"
+        ),
+        pytest.param(engine_log(SWARM_INACTIVE_ERROR, at=[1001]), False, False, id="inactive once"),
+        pytest.param(engine_log("something else", at=[900, 1001]), False, False, id="unrelated error"),
     ],
 )
 def test_network_failure_explains_findings_only_while_it_lasts(
-    logs: dict[str, str], is_reported: bool, explains: bool
+    log_text: str, is_reported: bool, explains: bool
 ) -> None:
     """A stale interface explains failures only if its last error is recent.
 
     "Swarm is not active" counts only if it was logged for longer than NETWORK_RECOVERY_SECONDS since the engine last
     started.
     """
-    bugs = [*find_bugs_in_logs({name: EngineLog(text, READ_AT) for name, text in logs.items()})]
-    assert [str(each.line).partition(":")[0] for each in bugs] == ["manager2"] * is_reported
+    bugs = [*find_bugs_in_logs(logs_of_manager2(log_text))]
+    reported_machines = [str(bug.line).partition(":")[0] for bug in bugs]
+    assert reported_machines == (["manager2"] if is_reported else [])
     assert is_explained_by_docker({Cause.NOT_SERVING, Cause.TARGET_MISSED}, bugs) is explains
     # A network bug never explains lost objects, a missed target on its own, or a drill without failures.
     assert not is_explained_by_docker({Cause.NOT_SERVING, Cause.OBJECTS_LOST}, bugs)
@@ -64,17 +76,22 @@ def test_network_failure_explains_findings_only_while_it_lasts(
 
 
 def failed_step_run(phase: str, output: str) -> StepRun:
-    return StepRun(phase, "manager1", Step(run="./x"), CommandExit(1, NO_MESSAGE, output), 0, 1)
+    result = CommandExit(exit_code=1, interruption=NO_MESSAGE, output_tail=output)
+    return StepRun(phase, "manager1", Step(run="./x"), result, started_at=0, ended_at=1)
 
 
 @pytest.mark.parametrize(
     ("runs", "explains"),
     [
-        ([failed_step_run("restore", f"rpc error: {LOST_LEADERSHIP}\n")], True),
-        ([failed_step_run("restore", f"{LOST_LEADERSHIP}\nno such file\n")], False),
-        ([failed_step_run("restore", LOST_LEADERSHIP), failed_step_run("restore", "")], False),
-        ([failed_step_run("backup", LOST_LEADERSHIP)], False),
-        ([], False),
+        pytest.param([failed_step_run("restore", f"rpc error: {LOST_LEADERSHIP}\n")], True, id="last line"),
+        pytest.param([failed_step_run("restore", f"{LOST_LEADERSHIP}\nno such file\n")], False, id="not the last line"),
+        pytest.param(
+            [failed_step_run("restore", LOST_LEADERSHIP), failed_step_run("restore", "")],
+            False,
+            id="another step failed too",
+        ),
+        pytest.param([failed_step_run("backup", LOST_LEADERSHIP)], False, id="backup step"),
+        pytest.param([], False, id="no failed step"),
     ],
 )
 def test_lost_leadership_explains_a_restore_that_failed_on_it(runs: list[StepRun], explains: bool) -> None:
@@ -84,39 +101,50 @@ def test_lost_leadership_explains_a_restore_that_failed_on_it(runs: list[StepRun
     assert not is_explained_by_docker({Cause.STEP_FAILED, Cause.STALE_BACKUP}, bugs)
 
 
-@pytest.mark.parametrize(("ended", "target", "undecided_count"), [(False, 300, 1), (True, 300, 0), (False, None, 0)])
+@pytest.mark.parametrize(
+    ("ended", "target", "undecided_count"),
+    [
+        pytest.param(False, 300, 1, id="unfinished"),
+        pytest.param(True, 300, 0, id="finished"),
+        pytest.param(False, None, 0, id="no target"),
+    ],
+)
 def test_unfinished_outage_below_its_target_leaves_the_target_undecided(
     ended: bool, target: int | None, undecided_count: int
 ) -> None:
-    # The arguments of Outage are: total seconds, longest seconds, and whether it ended.
-    costs, targets = Costs(services=Outage(130, 130, ended)), Targets(**({"service_outage": target} if target else {}))
+    costs = Costs(services=Outage(total=130, longest=130, ended=ended))
+    targets = Targets(service_outage=target) if target else Targets()
     assert [*measure.find_missed_targets(costs, targets)] == []
     assert len([*measure.find_undecided_targets(costs, targets)]) == undecided_count
 
 
 @pytest.mark.parametrize(
-    ("times", "phases", "explains"),
-    [((700, 825), ["restore"], True), ((900, 902), ["restore"], False), ((700, 825), ["backup", "restore"], False)],
+    ("times", "failed_phases", "explains"),
+    [
+        pytest.param((700, 825), ["restore"], True, id="inactive for long"),
+        pytest.param((900, 902), ["restore"], False, id="inactive briefly"),
+        pytest.param((700, 825), ["backup", "restore"], False, id="a backup step failed too"),
+    ],
 )
 def test_lasting_inactive_swarm_explains_only_restore_steps(
-    times: tuple[int, ...], phases: list[str], explains: bool
+    times: tuple[int, ...], failed_phases: list[str], explains: bool
 ) -> None:
-    logs = {name: EngineLog(text, READ_AT) for name, text in log(SWARM_INACTIVE_ERROR, *times).items()}
-    bugs = [*find_bugs_in_logs(logs, [failed_step_run(each, "no running task") for each in phases])]
+    logs = logs_of_manager2(engine_log(SWARM_INACTIVE_ERROR, at=times))
+    bugs = [*find_bugs_in_logs(logs, [failed_step_run(each, "no running task") for each in failed_phases])]
     assert is_explained_by_docker({Cause.STEP_FAILED, Cause.NOT_SERVING}, bugs) is explains
 
 
 @pytest.mark.parametrize(
-    ("phases", "cause", "explains"),
+    ("failed_phases", "cause", "explains"),
     [
-        (["restore"], Cause.NODES_LOST, True),
-        (["restore"], Cause.QUERY_MISMATCH, True),
-        (["restore"], Cause.DATA_EMPTY, True),
-        (["restore"], Cause.DATA_TRUNCATED, False),
-        ([], Cause.DATA_EMPTY, False),
+        pytest.param(["restore"], Cause.NODES_LOST, True, id="nodes lost"),
+        pytest.param(["restore"], Cause.QUERY_MISMATCH, True, id="query differs"),
+        pytest.param(["restore"], Cause.DATA_EMPTY, True, id="data empty"),
+        pytest.param(["restore"], Cause.DATA_TRUNCATED, False, id="truncated data has another cause"),
+        pytest.param([], Cause.DATA_EMPTY, False, id="the restore did not abort"),
     ],
 )
-def test_inactive_swarm_explains_what_an_aborted_restore_left_undone(phases, cause, explains) -> None:
-    logs = {name: EngineLog(text, READ_AT) for name, text in log(SWARM_INACTIVE_ERROR, 700, 825).items()}
-    bugs = [*find_bugs_in_logs(logs, [failed_step_run(each, "no running task") for each in phases])]
+def test_inactive_swarm_explains_what_an_aborted_restore_left_undone(failed_phases, cause, explains) -> None:
+    logs = logs_of_manager2(engine_log(SWARM_INACTIVE_ERROR, at=[700, 825]))
+    bugs = [*find_bugs_in_logs(logs, [failed_step_run(each, "no running task") for each in failed_phases])]
     assert is_explained_by_docker({Cause.NOT_SERVING, cause}, bugs) is explains

@@ -5,38 +5,39 @@ import pytest
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.pipeline.request.drill_file import read_drill
 
-DRILL = "version: 1\nbackup: [{run: x}]\nrestore: [{run: y}]\n"
+MINIMAL_DRILL = "version: 1\nbackup: [{run: x}]\nrestore: [{run: y}]\n"
 # The start of an HTTP probe, indented for one more key.
-HTTP = "probes:\n  - http: http://{node}/\n    "
+HTTP_PROBE = "probes:\n  - http: http://{node}/\n    "
 
 
 @pytest.fixture
-def read(tmp_path):
+def read_drill_with(tmp_path):
     """Return a function that parses a minimal drill.yaml with these lines added."""
 
     def read_lines(lines):
         stack = "" if lines.startswith("stacks") else "stack: stack.yml\n"
-        (tmp_path / "drill.yaml").write_text(f"{DRILL}{stack}{lines}\n")
+        (tmp_path / "drill.yaml").write_text(f"{MINIMAL_DRILL}{stack}{lines}\n")
         return read_drill(tmp_path / "drill.yaml", check_files=False).drill
 
     return read_lines
 
 
-def refusal_message(read, lines):
+def refusal_message(read_drill_with, lines):
+    """Return the error with which a drill.yaml that has these lines is refused."""
     with pytest.raises(UsageProblem) as raised:
-        read(lines)
+        read_drill_with(lines)
     return str(raised.value)
 
 
 @pytest.mark.parametrize(
     ("lines", "field"),
     [
-        (HTTP + "contains: #1 shop", "probes.0.contains"),
-        (HTTP + "contains: ''", "probes.0.contains"),
-        (HTTP + "equals:", "probes.0.equals"),
-        (HTTP + "status:", "probes.0.status"),
+        (HTTP_PROBE + "contains: #1 shop", "probes.0.contains"),
+        (HTTP_PROBE + "contains: ''", "probes.0.contains"),
+        (HTTP_PROBE + "equals:", "probes.0.equals"),
+        (HTTP_PROBE + "status:", "probes.0.status"),
         ("probes: [{service: a, exec: ' '}]", "probes.0.exec"),
-        ("x-probe: &probe {equals: }\n" + HTTP + "<<: *probe", "probes.0.equals"),
+        ("x-probe: &probe {equals: }\n" + HTTP_PROBE + "<<: *probe", "probes.0.equals"),
         *((f"targets:\n  {key}:", f"targets.{key}") for key in ("rto", "rpo", "management_outage", "service_outage")),
         ("judge: {stable_for: }", "judge.stable_for"),
         *((f"lab:\n  {key}:", f"lab.{key}") for key in ("network", "engine", "daemon_json", "managers")),
@@ -46,42 +47,50 @@ def refusal_message(read, lines):
         ("variables:\n  COLOR: #fff", "variables.COLOR"),
     ],
 )
-def test_an_empty_value_is_refused(read, lines, field):
-    (line,) = refusal_message(read, lines).splitlines()
+def test_an_empty_value_is_refused(read_drill_with, lines, field):
+    """An unquoted `#` starts a YAML comment, which also leaves the value empty."""
+    (line,) = refusal_message(read_drill_with, lines).splitlines()
     assert f": {field} is empty." in line
     assert "in quotes" in line
 
 
 @pytest.mark.parametrize(
     "lines",
-    [HTTP + "equals: ''", HTTP + "contains: ' '", "targets: {rto: null}", "x-later:", "variables: {contains: ''}"],
+    [
+        HTTP_PROBE + "equals: ''",
+        HTTP_PROBE + "contains: ' '",
+        "targets: {rto: null}",
+        "x-later:",
+        "variables: {contains: ''}",
+    ],
 )
-def test_a_deliberately_empty_value_is_accepted(read, lines):
-    assert read(lines)
+def test_a_deliberately_empty_value_is_accepted(read_drill_with, lines):
+    assert read_drill_with(lines)
 
 
-def test_names_in_data_keep_their_spelling(read):
+def test_names_in_data_keep_their_spelling(read_drill_with):
     names = "[2024.10, 007, 1e3, True]"
     query = "{service: a, exec: x, volume: 007}"
-    data = read(f"data: {{ignore: {names}, volumes: {names}, exclude: {names}, queries: [{query}]}}").data
+    data = read_drill_with(f"data: {{ignore: {names}, volumes: {names}, exclude: {names}, queries: [{query}]}}").data
     assert data.ignore == data.volumes == data.exclude == ["2024.10", "007", "1e3", "True"]
     assert data.queries[0].volume == "007"
 
 
-def test_ignore_patterns_are_normalized(read):
-    data = read("data: {ignore: [./tmp, ./a//b/, a/./b, .cache, /logs/]}").data
+def test_ignore_patterns_are_normalized(read_drill_with):
+    data = read_drill_with("data: {ignore: [./tmp, ./a//b/, a/./b, .cache, /logs/]}").data
     assert data.ignore == ["tmp", "a/b", "a/b", ".cache", "/logs/"]
 
 
 @pytest.mark.parametrize("host", ["${node}", "{{node}}", "{NODE}", "{host}", "$NODE", "<node>", "{ node }", "%NODE%"])
 @pytest.mark.parametrize("probe", ["http: 'http://HOST:80/'", "tcp: 'HOST:80'"])
-def test_an_unknown_placeholder_is_refused(read, host, probe):
-    assert "write {node}" in refusal_message(read, f"probes: [{{{probe.replace('HOST', host)}}}]")
+def test_an_unknown_placeholder_is_refused(read_drill_with, host, probe):
+    lines = "probes: [{" + probe.replace("HOST", host) + "}]"
+    assert "write {node}" in refusal_message(read_drill_with, lines)
 
 
 @pytest.mark.parametrize("url", ["http://{node}/?q={a}&$top=1", "http://u:pa$s@{node}/", "http://{node}.nip.io/"])
-def test_braces_and_dollars_outside_the_host_are_text(read, url):
-    assert read(f"probes: [{{http: '{url}'}}]").probes[0].http == url
+def test_braces_and_dollars_outside_the_host_are_text(read_drill_with, url):
+    assert read_drill_with(f"probes: [{{http: '{url}'}}]").probes[0].http == url
 
 
 @pytest.mark.parametrize(
@@ -111,16 +120,16 @@ def test_braces_and_dollars_outside_the_host_are_text(read, url):
         ("variables: {my-name: a}", "a variable name"),
         ("logins: [{registry: a, username: b, password_env: $TOKEN}]", "without $"),
         ("logins: [{registry: a b, username: b, password_env: TOKEN}]", "a host such as"),
-        (HTTP + "headers: {My Header: a}", "a header name"),
+        (HTTP_PROBE + "headers: {My Header: a}", "a header name"),
         ("data: {ignore: [../tmp]}", "inside a volume"),
     ],
 )
-def test_a_refusal_names_its_cause(read, lines, hint):
-    text = refusal_message(read, lines)
+def test_a_refusal_names_its_cause(read_drill_with, lines, hint):
+    text = refusal_message(read_drill_with, lines)
     assert hint in text
-    assert "pattern '" not in text
+    assert "pattern '" not in text  # pydantic's own error would show a regular expression
 
 
 @pytest.mark.parametrize("lines", ["keep: [/a, /b", "lab:\n    managers: 1\n  workers: 1", "name: a\n  lab: b"])
-def test_other_syntax_errors_do_not_suggest_quotes(read, lines):
-    assert "in quotes" not in refusal_message(read, lines)
+def test_other_syntax_errors_do_not_suggest_quotes(read_drill_with, lines):
+    assert "in quotes" not in refusal_message(read_drill_with, lines)

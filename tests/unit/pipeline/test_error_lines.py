@@ -62,7 +62,8 @@ def test_only_the_beginnings_of_the_first_errors_are_kept() -> None:
 
 def step_run(command: str, machine: str, *lines: str, exit_code: int = 0) -> StepRun:
     """Return the run of a backup step in whose output these error `lines` were found."""
-    return StepRun("backup", machine, Step(run=command), CommandExit(exit_code, NO_MESSAGE, "", False, lines), 0, 1)
+    result = CommandExit(exit_code, interruption=NO_MESSAGE, output_tail="", error_lines=lines)
+    return StepRun("backup", machine, Step(run=command), result, started_at=0, ended_at=1)
 
 
 def test_errors_repeated_in_both_backups_and_on_several_machines_are_listed_once() -> None:
@@ -73,6 +74,7 @@ def test_errors_repeated_in_both_backups_and_on_several_machines_are_listed_once
 
 
 def test_failed_steps_and_affected_machines_are_kept_when_there_are_too_many() -> None:
+    """Only `MAX_STEPS` steps are listed. A step that failed, or ran on a machine with a finding, has priority."""
     noise = [step_run(f"noise {number}", "manager1", "warning") for number in range(MAX_STEPS)]
     runs = [*noise, step_run("archive", "worker1", CANNOT_STAT), step_run("copy", "manager2", "error", exit_code=1)]
     errors = collect_step_errors(runs, [Reason(Cause.DATA_EMPTY, message("lost"), "worker1")])

@@ -34,34 +34,37 @@ MOUNTS_BY_TASK = {
     ("app_web", "2"): [("bind", "/srv/conf", "/conf", False), ("volume", "c" * 64, "/tmp/up", True)],
     ("", ""): [("volume", "by-hand", "/data", True)],
 }
+# An anonymous volume is named by its task and target. This one is mounted inside the volume `app_pg`.
 NESTED_ANONYMOUS_VOLUME = "app_db:/var/lib/pg/data"
 
 
+def fake_cluster():
+    """Return a cluster of one machine, which runs the containers in `MOUNTS_BY_TASK` and has their volumes."""
+    containers, volume_names = [], set()
+    for (service, slot), rows in MOUNTS_BY_TASK.items():
+        mounts = tuple(ContainerMount(*row) for row in rows)
+        containers.append(RunningContainer(f"{service}.{slot}", "node", service, slot, created_at=0, mounts=mounts))
+        volume_names |= {mount.source for mount in mounts if mount.kind == "volume"}
+    volumes = [{"Name": name, "Driver": "local", "Mountpoint": f"/v/{name}"} for name in volume_names]
+    volume_reply = SimpleNamespace(documents=lambda: volumes)
+    machine = SimpleNamespace(engine=SimpleNamespace(listed=lambda *_, **__: volume_reply))
+    return SimpleNamespace(machines=[machine], on_each=lambda *_: {"node": containers})
+
+
 @pytest.fixture
-def policies_for(tmp_path, monkeypatch):
+def policies_for(tmp_path):
     """Return a function that takes a `data:` section and returns each store's policy by name."""
 
-    def take(data):
+    def read_policies(data):
         drill = {"version": 1, "stack": "stack.yml", "backup": [{"run": "a"}], "restore": [{"run": "b"}], "data": data}
         (tmp_path / "drill.yaml").write_text(yaml.safe_dump(drill))
         (tmp_path / "stack.yml").write_text(STACK)
         declared = DeclaredData(read_drill(tmp_path / "drill.yaml"), {"app": read_compose(tmp_path / "stack.yml", {})})
-        stores = inventory.take_inventory(ClusterState(()), declared, cluster).stores
+        stores = inventory.take_inventory(ClusterState(()), declared, fake_cluster()).stores
         inventory.require_listed_stores(stores, declared)
-        return {each.name: each.policy for each in stores}
+        return {store.name: store.policy for store in stores}
 
-    containers = [
-        # The arguments are: id, machine, service, slot, creation time and mounts.
-        RunningContainer(f"{service}.{slot}", "node", service, slot, 0, tuple(ContainerMount(*each) for each in mounts))
-        for (service, slot), mounts in MOUNTS_BY_TASK.items()
-    ]
-    names = {source for mounts in MOUNTS_BY_TASK.values() for kind, source, *_ in mounts if kind == "volume"}
-    volumes = SimpleNamespace(
-        documents=lambda: [{"Name": n, "Driver": "local", "Mountpoint": f"/v/{n}"} for n in names]
-    )
-    machine = SimpleNamespace(engine=SimpleNamespace(listed=lambda *_, **__: volumes))
-    cluster = SimpleNamespace(machines=[machine], on_each=lambda *_: {"node": containers})
-    return take
+    return read_policies
 
 
 def test_every_kind_of_mount_is_a_store(policies_for):
@@ -74,19 +77,37 @@ def test_every_kind_of_mount_is_a_store(policies_for):
 @pytest.mark.parametrize(
     ("data", "listed"),
     [
-        ({"volumes": ["pg"]}, {"app_pg": "files", NESTED_ANONYMOUS_VOLUME: "files"}),
-        (
+        pytest.param(
+            {"volumes": ["pg"]},
+            {"app_pg": "files", NESTED_ANONYMOUS_VOLUME: "files"},
+            id="a volume includes the one nested in it",
+        ),
+        pytest.param(
             {"volumes": ["pg"], "exclude": ["db:/var/lib/pg/data"]},
             {"app_pg": "files", NESTED_ANONYMOUS_VOLUME: "excluded"},
+            id="nested volume excluded",
         ),
-        ({"binds": ["/srv/conf"]}, {"/srv/conf": "files"}),
-        ({"queries": [{"service": "db", "exec": "q"}]}, {"app_pg": "query", NESTED_ANONYMOUS_VOLUME: "query"}),
-        (
+        pytest.param({"binds": ["/srv/conf"]}, {"/srv/conf": "files"}, id="bind mount"),
+        pytest.param(
+            {"queries": [{"service": "db", "exec": "q"}]},
+            {"app_pg": "query", NESTED_ANONYMOUS_VOLUME: "query"},
+            id="a query covers its service's volumes",
+        ),
+        pytest.param(
             {"queries": [{"service": "db", "exec": "q", "volume": "/var/lib/pg/data"}]},
             {NESTED_ANONYMOUS_VOLUME: "query"},
+            id="query for one path",
         ),
-        ({"queries": [{"service": "cache", "exec": "q", "volume": "cache"}]}, {"cache-1": "query", "cache-2": "query"}),
-        ({"exclude": ["web:/tmp/up"]}, {"app_web.1:/tmp/up": "excluded", "app_web.2:/tmp/up": "excluded"}),
+        pytest.param(
+            {"queries": [{"service": "cache", "exec": "q", "volume": "cache"}]},
+            {"cache-1": "query", "cache-2": "query"},
+            id="query for a volume per task",
+        ),
+        pytest.param(
+            {"exclude": ["web:/tmp/up"]},
+            {"app_web.1:/tmp/up": "excluded", "app_web.2:/tmp/up": "excluded"},
+            id="excluded in every task",
+        ),
     ],
 )
 def test_policies_follow_the_data_section(policies_for, data, listed):

@@ -17,10 +17,10 @@ from swarmdrill._internal.pipeline.request.drill_file import read_drill
 
 
 def load_drill_with(directory, text):
+    """Load a minimal drill.yaml that has `text` from line 5 on. Its stack has images from two registries."""
     (directory / "stack.yml").write_text("services: {web: {image: r.test/web}, other: {image: r.test.org/web}}")
-    (file := directory / "drill.yaml").write_text(
-        f"version: 1\nstack: stack.yml\nbackup: [run: a]\nrestore: [run: b]\n{text}"
-    )
+    file = directory / "drill.yaml"
+    file.write_text(f"version: 1\nstack: stack.yml\nbackup: [run: a]\nrestore: [run: b]\n{text}")
     return read_drill(file)
 
 
@@ -47,11 +47,12 @@ def test_invalid_servers_section_error_cites_the_line(tmp_path, section, error):
 
 @pytest.mark.parametrize(("host", "images"), [("r.test", ["r.test/web:latest"]), ("r.test:5000", [])])
 def test_registry_lost_disaster_is_refused_if_no_image_comes_from_that_registry(tmp_path, monkeypatch, host, images):
-    monkeypatch.setattr(servers.packages, "require_apt", str)
+    monkeypatch.setattr(servers.packages, "require_apt", lambda *_: None)
     drill = load_drill_with(tmp_path, f"servers: {{registry: {{host: '{host}'}}}}\ndisasters: [registry-lost]")
     stacks = {"app": ComposeFile(read_yaml(tmp_path / "stack.yml"), {})}
     assert servers.hosted_images(drill.drill, stacks) == images
-    assert any("registry-lost needs" in each for each in servers.find_server_errors(drill, stacks)) == (not images)
+    is_refused = any("registry-lost needs" in error for error in servers.find_server_errors(drill, stacks))
+    assert is_refused == (images == [])
 
 
 def test_drill_variables_override_the_default_s3_keys(tmp_path):
@@ -59,24 +60,27 @@ def test_drill_variables_override_the_default_s3_keys(tmp_path):
         tmp_path, "servers: {s3: {endpoint: 'http://s3.test/'}}\nvariables: {AWS_ACCESS_KEY_ID: own}"
     )
     result = servers.step_variables(drill.drill)
-    assert (result["AWS_ENDPOINT_URL"], result["AWS_ACCESS_KEY_ID"]) == ("http://s3.test", "own")
+    assert result["AWS_ENDPOINT_URL"] == "http://s3.test"
+    assert result["AWS_ACCESS_KEY_ID"] == "own"
 
 
 @pytest.mark.parametrize(
     ("before", "after", "fails", "passes"),
     [
-        ({"a": "1"}, {"a": "1"}, False, True),
-        ({"a": ""}, {"a": ""}, False, True),
-        ({"a": "1"}, {"a": "2"}, True, False),
-        ({"a": "1"}, {"a": ""}, True, False),
-        ({"a": "1"}, None, False, False),
-        (None, {"a": "1"}, False, False),
+        pytest.param({"a": "1"}, {"a": "1"}, False, True, id="same image"),
+        pytest.param({"a": ""}, {"a": ""}, False, True, id="missing both times"),
+        pytest.param({"a": "1"}, {"a": "2"}, True, False, id="other image"),
+        pytest.param({"a": "1"}, {"a": ""}, True, False, id="image lost"),
+        pytest.param({"a": "1"}, None, False, False, id="not read afterwards"),
+        pytest.param(None, {"a": "1"}, False, False, id="not read before"),
     ],
 )
 def test_registry_must_serve_the_baseline_images(before, after, fails, passes):
     """`before` and `after` map images to their ids: "" is a missing image, and None a registry that was not read."""
     result = assess(Baseline(Observation({}, registry=before)), Observation({}, registry=after), [check_registry])
-    assert (bool(result.failures), not result.problems) == (fails, passes)
+    # A check that lacks data neither fails nor passes: it is among the `problems`, but not the `failures`.
+    assert bool(result.failures) is fails
+    assert (not result.problems) is passes
 
 
 @pytest.mark.parametrize("causes", [[], [Cause.STEP_FAILED], [Cause.NEW_EMPTY_SWARM]])
@@ -93,4 +97,4 @@ def test_aws_cli_that_ignores_the_endpoint_gets_a_warning(tmp_path, package, eng
     """The engine version decides the nodes' Debian release. That of 29.1.3 has an AWS CLI that is too old."""
     text = f"servers: {{s3: {{endpoint: 'https://s3.test'}}}}\nlab: {{packages: [{package}]}}"
     warnings = servers.find_old_aws_cli(load_drill_with(tmp_path, text).drill, engine)
-    assert ["--endpoint-url=https://s3.test" in each for each in warnings] == [True] * warns
+    assert ["--endpoint-url=https://s3.test" in each for each in warnings] == ([True] if warns else [])

@@ -20,77 +20,90 @@ ENGINE_STOPPED = DaemonSilent("manager1", "node ls", "no daemon")
 
 def parse_samples(text):
     """Return one sample per second: `.` passed, `x` failed, `?` was not observed."""
-    return [Sample(float(at), {".": "", "x": "refused", "?": NOT_OBSERVED}[sign]) for at, sign in enumerate(text)]
+    error_by_sign = {".": "", "x": "refused", "?": NOT_OBSERVED}
+    return [Sample(at=float(second), error=error_by_sign[sign]) for second, sign in enumerate(text)]
 
 
 def monitor_with(cluster=None, **series):
-    return Monitor(cluster, None, [], lambda _: (), Path(), **series)
+    """Return a monitor that has already collected these series of samples.
+
+    `management_samples` say whether there is a leader, `readiness_samples` whether the nodes are ready, `task_samples`
+    which tasks run, and `exec_samples` whether each probe passes.
+    """
+    return Monitor(cluster, client=None, probes=[], resolve_service=lambda _: (), mark_file=Path(), **series)
 
 
-def measure_recovery_costs(monitor, expected, spans=(), disaster_began=8):
-    """Return the measured costs. `expected` has each probe's required number of responses, and `spans` the phases."""
-    recovery = SimpleNamespace(began=disaster_began, spans=spans, problems={}, data_restored_at=0.0)
-    return measure.measure_costs(
-        monitor, [SimpleNamespace(started_at=0, machine_backups={})], recovery, expected, disaster_began, ()
-    )
+def measure_recovery_costs(monitor, required_responses, phases=(), disaster_began=8):
+    """Return the costs of a drill whose backup began at 0. `required_responses` is a number of nodes for each probe."""
+    backup = SimpleNamespace(started_at=0, machine_backups={})
+    recovery = SimpleNamespace(began=disaster_began, spans=phases, problems={}, data_restored_at=0.0)
+    return measure.measure_costs(monitor, [backup], recovery, required_responses, disaster_began, restored_marks=())
 
 
 @pytest.mark.parametrize(
     ("errors", "observed"),
     [
-        ([UNREACHABLE] * 3, False),
-        ([UNREACHABLE, UNREACHABLE, ENGINE_STOPPED], False),
-        ([ENGINE_STOPPED, ENGINE_STOPPED, UNREACHABLE], True),
+        pytest.param([UNREACHABLE] * 3, False, id="all unreachable"),
+        pytest.param([UNREACHABLE, UNREACHABLE, ENGINE_STOPPED], False, id="two of three unreachable"),
+        pytest.param([ENGINE_STOPPED, ENGINE_STOPPED, UNREACHABLE], True, id="one of three unreachable"),
     ],
 )
 def test_leader_sample_is_unobserved_if_most_managers_are_unreachable(errors, observed):
     remaining = iter(errors)
 
-    def listed(*_, **__):
+    def raise_next_error(*_, **__):
         raise next(remaining)
 
-    managers = [SimpleNamespace(engine=SimpleNamespace(listed=listed))] * 3
+    managers = [SimpleNamespace(engine=SimpleNamespace(listed=raise_next_error))] * 3
     _, problem, at = monitor_with(SimpleNamespace(managers=managers))._find_manager()
     assert Sample(at, problem).was_observed is observed
 
 
 @pytest.mark.parametrize(("text", "expected"), [(".???.", []), (".x??.", [(1, 2)]), (".x?x.", [(1, 4)])])
 def test_unobserved_time_counts_only_inside_an_outage(text, expected):
-    assert find_outages(parse_samples(text), 0, 9) == expected
+    assert find_outages(parse_samples(text), since=0, until=9) == expected
 
 
 def test_unobserved_time_neither_misses_nor_meets_a_target():
-    measured = measure_recovery_costs(monitor_with(management_samples=parse_samples(".????....")), {})
+    measured = measure_recovery_costs(
+        monitor_with(management_samples=parse_samples(".????....")), required_responses={}
+    )
     targets = Targets(management_outage=2)
-    assert (measured.management.longest, measured.management.not_observed) == (0, 4)
+    assert measured.management.longest == 0
+    assert measured.management.not_observed == 4
     assert not list(measure.find_missed_targets(measured, targets))
     assert list(measure.find_undecided_targets(measured, targets))
 
 
 @pytest.mark.parametrize(("text", "is_reported"), [(".???????.", True), (".?.......", False), (".x??????.", False)])
 def test_upgrade_reports_a_long_gap_in_monitoring(text, is_reported):
-    assert bool(load.find_unmonitored_targets(monitor_with(management_samples=parse_samples(text)), 9)) is is_reported
+    assert (
+        bool(load.find_unmonitored_targets(monitor_with(management_samples=parse_samples(text)), until=9))
+        is is_reported
+    )
 
 
 def test_one_node_down_is_degraded_and_all_nodes_down_is_an_outage():
     measured = measure_recovery_costs(
         monitor_with(exec_samples={"web on a": parse_samples(".xxx....."), "web on b": parse_samples("...xxx...")}),
-        {"web": 2},
+        required_responses={"web": 2},
     )
-    # `services` is the time with fewer than two nodes answering, and `service_outage` the time with none.
-    assert (measured.services.longest, measured.service_outage.longest) == (5, 1)
+    assert measured.services.longest == 5  # seconds with fewer than two nodes answering
+    assert measured.service_outage.longest == 1  # seconds with none
 
 
 def test_a_slow_last_step_delays_neither_the_phases_nor_the_rto():
     monitor = monitor_with(
         management_samples=parse_samples(".xx......"),
         readiness_samples=parse_samples(".xxx....."),
-        task_samples=[(1, {"old"}), (4, {"a"}), (5, {"a", "b"}), (33, {"a", "b"})],
+        task_samples=[(1, {"old"}), (4, {"a"}), (5, {"a", "b"}), (33, {"a", "b"})],  # (second, running tasks)
         exec_samples={"web": parse_samples("xxxxxx...")},
     )
     # The drill confirmed each phase only at 32 s, but the samples show when it really ended.
-    confirmed = [Span(message(name), 0, 32) for name in ("leader", "nodes ready", "services run", "users served")]
-    phases = measure.time_recovery_phases(monitor, confirmed, 0, {"web": 1})
+    confirmed = [
+        Span(message(name), began=0, ended=32) for name in ("leader", "nodes ready", "services run", "users served")
+    ]
+    phases = measure.time_recovery_phases(monitor, confirmed, started_at=0, required_responses={"web": 1})
     assert [(each.began, each.ended) for each in phases] == [(0, 3), (3, 4), (4, 5), (5, 6)]
     # The recovery ends when the probe passes or, without probes, when the services run.
     assert measure_recovery_costs(monitor, {"web": 1}, phases, disaster_began=0).rto == 6
@@ -99,5 +112,7 @@ def test_a_slow_last_step_delays_neither_the_phases_nor_the_rto():
 
 def test_failed_sample_after_the_recovery_does_not_change_the_election_time():
     monitor = monitor_with(management_samples=parse_samples(".xx....x."), readiness_samples=parse_samples(".xxx....."))
-    confirmed = [Span(message(name), 0, 5) for name in ("leader", "nodes ready")]
-    assert [each.ended for each in measure.time_recovery_phases(monitor, confirmed, 0, {})] == [3, 4]
+    confirmed = [Span(message(name), began=0, ended=5) for name in ("leader", "nodes ready")]
+    assert [
+        each.ended for each in measure.time_recovery_phases(monitor, confirmed, started_at=0, required_responses={})
+    ] == [3, 4]

@@ -23,9 +23,9 @@ from swarmdrill._internal.pipeline.outcome import Costs, Outage
 from swarmdrill._internal.pipeline.request.drill_file import Probe, Targets
 
 
-def samples(text: str) -> list[Sample]:
+def parse_samples(text: str) -> list[Sample]:
     """Return one sample per second: `.` passed, `x` failed."""
-    return [Sample(float(at), "" if sign == "." else "refused") for at, sign in enumerate(text)]
+    return [Sample(at=float(second), error="" if sign == "." else "refused") for second, sign in enumerate(text)]
 
 
 @pytest.mark.parametrize(
@@ -33,42 +33,62 @@ def samples(text: str) -> list[Sample]:
     [("....", []), ("..xx..", [(2, 4)]), ("x..x", [(0, 1), (3, 9)]), ("", []), ("xxx", [(0, 9)])],
 )
 def test_an_outage_lasts_until_the_next_good_answer(text: str, expected: list[tuple[int, int]]) -> None:
-    assert find_outages(samples(text), 0, 9) == expected
+    assert find_outages(parse_samples(text), since=0, until=9) == expected
 
 
 def test_outages_outside_the_period_are_ignored() -> None:
-    assert find_outages(samples("xx..xx.."), 3, 9) == [(4, 6)]
+    assert find_outages(parse_samples("xx..xx.."), since=3, until=9) == [(4, 6)]
 
 
-def test_combined_sample_passes_only_if_every_probe_passes_on_enough_nodes() -> None:
-    results = {"page on manager1": samples("..x."), "page on manager2": samples("x..."), "date": samples("....")}
-    # The second argument has the number of nodes on which each probe must pass.
-    combined = combine_samples(results, {"page": 1, "date": 1})
-    assert [each.at for each in combined if not each.passed] == [0.0]  # until every probe has a sample
+# The probe `page` runs on two nodes, each of which fails once. The probe `date` always passes.
+SAMPLES_BY_PROBE = {
+    "page on manager1": parse_samples("..x."),
+    "page on manager2": parse_samples("x..."),
+    "date": parse_samples("...."),
+}
+
+
+def failure_times(combined: list[Sample]) -> list[float]:
+    return [sample.at for sample in combined if not sample.passed]
+
+
+def test_combined_series_passes_while_enough_nodes_answer() -> None:
+    combined = combine_samples(SAMPLES_BY_PROBE, required_responses={"page": 1, "date": 1})
+    assert failure_times(combined) == [0.0]  # it fails only until every probe has a sample
+
+
+def test_combined_series_fails_while_a_required_node_does_not_answer() -> None:
+    combined = combine_samples(SAMPLES_BY_PROBE, required_responses={"page": 2, "date": 1})
     # The series has one entry per input sample, so each second occurs up to three times.
-    combined = combine_samples(results, {"page": 2, "date": 1})
-    assert [each.at for each in combined if not each.passed] == [0, 0, 0, 1, 1, 2, 2, 3]
-    # Extra passing responses of one probe do not make up for another probe that fails.
-    assert not any(
-        each.passed for each in combine_samples({**results, "date": samples("xxxx")}, {"page": 1, "date": 1})
-    )
+    assert failure_times(combined) == [0, 0, 0, 1, 1, 2, 2, 3]
+
+
+def test_extra_responses_of_one_probe_do_not_make_up_for_another_that_fails() -> None:
+    samples = {**SAMPLES_BY_PROBE, "date": parse_samples("xxxx")}
+    combined = combine_samples(samples, required_responses={"page": 1, "date": 1})
+    assert not any(sample.passed for sample in combined)
 
 
 def test_recovery_ends_when_probes_pass_continuously() -> None:
-    assert last_recovery_time(samples("xx..x...")) == 5
-    assert last_recovery_time(samples("....")) == 0
-    # A sample counts from the arrival of its response: 1 + 0.25 + 1.5 seconds.
-    slow = Sample(1, "", delay_seconds=0.25, duration_seconds=1.5)
-    assert last_recovery_time(combine_samples({"a": [Sample(0, "no"), slow]}, {"a": 1})) == 2.75
+    assert last_recovery_time(parse_samples("xx..x...")) == 5
+    assert last_recovery_time(parse_samples("....")) == 0
+
+
+def test_recovery_ends_when_the_passing_response_arrives() -> None:
+    failed = Sample(at=0, error="no")
+    slow = Sample(at=1, error="", delay_seconds=0.25, duration_seconds=1.5)
+    combined = combine_samples({"page": [failed, slow]}, required_responses={"page": 1})
+    assert last_recovery_time(combined) == 1 + 0.25 + 1.5
 
 
 def test_missed_targets_are_reported_with_the_measured_time() -> None:
-    # The drill gave up on the recovery after 180 s. An Outage has total seconds, longest seconds and whether it ended.
-    costs = Costs(more_than=180, management=Outage(30, 20, True), services=Outage(5, 5, True))
-    results = [
-        str(each.text) for each in find_missed_targets(costs, Targets(rto=60, management_outage=10, service_outage=10))
-    ]
-    assert results == [
+    costs = Costs(
+        more_than=180,  # the drill gave up on the recovery after 180 s
+        management=Outage(total=30, longest=20, ended=True),
+        services=Outage(total=5, longest=5, ended=True),
+    )
+    targets = Targets(rto=60, management_outage=10, service_outage=10)
+    assert [str(reason.text) for reason in find_missed_targets(costs, targets)] == [
         "rto is more than 180.0 s; the target is 60 s",
         "management_outage is 20.0 s; the target is 10 s",
     ]
@@ -76,10 +96,16 @@ def test_missed_targets_are_reported_with_the_measured_time() -> None:
 
 @pytest.mark.parametrize(
     ("version", "expected"),
-    [("26.1.5", "26.1.5"), ("24.0.7", "26.1.5"), ("19.03.1", "20.10.5"), ("99.1", "28.5.2"), ("", "26.1.5")],
+    [
+        pytest.param("26.1.5", "26.1.5", id="listed version"),
+        pytest.param("24.0.7", "26.1.5", id="next newer one"),
+        pytest.param("19.03.1", "20.10.5", id="older than all"),
+        pytest.param("99.1", "28.5.2", id="newer than all"),
+        pytest.param("", "26.1.5", id="unknown version"),
+    ],
 )
 def test_nearest_engine_version_that_can_read_the_backup_is_chosen(version: str, expected: str) -> None:
-    assert nearest_engine(version, "26.1.5") == expected
+    assert nearest_engine(version, default="26.1.5") == expected
 
 
 def test_lab_subnet_avoids_the_backups_addresses() -> None:
@@ -90,8 +116,8 @@ def test_lab_subnet_avoids_the_backups_addresses() -> None:
 
 def test_expect_option_requires_kind_and_name() -> None:
     with pytest.raises(UsageProblem, match="such as stack=web"):
-        check_expected_objects(["web"], ())
-    assert check_expected_objects(["secret=tls"], ()) == {"secret=tls": False}
+        check_expected_objects(["web"], objects=())
+    assert check_expected_objects(["secret=tls"], objects=()) == {"secret=tls": False}
 
 
 def test_any_rpo_is_missed_if_no_write_was_restored() -> None:
@@ -101,47 +127,61 @@ def test_any_rpo_is_missed_if_no_write_was_restored() -> None:
 
 
 def test_unfinished_outage_is_a_lower_bound() -> None:
-    (reason,) = find_missed_targets(Costs(management=Outage(9.7, 9.7, ended=False)), Targets(management_outage=5))
+    (reason,) = find_missed_targets(
+        Costs(management=Outage(total=9.7, longest=9.7, ended=False)), Targets(management_outage=5)
+    )
     assert "more than 9.7 s" in str(reason.text)
 
 
 def test_probe_log_lines_are_read_once_and_only_when_complete() -> None:
     # Each line starts with its time and ends with its result. The last line is still being written.
-    text = "2.0 0 0 0 good\n1.0 0 0 0 refused\n3.0 0 0 0 go"
+    log_text = "2.0 0 0 0 good\n1.0 0 0 0 refused\n3.0 0 0 0 go"
 
-    def run(command: str) -> CommandResult:
-        first = re.search(r"tail --lines=\+(\d+)", command)
-        return CommandResult(0, "".join(text.splitlines(keepends=True)[int(first[1]) - 1 :]) if first else "", "", 0.0)
+    def fake_tail(command: str) -> CommandResult:
+        """Answer `tail --lines=+N` with the log from line N on, and any other command with nothing."""
+        match = re.search(r"tail --lines=\+(\d+)", command)
+        lines = log_text.splitlines(keepends=True)[int(match[1]) - 1 :] if match else []
+        return CommandResult(exit_status=0, stdout="".join(lines), stderr="", duration=0.0)
 
     probes = [Probe(http="http://{node}/")]
-    monitor = Monitor(cluster(machine("manager1")), machine("client", run=run), probes, lambda _: (), Path())
+    monitor = Monitor(
+        cluster(machine("manager1")),
+        machine("client", run=fake_tail),
+        probes=probes,
+        resolve_service=lambda _: (),
+        mark_file=Path(),
+    )
     monitor.start_network_probes()
     assert [*monitor.samples().values()] == [[Sample(1.0, "refused"), Sample(2.0, "")]]
-    text += "od\n"
+    log_text += "od\n"
     assert [*monitor.samples().values()] == [[Sample(1.0, "refused"), Sample(2.0, ""), Sample(3.0, "")]]
 
 
 def test_paused_monitor_writes_no_marks_but_still_polls_the_leader(monkeypatch: pytest.MonkeyPatch) -> None:
-    monitor, written = Monitor(cluster(), machine("client"), [], lambda _: (), Path()), list[object]()
+    monitor = Monitor(cluster(), machine("client"), probes=[], resolve_service=lambda _: (), mark_file=Path())
+    managers_written_to: list[object] = []
     monkeypatch.setattr(monitor, "_find_manager", lambda: ("manager1", "", time.time()))
-    monkeypatch.setattr(monitor, "_write_mark", written.append)
+    monkeypatch.setattr(monitor, "_write_mark", managers_written_to.append)
 
     def run_loops_once() -> None:
         # Each of the two loops asks whether to stop before every round: no the first time, and yes the second.
-        is_over = iter((False, True) * 2)
-        monkeypatch.setattr(monitor._stop_event, "wait", lambda _: next(is_over))
+        stop_answers = iter((False, True) * 2)
+        monkeypatch.setattr(monitor._stop_event, "wait", lambda _: next(stop_answers))
         monitor._poll_leader()
         monitor._run_timed_writes()
 
     with monitor.pause_writes():
         run_loops_once()
-    assert (written, len(monitor.management_samples)) == ([], 1)
+    assert managers_written_to == []
+    assert len(monitor.management_samples) == 1
     run_loops_once()
-    assert written == ["manager1"]
+    assert managers_written_to == ["manager1"]
 
 
 def test_hanging_write_does_not_hide_an_outage(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    monitor = Monitor(cluster(), machine("client"), [], lambda _: (), tmp_path / "mark")
+    monitor = Monitor(
+        cluster(), machine("client"), probes=[], resolve_service=lambda _: (), mark_file=tmp_path / "mark"
+    )
     write_hangs, outage_noticed = threading.Event(), threading.Event()
 
     def find_manager_until_write_hangs() -> tuple[object, str, float]:
@@ -158,6 +198,8 @@ def test_hanging_write_does_not_hide_an_outage(monkeypatch: pytest.MonkeyPatch, 
     monkeypatch.setattr(monitor, "_find_manager", find_manager_until_write_hangs)
     monkeypatch.setattr(monitor, "_write_mark", hanging_write)
     monitor.start()
-    assert (outage_noticed.wait(30), monitor.is_running) == (True, True)
+    assert outage_noticed.wait(30)
+    assert monitor.is_running
     monitor.stop()
-    assert (monitor.management_samples[-1].error, monitor.is_running) == ("no leader", False)
+    assert monitor.management_samples[-1].error == "no leader"
+    assert not monitor.is_running

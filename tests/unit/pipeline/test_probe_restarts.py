@@ -15,7 +15,8 @@ from swarmdrill._internal.pipeline.monitoring import probe_restarts
 from swarmdrill._internal.pipeline.monitoring.probe_restarts import LONGEST_WAIT_SECONDS, ProbeRestarter
 
 
-def task(node, state, desired="running", driver="overlay", error=""):
+def api_task(node, state, desired="running", driver="overlay", error=""):
+    """Return a task as the Docker API lists it. `driver` is the driver of its network."""
     return {
         "NodeID": node,
         "DesiredState": desired,
@@ -24,32 +25,38 @@ def task(node, state, desired="running", driver="overlay", error=""):
     }
 
 
-BOTH_RUN = [task("one", "running"), task("two", "running")]
-ONE_ENDED = [task("one", "running"), task("two", "failed", desired="shutdown")]
+# The probe service is global, so it should have one task on each node.
+BOTH_RUN = [api_task("one", "running"), api_task("two", "running")]
+ONE_ENDED = [api_task("one", "running"), api_task("two", "failed", desired="shutdown")]
 
 
-class Swarm(FakeEngine):
+class FakeSwarm(FakeEngine):
     """A manager that lists `probe_tasks`, `user_tasks` and two nodes. `second_node` is its status and availability."""
 
     def __init__(self, clock):
         super().__init__("manager1")
-        self.probe_tasks, self.user_tasks, self.second_node = ONE_ENDED, [], "Ready Active"
-        self._clock, self._restarter = clock, ProbeRestarter()
-        self.writes = []
+        self.probe_tasks = ONE_ENDED
+        self.user_tasks = []
+        self.second_node = "Ready Active"
+        self._clock = clock
+        self._restarter = ProbeRestarter()
+        self.service_commands = []
 
     def listed(self, what, filters=None, **options):
+        """Answer a list request from the current attributes. A request with filters gets only the probe's tasks."""
         self.knows("node ls", f"one manager1 Ready Active\ntwo worker1 {self.second_node}")
         self.knows("service ps", json.dumps(self.probe_tasks + ([] if filters else self.user_tasks)))
         return super().listed(what, filters or {}, **options)
 
-    def restart_times(self, seconds):
+    def poll_for_restarts(self, seconds):
         """Poll once a second, and return the seconds at which tasks were replaced."""
-        manager, times = machine("manager1", self), []
+        manager = machine("manager1", self)
+        times = []
         for second in range(seconds):
-            self.asked.clear()
+            self.asked.clear()  # `FakeEngine` records each request there, as a tuple of words
             self._restarter.poll(cluster(manager, machine("worker1"), clock=Clock()), manager)
             times += [second for words in self.asked if words[:2] == ("service", "rollback")]
-            self.writes += [" ".join(words) for words in self.asked if words[0] == "service"]
+            self.service_commands += [" ".join(words) for words in self.asked if words[0] == "service"]
             self._clock.now += 1
         return times
 
@@ -58,66 +65,66 @@ class Swarm(FakeEngine):
 def swarm(monkeypatch):
     clock = SimpleNamespace(now=1000)
     monkeypatch.setattr(probe_restarts, "time", SimpleNamespace(monotonic=lambda: clock.now))
-    return Swarm(clock)
+    return FakeSwarm(clock)
 
 
 def test_complete_service_is_left_alone_at_the_cost_of_one_request(swarm):
     swarm.probe_tasks = BOTH_RUN
-    assert swarm.restart_times(30) == []
-    assert len(swarm.asked) == 1
+    assert swarm.poll_for_restarts(seconds=30) == []
+    assert len(swarm.asked) == 1  # in the last poll
 
 
 @pytest.mark.parametrize("node", ["Down Active", "Ready Drain", "Ready Pause"])
-def test_node_that_takes_no_tasks_needs_none(swarm, node):
+def test_missing_task_on_an_unavailable_node_is_not_replaced(swarm, node):
     swarm.second_node = node
-    assert swarm.restart_times(30) == []
+    assert swarm.poll_for_restarts(seconds=30) == []
 
 
 def test_rollback_lies_between_two_updates_that_change_nothing(swarm):
-    swarm.restart_times(3)
+    swarm.poll_for_restarts(seconds=3)
     swarm.probe_tasks = BOTH_RUN
-    swarm.restart_times(5)
+    swarm.poll_for_restarts(seconds=5)
     update = "service update --detach --no-resolve-image swarmdrill-probe"
-    assert swarm.writes == [update, "service rollback --detach swarmdrill-probe", update]
+    assert swarm.service_commands == [update, "service rollback --detach swarmdrill-probe", update]
 
 
 def test_restart_waits_until_the_users_task_has_joined_its_network(swarm):
-    swarm.user_tasks = [task("two", "preparing", desired="ready")]
-    assert swarm.restart_times(5) == []
-    swarm.user_tasks = [task("two", "ready", desired="ready")]
-    assert swarm.restart_times(3) == [1]
+    swarm.user_tasks = [api_task("two", "preparing", desired="ready")]
+    assert swarm.poll_for_restarts(seconds=5) == []
+    swarm.user_tasks = [api_task("two", "ready", desired="ready")]
+    assert swarm.poll_for_restarts(seconds=3) == [1]
 
 
 def test_restart_waits_for_a_node_that_has_not_reconnected(swarm):
-    swarm.probe_tasks = [task("one", "failed", desired="shutdown"), task("two", "running")]
+    swarm.probe_tasks = [api_task("one", "failed", desired="shutdown"), api_task("two", "running")]
     swarm.second_node = "Unknown Active"
-    assert swarm.restart_times(5) == []
+    assert swarm.poll_for_restarts(seconds=5) == []
     swarm.second_node = "Ready Active"
-    assert swarm.restart_times(3) == [1]
+    assert swarm.poll_for_restarts(seconds=3) == [1]
 
 
 @pytest.mark.parametrize(
     "other",
     [
-        task("two", "preparing", driver="host"),
-        task("", "pending", error="no suitable node"),
-        task("two", "assigned", desired="shutdown"),
+        pytest.param(api_task("two", "preparing", driver="host"), id="host network"),
+        pytest.param(api_task("", "pending", error="no suitable node"), id="cannot be scheduled"),
+        pytest.param(api_task("two", "assigned", desired="shutdown"), id="being shut down"),
     ],
 )
 def test_task_that_joins_no_overlay_network_is_not_waited_for(swarm, other):
     swarm.user_tasks = [other]
-    assert swarm.restart_times(3) == [1]
+    assert swarm.poll_for_restarts(seconds=3) == [1]
 
 
 def test_task_that_never_gets_its_network_only_delays_the_restart(swarm):
-    swarm.user_tasks = [task("two", "preparing")]
-    assert swarm.restart_times(LONGEST_WAIT_SECONDS + 2) == [LONGEST_WAIT_SECONDS]
+    swarm.user_tasks = [api_task("two", "preparing")]
+    assert swarm.poll_for_restarts(seconds=LONGEST_WAIT_SECONDS + 2) == [LONGEST_WAIT_SECONDS]
 
 
 def test_failing_task_is_restarted_less_and_less_often_until_it_runs(swarm):
     # The pauses are 5, 10, 20 and 20 s, and each restart takes one more poll.
-    assert swarm.restart_times(62) == [1, 7, 18, 39, 60]
+    assert swarm.poll_for_restarts(seconds=62) == [1, 7, 18, 39, 60]
     swarm.probe_tasks = BOTH_RUN
-    assert swarm.restart_times(20) == []
+    assert swarm.poll_for_restarts(seconds=20) == []
     swarm.probe_tasks = ONE_ENDED
-    assert swarm.restart_times(8) == [1, 7]
+    assert swarm.poll_for_restarts(seconds=8) == [1, 7]

@@ -1,7 +1,7 @@
 """An exception in a Python procedure is a failed step, unless the lab broke."""
 
 import errno
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from types import SimpleNamespace
 from typing import Any
 
@@ -24,20 +24,23 @@ class Nightly:
     """A user's procedure class whose behaviour the test sets."""
 
     def __init__(self, on_backup: Callable[[], None]) -> None:
-        self.on_backup, self.restored = on_backup, []
+        self.on_backup = on_backup
+        self.restored_backups: list[Backup] = []
 
     def backup(self, cluster: object) -> Backup:
         self.on_backup()
         return BACKUP
 
     def restore(self, cluster: object, backup: Backup, *, only: object = None) -> None:
-        self.restored.append(backup)
+        self.restored_backups.append(backup)
 
 
-def fake_roles(former: Mapping[str, tuple[str, str]] | None = None, *names: str) -> Any:
-    """Return roles with these managers. `former` maps a replacement machine to the old name and address."""
-    managers = tuple(SimpleNamespace(name=name) for name in names or BACKUP.manifests)
-    return SimpleNamespace(cluster=SimpleNamespace(managers=managers), predecessors=former or {})
+def fake_roles(
+    manager_names: Sequence[str] = ("manager1", "manager2"), predecessors: Mapping[str, tuple[str, str]] | None = None
+) -> Any:
+    """Return a fake `MachineRoles`. `predecessors` maps a replacement machine to the old machine's name and address."""
+    managers = tuple(SimpleNamespace(name=name) for name in manager_names)
+    return SimpleNamespace(cluster=SimpleNamespace(managers=managers), predecessors=predecessors or {})
 
 
 @pytest.fixture
@@ -45,8 +48,8 @@ def make_procedure() -> Callable[..., Any]:
     """Return a factory for (the drill's procedure, the user's object inside it, the runner that records its steps)."""
 
     def make(on_backup: Callable[[], None] = lambda: None) -> Any:
-        user_class, runner = Nightly(on_backup), StepRunner({})
-        return create_procedure(DRILL, user_class, runner), user_class, runner
+        user_procedure, runner = Nightly(on_backup), StepRunner({})
+        return create_procedure(DRILL, user_procedure, runner), user_procedure, runner
 
     return make
 
@@ -59,14 +62,14 @@ def callback_that_raises(problem: BaseException) -> Callable[[], None]:
 
 
 def test_backup_and_restore_methods_count_as_steps(make_procedure: Callable[..., Any]) -> None:
-    procedure, user_class, runner = make_procedure()
+    procedure, user_procedure, runner = make_procedure()
     runs = [*procedure.backup(fake_roles()), *procedure.restore(fake_roles())]
     assert [(run.phase, run.step.run, run.succeeded) for run in runs] == [
         ("backup", "nightly.backup", True),
         ("restore", "nightly.restore", True),
     ]
     assert runner.runs == runs
-    assert user_class.restored == [BACKUP]
+    assert user_procedure.restored_backups == [BACKUP]
 
 
 @pytest.mark.parametrize(
@@ -86,11 +89,12 @@ def test_backup_and_restore_methods_count_as_steps(make_procedure: Callable[...,
             {"manager2": "KeyError: 'x'", "manager3": "no leader"},
         ),
     ],
-    ids=["a command", "a condition", "its own mistake", "two machines", "two mistakes"],
+    ids=["a command", "a condition", "a bug in the procedure", "commands on two machines", "mixed errors"],
 )
 def test_exception_is_a_failed_step(
     make_procedure: Callable[..., Any], problem: Exception, output_by_machine: dict[str, str]
 ) -> None:
+    """An error that names no machine is recorded under the empty name. The restore then fails for lack of a backup."""
     procedure, _, _ = make_procedure(callback_that_raises(problem))
     runs = procedure.backup(fake_roles())
     assert {run.machine: run.result.output_tail for run in runs} == output_by_machine
@@ -118,14 +122,18 @@ def test_lab_failure_is_not_a_failed_step(make_procedure: Callable[..., Any], pr
 def test_command_timeout_is_a_step_timeout_not_a_lab_failure(make_procedure: Callable[..., Any]) -> None:
     procedure, _, _ = make_procedure(callback_that_raises(CommandTimeout(message("timed out after 60 s"))))
     (run,) = procedure.backup(fake_roles())
-    assert (run.result.exit_code, str(run.result.interruption)) == (None, "timed out after 60 s")
+    assert run.result.exit_code is None
+    assert str(run.result.interruption) == "timed out after 60 s"
 
 
 def test_backup_is_keyed_by_the_names_of_replacement_machines(make_procedure: Callable[..., Any]) -> None:
-    procedure, user_class, _ = make_procedure()
+    procedure, user_procedure, _ = make_procedure()
     procedure.backup(fake_roles())
-    procedure.restore(fake_roles({"manager4": ("manager2", "10.0.0.3")}, "manager1", "manager4"))
-    assert user_class.restored[0].manifests == {"manager1": {"state.json": "1"}, "manager4": {"state.json": "2"}}
+    procedure.restore(fake_roles(["manager1", "manager4"], predecessors={"manager4": ("manager2", "10.0.0.3")}))
+    assert user_procedure.restored_backups[0].manifests == {
+        "manager1": {"state.json": "1"},
+        "manager4": {"state.json": "2"},
+    }
 
 
 @pytest.mark.parametrize(
@@ -150,17 +158,18 @@ def test_drill_needs_either_steps_or_a_procedure_but_not_both(tmp_path: Any, ste
 
 @pytest.mark.parametrize("backup_result", [None, "/srv/backup"])
 def test_a_restore_gets_whatever_the_backup_returned(make_procedure: Callable[..., Any], backup_result: object) -> None:
-    procedure, user_class, _ = make_procedure()
-    user_class.backup = lambda _: backup_result
+    procedure, user_procedure, _ = make_procedure()
+    user_procedure.backup = lambda _: backup_result
     runs = [*procedure.backup(fake_roles()), *procedure.restore(fake_roles())]
     assert [run.succeeded for run in runs] == [True, True]
-    assert user_class.restored == [backup_result]
+    assert user_procedure.restored_backups == [backup_result]
 
 
 def test_nonzero_exit_is_a_failed_step(make_procedure: Callable[..., Any]) -> None:
     procedure, _, _ = make_procedure(callback_that_raises(SystemExit("tar failed")))
     (run,) = procedure.backup(fake_roles())
-    assert (run.result.exit_code, run.result.output_tail) == (1, "SystemExit: tar failed")
+    assert run.result.exit_code == 1
+    assert run.result.output_tail == "SystemExit: tar failed"
 
 
 def test_zero_exit_is_a_successful_step(make_procedure: Callable[..., Any]) -> None:

@@ -18,11 +18,12 @@ def test_start_is_found_after_the_clock_went_back() -> None:
         managers=[SimpleNamespace(name=name, engine_log=lambda _, name=name: logs[name]) for name in logs],
         on_each=lambda action, machines: {each.name: action(each) for each in machines},
     )
-    started = RaftStarts.from_current_logs(cluster)
+    raft_starts = RaftStarts.from_current_logs(cluster)
     # manager1's clock goes back, and its engine starts three times: first without a Raft log, then with one.
     logs["manager1"] += engine_start_line("11:30", 0) + engine_start_line("11:31", 40) + engine_start_line("11:32", 50)
-    assert {name: len(each) for name, each in started.read_positions().items()} == {"manager1": 3, "manager2": 0}
-    assert {name: each.last_index for name, each in started.first_positions_with_log().items()} == {"manager1": 40}
-    assert not started.reverted_managers()
+    assert {name: len(each) for name, each in raft_starts.read_positions().items()} == {"manager1": 3, "manager2": 0}
+    assert {name: each.last_index for name, each in raft_starts.first_positions_with_log().items()} == {"manager1": 40}
+    assert not raft_starts.reverted_managers()
+
     logs["manager2"] = ""  # a machine that is reverted to a snapshot loses log lines
-    assert started.reverted_managers() == ["manager2"]
+    assert raft_starts.reverted_managers() == ["manager2"]

@@ -10,9 +10,13 @@ from swarmdrill._internal.judge.observation import Baseline, Observation
 from swarmdrill._internal.pipeline.recovery_times import RecoveryTimes
 
 # The volume `db` on the machine `node` is checked by one query, which printed "rows" before the backup.
-# The arguments are: store, service, machine, exit status and the digest of the output.
-QUERY = QueryResult("db", "db", "node", 0, "rows")
-DATA = DataBaseline((Store("volume", "db", "/db", "query"),), (NodeCopy("db", "node"),), {"q": QUERY}, survived={})
+QUERY = QueryResult(store="db", service="db", machine="node", status=0, digest="rows")
+DATA = DataBaseline(
+    stores=(Store(kind="volume", name="db", path="/db", policy="query"),),
+    originals=(NodeCopy(store="db", machine="node"),),
+    queries={"q": QUERY},
+    survived={},
+)
 
 
 @pytest.mark.parametrize(
@@ -25,10 +29,14 @@ DATA = DataBaseline((Store("volume", "db", "/db", "query"),), (NodeCopy("db", "n
     ],
 )
 def test_data_restore_time_is_the_first_observation_of_the_restored_data(monkeypatch, survived, outputs, restored_at):
-    """`outputs` has the query's output at seconds 10, 11 and so on: "rows" is the original, and None was not read."""
-    times, baseline = RecoveryTimes(0), Baseline(Observation({}), data=replace(DATA, survived=survived))
-    for now, output in enumerate(outputs, 10):
+    """`outputs` has the query's output at seconds 10, 11 and so on: "rows" is the original, and None was not read.
+
+    `survived` maps each volume to the machines on which the disaster left it intact.
+    """
+    times = RecoveryTimes(began=0)
+    baseline = Baseline(Observation({}), data=replace(DATA, survived=survived))
+    for now, output in enumerate(outputs, start=10):
         monkeypatch.setattr("time.time", lambda now=now: now)
-        data = output and DataState(queries={"q": replace(QUERY, digest=output)})
+        data = DataState(queries={"q": replace(QUERY, digest=output)}) if output else None
         times.record(baseline, Observation({}, data=data))
     assert times.data_restored_at == restored_at

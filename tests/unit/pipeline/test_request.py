@@ -49,8 +49,10 @@ def parse_compose_text(tmp_path: Path, text: str, **variables: str) -> ComposeFi
 class TestDrill:
     def test_valid_drill_is_parsed(self, drill: Path) -> None:
         parsed = read_drill(drill).drill
-        assert parsed.backup[0].on == "managers"  # which YAML 1.1 takes for a truth value
-        assert (parsed.backup[0].timeout, parsed.restore[0].timeout, parsed.targets.rpo) == (120, 5400, 60)
+        assert parsed.backup[0].on == "managers"  # YAML 1.1 would read the key `on` as a boolean
+        assert parsed.backup[0].timeout == 2 * 60
+        assert parsed.restore[0].timeout == 90 * 60
+        assert parsed.targets.rpo == 60
         assert parsed.variables == {"DIR": "/srv/backup", "KEEP": "7", "ALL": "true"}
         assert parsed.disasters == [Disaster.STACK_REMOVED, Disaster.ALL_MANAGERS_LOST]
         assert [(each.name, each.file) for each in parsed.all_stacks] == [("app", "compose.yaml")]
@@ -121,11 +123,11 @@ class TestCompose:
     @pytest.mark.parametrize(
         ("ports", "expected"),
         [
-            ('["8080:80"]', PublishedPort("web", 8080, 8080, True)),
-            ('["127.0.0.1:8080-8082:80-82/udp"]', PublishedPort("web", 8080, 8082, True, udp=True)),
-            ("[{target: 80, published: 8080, mode: host}]", PublishedPort("web", 8080, 8080, False)),
-            ('["${PORT}:80"]', PublishedPort("web", 9000, 9000, True)),
-            ('["${OTHER:-7000}:80"]', PublishedPort("web", 7000, 7000, True)),
+            ('["8080:80"]', PublishedPort("web", first=8080, last=8080, mesh=True)),
+            ('["127.0.0.1:8080-8082:80-82/udp"]', PublishedPort("web", first=8080, last=8082, mesh=True, udp=True)),
+            ("[{target: 80, published: 8080, mode: host}]", PublishedPort("web", first=8080, last=8080, mesh=False)),
+            ('["${PORT}:80"]', PublishedPort("web", first=9000, last=9000, mesh=True)),
+            ('["${OTHER:-7000}:80"]', PublishedPort("web", first=7000, last=7000, mesh=True)),
         ],
     )
     def test_published_ports_are_parsed(self, tmp_path: Path, ports: str, expected: PublishedPort) -> None:

@@ -1,8 +1,9 @@
-"""The files that the lab itself puts on machines after a disaster: the backup's directories, if they differ from the
-lab's saved copy (`changed_paths`), and the content of bind mounts (`supplied_binds`). Paths that the user's procedure
-must restore are withheld: the lab puts no files there.
+"""After a disaster, the lab itself puts two kinds of files on the machines:
 
-`keep` in drill.yaml lists the paths to which the backup writes.
+- The backup's directories (`keep` in drill.yaml), if they differ from the lab's saved copy. See `changed_paths`.
+- The content of bind mounts. See `supplied_binds`.
+
+Paths that the user's procedure must restore are withheld: the lab puts no files there.
 """
 
 from dataclasses import replace
@@ -13,43 +14,46 @@ from swarmdrill._internal.pipeline.backups.transfer import BackupFile, MachineBa
 from swarmdrill._internal.pipeline.execution.prerequisites import supplied_binds
 from swarmdrill._internal.pipeline.request.drill_file import read_drill
 
-ARCHIVE, CONFIG = BackupFile("/srv/backup/a.tar", 1, 0, "a"), BackupFile("/srv/conf/site", 1, 0, "b")
+ARCHIVE = BackupFile("/srv/backup/a.tar", size_bytes=1, written_at=0, identity="a")
+CONFIG = BackupFile("/srv/conf/site", size_bytes=1, written_at=0, identity="b")
 KEEP_PATHS = ["/srv/backup", "/srv/conf"]
 
 
 @pytest.mark.parametrize(
     ("current_files", "withheld", "changed"),
     [
-        ((ARCHIVE, CONFIG), (), []),
-        ((), (), KEEP_PATHS),
-        ((CONFIG,), (), ["/srv/backup"]),
-        ((replace(ARCHIVE, identity="overwritten"), CONFIG), (), ["/srv/backup"]),
-        ((), ("/srv/conf",), ["/srv/backup"]),
+        pytest.param((ARCHIVE, CONFIG), (), [], id="all intact"),
+        pytest.param((), (), KEEP_PATHS, id="all lost"),
+        pytest.param((CONFIG,), (), ["/srv/backup"], id="archive lost"),
+        pytest.param((replace(ARCHIVE, identity="overwritten"), CONFIG), (), ["/srv/backup"], id="archive overwritten"),
+        pytest.param((), ("/srv/conf",), ["/srv/backup"], id="all lost, one withheld"),
     ],
 )
 def test_backup_directory_is_changed_if_it_differs_from_the_saved_copy_unless_withheld(
     current_files, withheld, changed
 ):
-    assert (
-        changed_paths(MachineBackup("manager1", (ARCHIVE, CONFIG), None), current_files, KEEP_PATHS, withheld)
-        == changed
-    )
+    saved_copy = MachineBackup("manager1", files=(ARCHIVE, CONFIG), archive=None)
+    assert changed_paths(saved_copy, current_files, KEEP_PATHS, withheld) == changed
 
 
 def test_symlinked_backup_directory_is_changed_if_its_targets_files_are_gone():
     """/backup links to /srv/backup. Files are listed by their resolved paths, so none is listed under /backup."""
-    assert changed_paths(MachineBackup("manager1", (ARCHIVE,), None), (), ["/backup"]) == ["/backup"]
+    saved_copy = MachineBackup("manager1", files=(ARCHIVE,), archive=None)
+    assert changed_paths(saved_copy, current_files=(), paths=["/backup"]) == ["/backup"]
 
 
 @pytest.mark.parametrize(
     ("withheld", "gets_files"),
     [
-        ([], {"./conf/": True, "./app.ini": True, "/srv/certs/": False}),
-        (["conf"], {"./conf/": False, "./app.ini": True, "/srv/certs/": False}),
-        (["/"], {"./conf/": False, "/srv/certs/": False}),
+        pytest.param([], {"./conf/": True, "./app.ini": True, "/srv/certs/": False}, id="nothing withheld"),
+        pytest.param(
+            ["conf"], {"./conf/": False, "./app.ini": True, "/srv/certs/": False}, id="one directory withheld"
+        ),
+        pytest.param(["/"], {"./conf/": False, "/srv/certs/": False}, id="everything withheld"),
     ],
 )
 def test_lab_does_not_fill_bind_mounts_that_the_restore_must_fill(tmp_path, withheld, gets_files):
+    """`gets_files` says for each bind whether the lab fills it. With False, it only creates an empty directory."""
     (tmp_path / "conf").mkdir()
     for name in ("conf/site", "app.ini", "stack.yml"):
         (tmp_path / name).write_text("text")

@@ -1,4 +1,4 @@
-"""Which machines run a backup or restore step of drill.yaml, in what order, and with what variables."""
+"""Test the machines, the order and the variables with which a backup or restore step of drill.yaml runs."""
 
 from typing import Any
 
@@ -21,6 +21,7 @@ def cluster_with_managers(*numbers: int) -> Cluster:
 
 
 ROLES = MachineRoles(cluster_with_managers(1, 2, 3), machine("client"), leader="manager2", any_follower="manager3")
+# After a disaster, three new machines replace the managers.
 SUCCESSORS = {"manager1": "manager4", "manager2": "manager5", "manager3": "manager6"}
 REPLACED_ROLES = ROLES.with_replacements(cluster_with_managers(4, 5, 6), ROLES.client, SUCCESSORS)
 
@@ -61,12 +62,13 @@ def test_replacement_gets_the_old_name_and_address() -> None:
 
 @pytest.fixture
 def events(monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """Return a log of the commands ("a 1" is `a` on manager1) and waits ("ready"). `fail` fails on manager2."""
+    """Return a log of the commands and of the waits for the swarm ("ready"). The command `fail` fails on manager2."""
     log: list[str] = []
 
     def run_line(on: Any, line: str, *_: object, **__: object) -> CommandExit:
-        log.append(f"{line} {on.name[-1]}")
-        return CommandExit(int((line, on.name) == ("fail", "manager2")), NO_MESSAGE, "")
+        log.append(f"{line} on {on.name}")
+        fails = line == "fail" and on.name == "manager2"
+        return CommandExit(exit_code=1 if fails else 0, interruption=NO_MESSAGE, output_tail="")
 
     monkeypatch.setattr(steps, "run_shell_line", run_line)
     monkeypatch.setattr(steps, "current_leader", lambda _: "manager2")
@@ -76,10 +78,22 @@ def events(monkeypatch: pytest.MonkeyPatch) -> list[str]:
 
 def test_a_rolling_step_waits_between_machines_and_one_by_one_does_not(events: list[str]) -> None:
     StepRunner({}).run("backup", [Step(run="a", order="one-by-one"), Step(run="b", order="rolling")], ROLES)
-    assert events == ["a 1", "a 2", "a 3", "b 1", "ready", "b 2", "ready", "b 3"]
+    assert events == [
+        "a on manager1",
+        "a on manager2",
+        "a on manager3",
+        "b on manager1",
+        "ready",
+        "b on manager2",
+        "ready",
+        "b on manager3",
+    ]
 
 
-@pytest.mark.parametrize(("allowed", "later_events"), [(False, ["b 1", "b 3"]), (True, ["b 1", "b 2", "b 3"])])
+@pytest.mark.parametrize(
+    ("allowed", "later_events"),
+    [(False, ["b on manager1", "b on manager3"]), (True, ["b on manager1", "b on manager2", "b on manager3"])],
+)
 def test_failure_skips_later_steps_only_on_its_machine(
     allowed: bool, later_events: list[str], events: list[str]
 ) -> None:

@@ -1,9 +1,10 @@
-"""Signing certificates, detecting changes, and compatibility with other DSSE tools."""
+"""Signing certificates, detecting changes, and compatibility with other tools for DSSE signature envelopes."""
 
 import hashlib
 import json
 import random
 from base64 import b64decode
+from collections.abc import Callable
 from pathlib import Path
 
 import pytest
@@ -23,6 +24,7 @@ URL_SAFE = bytes.maketrans(b"+/", b"-_")
 
 @pytest.fixture(scope="module")
 def key(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Generate a key pair, and return the path of its private key."""
     private = tmp_path_factory.mktemp("keys") / "key"
     signature.generate_key_pair(private)
     return private
@@ -30,6 +32,7 @@ def key(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="module")
 def envelope(key: Path) -> bytes:
+    """Return `CERTIFICATE` in a signed envelope."""
     return signature.sign_envelope(
         json.loads(CERTIFICATE), {"certificate.json": CERTIFICATE}, signature.read_private_key(key)
     )
@@ -52,7 +55,8 @@ def test_envelope_with_any_changed_byte_is_rejected(key: Path, envelope: bytes) 
     public_key, rng = public_key_for(key), random.Random(1)
     for _ in range(MUTATION_COUNT):
         changed = bytearray(envelope)
-        changed[rng.randrange(len(envelope) - 1)] ^= rng.randrange(1, 256)
+        position = rng.randrange(len(envelope) - 1)  # any byte but the final newline
+        changed[position] ^= rng.randrange(1, 256)
         if changed.translate(URL_SAFE) == envelope.translate(URL_SAFE):
             continue
         with pytest.raises(signature.NotAuthentic):
@@ -62,17 +66,16 @@ def test_envelope_with_any_changed_byte_is_rejected(key: Path, envelope: bytes) 
 @pytest.mark.parametrize(
     "change",
     [
-        lambda text: b'{"payload":"e30=",' + text[1:],
-        lambda text: text.replace(b'"signatures":', b'"signatures":[],"old":'),
-        lambda text: text.replace(b'"payload":"', b'"payload":"!'),
-        lambda text: text[: len(text) // 2],
-        lambda _: b"[]\n",
-        lambda _: b'{"payload":"","payloadType":"","signatures":[]}\n',
-        lambda _: b"[" * 100_000,
+        pytest.param(lambda text: b'{"payload":"e30=",' + text[1:], id="duplicate key"),
+        pytest.param(lambda text: text.replace(b'"signatures":', b'"signatures":[],"old":'), id="no signature"),
+        pytest.param(lambda text: text.replace(b'"payload":"', b'"payload":"!'), id="invalid base64"),
+        pytest.param(lambda text: text[: len(text) // 2], id="truncated"),
+        pytest.param(lambda _: b"[]\n", id="not an object"),
+        pytest.param(lambda _: b'{"payload":"","payloadType":"","signatures":[]}\n', id="empty fields"),
+        pytest.param(lambda _: b"[" * 100_000, id="deeply nested"),
     ],
 )
-def test_a_malformed_envelope_is_refused(key: Path, envelope: bytes, change: object) -> None:
-    assert callable(change)
+def test_a_malformed_envelope_is_refused(key: Path, envelope: bytes, change: Callable[[bytes], bytes]) -> None:
     with pytest.raises(signature.NotAuthentic):
         signature.verify_envelope(change(envelope), public_key_for(key))
 
@@ -84,16 +87,17 @@ def test_an_envelope_may_be_reformatted_with_url_safe_base64(key: Path) -> None:
     for holder, name in ((document, "payload"), (document["signatures"][0], "sig")):
         holder[name] = holder[name].encode().translate(URL_SAFE).decode().rstrip("=")
     assert {"-", "_"} <= set(document["payload"])
-    assert signature.verify_envelope(json.dumps(document, indent=2).encode(), public_key_for(key)).certificate == {
-        "name": "???~~~"
-    }
+    reformatted = json.dumps(document, indent=2).encode()
+    assert signature.verify_envelope(reformatted, public_key_for(key)).certificate == {"name": "???~~~"}
 
 
 def test_co_signed_envelope_verifies_with_each_key_until_its_payload_changes(
     key: Path, envelope: bytes, tmp_path: Path
 ) -> None:
-    signature.generate_key_pair(auditor := tmp_path / "auditor")
-    dsse_envelope, auditor_key = Envelope.from_dict(json.loads(envelope)), public_key_for(auditor)
+    auditor = tmp_path / "auditor"
+    signature.generate_key_pair(auditor)
+    auditor_key = public_key_for(auditor)
+    dsse_envelope = Envelope.from_dict(json.loads(envelope))
     signer = CryptoSigner(
         signature.read_private_key(auditor), SSlibKey.from_crypto(auditor_key, signature.key_id(auditor_key))
     )
@@ -123,7 +127,7 @@ def test_securesystemslib_verifies_the_envelope(key: Path, envelope: bytes) -> N
     document = json.loads(envelope)
     dsse_envelope = Envelope.from_dict(document)
     their_key = SSlibKey.from_crypto(public_key_for(key), keyid=signature.key_id(public_key_for(key)))
-    assert dsse_envelope.verify([their_key], 1)
+    assert dsse_envelope.verify([their_key], threshold=1)
     assert json.loads(dsse_envelope.payload)["_type"] == signature.STATEMENT_TYPE
     assert b64decode(document["payload"]) == dsse_envelope.payload
 

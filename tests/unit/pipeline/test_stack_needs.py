@@ -15,43 +15,69 @@ from swarmdrill._internal.pipeline.stacks import binds, placement
 from swarmdrill._internal.pipeline.stacks.images import ImageSources, Source
 
 
-def service(*constraints, replicas=1, **more):
+def service(*constraints, replicas=1, **placement_options):
     """Return a Compose service with these placement constraints."""
-    return {"deploy": {"replicas": replicas, "placement": {"constraints": constraints, **more}}}
+    return {"deploy": {"replicas": replicas, "placement": {"constraints": constraints, **placement_options}}}
 
 
 @pytest.mark.parametrize(
-    ("services", "size"),
+    ("services", "node_count"),
     [
-        ([service(f"node.labels.zone=={each}") for each in "abcd"], 4),
-        ([service("node.hostname==db"), service("node.hostname == db", "node.role != manager")], 4),
-        ([service("node.role==worker", replicas=4, max_replicas_per_node=2)], 5),
-        ([service("node.labels.db!=1"), service("node.labels.db==1", replicas=3, max_replicas_per_node=1)], 4),
-        ([service("engine.labels.Disk==ssd"), service("node.platform.arch==aarch64")], 3),
+        pytest.param([service(f"node.labels.zone=={each}") for each in "abcd"], 4, id="four zones"),
+        pytest.param(
+            [service("node.hostname==db"), service("node.hostname == db", "node.role != manager")],
+            4,
+            id="a named host must be a worker",
+        ),
+        pytest.param(
+            [service("node.role==worker", replicas=4, max_replicas_per_node=2)], 5, id="four replicas, two per worker"
+        ),
+        pytest.param(
+            [service("node.labels.db!=1"), service("node.labels.db==1", replicas=3, max_replicas_per_node=1)],
+            4,
+            id="three with a label and one without",
+        ),
+        pytest.param(
+            [service("engine.labels.Disk==ssd"), service("node.platform.arch==aarch64")],
+            3,
+            id="one node can have both attributes",
+        ),
     ],
 )
-def test_the_smallest_lab_places_every_service(services, size):
-    # Start from three managers and no workers.
-    nodes = placement.design_lab(services, 3, 0)
-    assert len(nodes) == size
+def test_the_smallest_lab_places_every_service(services, node_count):
+    nodes = placement.design_lab(services, managers=3, workers=0)
+    assert len(nodes) == node_count
     assert all(len(placement.eligible_nodes(each, nodes)) >= placement.required_node_count(each) for each in services)
 
 
 def test_an_impossible_constraint_adds_no_node():
-    assert placement.design_lab([service("node.role==manager", "node.role==worker")], 1, 0) == {"manager1": {}}
+    assert placement.design_lab([service("node.role==manager", "node.role==worker")], managers=1, workers=0) == {
+        "manager1": {}
+    }
 
 
-def test_bind_content_comes_only_from_the_project(tmp_path, monkeypatch):
-    (site := tmp_path / "project" / "site").mkdir(parents=True)
-    (private := tmp_path / "private").mkdir()
+@pytest.fixture
+def project(tmp_path):
+    """Return a project directory. Its `site` has a file, and a link to the directory `private` outside the project."""
+    site, private = tmp_path / "project" / "site", tmp_path / "private"
+    site.mkdir(parents=True)
+    private.mkdir()
     (private / "key").touch()
     (site / "index").write_text("hello")
     (site / "link").symlink_to(private)
-    assert binds.read_bind("./site/", site.parent).content == (site, site / "index", site / "link")
-    for entry in ("../private/", f"{private}/", "./site/link/", "./site/link/key"):
-        assert not binds.read_bind(entry, site.parent).content
+    return site.parent
+
+
+def test_bind_content_comes_only_from_the_project(project, tmp_path):
+    site = project / "site"
+    assert binds.read_bind("./site/", project).content == (site, site / "index", site / "link")
+    for outside in ("../private/", f"{tmp_path}/private/", "./site/link/", "./site/link/key"):
+        assert not binds.read_bind(outside, project).content
+
+
+def test_bind_content_above_the_size_limit_is_reported(project, monkeypatch):
     monkeypatch.setattr(binds, "MAX_MEGABYTES", 0)
-    assert "exceeds" in binds.read_bind("./site/", site.parent).substitution
+    assert "exceeds" in binds.read_bind("./site/", project).substitution
 
 
 @pytest.mark.parametrize(
@@ -66,6 +92,7 @@ def test_bind_content_comes_only_from_the_project(tmp_path, monkeypatch):
     ],
 )
 def test_image_comes_from_the_first_source_that_has_it(image, options, source):
+    """The drill has `saved:latest` in an image archive, and the host's Docker lists three images."""
     host = SimpleNamespace(docker=lambda *_: "nginx:latest saved:latest example.test:5000/api:latest", environment=dict)
     assert ImageSources({"saved:latest"}, host, **options).source_of(image) is source
 
@@ -73,15 +100,18 @@ def test_image_comes_from_the_first_source_that_has_it(image, options, source):
 def test_probes_are_simplified_or_dropped_only_for_stand_in_services(tmp_path):
     (tmp_path / "stack.yml").write_text("services: {a: {ports: ['443:443']}, b: {ports: ['80:80']}}")
     stack = read_compose(tmp_path / "stack.yml", {})
-    stack.adaptation = Adaptation(stand_ins=frozenset("a"))
-    real = Probe(http="http://{node}/", contains="x", headers={"Host": "b.test"})
-    requested = [Probe(http="https://{node}/x", status=401), Probe(exec="true", service="a"), real]
-    assert probes.adapt_probes(requested, {"app": stack}) == [Probe(http="http://{node}:443/"), real]
+    stack.adaptation = Adaptation(stand_ins=frozenset({"a"}))
+    https_on_stand_in = Probe(http="https://{node}/x", status=401)
+    exec_in_stand_in = Probe(exec="true", service="a")
+    on_real_service = Probe(http="http://{node}/", contains="x", headers={"Host": "b.test"})
+    requested = [https_on_stand_in, exec_in_stand_in, on_real_service]
+    # The HTTPS probe becomes a plain request to the same port, and the exec probe is dropped.
+    assert probes.adapt_probes(requested, {"app": stack}) == [Probe(http="http://{node}:443/"), on_real_service]
     assert len(list(probes.list_unchecked_probes(requested, {"app": stack}))) == 2
 
 
 @pytest.mark.parametrize(
-    ("error", "if_nodes_are_alike", "if_nodes_differ"),
+    ("error", "permanent_if_nodes_alike", "permanent_if_nodes_differ"),
     [
         ("no suitable node (scheduling constraints not satisfied on 3 nodes)", True, True),
         ("no suitable node (scheduling constraints not satisfied on 2 nodes; 1 node not available)", False, False),
@@ -90,6 +120,6 @@ def test_probes_are_simplified_or_dropped_only_for_stand_in_services(tmp_path):
         ("task: non-zero exit (1)", False, False),
     ],
 )
-def test_only_permanent_errors_end_the_deployment(error, if_nodes_are_alike, if_nodes_differ):
-    assert is_permanent_task_error(error, nodes_differ=False) == if_nodes_are_alike
-    assert is_permanent_task_error(error, nodes_differ=True) == if_nodes_differ
+def test_only_permanent_errors_end_the_deployment(error, permanent_if_nodes_alike, permanent_if_nodes_differ):
+    assert is_permanent_task_error(error, nodes_differ=False) == permanent_if_nodes_alike
+    assert is_permanent_task_error(error, nodes_differ=True) == permanent_if_nodes_differ

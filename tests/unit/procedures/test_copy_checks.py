@@ -1,7 +1,8 @@
 """`expect_restored_objects` gives two verdicts: that inspecting the backups finds nothing fatal, and that the restored
 swarm's objects match them. A verdict is "held" if its check passed, and "refuted" if it failed.
 
-`days` is the remaining validity of the certificate in a fake backup.
+`sample_backup()` has one node and the service `web`. A plain `BackupBuilder` has only the node, and its `days` is the
+remaining validity of its certificate.
 """
 
 import json
@@ -25,6 +26,7 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.observe.assertions import Judgement, use_judgement
 from swarmdrill._internal.procedures.copy_checks import expect_restored_objects, inspect_copy, read_backup_from
 
+# Objects of the restored swarm, each as (kind, document in the Docker API).
 NODE = (
     "node",
     {"ID": "n1", "Description": {"Hostname": "manager1"}, "Spec": {"Role": "manager", "Availability": "active"}},
@@ -33,7 +35,8 @@ NODE = (
 
 def service(name: str = "web", replicas: int = 0) -> tuple[str, dict[str, Any]]:
     """Return the test backup's service as the Docker API lists it."""
-    mode, task = {"Replicated": {"Replicas": replicas}}, {"ContainerSpec": {"Image": ""}}
+    mode = {"Replicated": {"Replicas": replicas}}
+    task = {"ContainerSpec": {"Image": ""}}
     return "service", {"ID": "s1", "Spec": {"Name": name, "Mode": mode, "TaskTemplate": task}}
 
 
@@ -52,11 +55,11 @@ NETWORK = (
 SECRET = ("secret", {"ID": "x1", "Spec": {"Name": "tls", "Labels": None}})
 
 
-def manager(*objects: tuple[str, dict[str, Any]]) -> Machine:
+def manager_with(*objects: tuple[str, dict[str, Any]]) -> Machine:
     """Return a fake manager that lists these objects."""
     engine = FakeEngine("manager1")
     for kind in ("node", "service", "network", "secret", "config"):
-        documents = [document for which, document in objects if which == kind]
+        documents = [document for object_kind, document in objects if object_kind == kind]
         engine.knows(f"{kind} inspect", json.dumps(documents))
     return fake.machine("manager1", engine)
 
@@ -76,21 +79,22 @@ def verdicts() -> Iterator[list[VerdictGiven]]:
 
 
 def outcomes_of(verdicts: list[VerdictGiven]) -> list[tuple[str, str]]:
+    """Return each verdict's outcome and the observation that it reports."""
     return [(str(event.outcome), str(event.observed)) for event in verdicts]
 
 
 def test_swarm_that_matches_the_backup_passes(verdicts: list[VerdictGiven]) -> None:
     """Networks with local scope are ignored."""
     local_network = ("network", {"Id": "w2", "Name": "bridge", "Scope": "local"})
-    expect_restored_objects(manager(NODE, service(), local_network), [inspection_of(sample_backup())])
+    expect_restored_objects(manager_with(NODE, service(), local_network), [inspection_of(sample_backup())])
     assert outcomes_of(verdicts) == [("held", "no problems found"), ("held", "2 objects")]
 
 
 def test_missing_object_refutes_the_claim_that_the_scenario_names(verdicts: list[VerdictGiven]) -> None:
-    """Otherwise a scenario that checks something else would pass, and the claim would count as held."""
+    """The scenario fails at its end. If it passed, all the claims that it declares would count as held."""
     # The scenario declares that it tests two claims of docs/claims.md. D1 says that a backup brings back the state.
     with pytest.raises(ClaimRefuted), use_judgement(Judgement(declared_claims=("D1", "R10"))):
-        expect_restored_objects(manager(NODE), [inspection_of(sample_backup())])
+        expect_restored_objects(manager_with(NODE), [inspection_of(sample_backup())])
     assert [(event.claims, str(event.outcome)) for event in verdicts] == [((), "held"), (("D1",), "refuted")]
 
 
@@ -107,21 +111,21 @@ def test_missing_object_refutes_the_claim_that_the_scenario_names(verdicts: list
 def test_difference_from_the_backup_is_reported_without_raising(
     verdicts: list[VerdictGiven], objects: Sequence[tuple[str, dict[str, Any]]], difference: str
 ) -> None:
-    expect_restored_objects(manager(*objects), [inspection_of(sample_backup())])
+    expect_restored_objects(manager_with(*objects), [inspection_of(sample_backup())])
     assert outcomes_of(verdicts)[1:] == [("refuted", difference)]
 
 
 def test_matching_one_of_several_backups_is_enough(verdicts: list[VerdictGiven]) -> None:
     """If the backups were taken at different times, the leader has the state of just one."""
     expect_restored_objects(
-        manager(NODE), [inspection_of(sample_backup()), inspection_of(BackupBuilder(days=NEVER_EXPIRES))]
+        manager_with(NODE), [inspection_of(sample_backup()), inspection_of(BackupBuilder(days=NEVER_EXPIRES))]
     )
     assert outcomes_of(verdicts) == [("held", "no problems found"), ("held", "1 objects")]
 
 
 def test_fatal_finding_in_a_backup_is_reported_although_the_restore_worked(verdicts: list[VerdictGiven]) -> None:
-    """Otherwise the inspector's false alarms would go unnoticed."""
-    expect_restored_objects(manager(NODE), [inspection_of(BackupBuilder(days=-30))])
+    """The inspector called a backup unusable that did restore. Such a false alarm must not go unnoticed."""
+    expect_restored_objects(manager_with(NODE), [inspection_of(BackupBuilder(days=-30))])
     assert outcomes_of(verdicts)[0] == ("refuted", "manager1: its certificate expired on 2026-11-01")
 
 
@@ -138,11 +142,10 @@ def test_backup_has_a_manifest_and_an_inspection_per_machine() -> None:
     backup_shell = shell_with_backup(sample_backup())
 
     def run(line: str) -> CommandResult:
-        return (
-            CommandResult(0, "state.json\t7\t600\n\n0ff  ./state.json\n", "", 0.0)
-            if "digest-files" in line
-            else backup_shell(line)
-        )
+        if "digest-files" in line:  # the program that lists sizes and modes, and then digests
+            listing = "state.json\t7\t600\n\n0ff  ./state.json\n"
+            return CommandResult(exit_status=0, stdout=listing, stderr="", duration=0.0)
+        return backup_shell(line)
 
     backup = read_backup_from("/copy", [fake.machine(name, run=run) for name in ("manager1", "manager2")])
     assert backup.manifests == {name: {"state.json": File(7, "0ff", "600")} for name in ("manager1", "manager2")}

@@ -26,24 +26,26 @@ class NoOpSteps(StepsAround):
 
 
 @pytest.mark.parametrize(
-    ("added", "expected"),
-    [(0, "unchanged"), (1, "the backup of node n1 has changed: its last entry changed from 5 to 6, ")],
+    ("is_changed", "expected_start"),
+    [(False, "unchanged"), (True, "the backup of node n1 has changed: its last entry changed from 5 to 6, ")],
 )
-def test_backup_is_compared_with_its_fingerprint_before_deletion(added: int, expected: str) -> None:
-    """`added` Raft entries are appended to the backup between the copy and the deletion."""
+def test_backup_is_compared_with_its_fingerprint_before_deletion(is_changed: bool, expected_start: str) -> None:
+    builder = sample_backup()
+    current_shell = shell_with_backup(builder, BACKUP_DIR)
 
-    def run(command: str) -> CommandResult:
-        return shells[-1](command)
+    def run_in_current_shell(command: str) -> CommandResult:
+        return current_shell(command)
 
-    builder, steps = sample_backup(), InspectedSteps(NoOpSteps())
-    shells = [shell_with_backup(builder, BACKUP_DIR)]
-    machine = fake.machine("manager1", run=run)
+    machine = fake.machine("manager1", run=run_in_current_shell)
+    steps = InspectedSteps(NoOpSteps())
     steps.copy_away(machine)
-    for _ in range(added):
+    if is_changed:  # append one Raft entry to the backup
         builder.change(SERVICE, encode_object("s2", "db", 6))
-        shells.append(shell_with_backup(builder, BACKUP_DIR))
-    observed: list[Event] = []
-    unsubscribe = TRACE.subscribe(observed.append)
+        current_shell = shell_with_backup(builder, BACKUP_DIR)
+
+    events: list[Event] = []
+    unsubscribe = TRACE.subscribe(events.append)
     steps.delete(machine)
     unsubscribe()
-    assert [str(event.text)[: len(expected)] for event in observed if isinstance(event, Observation)] == [expected]
+    (report,) = (str(event.text) for event in events if isinstance(event, Observation))
+    assert report.startswith(expected_start)

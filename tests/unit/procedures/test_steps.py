@@ -15,7 +15,7 @@ from swarmdrill._internal.procedures.steps import DocumentSteps, Steps
 from swarmdrill._internal.procedures.unlocking import UnlockingSteps
 
 BACKUP = Backup("/var/lib/docker/swarm-bk", {})
-DELETE, COPY = "rm -r /var/lib/docker/swarm", "cp -r /var/lib/docker/swarm-bk /var/lib/docker/swarm"
+DELETE, COPY_BACK = "rm -r /var/lib/docker/swarm", "cp -r /var/lib/docker/swarm-bk /var/lib/docker/swarm"
 
 
 @dataclass
@@ -39,39 +39,41 @@ def run_restore(steps: Steps, *machines: RecordingMachine) -> None:
 
 
 def test_default_steps_run_cp_and_rm() -> None:
-    one = RecordingMachine("manager1")
-    DocumentSteps().copy_away(one)  # type: ignore[arg-type]
-    run_restore(DocumentSteps(), one)
-    assert one.commands == ["cp -r /var/lib/docker/swarm /var/lib/docker/swarm-bk", DELETE, COPY]
+    manager = RecordingMachine("manager1")
+    DocumentSteps().copy_away(manager)  # type: ignore[arg-type]
+    run_restore(DocumentSteps(), manager)
+    assert manager.commands == ["cp -r /var/lib/docker/swarm /var/lib/docker/swarm-bk", DELETE, COPY_BACK]
 
 
 def test_two_mistakes_each_affect_only_their_target_machine() -> None:
-    one, two, three = RecordingMachine("manager1"), RecordingMachine("manager2"), RecordingMachine("manager3")
-    run_restore(ForgottenMachine(InterruptedCopy(DocumentSteps(), two), three), one, two, three)  # type: ignore[arg-type]
-    assert one.commands == [DELETE, COPY]
-    assert two.commands[0] == DELETE
-    assert "ulimit -f" in two.commands[1]
-    assert three.commands == []
+    unaffected, interrupted, forgotten = (RecordingMachine(f"manager{number}") for number in (1, 2, 3))
+    steps = ForgottenMachine(InterruptedCopy(DocumentSteps(), victim=interrupted), victim=forgotten)  # type: ignore[arg-type]
+    run_restore(steps, unaffected, interrupted, forgotten)
+    assert unaffected.commands == [DELETE, COPY_BACK]
+    assert interrupted.commands[0] == DELETE
+    assert "ulimit -f" in interrupted.commands[1]  # a file size limit kills the copy
+    assert forgotten.commands == []
 
 
 def test_the_deletion_is_skipped_on_every_machine() -> None:
-    one = RecordingMachine("manager1")
-    run_restore(SkippedDeletion(DocumentSteps()), one)
-    assert one.commands == [COPY]
+    manager = RecordingMachine("manager1")
+    run_restore(SkippedDeletion(DocumentSteps()), manager)
+    assert manager.commands == [COPY_BACK]
 
 
 def test_unlocking_composes_with_an_interrupted_copy(monkeypatch: pytest.MonkeyPatch) -> None:
-    one, calls = RecordingMachine("manager1"), []
+    manager = RecordingMachine("manager1")
+    calls = []
     monkeypatch.setattr(unlocking, "wait_locked", lambda cluster, machines: calls.append("found locked"))
-    unlocked = SimpleNamespace(or_raise=lambda: calls.append("unlocked"))
-    monkeypatch.setattr(unlocking, "unlock", lambda machine, key: unlocked if key == "KEY" else None)
+    unlock_reply = SimpleNamespace(or_raise=lambda: calls.append("unlocked"))
+    monkeypatch.setattr(unlocking, "unlock", lambda machine, key: unlock_reply if key == "KEY" else None)
     cluster = SimpleNamespace(
-        managers=[one],
+        managers=[manager],
         start_docker=lambda: calls.append("started"),
         on_each=lambda action, machines: [action(machine) for machine in machines],
     )
-    steps = UnlockingSteps(InterruptedCopy(DocumentSteps(), one), "KEY")  # type: ignore[arg-type]
-    run_restore(steps, one)
+    steps = UnlockingSteps(InterruptedCopy(DocumentSteps(), manager), "KEY")  # type: ignore[arg-type]
+    run_restore(steps, manager)
     steps.start(cluster)  # type: ignore[arg-type]
-    assert "ulimit -f" in one.commands[1]
+    assert "ulimit -f" in manager.commands[1]
     assert calls == ["started", "found locked", "unlocked"]

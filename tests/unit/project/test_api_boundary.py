@@ -32,19 +32,13 @@ MAY_USE_COMPAT = (
     ROOT / "tests" / "unit" / "test_released_imports.py",
     ROOT / "tools" / "released_table.py",
 )
-CURRENT_CODE = [
-    path
-    for path in (
-        *ROOT.glob("*.py"),
-        *(
-            path
-            for top in ("harness", "scenarios", "examples", "tests", "tools")
-            for path in (ROOT / top).rglob("*.py")
-        ),
-        *(ROOT / "docs" / "site").glob("*.py"),
-    )
-    if not any(path.is_relative_to(allowed) for allowed in MAY_USE_COMPAT)
+CODE_DIRECTORIES = ("harness", "scenarios", "examples", "tests", "tools")
+ALL_CODE = [
+    *ROOT.glob("*.py"),
+    *(path for directory in CODE_DIRECTORIES for path in (ROOT / directory).rglob("*.py")),
+    *(ROOT / "docs" / "site").glob("*.py"),
 ]
+CURRENT_CODE = [path for path in ALL_CODE if not any(path.is_relative_to(allowed) for allowed in MAY_USE_COMPAT)]
 # These functions import the module that their first argument names. `setattr` is monkeypatch's.
 DYNAMIC_IMPORTS = ("import_module", "__import__", "resolve_name", "run_module", "patch", "setattr")
 
@@ -71,15 +65,21 @@ def private_imports_in_page(page: str) -> list[str]:
     return [name for block in PYTHON_BLOCK.findall(page) for name in private_imports(textwrap.dedent(block))]
 
 
+def subpackage_of(name: str) -> str:
+    """Return `base` for `swarmdrill.base.messages` or `swarmdrill.base:name`."""
+    return re.split("[.:]", name)[1]
+
+
 def compat_imports(source: str) -> list[str]:
     """Return the imports of `swarmdrill.compat` and of released paths."""
     if not re.search(r"swarmdrill(\.(?!_internal\b)|\s+import)", source):  # saves parsing most files
         return []
     names = (name for name in imported_names(source) if name.startswith("swarmdrill."))
-    return [name for name in names if re.split("[.:]", name)[1] in COMPAT_PACKAGES]
+    return [name for name in names if subpackage_of(name) in COMPAT_PACKAGES]
 
 
 def test_examples_import_only_the_api() -> None:
+    # `violations` applies a rule to the text of each file, and returns the non-empty results by path.
     assert violations(EXAMPLES, private_imports) == {}
 
 

@@ -16,9 +16,11 @@ BROKEN = '<testcase name="c"><error message="m">text</error></testcase>'
 SKIPPED = '<testcase name="d"><skipped message="m">text</skipped></testcase>'
 
 
-def run_count_script(directory: Path, *more: str) -> tuple[int, str, str]:
+def run_count_script(directory: Path, *required_suites: str) -> tuple[int, str, str]:
     """Run the script. Return its exit status, last line and stderr."""
-    done = subprocess.run([sys.executable, ROOT / ".ci" / "count", directory, *more], capture_output=True, text=True)
+    done = subprocess.run(
+        [sys.executable, ROOT / ".ci" / "count", directory, *required_suites], capture_output=True, text=True
+    )
     return done.returncode, done.stdout.splitlines()[-1], done.stderr
 
 
@@ -40,9 +42,9 @@ def test_failed_and_broken_tests_count_as_failed(tmp_path: Path, bad: str) -> No
 
 
 def test_no_test_at_all_is_a_failure(tmp_path: Path) -> None:
-    status, line, complaint = run_count_script(tmp_path / "reports")
-    assert (status, line) == (2, "0 passed, 0 failed")
-    assert "no test ran" in complaint
+    status, last_line, stderr = run_count_script(tmp_path / "reports")
+    assert (status, last_line) == (2, "0 passed, 0 failed")
+    assert "no test ran" in stderr
 
 
 def test_nothing_but_skipped_tests_is_a_failure(tmp_path: Path) -> None:
@@ -53,9 +55,9 @@ def test_nothing_but_skipped_tests_is_a_failure(tmp_path: Path) -> None:
 def test_truncated_file_is_a_failure(tmp_path: Path) -> None:
     write_junit_file(tmp_path, "unit.xml", PASSED)
     (tmp_path / "lab.xml").write_text("<testsuites><testsuite><testcase", encoding="utf-8")
-    status, line, complaint = run_count_script(tmp_path)
-    assert (status, line) == (1, "1 passed, 0 failed")
-    assert "lab.xml" in complaint
+    status, last_line, stderr = run_count_script(tmp_path)
+    assert (status, last_line) == (1, "1 passed, 0 failed")
+    assert "lab.xml" in stderr
 
 
 def test_a_required_suite_needs_only_one_test_that_ran(tmp_path: Path) -> None:
@@ -68,18 +70,31 @@ def test_a_required_suite_that_ran_nothing_is_a_failure(tmp_path: Path, cases: t
     write_junit_file(tmp_path, "unit.xml", PASSED)
     if cases is not None:
         write_junit_file(tmp_path, "lab.xml", *cases)
-    status, _, complaint = run_count_script(tmp_path, "unit", "lab")
-    assert (status, complaint) == (1, "suite lab ran no test\n")
+    status, _, stderr = run_count_script(tmp_path, "unit", "lab")
+    assert (status, stderr) == (1, "suite lab ran no test\n")
+
+
+def junit_suites_of_make_test() -> set[str]:
+    """Return the names of the JUnit files that the tox environments of `make test` write."""
+    tox, makefile = ((ROOT / name).read_text(encoding="utf-8") for name in ("tox.ini", "Makefile"))
+    (environments,) = re.findall(r"^test: setup.*\n\t@\$\(TOX\w*\) -e (\S+)", makefile, re.M)
+    suites = set()
+    for environment in environments.split(","):
+        (section,) = re.findall(rf"^\[testenv:{environment}\]\n(.*?)(?=^\[)", tox, re.M | re.S)
+        suites.update(re.findall(r"--junitxml=reports/junit/(\w+)\.xml", section))
+    return suites
+
+
+def fresh_suites() -> set[str]:
+    """Return the names of the JUnit files of `make fresh`, which tests on a fresh machine."""
+    suites = {"fresh"}
+    for phase in PHASES:
+        for steps in phase.values():
+            suites.update(f"fresh-{step.suite}" for step in steps if step.suite)
+    return suites
 
 
 def test_ci_requires_every_suite_that_it_runs() -> None:
-    """The suites in `.ci/run` are the JUnit files of `make test`'s tox environments, plus those of `fresh.steps`."""
-    (required,) = re.findall(r"^suites=\((.*)\)$", (ROOT / ".ci" / "run").read_text(encoding="utf-8"), re.M)
-    tox, makefile = ((ROOT / name).read_text(encoding="utf-8") for name in ("tox.ini", "Makefile"))
-    (environments,) = re.findall(r"^test: setup.*\n\t@\$\(TOX\w*\) -e (\S+)", makefile, re.M)
-    junit_suites = set()
-    for environment in environments.split(","):
-        (section,) = re.findall(rf"^\[testenv:{environment}\]\n(.*?)(?=^\[)", tox, re.M | re.S)
-        junit_suites.update(re.findall(r"--junitxml=reports/junit/(\w+)\.xml", section))
-    steps = (step for phase in PHASES for steps in phase.values() for step in steps)
-    assert {*junit_suites, "fresh", *(f"fresh-{step.suite}" for step in steps if step.suite)} == set(required.split())
+    ci_script = (ROOT / ".ci" / "run").read_text(encoding="utf-8")
+    (required,) = re.findall(r"^suites=\((.*)\)$", ci_script, re.M)
+    assert junit_suites_of_make_test() | fresh_suites() == set(required.split())

@@ -14,13 +14,13 @@ LOCK = (ROOT / "requirements.lock").read_text(encoding="utf-8")
 HOOKS = (ROOT / ".pre-commit-config.yaml").read_text(encoding="utf-8")
 # Contributors already have these: git is a prerequisite, and cd is a shell builtin.
 PREINSTALLED = {"git", "cd"}
-CALLED = re.compile(r"`((?:make|swarmdrill|pre-commit|pytest|tox|\.venv/bin/[\w-]+)(?: [^`]*)?)`")
+INLINE_COMMAND = re.compile(r"`((?:make|swarmdrill|pre-commit|pytest|tox|\.venv/bin/[\w-]+)(?: [^`]*)?)`")
 
 
 def commands_in_page(text: str) -> list[str]:
     """Return a page's commands, from prompt lines split at `&&` and from inline code."""
     lines = re.findall(r"^\$ ([^#\n]+)", text, re.MULTILINE)
-    return [call.strip() for line in (*lines, *CALLED.findall(text)) for call in line.split("&&")]
+    return [call.strip() for line in (*lines, *INLINE_COMMAND.findall(text)) for call in line.split("&&")]
 
 
 def is_installed(program: str) -> bool:
@@ -37,28 +37,31 @@ def _normalize(name: str) -> str:
     return name.lower().replace("-", "_")
 
 
+def make_targets_exist(command: str) -> bool:
+    """Return whether the Makefile has every target of a `make` command. Assignments and options are ignored."""
+    rules = re.findall(r"^([a-z-]+(?: [a-z-]+)*):", MAKEFILE, re.MULTILINE)
+    defined = {target for rule in rules for target in rule.split()}
+    without_assignments = re.sub(r'\w+=("[^"]*"|\S*)', "", command)
+    _, *arguments = without_assignments.split()
+    return {word for word in arguments if not word.startswith("-")} <= defined
+
+
+def command_exists(command: str) -> bool:
+    """Return whether the command's program exists, and also its make targets or its swarmdrill subcommand."""
+    program, *arguments = command.split()
+    if program == "make":
+        return make_targets_exist(command)
+    name = program.removeprefix(".venv/bin/")
+    has_subcommand = name == "swarmdrill" and arguments and not arguments[0].startswith("-")
+    if has_subcommand and arguments[0] not in SUBCOMMANDS:
+        return False
+    if program.startswith(".venv/bin/"):
+        return is_installed(name)
+    return program in {*PREINSTALLED, "swarmdrill"}
+
+
 def unknown_commands(text: str) -> list[str]:
-    """Return the page's commands that don't exist."""
-    targets = set(re.findall(r"^([a-z-]+(?: [a-z-]+)*):", MAKEFILE, re.MULTILINE))
-    targets = {word for names in targets for word in names.split()}
-    unknown = []
-    for call in commands_in_page(text):
-        program, *words = call.split()
-        if program == "make":
-            # Ignore variable assignments and options.
-            requested_targets = [
-                word for word in re.sub(r'\w+=("[^"]*"|\S*)', "", call).split()[1:] if not word.startswith("-")
-            ]
-            exists = set(requested_targets) <= targets
-        else:
-            name = program.removeprefix(".venv/bin/")
-            is_in_venv = program.startswith(".venv/bin/") and is_installed(name)
-            has_subcommand = name == "swarmdrill" and words and not words[0].startswith("-")
-            exists = program in {*PREINSTALLED, "swarmdrill"} or is_in_venv
-            exists = exists and (not has_subcommand or words[0] in SUBCOMMANDS)
-        if not exists:
-            unknown.append(call)
-    return unknown
+    return [command for command in commands_in_page(text) if not command_exists(command)]
 
 
 def test_every_documented_command_exists() -> None:

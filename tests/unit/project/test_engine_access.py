@@ -15,18 +15,18 @@ ROOT = Path(__file__).parents[3]
 PACKAGE = ROOT / "harness" / "swarmdrill" / "_internal"
 ENGINE_MODULE = PACKAGE / "lab" / "swarm" / "engine.py"
 # The packages that work with lab nodes. The others run this host's client, or only mention commands in messages.
-FOLDERS = ("lab/swarm", "lab/workload", "lab/faults", "members", "observe", "procedures", "pytestplugin")
-SOURCES = tuple(
+NODE_PACKAGES = ("lab/swarm", "lab/workload", "lab/faults", "members", "observe", "procedures", "pytestplugin")
+NODE_SOURCES = tuple(
     path
-    for folder in (*(PACKAGE / name for name in FOLDERS), ROOT / "scenarios", ROOT / "tests" / "drills")
+    for folder in (*(PACKAGE / name for name in NODE_PACKAGES), ROOT / "scenarios", ROOT / "tests" / "drills")
     for path in sorted(folder.rglob("*.py"))
     if path != ENGINE_MODULE
 )
 OTHER_SOURCES = tuple(
-    path for path in sorted(PACKAGE.parent.rglob("*.py")) if path != ENGINE_MODULE and path not in SOURCES
+    path for path in sorted(PACKAGE.parent.rglob("*.py")) if path != ENGINE_MODULE and path not in NODE_SOURCES
 )
 # The strings in OTHER_SOURCES that may look like docker commands, by module.
-ALLOWED = {
+ALLOWED_DOCKER_STRINGS = {
     # The client machine has no engine. Its docker client reaches a manager over ssh, as a user's does.
     "pipeline/execution/provisioning.py": [
         "docker stack deploy --resolve-image never --with-registry-auth --compose-file "
@@ -34,17 +34,24 @@ ALLOWED = {
     # The name of a requirement, not a command.
     "host/setup/requirements.py": ["docker client pin"],
 }
-RUNS = ("run", "quietly")
-SHELL_CALLS = (*RUNS, "run_shell_line")
-# Excludes the systemd service of that name: `service docker stop`, `systemctl stop docker && ...`.
+RUN_METHODS = ("run", "quietly")
+SHELL_CALLS = (*RUN_METHODS, "run_shell_line")
+# A call of the docker client. It excludes the systemd service of that name:
+# `service docker stop`, `systemctl stop docker && ...`.
 DOCKER_COMMAND = re.compile(r"(?<!service )\bdocker (?!(start|stop|restart|status)\b|&|\||;)")
 # Modules that may call `clock.seconds` to scale a duration for a slow host.
 # Waits, command timeouts, and a limit that is not a wait (members.upgrade.longest_leaderless).
-MAY_SCALE = {"base/waiting.py", "base/clock.py", "lab/swarm/shell.py", "lab/swarm/engine.py", "lab/machines/vagrant.py"}
+MAY_SCALE_TIMEOUTS = {
+    "base/waiting.py",
+    "base/clock.py",
+    "lab/swarm/shell.py",
+    "lab/swarm/engine.py",
+    "lab/machines/vagrant.py",
+}
 # Also the pauses between probes.
-MAY_SCALE |= {"members/upgrade.py", "pipeline/monitoring/monitor.py", "pipeline/monitoring/probe_restarts.py"}
+MAY_SCALE_TIMEOUTS |= {"members/upgrade.py", "pipeline/monitoring/monitor.py", "pipeline/monitoring/probe_restarts.py"}
 # A reply timeout that is applied on a node, and a grace period inside a wait.
-MAY_SCALE |= {"observe/traffic.py", "pipeline/recovery.py"}
+MAY_SCALE_TIMEOUTS |= {"observe/traffic.py", "pipeline/recovery.py"}
 
 
 def string_literals_in(node: ast.AST) -> Iterator[str]:
@@ -63,17 +70,15 @@ def direct_docker_commands(source: str) -> list[str]:
     """
     tree = parse(source)
     assigned_strings = strings_by_name(tree)
-    return [
-        text
-        for call in walk(tree)
-        if isinstance(call, ast.Call) and ast.unparse(call.func).rpartition(".")[2] in SHELL_CALLS
-        for argument in (*call.args, *(each.value for each in call.keywords if each.arg != "why"))
-        for text in (
-            *string_literals_in(argument),
-            *(each for name in names_in(argument) for each in assigned_strings.get(name, ())),
-        )
-        if DOCKER_COMMAND.search(text)
-    ]
+    strings: list[str] = []
+    for node in walk(tree):
+        if isinstance(node, ast.Call) and ast.unparse(node.func).rpartition(".")[2] in SHELL_CALLS:
+            keyword_values = [keyword.value for keyword in node.keywords if keyword.arg != "why"]
+            for argument in (*node.args, *keyword_values):
+                strings += string_literals_in(argument)
+                for name in names_in(argument):
+                    strings += assigned_strings.get(name, ())
+    return [text for text in strings if DOCKER_COMMAND.search(text)]
 
 
 def strings_by_name(tree: ast.AST) -> Mapping[str, list[str]]:
@@ -122,8 +127,8 @@ def uncalled_run_methods(source: str) -> list[str]:
     return [
         ast.unparse(node)
         for node in walk(tree)
-        if isinstance(node, ast.Attribute) and node.attr in RUNS and id(node) not in called
-        if not ast.unparse(node).startswith("copy_context().")
+        if isinstance(node, ast.Attribute) and node.attr in RUN_METHODS and id(node) not in called
+        if not ast.unparse(node).startswith("copy_context().")  # `contextvars.Context.run` is unrelated
     ]
 
 
@@ -141,17 +146,13 @@ def stored_docker_commands(source: str) -> list[str]:
 
 def imports_whales(source: str) -> bool:
     """Whether python-on-whales is imported anywhere in the source."""
-    return any(
-        name.split(".")[0] == "python_on_whales"
-        for node in walk(parse(source))
-        for name in (
-            [alias.name for alias in node.names]
-            if isinstance(node, ast.Import)
-            else [node.module or ""]
-            if isinstance(node, ast.ImportFrom)
-            else []
-        )
-    )
+    modules: list[str] = []
+    for node in walk(parse(source)):
+        if isinstance(node, ast.Import):
+            modules += [alias.name for alias in node.names]
+        elif isinstance(node, ast.ImportFrom):
+            modules.append(node.module or "")
+    return any(module.split(".")[0] == "python_on_whales" for module in modules)
 
 
 def scales_timeouts(source: str) -> bool:
@@ -174,20 +175,22 @@ def compared_by_identity(source: str) -> list[str]:
 
 def is_variable_or_attribute(node: ast.expr) -> bool:
     """Whether the expression is a lowercase or private name, and so not a constant or an enum member."""
-    last = node.id if isinstance(node, ast.Name) else node.attr if isinstance(node, ast.Attribute) else ""
-    return last[:1].islower() or last.startswith("_")
+    match node:
+        case ast.Name(id=name) | ast.Attribute(attr=name):
+            return name[0].islower() or name.startswith("_")
+    return False
 
 
 def test_every_guarded_folder_and_shell_function_exists() -> None:
     """After a rename, the rules would otherwise pass because they check nothing."""
-    assert [name for name in FOLDERS if not (PACKAGE / name / "__init__.py").is_file()] == []
+    assert [name for name in NODE_PACKAGES if not (PACKAGE / name / "__init__.py").is_file()] == []
     code = "".join(path.read_text(encoding="utf-8") for path in PACKAGE.rglob("*.py"))
     assert [name for name in SHELL_CALLS if f"def {name}(" not in code] == []
 
 
 @pytest.mark.parametrize("rule", [direct_docker_commands, stored_docker_commands, uncalled_run_methods])
 def test_node_code_runs_docker_only_through_engine(rule) -> None:
-    assert violations(SOURCES, rule) == {}, "use `machine.engine.typed` or `machine.engine.docker`"
+    assert violations(NODE_SOURCES, rule) == {}, "use `machine.engine.typed` or `machine.engine.docker`"
 
 
 def test_other_packages_pass_no_docker_command_to_a_shell() -> None:
@@ -195,12 +198,14 @@ def test_other_packages_pass_no_docker_command_to_a_shell() -> None:
     found = violations(
         OTHER_SOURCES, lambda source: sorted({*direct_docker_commands(source), *stored_docker_commands(source)})
     )
-    assert found == {f"harness/swarmdrill/_internal/{name}": commands for name, commands in ALLOWED.items()}
+    assert found == {
+        f"harness/swarmdrill/_internal/{name}": commands for name, commands in ALLOWED_DOCKER_STRINGS.items()
+    }
 
 
 def test_only_the_engine_module_imports_python_on_whales() -> None:
     found = {path for path in (ROOT / "harness").rglob("*.py") if imports_whales(path.read_text(encoding="utf-8"))}
-    found |= {path for path in SOURCES if imports_whales(path.read_text(encoding="utf-8"))}
+    found |= {path for path in NODE_SOURCES if imports_whales(path.read_text(encoding="utf-8"))}
     assert found == {ENGINE_MODULE}
 
 
@@ -211,20 +216,15 @@ def test_only_the_listed_modules_scale_timeouts() -> None:
         if scales_timeouts(path.read_text(encoding="utf-8"))
     }
     assert "members/upgrade.py" in found
-    assert found <= MAY_SCALE
-    assert [
-        path for path in SOURCES if path.is_relative_to(ROOT / "scenarios") and scales_timeouts(path.read_text())
-    ] == []
+    assert found <= MAY_SCALE_TIMEOUTS
+    scenarios = [path for path in NODE_SOURCES if path.is_relative_to(ROOT / "scenarios")]
+    assert [path for path in scenarios if scales_timeouts(path.read_text())] == []
 
 
 def test_machines_are_not_compared_by_identity() -> None:
-    assert (
-        violations(
-            [path for path in SOURCES if path.parent.name not in ("sequences", "pytestplugin", "xdist")],
-            compared_by_identity,
-        )
-        == {}
-    )
+    """The rule flags any `is` between two variables, so packages that compare other objects that way are exempt."""
+    sources = [path for path in NODE_SOURCES if path.parent.name not in ("sequences", "pytestplugin", "xdist")]
+    assert violations(sources, compared_by_identity) == {}
 
 
 @pytest.mark.parametrize(
@@ -261,15 +261,27 @@ def test_direct_docker_command_is_detected(source: str, found: list[str] | None)
         assert texts == found
 
 
-def test_other_rules_detect_their_violations() -> None:
+def test_uncalled_run_method_is_detected() -> None:
     assert uncalled_run_methods('run = machine.run\nrun("docker ps")') == ["machine.run"]
     assert uncalled_run_methods("on_each(machine.shell.quietly, lines)") == ["machine.shell.quietly"]
     assert uncalled_run_methods('machine.run("true")') == []
+
+
+def test_stored_docker_command_is_detected() -> None:
     assert stored_docker_commands('QUESTIONS = {"info": "docker info"}\ndef f(): """docker info"""') == ["docker info"]
+
+
+def test_import_of_python_on_whales_is_detected() -> None:
     assert imports_whales("def f():\n    from python_on_whales.exceptions import DockerException")
     assert not imports_whales("import python_on_snakes")
+
+
+def test_scaled_timeout_is_detected() -> None:
     assert scales_timeouts("wait(timeout=cluster.clock.seconds(X))")
     assert not scales_timeouts("wait(seconds=X)")
+
+
+def test_comparison_by_identity_is_detected() -> None:
     assert compared_by_identity("[m for m in ms if m is not leader]") == ["m is not leader"]
     assert compared_by_identity("machine is self._victim") == ["machine is self._victim"]
     assert compared_by_identity("x is None or kind is Kind.ONE or y is True") == []

@@ -13,6 +13,7 @@ DOCS = ROOT / "docs"
 
 @pytest.fixture(scope="module")
 def references():
+    """Return the globals of the script that generates the reference pages."""
     return runpy.run_path(str(DOCS / "site" / "references.py"))
 
 
@@ -30,7 +31,12 @@ def test_the_command_reference_has_every_command_and_option(references):
     assert {"  --offline", *(f"## {name}" for name, verb in SUBCOMMANDS.items() if verb.help)} <= set(committed)
 
 
+def code_blocks(markdown):
+    return markdown.split("```")[1::2]
+
+
 @pytest.mark.parametrize("page", ["quickstart", "runbook"])
 def test_translations_have_the_same_commands(page):
     english, japanese = ((DOCS / f"{page}{end}").read_text(encoding="utf-8") for end in (".md", ".ja.md"))
-    assert english.split("```")[1::2] == japanese.split("```")[1::2] != []
+    assert code_blocks(english)
+    assert code_blocks(english) == code_blocks(japanese)

@@ -37,12 +37,12 @@ SOURCES = [
 ]
 # Code that users copy: Python blocks in the docs, and examples in docstrings.
 PAGES = [*sorted((ROOT / "docs").glob("*.md")), ROOT / "README.md", ROOT / "CONTRIBUTING.md"]
-BLOCK = re.compile(r"^```python\n(.*?)^```", re.DOTALL | re.MULTILINE)
+PYTHON_BLOCK = re.compile(r"^```python\n(.*?)^```", re.DOTALL | re.MULTILINE)
 # An example is either a fenced block, or ends at the first empty line.
-EXAMPLE = re.compile(r"^ *Example:\n( *```python\n.*?```|.*?(?=^ *$|\Z))", re.DOTALL | re.MULTILINE)
+DOCSTRING_EXAMPLE = re.compile(r"^ *Example:\n( *```python\n.*?```|.*?(?=^ *$|\Z))", re.DOTALL | re.MULTILINE)
 FENCE = re.compile(r"^ *```(python)?$", re.MULTILINE)
 # Keyword arguments that must be Messages in any call.
-KEYWORDS = ("why", "expected", "observed", "what")
+MESSAGE_KEYWORDS = ("why", "expected", "observed", "what")
 
 
 def find_message_parameters(trees: Sequence[ast.Module]) -> Mapping[str, set[int]]:
@@ -51,15 +51,15 @@ def find_message_parameters(trees: Sequence[ast.Module]) -> Mapping[str, set[int
     They come from the annotations of functions and dataclass fields. An error without its own `__init__` inherits its
     base's parameters.
     """
-    found: dict[str, set[int]] = {}
+    positions_by_name: dict[str, set[int]] = {}
     for node in (node for tree in trees for node in walk(tree)):
         if isinstance(node, ast.FunctionDef) and not node.name.startswith("__"):
-            found.setdefault(node.name, set()).update(
+            positions_by_name.setdefault(node.name, set()).update(
                 message_positions([each.annotation for each in without_self(node.args.args)])
             )
     classes = {node.name: node for tree in trees for node in walk(tree) if isinstance(node, ast.ClassDef)}
-    found |= {name: constructor_positions(name, classes) for name in classes}
-    return {name: positions for name, positions in found.items() if positions}
+    positions_by_name |= {name: constructor_positions(name, classes) for name in classes}
+    return {name: positions for name, positions in positions_by_name.items() if positions}
 
 
 def constructor_positions(name: str, classes: Mapping[str, ast.ClassDef]) -> set[int]:
@@ -70,7 +70,9 @@ def constructor_positions(name: str, classes: Mapping[str, ast.ClassDef]) -> set
             return message_positions([each.annotation for each in without_self(statement.args.args)])
     bases = [base.id for base in classes[name].bases if isinstance(base, ast.Name) and base.id in classes]
     fields = [each.annotation for each in body if isinstance(each, ast.AnnAssign)]
-    return message_positions(fields) if fields or not bases else constructor_positions(bases[0], classes)
+    if bases and not fields:
+        return constructor_positions(bases[0], classes)
+    return message_positions(fields)
 
 
 def without_self(arguments: Sequence[ast.arg]) -> list[ast.arg]:
@@ -125,7 +127,7 @@ def is_plain_text(node: ast.expr) -> bool:
 
 
 @cache
-def plain_names(tree: ast.AST) -> set[str]:
+def plain_string_variables(tree: ast.AST) -> set[str]:
     """Return the names that a function assigns plain strings to or takes as `str`."""
     found = set()
     for node in walk(tree):
@@ -140,22 +142,22 @@ def find_key_violations(source: str, name: str) -> list[str]:
     """Return the file and line of each call whose message has no key, or no extractable one."""
     found = []
     tree = parse(source)
-    scopes = [node for node in walk(tree) if isinstance(node, ast.FunctionDef)]
+    functions = [node for node in walk(tree) if isinstance(node, ast.FunctionDef)]
     # A private function or a variable of this file may share its name with an unrelated function in another file.
-    own = find_message_parameters([tree])
-    parameters = {
-        **package_message_parameters(),
-        **{each.name: own.get(each.name, set()) for each in scopes if each.name[0] == "_"},
-    }
+    local_parameters = find_message_parameters([tree])
+    parameters = dict(package_message_parameters())
+    for function in functions:
+        if function.name.startswith("_"):
+            parameters[function.name] = local_parameters.get(function.name, set())
     variables = {each.id for each in walk(tree) if isinstance(each, ast.Name) and isinstance(each.ctx, ast.Store)}
     for node in walk(tree):
         if not isinstance(node, ast.Call):
             continue
-        enclosing_functions = [scope for scope in scopes if scope.lineno <= node.lineno <= (scope.end_lineno or 0)]
-        plain = plain_names(enclosing_functions[-1]) if enclosing_functions else set()
+        enclosing_functions = [scope for scope in functions if scope.lineno <= node.lineno <= (scope.end_lineno or 0)]
+        plain_variables = plain_string_variables(enclosing_functions[-1]) if enclosing_functions else set()
         is_variable = isinstance(node.func, ast.Name) and node.func.id in variables
         for argument in message_arguments(node, {} if is_variable else parameters):
-            if is_plain_text(argument) or (isinstance(argument, ast.Name) and argument.id in plain):
+            if is_plain_text(argument) or (isinstance(argument, ast.Name) and argument.id in plain_variables):
                 found.append(
                     f"{name}:{node.lineno}: {function_name(node)} takes no plain text: {ast.unparse(argument)}"
                 )
@@ -172,7 +174,7 @@ def message_arguments(node: ast.Call, parameters: Mapping[str, set[int]]) -> Ite
         if len(node.args) > position:
             yield node.args[position]
     for keyword in node.keywords:
-        if keyword.arg in KEYWORDS or (keyword.arg, function_name(node)) == ("title", "scenario"):
+        if keyword.arg in MESSAGE_KEYWORDS or (keyword.arg, function_name(node)) == ("title", "scenario"):
             yield keyword.value
 
 
@@ -182,16 +184,18 @@ def key_problems(node: ast.Call) -> Iterator[str]:
     if not (isinstance(key, ast.Constant) and isinstance(key.value, str)):
         yield f"the key is no literal: {ast.unparse(node)}"
         return
-    given = {keyword.arg for keyword in node.keywords}
-    if given != placeholders(key.value):
-        yield f"placeholders {sorted(placeholders(key.value))}, arguments {sorted(map(str, given))}"
+    argument_names = {keyword.arg for keyword in node.keywords}
+    if argument_names != placeholders(key.value):
+        yield f"placeholders {sorted(placeholders(key.value))}, arguments {sorted(map(str, argument_names))}"
 
 
 def find_key_violations_in_examples(blocks):
     """Return the violations in blocks of example code, which may have doctest prompts."""
-    sources = (re.sub(r"(?m)^( *)(?:>>>|\.\.\.) ?", r"\1", block) if ">>>" in block else block for block in blocks)
-    found = (each for block in sources for each in find_key_violations(textwrap.dedent(block), "example"))
-    # A title may be plain text, which is then not translated.
+    found = []
+    for block in blocks:
+        without_prompts = re.sub(r"(?m)^( *)(?:>>>|\.\.\.) ?", r"\1", block) if ">>>" in block else block
+        found += find_key_violations(textwrap.dedent(without_prompts), "example")
+    # A user's scenario may have a plain title, which is then not translated.
     return [each for each in found if ": scenario takes" not in each]
 
 
@@ -203,12 +207,12 @@ class TestSources:
 
     def test_examples_in_pages_have_keys(self) -> None:
         """Copying an example without one raises TypeError."""
-        assert violations(PAGES, lambda page: find_key_violations_in_examples(BLOCK.findall(page))) == {}
+        assert violations(PAGES, lambda page: find_key_violations_in_examples(PYTHON_BLOCK.findall(page))) == {}
 
     def test_examples_in_docstrings_have_keys(self) -> None:
         def rule(source):
             return find_key_violations_in_examples(
-                FENCE.sub("", block.partition('"""')[0]) for block in EXAMPLE.findall(source)
+                FENCE.sub("", block.partition('"""')[0]) for block in DOCSTRING_EXAMPLE.findall(source)
             )
 
         assert violations([*SOURCES, *WRAPPERS], rule) == {}
@@ -220,7 +224,7 @@ class TestSources:
         assert mypy_settings["strict"]
 
     @pytest.mark.parametrize(
-        "planted",
+        "bad_code",
         [
             'NotYet(f"{name} is down")',
             'NotYet("down")',
@@ -252,12 +256,12 @@ class TestSources:
             'scenario(id="x", title="A title that nobody can translate")',
         ],
     )
-    def test_plain_text_or_bad_key_is_detected(self, planted: str) -> None:
-        assert len(find_key_violations(planted, "planted.py")) == 1
-        assert find_key_violations(planted, "planted.py")[0].startswith("planted.py:")
+    def test_plain_text_or_bad_key_is_detected(self, bad_code: str) -> None:
+        assert len(find_key_violations(bad_code, "planted.py")) == 1
+        assert find_key_violations(bad_code, "planted.py")[0].startswith("planted.py:")
 
     @pytest.mark.parametrize(
-        "right",
+        "good_code",
         [
             'NotYet(message("{name} is down", name=name))',
             "NotYet(view.describe())",
@@ -266,8 +270,8 @@ class TestSources:
             "def f(what: Message) -> None:\n    cluster.wait(what, condition, seconds=3)",
         ],
     )
-    def test_valid_message_is_accepted(self, right: str) -> None:
-        assert find_key_violations(right, "planted.py") == []
+    def test_valid_message_is_accepted(self, good_code: str) -> None:
+        assert find_key_violations(good_code, "planted.py") == []
 
 
 class TestCatalogue:
@@ -302,9 +306,9 @@ def messages_in(message: Message) -> Iterator[Message]:
 @pytest.fixture
 def events(monkeypatch: pytest.MonkeyPatch) -> list[Event]:
     monkeypatch.setattr(trace, "TRACE", trace.Trace())
-    seen: list[Event] = []
-    trace.TRACE.subscribe(seen.append)
-    return seen
+    emitted: list[Event] = []
+    trace.TRACE.subscribe(emitted.append)
+    return emitted
 
 
 class TestEvents:

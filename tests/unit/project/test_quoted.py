@@ -77,7 +77,8 @@ def find_quoted_own_text(source: str) -> list[str]:
     for node in (each for each in walk(tree) if isinstance(each, ast.Call) and function_name(each) == "quoted"):
         enclosing_functions = [scope for scope in scopes if scope.lineno <= node.lineno <= (scope.end_lineno or 0)]
         argument = node.args[0] if node.args else node.keywords[0].value
-        if not is_external_text(argument, assigned_in(enclosing_functions[-1] if enclosing_functions else tree)):
+        innermost_scope = enclosing_functions[-1] if enclosing_functions else tree
+        if not is_external_text(argument, assigned_in(innermost_scope)):
             found.append(f"{node.lineno}: {ast.unparse(node)}")
     return found
 
@@ -87,7 +88,7 @@ def test_only_external_text_is_quoted() -> None:
 
 
 @pytest.mark.parametrize(
-    "planted",
+    "bad_code",
     [
         'quoted(f"kill {name}")',
         'quoted("kill it")',
@@ -106,12 +107,12 @@ def test_only_external_text_is_quoted() -> None:
         'def f() -> None:\n    if (text := f"{name} leads"):\n        quoted(text)',
     ],
 )
-def test_quoting_own_text_is_detected(planted: str) -> None:
-    assert len(find_quoted_own_text(planted)) == 1
+def test_quoting_own_text_is_detected(bad_code: str) -> None:
+    assert len(find_quoted_own_text(bad_code)) == 1
 
 
 @pytest.mark.parametrize(
-    "right",
+    "good_code",
     [
         "quoted(reply.text)",
         "quoted(str(problem).splitlines()[-1])",
@@ -119,5 +120,5 @@ def test_quoting_own_text_is_detected(planted: str) -> None:
         "def f(title: str) -> None:\n    quoted(title)",
     ],
 )
-def test_quoting_external_text_is_accepted(right: str) -> None:
-    assert find_quoted_own_text(right) == []
+def test_quoting_external_text_is_accepted(good_code: str) -> None:
+    assert find_quoted_own_text(good_code) == []

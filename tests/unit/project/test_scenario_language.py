@@ -26,8 +26,8 @@ SCENARIOS = sorted((ROOT / "scenarios").rglob("*.py"))
 # Names of parameters that take a command or a part of one.
 COMMAND_PARAMETERS = {"command", "commands", "line", "script", "options", "arguments"}
 # Allowed imports: packages, modules or single names. From `time`, only `monotonic`.
-IMPORTS = {"collections", "contextlib", "dataclasses", "datetime", "enum", "functools", "pathlib", "pytest"}
-IMPORTS |= {"time.monotonic", "typing"} | {
+ALLOWED_IMPORTS = {"collections", "contextlib", "dataclasses", "datetime", "enum", "functools", "pathlib", "pytest"}
+ALLOWED_IMPORTS |= {"time.monotonic", "typing"} | {
     f"swarmdrill._internal.{name}"
     for name in (
         *("backup.backup", "backup.inspector", "backup.layout", "backup.manifest", "backup.raft.model"),
@@ -38,26 +38,51 @@ IMPORTS |= {"time.monotonic", "typing"} | {
         *("lab.swarm.snapshots", "lab.swarm.views"),
     )
 }
-IMPORTS |= {f"swarmdrill.api.{name}" for name in api.__all__ if name != "Engine"}
-# Allowed builtins.
-BUILTINS = {"abs", "all", "any", "bool", "dict", "enumerate", "frozenset", "int", "isinstance", "len", "list", "map"}
-BUILTINS |= {"max", "min", "next", "object", "property", "range", "reversed", "set", "sorted", "str", "sum", "tuple"}
-BUILTINS |= {"zip", "float", "round", "super"}
+ALLOWED_IMPORTS |= {f"swarmdrill.api.{name}" for name in api.__all__ if name != "Engine"}
+ALLOWED_BUILTINS = {
+    "abs",
+    "all",
+    "any",
+    "bool",
+    "dict",
+    "enumerate",
+    "frozenset",
+    "int",
+    "isinstance",
+    "len",
+    "list",
+    "map",
+}
+ALLOWED_BUILTINS |= {
+    "max",
+    "min",
+    "next",
+    "object",
+    "property",
+    "range",
+    "reversed",
+    "set",
+    "sorted",
+    "str",
+    "sum",
+    "tuple",
+}
+ALLOWED_BUILTINS |= {"zip", "float", "round", "super"}
 # Methods that only strings have: `name.split()`, but not `names.index(name)`.
 TEXT_METHODS = {
     name for name in set(dir(str)) - set(dir(list)) - set(dir(tuple)) - set(dir(set)) if not name.startswith("__")
 }
 # Path methods that access this host's files.
-FILES = set(dir(Path)) - set(dir(PurePath)) - {"group"}
+FILE_METHODS = set(dir(Path)) - set(dir(PurePath)) - {"group"}
 # These take a message literal, which may contain any character.
 MESSAGE_CALLS = {"message", "phase", "step", "scenario", "case", "param"}
 # Matches a command-line option, a shell metacharacter or a Go template.
-SHELL = re.compile(r"^-|\s-|[|;&$`<>*\\]|\{\{")
+SHELL_SYNTAX = re.compile(r"^-|\s-|[|;&$`<>*\\]|\{\{")
 
 
 def find_command_methods() -> set[str]:
     """Return the methods of machines, shells and engines that take a command or a docker client callback."""
-    found = {"ask", "connect"}
+    found = {"ask", "connect"}  # these give access to the docker client, which their parameter names don't show
     for kind in (Machine, Shell, Engine, SshConnection):
         for name, method in inspect.getmembers(kind, inspect.isfunction):
             parameters = inspect.signature(method).parameters.values()
@@ -115,35 +140,40 @@ def full_name(node: ast.expr, names: Mapping[str, str]) -> str:
     return ""
 
 
+def is_allowed_import(dotted_name: str) -> bool:
+    """Return whether the name is in `ALLOWED_IMPORTS`, or inside a package or module that is."""
+    return any(dotted_name == allowed or dotted_name.startswith(f"{allowed}.") for allowed in ALLOWED_IMPORTS)
+
+
 def violations_of_node(node: ast.AST, names: Mapping[str, str]) -> Iterator[str]:
     """Yield the violations of one AST node, except shell syntax in strings."""
     match node:
         case ast.Import(names=modules):
-            yield from (f"imports {each.name}" for each in modules if each.name not in IMPORTS | {"time"})
-        case ast.ImportFrom(module=module, names=taken):
-            full = [f"{module}.{each.name}" for each in taken]
-            yield from (f"imports {each}" for each in full if not any(f"{each}.".startswith(f"{a}.") for a in IMPORTS))
+            yield from (f"imports {each.name}" for each in modules if each.name not in ALLOWED_IMPORTS | {"time"})
+        case ast.ImportFrom(module=module, names=aliases):
+            dotted_names = [f"{module}.{alias.name}" for alias in aliases]
+            yield from (f"imports {name}" for name in dotted_names if not is_allowed_import(name))
         case ast.Attribute(value=ast.Name(id="time"), attr=name) if name != "monotonic":
-            yield f"waits by itself: {ast.unparse(node)}"
+            yield f"uses `time` for more than `monotonic`: {ast.unparse(node)}"
         case ast.Attribute(attr=name) if name in COMMAND_METHODS:
-            yield f"a line for a shell or a client: {ast.unparse(node)}"
+            yield f"runs a command: {ast.unparse(node)}"
         case ast.Attribute(attr=name) if name in TEXT_METHODS:
-            yield f"takes text apart, or puts it together: {ast.unparse(node)}"
-        case ast.Attribute(attr=name) if name in FILES:
-            yield f"files of this computer: {ast.unparse(node)}"
+            yield f"uses a string method: {ast.unparse(node)}"
+        case ast.Attribute(attr=name) if name in FILE_METHODS:
+            yield f"accesses this host's files: {ast.unparse(node)}"
         case ast.Name(id=name) if (
-            hasattr(builtins, name) and not is_exception_or_constant(name) and name not in BUILTINS
+            hasattr(builtins, name) and not is_exception_or_constant(name) and name not in ALLOWED_BUILTINS
         ):
-            yield f"no work of a scenario: {name}"
+            yield f"uses a forbidden builtin: {name}"
         case ast.Call(func=ast.Name(id="int" | "float")):
-            yield f"reads text: {ast.unparse(node)}"
+            yield f"parses a number: {ast.unparse(node)}"
         case ast.Compare(left=left, ops=ops) if any(isinstance(each, ast.In | ast.NotIn) for each in ops):
             if is_text(left):
-                yield f"looks for text: {ast.unparse(node)}"
+                yield f"searches for a substring: {ast.unparse(node)}"
         case ast.Match():
-            yield "takes something apart by `match`"
+            yield "uses a `match` statement"
     if isinstance(node, ast.Name | ast.Attribute) and full_name(node, names) in COMMAND_FUNCTIONS:
-        yield f"a part of a line: {ast.unparse(node)}"
+        yield f"uses a function that takes a command: {ast.unparse(node)}"
 
 
 def is_exception_or_constant(name: str) -> bool:
@@ -176,7 +206,7 @@ def plain_texts(tree: ast.AST) -> Iterator[ast.Constant]:
 
 def is_shell(text: ast.Constant) -> bool:
     """Whether the string contains shell syntax or command-line options."""
-    return SHELL.search(str(text.value)) is not None
+    return SHELL_SYNTAX.search(str(text.value)) is not None
 
 
 def test_scenarios_run_no_commands_and_parse_no_text() -> None:
@@ -190,7 +220,7 @@ def test_command_methods_are_discovered() -> None:
 
 
 @pytest.mark.parametrize(
-    "planted",
+    "bad_code",
     [
         'machine.run("true")',
         "cluster.on_each(lambda machine: machine.run(LINE), machines)",
@@ -243,12 +273,12 @@ def test_command_methods_are_discovered() -> None:
         "from time import sleep",
     ],
 )
-def test_forbidden_code_is_detected(planted: str) -> None:
-    assert find_violations(planted)
+def test_forbidden_code_is_detected(bad_code: str) -> None:
+    assert find_violations(bad_code)
 
 
 @pytest.mark.parametrize(
-    "right",
+    "good_code",
     [
         'message("{reply}; then {other}", reply=reply.describe())',
         'with phase("stop -- and start; {machine}", machine=machine):\n    machine.stop_docker()',
@@ -262,5 +292,5 @@ def test_forbidden_code_is_detected(planted: str) -> None:
         "before == after",
     ],
 )
-def test_allowed_code_is_accepted(right: str) -> None:
-    assert find_violations(right) == []
+def test_allowed_code_is_accepted(good_code: str) -> None:
+    assert find_violations(good_code) == []

@@ -18,7 +18,7 @@ REPORTERS = {"message", "quoted", "message_from_error", "observe", "join_message
 def find_output_inspections(source: str) -> list[str]:
     """Return each place where output is assigned, compared, counted, matched or parsed, with its line number."""
     tree = ast.parse(source)
-    parents = {inner: outer for outer in ast.walk(tree) for inner in ast.iter_child_nodes(outer)}
+    parents = {child: parent for parent in ast.walk(tree) for child in ast.iter_child_nodes(parent)}
     return [
         f"{node.lineno}: {ast.unparse(parents[node])}"
         for node in ast.walk(tree)
@@ -31,39 +31,46 @@ def function_name(node: ast.Call) -> str:
     return node.func.attr if isinstance(node.func, ast.Attribute) else getattr(node.func, "id", "")
 
 
-def is_reported(node: ast.AST, parents: Mapping[ast.AST, ast.AST]) -> bool:
-    """Whether a description goes to the report, as an argument or in a list of observations."""
-    outer = parents[node]
-    while isinstance(outer, ast.IfExp | ast.GeneratorExp | ast.Tuple):
-        node, outer = outer, parents[outer]
-    if isinstance(outer, ast.Call):
-        return node is not outer.func and function_name(outer) in REPORTERS | {"append"}
-    return isinstance(outer, ast.keyword | ast.List | ast.ListComp | ast.Lambda)
+def is_description_reported(node: ast.AST, parents: Mapping[ast.AST, ast.AST]) -> bool:
+    """Return whether the text from a call such as `state.describe()` goes to the report.
+
+    It does as an argument of a reporter, as a keyword argument, as a lambda's result, or as an item of a list, which
+    is assumed to collect observations. `parents` maps each AST node to the node that contains it.
+    """
+    # Skip the enclosing expressions that only hand the value on.
+    parent = parents[node]
+    while isinstance(parent, ast.IfExp | ast.GeneratorExp | ast.Tuple):
+        node, parent = parent, parents[parent]
+    if isinstance(parent, ast.Call):
+        return node is not parent.func and function_name(parent) in REPORTERS | {"append"}
+    return isinstance(parent, ast.keyword | ast.List | ast.ListComp | ast.Lambda)
 
 
 def is_passed_on(node: ast.AST, parents: Mapping[ast.AST, ast.AST]) -> bool:
     """Whether output goes straight to the report, or only its structured data is used: `refusal.error.findings`."""
-    if isinstance(node, ast.Call) and is_reported(node, parents):
+    if isinstance(node, ast.Call) and is_description_reported(node, parents):
         return True
-    outer = parents[node]
-    while isinstance(outer, ast.keyword | ast.IfExp | ast.GeneratorExp | ast.ListComp | ast.List | ast.Tuple):
-        if isinstance(outer, ast.IfExp) and node is outer.test:
-            return False
-        node, outer = outer, parents[outer]
-    if isinstance(outer, ast.Attribute):
-        return outer.attr not in OUTPUT_ATTRIBUTES
-    return isinstance(outer, ast.Call) and node is not outer.func and function_name(outer) in REPORTERS
+    # Skip the enclosing expressions that only hand the value on.
+    parent = parents[node]
+    while isinstance(parent, ast.keyword | ast.IfExp | ast.GeneratorExp | ast.ListComp | ast.List | ast.Tuple):
+        if isinstance(parent, ast.IfExp) and node is parent.test:
+            return False  # the output is used as a condition
+        node, parent = parent, parents[parent]
+    if isinstance(parent, ast.Attribute):
+        return parent.attr not in OUTPUT_ATTRIBUTES
+    return isinstance(parent, ast.Call) and node is not parent.func and function_name(parent) in REPORTERS
 
 
 def is_output(node: ast.expr) -> bool:
     """Whether the expression is output, or turns data into text: `str(problem)`, `state.describe()`."""
     if isinstance(node, ast.Attribute):
         return node.attr in OUTPUT_ATTRIBUTES
-    return isinstance(node, ast.Call) and (
-        function_name(node) == "describe"
-        or (isinstance(node.func, ast.Name) and node.func.id in ("repr", "format"))
-        or (isinstance(node.func, ast.Name) and node.func.id == "str" and not is_enum_member(node.args[0]))
-    )
+    if not isinstance(node, ast.Call):
+        return False
+    builtin_name = node.func.id if isinstance(node.func, ast.Name) else ""
+    if builtin_name == "str":
+        return not is_enum_member(node.args[0])
+    return builtin_name in ("repr", "format") or function_name(node) == "describe"
 
 
 def is_enum_member(node: ast.expr) -> bool:
@@ -76,7 +83,7 @@ def test_scenarios_only_pass_output_to_the_report() -> None:
 
 
 @pytest.mark.parametrize(
-    "planted",
+    "bad_code",
     [
         "name in state.describe()",
         "word in found.error",
@@ -97,12 +104,12 @@ def test_scenarios_only_pass_output_to_the_report() -> None:
         "words = state.describe()",
     ],
 )
-def test_inspecting_output_is_detected(planted: str) -> None:
-    assert find_output_inspections(planted)
+def test_inspecting_output_is_detected(bad_code: str) -> None:
+    assert find_output_inspections(bad_code)
 
 
 @pytest.mark.parametrize(
-    "right",
+    "good_code",
     [
         "observe(message('x'), reply.text)",
         'message("{x}", x=message("told") if told.done else told.text)',
@@ -111,5 +118,5 @@ def test_inspecting_output_is_detected(planted: str) -> None:
         "shown == str(Holds.NEWEST)",
     ],
 )
-def test_reporting_output_is_accepted(right: str) -> None:
-    assert find_output_inspections(right) == []
+def test_reporting_output_is_accepted(good_code: str) -> None:
+    assert find_output_inspections(good_code) == []

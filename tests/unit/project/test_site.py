@@ -1,8 +1,8 @@
 """The scripts in docs/site build correct tables from stored runs: recovery times, elections, and how often the newest
 state survives a restore of only some managers (the odds).
 
-Outdated trials are of an earlier scenario revision. `parallel=0` is a run with one lab at a time. Tests lower
-`SIMULATED` and `SIMULATED_AHEAD`, the numbers of simulated restarts, to run faster.
+A trial is one execution of a scenario. It is outdated if the scenario has been revised since. A run with `parallel=0`
+used one lab at a time. Tests lower `SIMULATED` and `SIMULATED_AHEAD`, the numbers of simulated restarts, to run faster.
 """
 
 import ast
@@ -22,6 +22,8 @@ from swarmdrill._internal.reports.results.ledger import EvidenceStatus, LedgerEn
 from swarmdrill._internal.reports.results.records import Timing, read_run
 
 SITE = ROOT / "docs" / "site"
+# The statuses for a run of three trials: the first is current, the second outdated, and the third of unknown sources.
+ONE_OF_EACH_STATUS = tuple(EvidenceStatus)
 
 
 def import_site_script(name: str) -> ModuleType:
@@ -33,6 +35,11 @@ def import_site_script(name: str) -> ModuleType:
     return module
 
 
+def partial_restore(outcome: str, **trial_fields: str):
+    """Return the record of a trial that restored two of three managers."""
+    return record(name="restore-some[2 of 3]", trial_outcome=Trial(outcome, {}, **trial_fields))
+
+
 def test_every_harness_module_has_a_docstring() -> None:
     def lacks_docstring(path: Path) -> bool:
         return not ast.get_docstring(parse(path.read_text(encoding="utf-8")))
@@ -42,7 +49,7 @@ def test_every_harness_module_has_a_docstring() -> None:
 
 def test_odds_page_matches_the_stored_trials() -> None:
     odds = import_site_script("restore_odds")
-    trials = odds.trials_to_plot(store.load_ledger([store.COMMITTED_RUNS]))[1]
+    _title, trials = odds.trials_to_plot(store.load_ledger([store.COMMITTED_RUNS]))
     assert json.loads(odds.NUMBERS.read_text(encoding="utf-8")) == odds.plot_points(trials), "run: make pages"
     page = odds.PAGE.read_text(encoding="utf-8")
     for point in odds.plot_points(trials):
@@ -63,62 +70,73 @@ def test_every_restore_trial_with_an_outcome_counts() -> None:
 
 def test_odds_are_split_by_docker_version_and_by_whether_other_labs_ran() -> None:
     odds = import_site_script("restore_odds")
-    vars(odds)["SIMULATED"] = 10
-    won, lost = (record(name="restore-some[2 of 3]", trial_outcome=Trial(o, {})) for o in (odds.NEWEST, "the old"))
-    runs = [make_run(won, parallel=0), make_run(lost, parallel=4), make_run(lost, parallel=4, engine="28.5.2")]
-    shown = odds.table(odds.collect_trials(runs))
+    odds.SIMULATED = 10
+    newest_won, old_won = partial_restore(odds.NEWEST), partial_restore("the old")
+    runs = [
+        make_run(newest_won, parallel=0),
+        make_run(old_won, parallel=4),
+        make_run(old_won, parallel=4, engine="28.5.2"),
+    ]
+    markdown = odds.table(odds.collect_trials(runs))
     for row in ("alone | 1 of 1", "beside other clusters | 0 of 2", "on 26.1.5 | 1 of 2", "on 28.5.2 | 0 of 1"):
-        assert f"| 2 of 3, {row} |" in shown
+        assert f"| 2 of 3, {row} |" in markdown
 
 
 def test_outdated_odds_are_not_pooled_with_current_ones() -> None:
     odds = import_site_script("restore_odds")
-    vars(odds)["SIMULATED"] = 10
-    won, lost = (record(name="restore-some[2 of 3]", trial_outcome=Trial(o, {})) for o in (odds.NEWEST, "the old"))
-    # The three trials are current, outdated and of unknown sources, in that order.
-    entries = [LedgerEntry(make_run(won, lost, lost, parallel=4), tuple(EvidenceStatus))]
-    today = odds.page(f"{odds.BEGIN}\n{odds.END}", entries)
+    odds.SIMULATED = 10
+    newest_won, old_won = partial_restore(odds.NEWEST), partial_restore("the old")
+    entries = [LedgerEntry(make_run(newest_won, old_won, old_won, parallel=4), ONE_OF_EACH_STATUS)]
+    page = odds.page(f"{odds.BEGIN}\n{odds.END}", entries)
     for part in ("| **2 of 3** | 1 of 1 |", "| 2 of 3, alone | no trial |", "Fewer trials"):
-        assert part in today
-    assert OLDER not in today
-    assert [each.newest for each in odds.trials_to_plot(entries)[1]] == [True]
+        assert part in page
+    assert OLDER not in page
+    _title, plotted = odds.trials_to_plot(entries)
+    assert [trial.newest for trial in plotted] == [True]
 
 
 def test_outdated_times_are_not_pooled_with_current_ones() -> None:
     times = import_site_script("recovery_times")
-    trials = [record(name=times.SCENARIO, times=(Timing(times.TITLE, {"served": s}),)) for s in (10.0, 50.0, 70.0)]
-    # The three trials are current, outdated and of unknown sources, in that order.
-    restores = times.page([LedgerEntry(make_run(*trials), tuple(EvidenceStatus))]).partition("## After a backup")[0]
+    trials = [
+        record(name=times.SCENARIO, times=(Timing(times.TITLE, {"served": seconds}),)) for seconds in (10.0, 50.0, 70.0)
+    ]
+    restores = times.page([LedgerEntry(make_run(*trials), ONE_OF_EACH_STATUS)]).partition("## After a backup")[0]
     # `TODAY` and `OLDER` head the current and the outdated results, each followed by its number of trials.
-    today, older = restores.split(f"{OLDER}: 2.")
+    current_section, outdated_section = restores.split(f"{OLDER}: 2.")
     for part in (f"{TODAY}: 1.", "10 s (10 to 10)", "Fewer trials"):
-        assert part in today
-    assert "60 s (50 to 70)" in older
+        assert part in current_section
+    assert "60 s (50 to 70)" in outdated_section
 
 
 def test_runs_with_a_random_delay_have_their_own_rows() -> None:
     times = import_site_script("recovery_times")
-    seen = (Trial("whole at once", factors) for factors in ({}, {"delay before the restore": "0 to 10 s"}))
-    assert (
-        len(times.group_recoveries([make_run(record(name=times.SCENARIO, trial_outcome=each)) for each in seen])) == 2
-    )
+    undelayed = Trial("whole at once", {})
+    delayed = Trial("whole at once", {"delay before the restore": "0 to 10 s"})
+    runs = [make_run(record(name=times.SCENARIO, trial_outcome=trial)) for trial in (undelayed, delayed)]
+    assert len(times.group_recoveries(runs)) == 2
 
 
 def test_recovery_times_cover_only_restores_after_which_users_were_served() -> None:
     times = import_site_script("recovery_times")
-    # A timing's title tells how the recovery went: normally (TITLE), after an overlay cleanup (HELPED), or UNSERVED.
-    timings = [Timing(times.TITLE, {"served": 40.0}), Timing(times.HELPED, {"served": 200.0})]
-    timings += [Timing(title, {"stop": 1.0}) for title in (times.UNSERVED, times.TITLE, "recovery after the backup")]
-    trials = [record(name=times.SCENARIO, times=(each,)) for each in timings]
+    normal = Timing(times.TITLE, {"served": 40.0})
+    after_overlay_cleanup = Timing(times.HELPED, {"served": 200.0})
+    gave_up = Timing(times.UNSERVED, {"stop": 1.0})
+    never_served = Timing(times.TITLE, {"stop": 1.0})
+    backup_only = Timing("recovery after the backup", {"stop": 1.0})
+    timings = (normal, after_overlay_cleanup, gave_up, never_served, backup_only)
+    trials = [record(name=times.SCENARIO, times=(timing,)) for timing in timings]
     # Columns: trials, needed overlay cleanup, not served, not timed, median time (range).
     assert "| 5 | 1 | 2 | 1 | 120 s (40 to 200) |" in times.table(times.group_recoveries([make_run(*trials)]))
-    assert "| 1 | 0 | 1 | 0 | \N{EN DASH} |" in times.table(times.group_recoveries([make_run(trials[2])]))
+    unserved_run = make_run(record(name=times.SCENARIO, times=(gave_up,)))
+    assert "| 1 | 0 | 1 | 0 | \N{EN DASH} |" in times.table(times.group_recoveries([unserved_run]))
 
 
 def test_backup_recovery_is_timed_separately() -> None:
     times = import_site_script("recovery_times")
-    both = Timing("recovery after the backup, with networks to be freed", {"served": 90.0}), Timing(times.TITLE, {})
-    stored = make_run(record(name=times.SCENARIO, times=both))
+    after_backup = Timing("recovery after the backup, with networks to be freed", {"served": 90.0})
+    after_restore = Timing(times.TITLE, {})
+    stored = make_run(record(name=times.SCENARIO, times=(after_backup, after_restore)))
+    # Columns: trials, needed overlay cleanup, not served, not timed, median time (range).
     assert "| 1 | 1 | 0 | 0 | 90 s (90 to 90) |" in times.table(times.group_recoveries([stored], times.BACKUP))
 
 
@@ -127,61 +145,60 @@ def test_partial_run_is_labelled() -> None:
     than 50 scenarios gets no row.
     """
     runs = import_site_script("catalogue_runs")
-    stored = [make_run(*[record()] * number) for number in (60, 100, 68, 95, 49)]
+    stored = [make_run(*[record()] * scenario_count) for scenario_count in (60, 100, 68, 95, 49)]
     assert [" (a part) " in row for row in runs.rows(stored)] == [False, False, True, False]
 
 
 def test_each_restart_order_has_its_own_row() -> None:
     times = import_site_script("recovery_times")
     trials = [record(name=name) for name in (times.SCENARIO, f"{times.ORDERS}[workers restarted]")]
-    assert [kind[1] for kind in times.group_recoveries([make_run(*trials)])] == [
-        "3 and 2",
-        "3 and 2, workers restarted",
-    ]
+    # The second part of a row's key has the numbers of managers and workers, and any special restart order.
+    labels = [row_key[1] for row_key in times.group_recoveries([make_run(*trials)])]
+    assert labels == ["3 and 2", "3 and 2, workers restarted"]
 
 
 def test_restarts_of_all_machines_are_counted_with_their_runs() -> None:
     times = import_site_script("recovery_times")
-    whole = record(name=times.WORKERS_TOO, trial_outcome=Trial("whole at once", {}))
-    stored = make_run(whole, whole, record(name=times.WORKERS_TOO, status="failed"))
+    recovered = record(name=times.WORKERS_TOO, trial_outcome=Trial("whole at once", {}))
+    stored = make_run(recovered, recovered, record(name=times.WORKERS_TOO, status="failed"))
     for part in ("| whole at once | 2 |", "failed | 1 |", f"(results/{stored.run.id}.json)"):
         assert part in times.restart_table([stored])
 
 
 def test_timeline_picture_matches_the_linked_run() -> None:
     times = import_site_script("recovery_times")
-    shown = (store.DOCS / "recovery.md").read_text(encoding="utf-8")
-    ((picture, run),) = re.findall(r"\((images/\S+\.svg)\).*?\((results/\S+\.json)\)", shown, re.DOTALL)
+    markdown = (store.DOCS / "recovery.md").read_text(encoding="utf-8")
+    ((picture, run),) = re.findall(r"\((images/\S+\.svg)\).*?\((results/\S+\.json)\)", markdown, re.DOTALL)
     (trial,) = (each for each in read_run(SITE.parent / run).scenarios if each.name == times.SCENARIO)
     assert f"{times.TITLE}: {trial.times[-1].seconds:.1f} s" in (SITE.parent / picture).read_text(encoding="utf-8")
 
 
 def test_election_tables_match_the_stored_runs() -> None:
     odds = import_site_script("restore_odds")
-    shown = odds.PAGE.read_text(encoding="utf-8")
-    assert shown == odds.elections_page(shown, store.load_ledger([store.COMMITTED_RUNS])), "run: make pages"
+    markdown = odds.PAGE.read_text(encoding="utf-8")
+    assert markdown == odds.elections_page(markdown, store.load_ledger([store.COMMITTED_RUNS])), "run: make pages"
 
 
 def test_a_lost_vote_request_and_a_late_start_show_in_their_row() -> None:
     odds = import_site_script("restore_odds")
-    # A serialized `ElectionTimeline`: per manager, its state and then events as "milliseconds KIND term peer".
-    first_two_managers = "leaders a\na old, 0 START 2, 11000 CANDIDATE 3\nb old, 0 START 2, 11010 VOTED 3 a\nc newest, "
-    answered, unanswered = (
-        record(name="restore-some[2 of 3]", trial_outcome=Trial("the old", {}, details=first_two_managers + third))
-        for third in ("0 START 3, 11010 REFUSED 3 a", "9000 START 3")
-    )
-    shown = odds.elections_table(
+    # A serialized `ElectionTimeline` of the managers a, b and c. After the line that names the leader, each manager has
+    # a line with its state and its events, written as "milliseconds KIND term peer".
+    a_wins_with_vote_of_b = "leaders a\na old, 0 START 2, 11000 CANDIDATE 3\nb old, 0 START 2, 11010 VOTED 3 a\n"
+    answered = partial_restore("the old", details=a_wins_with_vote_of_b + "c newest, 0 START 3, 11010 REFUSED 3 a")
+    unanswered = partial_restore("the old", details=a_wins_with_vote_of_b + "c newest, 9000 START 3")
+    markdown = odds.elections_table(
         odds.collect_trials([make_run(answered, parallel=0), make_run(unanswered, parallel=4)])
     )
     # Columns: managers, trials, start skew, trials with a large skew, unanswered vote requests, three waits.
-    assert "| 3, alone | 1 | 0.0 s (0.0 to 0.0) | 0 | 0 of 2 | 11.0 s (11.0 to 11.0) | 11.0 s | 12.0 s |" in shown
-    assert "| 3, beside other clusters | 1 | 9.0 s (9.0 to 9.0) | 1 | 1 of 2 |" in shown
+    assert "| 3, alone | 1 | 0.0 s (0.0 to 0.0) | 0 | 0 of 2 | 11.0 s (11.0 to 11.0) | 11.0 s | 12.0 s |" in markdown
+    assert "| 3, beside other clusters | 1 | 9.0 s (9.0 to 9.0) | 1 | 1 of 2 |" in markdown
 
 
 def test_trial_with_a_timeline_is_simulated_with_its_recorded_start_times() -> None:
     """The manager with the newest state starts 9.5 s before the others, and so wins every simulated restart."""
     odds = import_site_script("restore_odds")
-    vars(odds)["SIMULATED_AHEAD"] = 20
+    odds.SIMULATED_AHEAD = 20
     details = "leaders a\na newest, 0 START 3\nb old, 9500 START 2\nc old, 9600 START 2"
-    run = make_run(record(name="restore-some[2 of 3]", trial_outcome=Trial(odds.NEWEST, {}, details=details)))
-    assert odds.simulate_trial(*odds.collect_trials([run])) == 1
+    run = make_run(partial_restore(odds.NEWEST, details=details))
+    (trial,) = odds.collect_trials([run])
+    assert odds.simulate_trial(trial) == 1  # the share of restarts that the newest state wins

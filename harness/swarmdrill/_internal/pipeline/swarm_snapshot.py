@@ -23,25 +23,20 @@ class NodeSnapshot:
 
 @dataclass(frozen=True)
 class SwarmSnapshot:
-    """The properties of a running swarm that a lab copies. `engine` is the leader's version; `ports` are TCP.
-
-    `networks`, `secrets` and `configs` are those that the stacks use but do not create. Each network maps to whether it
-    is attachable. `network_options` has their other `docker network create` options, and `other_engines` the Docker
-    versions of nodes that differ from the leader.
-    """
+    """The layout of a running swarm, which a lab copies. A stack uses an external object, but does not create it."""
 
     managers: tuple[NodeSnapshot, ...]
     workers: tuple[NodeSnapshot, ...]
-    engine: str
+    engine: str  # the leader's Docker version
     autolock: bool
     stacks: tuple[str, ...]
-    ports: tuple[int, ...]
-    networks: Mapping[str, bool]
-    secrets: tuple[str, ...]
-    configs: tuple[str, ...]
+    ports: tuple[int, ...]  # the published TCP ports
+    networks: Mapping[str, bool]  # the external networks, and whether each is attachable
+    secrets: tuple[str, ...]  # only external ones
+    configs: tuple[str, ...]  # only external ones
     volumes: tuple[str, ...] = ()
-    network_options: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    other_engines: tuple[str, ...] = ()
+    network_options: Mapping[str, tuple[str, ...]] = field(default_factory=dict)  # for `docker network create`
+    other_engines: tuple[str, ...] = ()  # the Docker versions that differ from the leader's
 
 
 def query_context(docker: str, context: str, resource: str) -> Any:
@@ -63,19 +58,20 @@ def read_swarm_snapshot(docker: str, context: str) -> SwarmSnapshot:
     containers = [each["Spec"]["TaskTemplate"].get("ContainerSpec") or {} for each in services]
     leader = next((each for each in nodes if (each.get("ManagerStatus") or {}).get("Leader")), nodes[0])
     networks = get("/networks")
+    network_options = [(each["Name"], tuple(_network_options(each))) for each in networks]
     return SwarmSnapshot(
-        tuple(_nodes_with_role(nodes, "manager")),
-        tuple(_nodes_with_role(nodes, "worker")),
-        _engine_version(leader),
-        get("/swarm")["Spec"]["EncryptionConfig"]["AutoLockManagers"],
-        tuple(sorted({_labels(each)[_STACK_LABEL] for each in services})),
-        tuple(sorted(set(_published_ports(services)))),
-        _external_networks(services, networks),
-        _external_names(containers, "Secret", get("/secrets")),
-        _external_names(containers, "Config", get("/configs")),
-        tuple(sorted({*_local_volumes(services)})),
-        {each["Name"]: options for each in networks if (options := tuple(_network_options(each)))},
-        tuple(sorted({*map(_engine_version, nodes)} - {"", _engine_version(leader)})),
+        managers=tuple(_nodes_with_role(nodes, "manager")),
+        workers=tuple(_nodes_with_role(nodes, "worker")),
+        engine=_engine_version(leader),
+        autolock=get("/swarm")["Spec"]["EncryptionConfig"]["AutoLockManagers"],
+        stacks=tuple(sorted({_labels(each)[_STACK_LABEL] for each in services})),
+        ports=tuple(sorted(set(_published_ports(services)))),
+        networks=_external_networks(services, networks),
+        secrets=_external_names(containers, "Secret", get("/secrets")),
+        configs=_external_names(containers, "Config", get("/configs")),
+        volumes=tuple(sorted(set(_local_volumes(services)))),
+        network_options={name: options for name, options in network_options if options},
+        other_engines=tuple(sorted(set(map(_engine_version, nodes)) - {"", _engine_version(leader)})),
     )
 
 
@@ -106,7 +102,7 @@ def _nodes_with_role(nodes: Sequence[Document], role: str) -> Iterator[NodeSnaps
 
 
 def _advertised_address(node: Document) -> str:
-    """Return a manager's Raft address, because its status may say 0.0.0.0, or a worker's as the managers see it."""
+    """Return the address in the node's status. For a manager that may be 0.0.0.0, so its Raft address is used."""
     raft_address = (node.get("ManagerStatus") or {}).get("Addr", "").rpartition(":")[0]
     return str(raft_address or (node.get("Status") or {}).get("Addr", ""))
 

@@ -151,8 +151,9 @@ class DocumentProcedure:
 
         def compare(machine: Machine) -> CopyFinding:
             restored = files.read_manifest(machine, machine.swarm_dir())
-            intact = restored == backup.manifests[machine.name]
-            backup_now = restored if intact else files.read_manifest(machine, backup.directory)
+            is_intact = restored == backup.manifests[machine.name]
+            # After a mismatch, read the backup again, because it may be the backup that has changed.
+            backup_now = restored if is_intact else files.read_manifest(machine, backup.directory)
             return manifest.classify_restored_copy(machine.name, restored, backup.manifests, backup_now, backup_name)
 
         with trace.step("compare what was restored with the backup"):

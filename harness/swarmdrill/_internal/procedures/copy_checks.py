@@ -43,14 +43,14 @@ def expect_restored_objects(leader: Machine, backups: Collection[Inspection]) ->
     need to have no fatal finding. A mismatch does not stop the scenario, but fails it at the end. Raises DaemonError if
     the leader does not answer, and LabBroken if a machine fails its health check.
     """
-    cold = [each for each in backups if not each.hot]
-    reasons = [message("{backup}: {what:,}", backup=each.name, what=each.fatal) for each in cold if each.fatal]
+    cold_copies = [each for each in backups if not each.hot]
+    reasons = [message("{backup}: {what:,}", backup=each.name, what=each.fatal) for each in cold_copies if each.fatal]
     _record_verdict(
         message("inspection found nothing in the backups that prevents a restore"),
         holds=not reasons,
         observed=join_messages(reasons, if_empty=message("no problems found")),
     )
-    expected = [object_listing.list_backup_objects(each.state.objects) for each in cold if each.state]
+    expected = [object_listing.list_backup_objects(each.state.objects) for each in cold_copies if each.state]
     if not expected:
         trace.observe(
             message("backup contents"), message("the backups are locked or were copied while Docker was running")
@@ -62,7 +62,7 @@ def expect_restored_objects(leader: Machine, backups: Collection[Inspection]) ->
 
 
 def _wait_for_objects(leader: Machine, backup_listings: Sequence[ObjectListing]) -> tuple[int, Sequence[Message]]:
-    """Wait up to 90 s (scaled) for a match; return the object count and the differences from the closest backup.
+    """Wait for the swarm to match a backup. Return its object count and its differences from the closest backup.
 
     Right after a restart there may briefly be no leader, and a manager's lists may still be incomplete.
     """
@@ -73,9 +73,10 @@ def _wait_for_objects(leader: Machine, backup_listings: Sequence[ObjectListing])
             live = object_listing.list_live_objects(leader)
         except EngineRefused as problem:
             return NotYet(describe_if_leaderless(leader, problem))
-        fewest = min((tuple(object_listing.describe_differences(each, live)) for each in backup_listings), key=len)
-        results.append((len(live), fewest))
-        return NotYet(join_messages(fewest)) if fewest else Done(None)
+        per_backup = [tuple(object_listing.describe_differences(each, live)) for each in backup_listings]
+        differences = min(per_backup, key=len)
+        results.append((len(live), differences))
+        return NotYet(join_messages(differences)) if differences else Done(None)
 
     try:
         leader.engine.wait(message("the restored state matches the backups"), poll_match, seconds=READY_SECONDS)
@@ -95,17 +96,17 @@ def inspect_copy(machine: Machine, directory: str) -> Inspection:
     """Inspect a backup on a machine, replaying its log to the last entry because a new leader commits them all."""
     state = StateFiles(machine.name)
 
-    def read(folder: str, suffix: str, is_enough: Callable[[bytes], bool] = lambda _beginning: False) -> None:
+    def download(folder: str, suffix: str, is_enough: Callable[[bytes], bool] = lambda _beginning: False) -> None:
         path, why = f"{directory}/{folder}", message("inspect the backup")
         contents = files.read_file_prefixes(machine, path, suffix, is_enough, required=False, why=why)
         state.contents.update({f"{folder}/{name}".removeprefix("./"): content for name, content in contents.items()})
 
-    read(".", ".json")
-    read("certificates", "")
-    read(WAL, ".wal", has_all_records)
+    download(".", suffix=".json")
+    download("certificates", suffix="")
+    download(WAL, suffix=".wal", is_enough=has_all_records)  # skips the preallocated rest of each file
     with suppress(DamagedLog):
         # A snapshot record with index 0 only marks the start of the log, and has no file.
         if any(each.index for each in state.log.snapshots):
-            read(SNAPSHOTS, ".snap")
+            download(SNAPSHOTS, suffix=".snap")
     result = inspect(state, datetime.now(UTC))
     return replace(result, state=state_at(state, state.log.last_index)) if result.state else result

@@ -19,11 +19,11 @@ def load_procedure(name: str) -> Procedure:
 
     Raises UsageProblem if it is unknown, cannot be imported, or lacks `backup` or `restore`.
     """
-    # The first of `PROCEDURES` is the default.
-    if name == PROCEDURES[0] and name not in plugins.find_entry_points(plugins.PROCEDURES):
+    is_default = name == PROCEDURES[0]
+    if is_default and name not in plugins.find_entry_points(plugins.PROCEDURES):
         return DocumentProcedure()
     procedure = cast(type[Procedure], plugins.load_entry_point(plugins.PROCEDURES, name))()
-    if not all(callable(getattr(procedure, verb, None)) for verb in ("backup", "restore")):
+    if not all(callable(getattr(procedure, method, None)) for method in ("backup", "restore")):
         raise UsageProblem(
             message(
                 "{group}: {name} is not a procedure: it needs backup(cluster) and restore(cluster, backup, only=None)",

@@ -21,7 +21,7 @@ def _service_mode(service: Any) -> str:
     return re.sub("(?<=[a-z])(?=[A-Z])", " ", mode).lower()
 
 
-# Tasks, node addresses and node states are not compared, because they change by themselves.
+# The kinds that are compared. Tasks, node addresses and node states are not, because they change by themselves.
 KINDS: Mapping[ObjectKind, tuple[ListEndpoint, AttributeReaders]] = {
     ObjectKind.NODE: (
         NODES,
@@ -52,12 +52,9 @@ KINDS: Mapping[ObjectKind, tuple[ListEndpoint, AttributeReaders]] = {
 
 @dataclass(frozen=True)
 class ListedObject:
-    """The parts of an object that both the API and a backup expose.
+    """The parts of an object that both the API and a backup expose."""
 
-    A node is named after the machine that it currently runs on, which may have changed since the backup.
-    """
-
-    name: str
+    name: str  # for a node, the machine that it runs on now, which may have changed since the backup
     attributes: Mapping[str, object]
 
 
@@ -89,32 +86,31 @@ def object_from_api(document: Document, readers: AttributeReaders) -> ListedObje
 
 def list_backup_objects(objects: Collection[StoredObject]) -> ObjectListing:
     """Convert the objects of a backup. Keep only those that `list_live_objects` lists: of networks, only overlays."""
-    return {
-        (each.kind, each.id): ListedObject(
-            each.name,
-            {"name": each.name, "labels": sorted(each.labels)}
-            | {attribute: each.details.get(attribute) for attribute in KINDS[each.kind][1]},
-        )
-        for each in objects
-        if each.kind in KINDS and (each.kind is not ObjectKind.NETWORK or each.details["driver"] == "overlay")
-    }
+    listing: dict[tuple[str, str], ListedObject] = {}
+    for each in objects:
+        if each.kind in KINDS and (each.kind is not ObjectKind.NETWORK or each.details["driver"] == "overlay"):
+            _, readers = KINDS[each.kind]
+            details = {attribute: each.details.get(attribute) for attribute in readers}
+            attributes: dict[str, object] = {"name": each.name, "labels": sorted(each.labels), **details}
+            listing[each.kind, each.id] = ListedObject(each.name, attributes)
+    return listing
 
 
 def describe_differences(expected: ObjectListing, actual: ObjectListing) -> Iterator[Message]:
     """Yield a message for each object that is missing or unexpected, and for each attribute that differs."""
-    for key in expected.keys() - actual.keys():
-        yield message("{kind}/{name} is missing", kind=key[0], name=expected[key].name)
-    for key in actual.keys() - expected.keys():
-        yield message("{kind}/{name} is not in any backup", kind=key[0], name=actual[key].name)
-    for key in expected.keys() & actual.keys():
-        before, now = expected[key].attributes, actual[key].attributes
-        for attribute in now:
-            if before[attribute] != now[attribute]:
+    for kind, object_id in expected.keys() - actual.keys():
+        yield message("{kind}/{name} is missing", kind=kind, name=expected[kind, object_id].name)
+    for kind, object_id in actual.keys() - expected.keys():
+        yield message("{kind}/{name} is not in any backup", kind=kind, name=actual[kind, object_id].name)
+    for kind, object_id in expected.keys() & actual.keys():
+        before, now = expected[kind, object_id], actual[kind, object_id]
+        for attribute, value in now.attributes.items():
+            if before.attributes[attribute] != value:
                 yield message(
                     "{kind}/{name} differs from its backup: {what} was {before} and is now {now}",
-                    kind=key[0],
-                    name=actual[key].name,
+                    kind=kind,
+                    name=now.name,
                     what=attribute,
-                    now=str(now[attribute]),
-                    before=str(before[attribute]),
+                    now=str(value),
+                    before=str(before.attributes[attribute]),
                 )

@@ -25,7 +25,7 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.procedures.sequences.runner import SequenceSubject
 from swarmdrill._internal.procedures.sequences.search import SearchResult, search
 
-NAMES = ("manager1", "manager2", "manager3")
+MANAGERS = ("manager1", "manager2", "manager3")
 ClusterFactory = Callable[[], SequenceSubject]
 
 
@@ -33,14 +33,14 @@ ClusterFactory = Callable[[], SequenceSubject]
 def new_cluster() -> ClusterFactory:
     """Return a factory of simulated clusters, each with a different random seed."""
     number = count()
-    return lambda: SimulatedSubject(NAMES, random.Random(f"cluster {next(number)}"))
+    return lambda: SimulatedSubject(MANAGERS, random.Random(f"cluster {next(number)}"))
 
 
 def newest_wins(logs: Mapping[str, LogPosition]) -> Prediction:
     """A wrong model in which the newest state always wins."""
     newest = max(logs.values(), key=lambda log: log.recency_key)
     outcomes = frozenset({StartOutcome(newest.state_name, ReplicaFate.ALIKE)})
-    return Prediction(outcomes, outcomes, "the newest always wins")
+    return Prediction(usual_outcomes=outcomes, possible_outcomes=outcomes, reasoning="the newest always wins")
 
 
 def followers_always_match(logs: Mapping[str, LogPosition]) -> Prediction:
@@ -48,13 +48,19 @@ def followers_always_match(logs: Mapping[str, LogPosition]) -> Prediction:
     outcomes = frozenset(
         StartOutcome(outcome.state_name, ReplicaFate.ALIKE) for outcome in predict(logs).possible_outcomes
     )
-    return Prediction(outcomes, outcomes, "all hold the leader's state")
+    return Prediction(usual_outcomes=outcomes, possible_outcomes=outcomes, reasoning="all hold the leader's state")
 
 
 @pytest.fixture(autouse=True)
 def _seed(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
     """Fix Hypothesis's seed, as `--hypothesis-seed` does."""
     monkeypatch.setattr(hypothesis.core, "global_force_seed", getattr(request, "param", 1))
+
+
+def steps_of(result: SearchResult) -> list[str]:
+    """Return the steps of a contradiction, whose text is "STEP; STEP; ...: what was observed"."""
+    sequence, _, _ = result.contradiction.partition(": ")
+    return sequence.split("; ")
 
 
 def parametrize_seeds(*numbers: int) -> pytest.MarkDecorator:
@@ -64,10 +70,10 @@ def parametrize_seeds(*numbers: int) -> pytest.MarkDecorator:
 class TestWrongModels:
     @parametrize_seeds(0, 1, 2)
     def test_newest_wins_model_is_refuted_by_a_five_step_sequence(self, new_cluster: ClusterFactory) -> None:
-        result = search(new_cluster, NAMES, examples=100, model=newest_wins)
-        two = r"(manager\d and manager\d)"
+        result = search(new_cluster, MANAGERS, examples=100, model=newest_wins)
+        two_managers = r"(manager\d and manager\d)"
         assert re.fullmatch(
-            rf"back up {two}; change \(change-1\); stop all; restore \1; start all: "
+            rf"back up {two_managers}; change \(change-1\); stop all; restore \1; start all: "
             r"the leader, manager\d, shows nothing; the model allows change-1",
             result.contradiction,
         )
@@ -75,18 +81,18 @@ class TestWrongModels:
     @pytest.mark.nightly
     def test_hidden_divergence_is_found_after_a_change_of_leader(self, new_cluster: ClusterFactory) -> None:
         result = search(
-            new_cluster, NAMES, examples=300, model=followers_always_match, required_passes=12, max_shrink_runs=500
+            new_cluster, MANAGERS, examples=300, model=followers_always_match, required_passes=12, max_shrink_runs=500
         )
-        steps = result.contradiction.split(": ")[0].split("; ")
+        steps = steps_of(result)
         assert len(steps) <= 8
         assert steps[-1].startswith(("restart the leader", "back up manager", "start all"))
 
     @pytest.mark.nightly
     def test_stored_contradiction_is_replayed_first(self, new_cluster: ClusterFactory, tmp_path: Path) -> None:
-        first = search(new_cluster, NAMES, examples=100, model=newest_wins, database=tmp_path)
-        again = search(new_cluster, NAMES, examples=1, model=newest_wins, database=tmp_path, max_shrink_runs=3)
-        assert again.sequence_count == 0
-        assert again.contradiction.split(": ")[0] == first.contradiction.split(": ")[0]
+        first = search(new_cluster, MANAGERS, examples=100, model=newest_wins, database=tmp_path)
+        replay = search(new_cluster, MANAGERS, examples=1, model=newest_wins, database=tmp_path, max_shrink_runs=3)
+        assert replay.sequence_count == 0
+        assert steps_of(replay) == steps_of(first)
 
     @pytest.mark.nightly
     @parametrize_seeds(1, 2, 3, 4)
@@ -96,7 +102,7 @@ class TestWrongModels:
         """Hypothesis stops shrinking after five minutes, which is only five sequences on real machines."""
         elapsed_seconds = 0.0
 
-        def slow() -> SequenceSubject:
+        def new_cluster_after_a_minute() -> SequenceSubject:
             nonlocal elapsed_seconds
             elapsed_seconds += 60
             return new_cluster()
@@ -104,13 +110,13 @@ class TestWrongModels:
         monkeypatch.setattr(
             engine, "time", SimpleNamespace(perf_counter=lambda: elapsed_seconds, monotonic=time.monotonic)
         )
-        result = search(slow, NAMES, examples=100, model=newest_wins)
-        steps = [step.split(" manager")[0] for step in result.contradiction.split(": ")[0].split("; ")]
-        assert steps == ["back up", "change (change-1)", "stop all", "restore", "start all"]
+        result = search(new_cluster_after_a_minute, MANAGERS, examples=100, model=newest_wins)
+        steps_without_managers = [step.partition(" manager")[0] for step in steps_of(result)]
+        assert steps_without_managers == ["back up", "change (change-1)", "stop all", "restore", "start all"]
 
     @pytest.mark.nightly
     def test_counterexample_has_more_steps_if_shrinking_is_disabled(self, new_cluster: ClusterFactory) -> None:
-        result = search(new_cluster, NAMES, examples=100, model=newest_wins, max_shrink_runs=0)
+        result = search(new_cluster, MANAGERS, examples=100, model=newest_wins, max_shrink_runs=0)
         assert result.contradiction.count("; ") > 4
 
 
@@ -120,33 +126,34 @@ class TestRealModel:
         names = tuple(f"manager{number}" for number in range(1, managers + 1))
         number = count()
         result = search(lambda: SimulatedSubject(names, random.Random(next(number))), names, examples=25)
-        assert result == SearchResult(25)
+        assert result == SearchResult(sequence_count=25)
         assert result.describe() == "25 sequences ended as the model allows"
 
 
 class TestBrokenLab:
-    def failing_factory(self, new_cluster: ClusterFactory, at: int) -> tuple[ClusterFactory, list[int]]:
-        """Return a factory that raises LabBroken from its `at`th call on, and the list of its calls."""
+    def failing_factory(self, new_cluster: ClusterFactory, fail_at: int) -> tuple[ClusterFactory, list[int]]:
+        """Return a factory that raises LabBroken from call number `fail_at` on, and the list of its calls."""
         calls: list[int] = []
 
-        def make() -> SequenceSubject:
+        def factory() -> SequenceSubject:
             calls.append(len(calls) + 1)
-            if len(calls) >= at:
+            if len(calls) >= fail_at:
                 raise LabBroken(message("the machine has gone"))
             return new_cluster()
 
-        return make, calls
+        return factory, calls
 
     def test_lab_failure_is_raised_and_not_shrunk(self, new_cluster: ClusterFactory) -> None:
-        make, calls = self.failing_factory(new_cluster, 2)
+        factory, calls = self.failing_factory(new_cluster, fail_at=2)
         with pytest.raises(LabBroken, match="the machine has gone"):
-            search(make, NAMES, examples=20)
+            search(factory, MANAGERS, examples=20)
         assert calls == [1, 2]
 
     def test_lab_failure_while_shrinking_keeps_the_contradiction(self, new_cluster: ClusterFactory) -> None:
-        unshrunk = search(new_cluster, NAMES, examples=100, model=newest_wins, max_shrink_runs=0)
-        make, calls = self.failing_factory(new_cluster, unshrunk.sequence_count + 2)
-        result = search(make, NAMES, examples=100, model=newest_wins)
+        """The first search only counts the runs until the contradiction. The second breaks two runs later."""
+        unshrunk = search(new_cluster, MANAGERS, examples=100, model=newest_wins, max_shrink_runs=0)
+        factory, calls = self.failing_factory(new_cluster, fail_at=unshrunk.sequence_count + 2)
+        result = search(factory, MANAGERS, examples=100, model=newest_wins)
         assert len(calls) == unshrunk.sequence_count + 2
         assert "shows " in result.contradiction
         assert result.contradiction.endswith("The lab broke while shrinking the sequence: the machine has gone")
@@ -157,4 +164,4 @@ class TestBrokenLab:
                 raise UnfaithfulCopy(message("manager1: corrupt"))
 
         with pytest.raises(UnfaithfulCopy):
-            search(lambda: Unfaithful(NAMES, random.Random(1)), NAMES, examples=5)
+            search(lambda: Unfaithful(MANAGERS, random.Random(1)), MANAGERS, examples=5)

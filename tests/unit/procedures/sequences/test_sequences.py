@@ -22,9 +22,10 @@ from swarmdrill._internal.procedures.sequences.actions import (
 from swarmdrill._internal.procedures.sequences.expected_state import ExpectedStates, LeaderState, MarkBounds
 from swarmdrill._internal.procedures.sequences.runner import Contradiction, run_sequence
 
-NAMES = ("manager1", "manager2", "manager3")
-# The arguments of LogPosition are: term, last term, last index, commit index, state name.
-OLD, NEW = LogPosition(2, 2, 24, 24, ""), LogPosition(3, 3, 46, 46, "")
+MANAGERS = ("manager1", "manager2", "manager3")
+# The Raft logs of a restored manager and of one that was not restored.
+OLD_LOG = LogPosition(term=2, last_term=2, last_index=24, commit=24, state_name="")
+NEW_LOG = LogPosition(term=3, last_term=3, last_index=46, commit=46, state_name="")
 
 
 def action(kind: ActionKind, *numbers: int) -> Action:
@@ -32,14 +33,14 @@ def action(kind: ActionKind, *numbers: int) -> Action:
     return Action(kind, tuple(f"manager{number}" for number in numbers))
 
 
-def described(*actions: Action, names: tuple[str, ...] = NAMES) -> str:
+def describe_plan(*actions: Action, names: tuple[str, ...] = MANAGERS) -> str:
     """Convert the actions to steps for the managers in `names`, and return the description of the steps."""
     return describe_steps(plan_steps(actions, names))
 
 
-def leader_state(leader: int, *marks: str) -> LeaderState:
-    """Return the state in which manager number `leader` leads and shows these marks."""
-    return LeaderState(f"manager{leader}", frozenset(marks))
+def leader_state(leader: str, *marks: str) -> LeaderState:
+    """Return the state in which `leader` leads and shows these marks."""
+    return LeaderState(leader, frozenset(marks))
 
 
 class TestSteps:
@@ -50,53 +51,65 @@ class TestSteps:
             action(ActionKind.CHANGE),
             action(ActionKind.RESTORE, 1),
         ]
-        assert described(*actions) == (
+        assert describe_plan(*actions) == (
             "deploy (deploy-1); back up manager1 and manager2; change (change-1); stop all; restore manager1; start all"
         )
 
     def test_managers_are_started_before_a_step_that_needs_a_leader(self) -> None:
-        assert described(action(ActionKind.STOP), action(ActionKind.CHANGE)) == "stop all; start all; change (change-1)"
         assert (
-            described(action(ActionKind.STOP), action(ActionKind.RESTART_LEADER))
+            describe_plan(action(ActionKind.STOP), action(ActionKind.CHANGE))
+            == "stop all; start all; change (change-1)"
+        )
+        assert (
+            describe_plan(action(ActionKind.STOP), action(ActionKind.RESTART_LEADER))
             == "stop all; start all; restart the leader"
         )
 
     def test_stopped_manager_can_be_backed_up(self) -> None:
         assert (
-            described(action(ActionKind.STOP), action(ActionKind.BACK_UP, 2)) == "stop all; back up manager2; start all"
+            describe_plan(action(ActionKind.STOP), action(ActionKind.BACK_UP, 2))
+            == "stop all; back up manager2; start all"
         )
 
     @pytest.mark.parametrize(
         "actions",
         [
-            [],
-            [action(ActionKind.START)],
-            [action(ActionKind.RESTORE, 1, 2)],
+            pytest.param([], id="no action"),
+            pytest.param([action(ActionKind.START)], id="start while running"),
+            pytest.param([action(ActionKind.RESTORE, 1, 2)], id="restore without a backup"),
         ],
     )
     def test_pointless_actions_are_dropped(self, actions: list[Action]) -> None:
-        assert described(*actions) == ""
+        assert describe_plan(*actions) == ""
 
     def test_only_managers_with_a_backup_are_restored(self) -> None:
-        assert "restore manager2;" in described(
+        assert "restore manager2;" in describe_plan(
             action(ActionKind.BACK_UP, 2, 3), action(ActionKind.CHANGE), action(ActionKind.RESTORE, 1, 2)
         )
 
     @pytest.mark.parametrize(("managers", "steps"), [(1, ""), (2, ""), (3, "restart the leader")])
     def test_leader_is_restarted_only_if_the_others_are_a_majority(self, managers: int, steps: str) -> None:
-        assert described(action(ActionKind.RESTART_LEADER), names=NAMES[:managers]) == steps
+        assert describe_plan(action(ActionKind.RESTART_LEADER), names=MANAGERS[:managers]) == steps
 
     def test_each_change_gets_a_unique_mark(self) -> None:
-        assert described(action(ActionKind.CHANGE), action(ActionKind.DEPLOY), action(ActionKind.CHANGE)) == (
+        assert describe_plan(action(ActionKind.CHANGE), action(ActionKind.DEPLOY), action(ActionKind.CHANGE)) == (
             "change (change-1); deploy (deploy-1); change (change-2)"
         )
 
     @pytest.mark.parametrize(
         ("actions", "expected"),
         [
-            ([action(ActionKind.BACK_UP, 1), action(ActionKind.CHANGE), action(ActionKind.RESTORE, 1)], True),
-            ([action(ActionKind.CHANGE), action(ActionKind.BACK_UP, 1), action(ActionKind.RESTORE, 1)], False),
-            (
+            pytest.param(
+                [action(ActionKind.BACK_UP, 1), action(ActionKind.CHANGE), action(ActionKind.RESTORE, 1)],
+                True,
+                id="change after the backup",
+            ),
+            pytest.param(
+                [action(ActionKind.CHANGE), action(ActionKind.BACK_UP, 1), action(ActionKind.RESTORE, 1)],
+                False,
+                id="change before the backup",
+            ),
+            pytest.param(
                 [
                     action(ActionKind.BACK_UP, 1),
                     action(ActionKind.CHANGE),
@@ -104,106 +117,108 @@ class TestSteps:
                     action(ActionKind.RESTORE, 1),
                 ],
                 False,
+                id="second backup has the change",
             ),
-            ([action(ActionKind.BACK_UP, 1), action(ActionKind.CHANGE)], False),
+            pytest.param([action(ActionKind.BACK_UP, 1), action(ActionKind.CHANGE)], False, id="no restore"),
         ],
     )
     def test_rollback_needs_a_change_between_backup_and_restore(self, actions: list[Action], expected: bool) -> None:
-        assert rolls_back_changes(plan_steps(actions, NAMES)) is expected
+        assert rolls_back_changes(plan_steps(actions, MANAGERS)) is expected
 
 
 class TestExpectedStates:
     def after_majority_restore(self) -> ExpectedStates:
         """Return the states after two of three managers were restored to before a change. None has started yet."""
-        tracker = ExpectedStates(NAMES, "manager1")
-        tracker.record_backup(NAMES[:2])
-        tracker.record_change("change-1", leader_state(1, "change-1"))
-        tracker.record_restore(NAMES[:2])
+        tracker = ExpectedStates(MANAGERS, leader="manager1")
+        tracker.record_backup(MANAGERS[:2])
+        tracker.record_change("change-1", leader_state("manager1", "change-1"))
+        tracker.record_restore(MANAGERS[:2])
         return tracker
 
-    def start(self, tracker: ExpectedStates, shown: LeaderState) -> None:
-        """Start two managers on the old log and one on the new. Raise ClaimRefuted if the model forbids `shown`."""
-        logs = {"manager1": OLD, "manager2": OLD, "manager3": NEW}
-        tracker.check_after_start(tracker.predict(logs, predict), shown)
+    def check_start(self, tracker: ExpectedStates, observed: LeaderState) -> None:
+        """Start two managers on the old log and one on the new. Raise ClaimRefuted if the model forbids `observed`."""
+        logs = {"manager1": OLD_LOG, "manager2": OLD_LOG, "manager3": NEW_LOG}
+        tracker.check_after_start(tracker.predict(logs, predict), observed)
 
     def test_model_receives_the_state_of_each_log(self) -> None:
-        described: dict[str, str] = {}
+        state_names: dict[str, str] = {}
 
         def model(logs: Mapping[str, LogPosition]) -> Prediction:
-            described.update({name: log.state_name for name, log in logs.items()})
+            state_names.update({name: log.state_name for name, log in logs.items()})
             return predict(logs)
 
-        self.after_majority_restore().predict({"manager1": OLD, "manager2": OLD, "manager3": NEW}, model)
-        assert described == {"manager1": "nothing", "manager2": "nothing", "manager3": "change-1"}
+        self.after_majority_restore().predict({"manager1": OLD_LOG, "manager2": OLD_LOG, "manager3": NEW_LOG}, model)
+        assert state_names == {"manager1": "nothing", "manager2": "nothing", "manager3": "change-1"}
 
-    @pytest.mark.parametrize("shown", [leader_state(1), leader_state(3, "change-1")])
-    def test_either_state_may_win(self, shown: LeaderState) -> None:
-        self.start(self.after_majority_restore(), shown)
+    @pytest.mark.parametrize("observed", [leader_state("manager1"), leader_state("manager3", "change-1")])
+    def test_either_state_may_win(self, observed: LeaderState) -> None:
+        self.check_start(self.after_majority_restore(), observed)
 
     def test_any_other_state_is_refuted(self) -> None:
         with pytest.raises(ClaimRefuted, match=r"shows change-2; the model allows change-1; or nothing"):
-            self.start(self.after_majority_restore(), leader_state(3, "change-2"))
+            self.check_start(self.after_majority_restore(), leader_state("manager3", "change-2"))
 
     def test_win_by_a_minority_of_old_logs_is_refuted(self) -> None:
         tracker = self.after_majority_restore()
-        tracker.directories["manager2"] = tracker.directories["manager3"]
-        prediction = tracker.predict({"manager1": OLD, "manager2": NEW, "manager3": NEW}, predict)
+        tracker.directories["manager2"] = tracker.directories["manager3"]  # now only manager1 has the old state
+        prediction = tracker.predict({"manager1": OLD_LOG, "manager2": NEW_LOG, "manager3": NEW_LOG}, predict)
         with pytest.raises(ClaimRefuted, match=r"shows nothing; the model allows change-1$"):
-            tracker.check_after_start(prediction, leader_state(1))
+            tracker.check_after_start(prediction, leader_state("manager1"))
 
     def test_followers_states_are_uncertain_after_the_old_state_wins(self) -> None:
         tracker = self.after_majority_restore()
-        self.start(tracker, leader_state(1))
+        self.check_start(tracker, leader_state("manager1"))
         assert not tracker.is_consistent
         assert tracker.directories["manager1"].mark_bounds == MarkBounds.exactly(())
         assert tracker.directories["manager3"].mark_bounds.describe() == "nothing, and possibly change-1"
-        tracker.record_change("change-2", leader_state(1, "change-2"))
-        tracker.check_after_election(leader_state(3, "change-1"), stopped_manager="manager1")
+        # So manager3 may later lead with its former state, and without a newer change. Neither call raises.
+        tracker.record_change("change-2", leader_state("manager1", "change-2"))
+        tracker.check_after_election(leader_state("manager3", "change-1"), stopped_manager="manager1")
 
     def test_leaders_state_stays_certain_after_the_old_state_wins(self) -> None:
         tracker = self.after_majority_restore()
-        self.start(tracker, leader_state(1))
+        self.check_start(tracker, leader_state("manager1"))
         with pytest.raises(ClaimRefuted):
-            tracker.record_change("change-2", leader_state(1, "change-1", "change-2"))
+            tracker.record_change("change-2", leader_state("manager1", "change-1", "change-2"))
 
     def test_unknown_state_after_a_leader_restart_is_refuted(self) -> None:
         tracker = self.after_majority_restore()
-        self.start(tracker, leader_state(3, "change-1"))
+        self.check_start(tracker, leader_state("manager3", "change-1"))
         with pytest.raises(ClaimRefuted):
-            tracker.check_after_election(leader_state(1, "change-9"), stopped_manager="manager3")
+            tracker.check_after_election(leader_state("manager1", "change-9"), stopped_manager="manager3")
 
     def test_restoring_all_managers_makes_their_states_certain_again(self) -> None:
-        tracker = ExpectedStates(NAMES, "manager1")
-        tracker.record_backup(NAMES)
-        tracker.record_change("change-1", leader_state(1, "change-1"))
-        tracker.record_restore(NAMES[:2])
-        self.start(tracker, leader_state(1))
-        tracker.record_restore(NAMES)
+        tracker = ExpectedStates(MANAGERS, leader="manager1")
+        tracker.record_backup(MANAGERS)
+        tracker.record_change("change-1", leader_state("manager1", "change-1"))
+        tracker.record_restore(MANAGERS[:2])
+        self.check_start(tracker, leader_state("manager1"))
+        tracker.record_restore(MANAGERS)
         assert tracker.is_consistent
-        tracker.check_after_start(tracker.predict(dict.fromkeys(NAMES, OLD), predict), leader_state(2))
+        tracker.check_after_start(tracker.predict(dict.fromkeys(MANAGERS, OLD_LOG), predict), leader_state("manager2"))
         assert tracker.is_consistent
 
     def test_lost_change_is_refuted(self) -> None:
         with pytest.raises(ClaimRefuted, match=r"shows nothing; the model allows change-1"):
-            ExpectedStates(NAMES, "manager1").record_change("change-1", leader_state(1))
+            ExpectedStates(MANAGERS, leader="manager1").record_change("change-1", leader_state("manager1"))
 
     def test_new_leader_must_show_the_same_state(self) -> None:
-        tracker = ExpectedStates(NAMES, "manager1")
-        tracker.record_change("change-1", leader_state(1, "change-1"))
-        tracker.check_after_election(leader_state(2, "change-1"), stopped_manager="manager1")
+        tracker = ExpectedStates(MANAGERS, leader="manager1")
+        tracker.record_change("change-1", leader_state("manager1", "change-1"))
+        tracker.check_after_election(leader_state("manager2", "change-1"), stopped_manager="manager1")
         with pytest.raises(ClaimRefuted):
-            tracker.check_after_election(leader_state(3), stopped_manager="manager2")
+            tracker.check_after_election(leader_state("manager3"), stopped_manager="manager2")
 
 
 class TestRunSequence:
     def subject(self, seed: int) -> SimulatedSubject:
-        return SimulatedSubject(NAMES, random.Random(seed))
+        return SimulatedSubject(MANAGERS, random.Random(seed))
 
     def test_contradiction_lists_the_steps_that_led_to_it(self) -> None:
         def nothing_is_allowed(logs: Mapping[str, LogPosition]) -> Prediction:
-            return Prediction(frozenset(), frozenset(), "")
+            return Prediction(usual_outcomes=frozenset(), possible_outcomes=frozenset(), reasoning="")
 
-        steps = plan_steps([action(ActionKind.CHANGE), action(ActionKind.STOP), action(ActionKind.CHANGE)], NAMES)
+        steps = plan_steps([action(ActionKind.CHANGE), action(ActionKind.STOP), action(ActionKind.CHANGE)], MANAGERS)
         with pytest.raises(Contradiction) as raised:
             run_sequence(steps, self.subject(1), nothing_is_allowed)
         assert str(raised.value).startswith("change (change-1); stop all; start all: the leader, manager")
@@ -217,4 +232,4 @@ class TestRunSequence:
             action(ActionKind.RESTORE, 1, 2),
             action(ActionKind.RESTART_LEADER),
         ]
-        run_sequence(plan_steps(actions, NAMES), self.subject(seed), predict)
+        run_sequence(plan_steps(actions, MANAGERS), self.subject(seed), predict)

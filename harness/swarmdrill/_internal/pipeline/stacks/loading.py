@@ -16,9 +16,9 @@ def load_stack(drill: LoadedDrill, entry: StackFile, environment: Mapping[str, s
     sources += [read_yaml(drill.resolve_path(each)) for each in entry.overrides]
     placeholders = drill.drill.external.variables
     exported = {use.name: environment[use.name] for use in find_uses(sources) if use.name in environment}
-    unset = {name: value for name, value in placeholders.items() if not exported.get(name)}
+    needed_placeholders = {name: value for name, value in placeholders.items() if not exported.get(name)}
     # The drill's `variables` override the environment, and placeholders fill in what is unset or empty.
-    return resolve(sources, exported | unset | drill.drill.variables)
+    return resolve(sources, exported | needed_placeholders | drill.drill.variables)
 
 
 def interpolated_externals(drill: Drill, stacks: Mapping[str, ComposeFile]) -> External:
@@ -32,7 +32,7 @@ def interpolated_nodes(drill: Drill, stacks: Mapping[str, ComposeFile]) -> dict[
 
 
 def _variables_of(stacks: Mapping[str, ComposeFile]) -> dict[str, str]:
-    return {name: each for stack in stacks.values() for name, each in stack.variables.items()}
+    return {name: value for stack in stacks.values() for name, value in stack.variables.items()}
 
 
 def _interpolated(value: Any, variables: Mapping[str, str]) -> Any:
@@ -40,4 +40,4 @@ def _interpolated(value: Any, variables: Mapping[str, str]) -> Any:
         return {_interpolated(key, variables): _interpolated(each, variables) for key, each in value.items()}
     if isinstance(value, list):
         return [_interpolated(each, variables) for each in value]
-    return value and interpolate(value, variables)
+    return interpolate(value, variables) if value else value

@@ -40,19 +40,23 @@ def objects_created_by(stack_name: str, stack: ResolvedStack) -> set[tuple[str, 
     created = set()
     for kind in OBJECT_KINDS:
         objects = stack.objects(kind)
-        used = {key for service in stack.services.values() for key in referenced_keys(service, kind)}
         # Docker creates every secret and config, but only the networks and volumes that a service uses.
-        for key in objects if kind in ("secrets", "configs") else used:
-            if not (each := objects.get(key, {})).get("external"):
-                created.add((kind, str(each.get("name") or f"{stack_name}_{key}")))
+        for key in objects if kind in ("secrets", "configs") else _used_keys(stack, kind):
+            definition = objects.get(key, {})
+            if not definition.get("external"):
+                created.add((kind, str(definition.get("name") or f"{stack_name}_{key}")))
     return created
+
+
+def _used_keys(stack: ResolvedStack, kind: str) -> set[str]:
+    return {key for service in stack.services.values() for key in referenced_keys(service, kind)}
 
 
 def needs_of(stacks: Mapping[str, ResolvedStack]) -> list[Need]:
     """Return each need once, leaving out what an earlier stack creates."""
     needs, known = [], {("networks", name) for name in _BUILT_IN_NETWORKS}
     for name, stack in stacks.items():
-        for need in _needs(stack):
+        for need in _find_needs(stack):
             if (need.kind, need.name) not in known:
                 known.add((need.kind, need.name))
                 needs.append(need)
@@ -60,25 +64,25 @@ def needs_of(stacks: Mapping[str, ResolvedStack]) -> list[Need]:
     return needs
 
 
-def _needs(stack: ResolvedStack) -> Iterator[Need]:
+def _find_needs(stack: ResolvedStack) -> Iterator[Need]:
     for kind in OBJECT_KINDS:
-        used = {key for service in stack.services.values() for key in referenced_keys(service, kind)}
-        for key, each in stack.objects(kind).items():
-            options = each.get("driver_opts") or {}
-            if each.get("external"):
-                if key in used:
-                    yield Need(kind, str(each.get("name") or key), stack, (kind, key))
-            elif each.get("file") and not each.get("driver") and not Path(each["file"]).is_file():
-                yield Need("files", os.path.normpath(each["file"]), stack, (kind, key, "file"))
-            elif key in used and is_bound_volume(each):
-                yield Need("binds", os.path.normpath(options["device"]), stack, (kind, key))
+        used_keys = _used_keys(stack, kind)
+        for key, definition in stack.objects(kind).items():
+            if definition.get("external"):
+                if key in used_keys:
+                    yield Need(kind, str(definition.get("name") or key), stack, key_path=(kind, key))
+            elif definition.get("file") and not definition.get("driver") and not Path(definition["file"]).is_file():
+                yield Need("files", os.path.normpath(definition["file"]), stack, key_path=(kind, key, "file"))
+            elif key in used_keys and is_bound_volume(definition):
+                yield Need("binds", os.path.normpath(definition["driver_opts"]["device"]), stack, key_path=(kind, key))
     for name, service in stack.services.items():
         for file in service.get("env_file") or ():
             if not Path(file).is_file():
-                yield Need("files", os.path.normpath(file), stack, ("services", name, "env_file"))
+                yield Need("files", os.path.normpath(file), stack, key_path=("services", name, "env_file"))
         for number, mount in enumerate(service.get("volumes") or ()):
-            if mount["type"] == "bind" and not _ON_EVERY_NODE.fullmatch(path := os.path.normpath(mount["source"])):
-                yield Need("binds", path, stack, ("services", name, "volumes", number), str(mount.get("target")))
+            if mount["type"] == "bind" and not _ON_EVERY_NODE.fullmatch(os.path.normpath(mount["source"])):
+                key_path = ("services", name, "volumes", number)
+                yield Need("binds", os.path.normpath(mount["source"]), stack, key_path, str(mount.get("target")))
 
 
 def bind_sources(stack: ResolvedStack, service: Model) -> set[str]:
@@ -90,6 +94,6 @@ def bind_sources(stack: ResolvedStack, service: Model) -> set[str]:
 
 
 def is_bound_volume(volume: Model) -> bool:
-    """Whether a named volume is a directory of the node."""
+    """Return whether a named volume is a bind mount of a directory on the node."""
     options = volume.get("driver_opts")
     return isinstance(options, dict) and "bind" in str(options.get("o")) and str(options.get("device")).startswith("/")

@@ -7,7 +7,7 @@ from swarmdrill._internal.pipeline.request.drill_file import NodeSection
 from swarmdrill._internal.pipeline.stacks.constraints import HOSTNAME, LABEL, SETTABLE_KEYS, Constraint
 from swarmdrill._internal.pipeline.stacks.resolved import Model, section
 
-# Each node's attributes by constraint key.
+# Attributes by node name and constraint key, such as {"worker1": {"node.labels.zone": "a"}}.
 Nodes = dict[str, dict[str, str]]
 # The node label that represents an attribute which a lab node cannot really have, such as a node id.
 EMULATED_LABEL_PREFIX = "swarmdrill."
@@ -25,7 +25,8 @@ def lab_nodes(managers: int, workers: int, declared: Mapping[str, NodeSection]) 
     for name in nodes.keys() & declared.keys():
         node = declared[name]
         nodes[name] = {LABEL + key: value for key, value in node.labels.items()} | node.attributes
-        nodes[name] |= {HOSTNAME: node.hostname} if node.hostname else {}
+        if node.hostname:
+            nodes[name][HOSTNAME] = node.hostname
     return nodes
 
 
@@ -56,27 +57,31 @@ def required_node_count(service: Model) -> int:
 
 def never_runs(service: Model, nodes: Nodes) -> bool:
     """Return whether a service gets no task: it has no replicas, or it is global and no node is eligible."""
-    is_known = all(each.key != "node.ip" for each in constraints_of(service))
-    return not required_node_count(service) or (is_global(service) and is_known and not eligible_nodes(service, nodes))
+    uses_ip = any(each.key == "node.ip" for each in constraints_of(service))  # addresses are not known yet
+    has_no_replicas = not required_node_count(service)
+    return has_no_replicas or (is_global(service) and not uses_ip and not eligible_nodes(service, nodes))
 
 
 def design_lab(services: Iterable[Model], managers: int, workers: int) -> Nodes:
-    """Label the nodes, and add as few as it takes, so that each service can be placed. Skips impossible ones."""
-    nodes = lab_nodes(managers, workers, {})
+    """Label the nodes, and add as few as it takes, to place each service. Services that can never fit are skipped."""
+    nodes = lab_nodes(managers, workers, declared={})
     # By constraint key: the services placed so far, each with the number of eligible nodes that it must keep.
     placed: dict[str, list[tuple[Model, int]]] = {}
     # The nodes that can be added, workers first.
-    spare = sorted(lab_nodes(MAX_MANAGERS, MAX_WORKERS, {}), key=lambda name: name.startswith("manager"))
+    spare = sorted(lab_nodes(MAX_MANAGERS, MAX_WORKERS, declared={}), key=lambda name: name.startswith("manager"))
     # Place the most constrained first: a service that names a host and its role decides which node that host is.
     for service in sorted(services, key=lambda each: -len(constraints_of(each))):
         # Try unlabelled nodes first, because differently labelled services usually run apart.
-        for name in dict.fromkeys([*sorted(nodes, key=lambda each: len(nodes[each])), *spare]):
-            if (count := len(eligible_nodes(service, nodes))) >= required_node_count(service):
+        existing = sorted(nodes, key=lambda each: len(nodes[each]))
+        for name in existing + [each for each in spare if each not in existing]:
+            eligible_count = len(eligible_nodes(service, nodes))
+            if eligible_count >= required_node_count(service):
                 break
             # Keep the change only if it gives this service one more node, and no placed service loses one it needs.
             changed_nodes = {**nodes, name: _with_required_attributes(name, nodes, service)}
-            new_keys = changed_nodes[name].keys() - nodes.get(name, {}).keys()
-            minimums = [(service, count + 1), *(each for key in new_keys for each in placed.get(key, ()))]
+            minimums = [(service, eligible_count + 1)]
+            for added_key in changed_nodes[name].keys() - nodes.get(name, {}).keys():
+                minimums += placed.get(added_key, ())
             if all(len(eligible_nodes(each, changed_nodes)) >= minimum for each, minimum in minimums):
                 nodes = changed_nodes
         nodes_to_keep = min(len(eligible_nodes(service, nodes)), required_node_count(service))
@@ -91,7 +96,8 @@ def _with_required_attributes(name: str, nodes: Nodes, service: Model) -> dict[s
     for each in constraints_of(service):
         if each.operator == "==" and SETTABLE_KEYS.fullmatch(each.key) and not each.is_satisfied_by(name, node):
             is_unique = each.key in (HOSTNAME, "node.id")
-            if not (is_unique and any(each.is_satisfied_by(*other) for other in nodes.items())):
+            is_in_use = is_unique and any(each.is_satisfied_by(other, nodes[other]) for other in nodes)
+            if not is_in_use:
                 node.setdefault(each.key, each.value)
     return node
 

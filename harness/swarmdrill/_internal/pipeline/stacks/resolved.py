@@ -28,13 +28,13 @@ OBJECT_KINDS = ("networks", "volumes", "secrets", "configs")
 # `~` is the home directory of the user who deploys in the lab.
 _HOME = "/root"
 # The service keys that stacks do not support, each with the key to use instead.
-_FORBIDDEN = {
+_UNSUPPORTED_KEYS = {
     **dict.fromkeys(("mem_limit", "memswap_limit", "cpu_quota", "cpu_shares", "cpuset"), "deploy.resources"),
     **dict.fromkeys(("volume_driver", "volumes_from"), "volumes"),
     "extends": "overrides",
 }
-# Docker converts these to a number or a boolean after interpolation.
-_TYPED = re.compile(
+# Docker converts the values of these keys to a number or a boolean after interpolation.
+_TYPED_KEYS = re.compile(
     "replicas|parallelism|max_(attempts|failure_ratio|replicas_per_node)|retries|published|target|mode|soft|hard|"
     "nofile|nproc|external|internal|attachable|read_only|nocopy|disable|privileged|tty|stdin_open"
 )
@@ -50,8 +50,7 @@ class ResolvedStack(ComposeFile):
         self.sources, self.errors = tuple(sources), errors
 
     def filled(self, value: object) -> str:
-        """Return the value as text: the model is already interpolated."""
-        return str(value)
+        return str(value)  # the model is already interpolated
 
     def absolute_files(self) -> Iterator[Path]:
         """Yield the files that the sources name by an absolute path."""
@@ -99,26 +98,29 @@ def section(mapping: Mapping[str, Any], *keys: str) -> Model:
 
 def _locate(sources: Sequence[YamlFile], key_path: KeyPath, problem: Message) -> Message:
     """Prefix a message with the location of `key_path` in the last file that has it, or else its nearest parent."""
-    paths = (key_path[:length] for length in range(len(key_path), 0, -1))
-    source = next((each for path in paths for each in reversed(sources) if path in each.places), sources[0])
-    return source.error_at(key_path, problem).message
+    for length in range(len(key_path), 0, -1):
+        for source in reversed(sources):
+            if key_path[:length] in source.places:
+                return source.error_at(key_path, problem).message
+    return sources[0].error_at(key_path, problem).message
 
 
 def _resolve_with_docker(sources: Sequence[YamlFile], variables: Mapping[str, str]) -> Model | None:
     """Return the model from `docker stack config`; None if the client lacks it. Raises UsageProblem if it fails."""
     directory = sources[0].path.parent
-    absent = [_absent_env_files(each, variables, directory) for each in sources]
+    absent_by_source = [_absent_env_files(each, variables, directory) for each in sources]
     if Path(hosts.host_without_engine().client).is_absolute():  # a Docker CLI was found
-        # Docker reads env files at once, so those that the lab replaces are hidden from it.
+        # Docker reads env files at once, so /dev/null stands in for the absent ones, which the lab supplies later.
         texts = [
-            each.render_with_changes(dict.fromkeys(files, os.devnull)) if files else read_text(each.path)
-            for each, files in zip(sources, absent, strict=True)
+            source.render_with_changes(dict.fromkeys(absent, os.devnull)) if absent else read_text(source.path)
+            for source, absent in zip(sources, absent_by_source, strict=True)
         ]
         result = _run_stack_config(texts, variables, directory)
         if result.ok and "services:" in result.stdout:
             model = _parse_docker_output(result.stdout, directory)
-            for where, file in (item for files in absent for item in files.items()):
-                model["services"][where[1]].setdefault("env_file", []).append(file)  # `where[1]` is the service
+            for absent in absent_by_source:
+                for (_, service_name, *_), file in absent.items():
+                    model["services"][service_name].setdefault("env_file", []).append(file)
             return model
         # Only a client that has `stack config` lists this option, so the failure is the stack's.
         if "--skip-interpolation" in _run_stack_config(texts, variables, directory, "--help").stdout:
@@ -144,7 +146,7 @@ def _run_stack_config(
         command = hosts.host_without_engine().docker_command(f"--config={scratch}", "stack", "config", *options)
         command += [f"--compose-file={each}" for each in ("-", *map(quote_compose_path, files[1:]))]
         # With PWD, Docker keeps the links in the directory's path.
-        environment = {"HOME": _HOME, "PWD": _absolute(".", directory), **variables}
+        environment = {"HOME": _HOME, "PWD": _absolute_path(".", directory), **variables}
         return programs.run(
             command, timeout=programs.CALL_TIMEOUT_SECONDS, environment=environment, cwd=directory, stdin=files[0]
         )
@@ -154,16 +156,18 @@ def _absent_env_files(source: YamlFile, variables: Mapping[str, str], directory:
     """Return the paths of the missing files under `services.NAME.env_file`, by key path."""
     in_services = {where: text for where, text in source.texts.items() if where[:1] == ("services",)}
     entries = {where: text for where, text in in_services.items() if where[2:3] == ("env_file",)}
-    paths = {where: _absolute(interpolate(text, variables), directory) for where, text in entries.items()}
+    paths = {where: _absolute_path(interpolate(text, variables), directory) for where, text in entries.items()}
     return {where: path for where, path in paths.items() if not Path(path).is_file()}
 
 
 def _forbidden_keys(sources: Sequence[YamlFile]) -> Iterator[Message]:
     """Locate the keys behind Docker's "forbidden properties" error, which names none."""
-    for source, where in ((each, path) for each in sources for path in each.places):
-        if where[:-2] == ("services",) and where[-1] in _FORBIDDEN:
-            text = message("Stacks do not support {key}. Use {other}.", key=where[-1], other=_FORBIDDEN[str(where[-1])])
-            yield source.error_at(where, text).message
+    for source in sources:
+        for key_path in source.places:
+            match key_path:
+                case ("services", _, str(key)) if key in _UNSUPPORTED_KEYS:
+                    text = message("Stacks do not support {key}. Use {other}.", key=key, other=_UNSUPPORTED_KEYS[key])
+                    yield source.error_at(key_path, text).message
 
 
 def _key_in_error(sources: Sequence[YamlFile], error: str) -> KeyPath:
@@ -186,7 +190,9 @@ def _parse_docker_output(text: str, directory: Path) -> Model:
     model: Model = yaml.load(text, _DockerLoader)
     for service in model["services"].values():
         if "env_file" in service:
-            service["env_file"] = [_absolute(each, directory) for each in service["env_file"] if each != os.devnull]
+            service["env_file"] = [
+                _absolute_path(each, directory) for each in service["env_file"] if each != os.devnull
+            ]
     return model
 
 
@@ -202,30 +208,34 @@ def _resolve_without_docker(file: YamlFile, variables: Mapping[str, str]) -> Mod
             # Docker reads a number with a leading zero, such as the file mode 0440, as octal.
             return int(file.texts[where], 8) if re.fullmatch("0[0-7]+", file.texts.get(where, "")) else value
         text = interpolate(value, variables)
-        is_typed = text != value and _TYPED.fullmatch(str(where[-1])) and not FREE_TEXT & {*where[2:]}
+        is_free_text = FREE_TEXT.intersection(where[2:])  # below a key whose values always stay text
+        is_typed = text != value and _TYPED_KEYS.fullmatch(str(where[-1])) and not is_free_text
         return json.loads(text) if is_typed and re.fullmatch(r"true|false|-?(0|[1-9]\d*)(\.\d+)?", text) else text
 
     model: Model = convert(file.data, ())
     directory = file.path.parent
     for service in model["services"].values():
         _expand_service(service, directory)
-    for each in (each for kind in OBJECT_KINDS for each in (model.get(kind) or {}).values() if each):
-        if isinstance(each.get("external"), dict):
-            each.update(each["external"], external=True)
-        if "file" in each:
-            each["file"] = _absolute(each["file"], directory)
+    for kind in OBJECT_KINDS:
+        for definition in filter(None, (model.get(kind) or {}).values()):
+            if isinstance(definition.get("external"), dict):  # the old syntax, `external: {name: ...}`
+                definition.update(definition["external"], external=True)
+            if "file" in definition:
+                definition["file"] = _absolute_path(definition["file"], directory)
     return model
 
 
 def _expand_service(service: Model, directory: Path) -> None:
-    """Convert a service to the long syntax. Raises the errors of a value that has the wrong type."""
+    """Convert a service to the long syntax. A malformed value raises a built-in error, which `resolve` catches."""
     if ports := service.get("ports"):
         entries = (each for port in ports for each in expand_port_entry(port))
         service["ports"] = [{**each, "target": int(each["target"])} for each in entries]
     if mounts := service.get("volumes"):
-        service["volumes"] = [_long_mount(each, directory) for each in mounts]
+        service["volumes"] = [_expand_mount(each, directory) for each in mounts]
     if files := service.get("env_file"):
-        service["env_file"] = [_absolute(each, directory) for each in ([files] if isinstance(files, str) else files)]
+        service["env_file"] = [
+            _absolute_path(each, directory) for each in ([files] if isinstance(files, str) else files)
+        ]
     if (networks := service.get("networks")) and not isinstance(networks, dict):
         service["networks"] = dict.fromkeys(networks)
     for kind in {"secrets", "configs"} & service.keys():
@@ -238,7 +248,7 @@ def _expand_service(service: Model, directory: Path) -> None:
         placement["constraints"] = list(map(str, placement["constraints"]))
 
 
-def _long_mount(mount: Any, directory: Path) -> Model:
+def _expand_mount(mount: Any, directory: Path) -> Model:
     if isinstance(mount, str):
         # An anonymous volume. Docker reads a single letter before the colon as a Windows drive.
         if ":" not in mount or re.fullmatch("[A-Za-z]:[^:]*", mount):
@@ -253,9 +263,9 @@ def _long_mount(mount: Any, directory: Path) -> Model:
             elif option.endswith(("shared", "slave", "private")):
                 mount["bind"] = {"propagation": option}
     if mount["type"] == "bind":
-        return {**mount, "source": _absolute(re.sub("^~", _HOME, mount["source"]), directory)}
+        return {**mount, "source": _absolute_path(re.sub("^~", _HOME, mount["source"]), directory)}
     return dict(mount)
 
 
-def _absolute(path: str, directory: Path) -> str:
+def _absolute_path(path: str, directory: Path) -> str:
     return path if path.startswith("/") else os.path.normpath(directory.absolute() / path)

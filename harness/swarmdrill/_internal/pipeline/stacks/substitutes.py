@@ -26,38 +26,36 @@ _LOCAL_LOG_DRIVERS = ("json-file", "local", "none")
 # A stand-in drops these settings: only the real program needs them, and a lab node may be unable to grant them.
 _DROPPED_SETTINGS = ("cap_add", "ulimits", "sysctls", "stop_signal", "oom_score_adj")
 # Writable for every user, even with a read-only root file system.
-_SCRATCH = "/dev/shm/stand-in"
+_TEMP_PATH = "/dev/shm/stand-in"
 # A restart delay of at least this long is taken to be the schedule of a periodic task.
 _SCHEDULE_SECONDS = 60
-_NOBODY = "65534"
+_NOBODY_ID = "65534"
 # Keys that Compose format 3.9, the newest that every supported client reads, does not have.
 _NEWER_KEYS = ('"start_interval":', '"oom_score_adj":')
 
 
 @dataclass(frozen=True)
 class LabTraits:
-    """The properties of a lab that decide how a stack is rewritten and checked. `host_mode_ports` publishes every port
-    in host mode. `is_sealed` means that the lab is isolated from other networks and has no allow-list. `labels_known`
-    is false if the drill's steps may label nodes. `has_vips` says whether services can have virtual IPs.
-    """
+    """The properties of a lab that decide how a stack is rewritten and checked."""
 
     nodes: placement.Nodes
     image_sources: ImageSources
-    host_mode_ports: bool = False
-    has_vips: bool = True
-    is_isolated: bool = False
-    is_sealed: bool = False
-    labels_known: bool = True
+    host_mode_ports: bool = False  # publish every port in host mode
+    has_vips: bool = True  # services can have virtual IPs
+    is_isolated: bool = False  # cut off from other networks
+    is_sealed: bool = False  # isolated, and without an allow-list
+    labels_known: bool = True  # false if the drill's steps may label nodes
 
 
 def adapt(name: str, stack: ResolvedStack, lab: LabTraits) -> Adaptation:
     """Apply all rewrites to a copy of the stack, and return it with a description of the changes."""
     model: Model = deepcopy(stack.file.data)
     services_by_change: dict[Message, list[str]] = {}
-    stand_ins, from_host = set[str](), set[str]()
+    stand_ins, host_images = set[str](), set[str]()
     for key, service in model["services"].items():
         image = str(service.get("image", ""))
-        source, changes = lab.image_sources.source_of(image), list[Message]()
+        source = lab.image_sources.source_of(image)
+        changes: list[Message] = []
         if source is Source.STAND_IN:
             stand_ins.add(key)
             changes += _use_stand_in(service)
@@ -68,17 +66,20 @@ def adapt(name: str, stack: ResolvedStack, lab: LabTraits) -> Adaptation:
             changes.append(message("the archived image runs without a check of its digest"))
         # Nodes that can reach the registry pull a digest themselves, and so keep the reference as written.
         elif source is Source.HOST or (source is Source.REGISTRY and (lab.is_isolated or "@" not in image)):
-            from_host.add(canonical_image(image))
+            host_images.add(canonical_image(image))
             changes += _use_host_image(service, source)
-        changes += _use_local_logging(service) if lab.image_sources.use_stand_ins else ()
+        if lab.image_sources.use_stand_ins:
+            changes += _use_local_logging(service)
         changes += _free_ssh_port(service)
-        changes += _publish_in_host_mode(service, lab) if lab.host_mode_ports else ()
+        if lab.host_mode_ports:
+            changes += _publish_in_host_mode(service, lab)
         changes += _rewrite_constraints(service, lab.nodes)
         for change in changes:
             services_by_change.setdefault(change, []).append(f"{name}_{key}")
     lines = [message("{names:,}: {change}", names=names, change=change) for change, names in services_by_change.items()]
-    lines += _use_local_drivers(model) if lab.image_sources.use_stand_ins else ()
-    return Adaptation(model, tuple(lines), frozenset(stand_ins), frozenset(from_host))
+    if lab.image_sources.use_stand_ins:
+        lines += _use_local_drivers(model)
+    return Adaptation(model, tuple(lines), frozenset(stand_ins), frozenset(host_images))
 
 
 def render(model: Mapping[str, object], root: str = "") -> str:
@@ -107,37 +108,35 @@ def render(model: Mapping[str, object], root: str = "") -> str:
 def _use_stand_in(service: Model) -> Iterator[Message]:
     """Make the service an nginx that answers 200 on its TCP ports, or that exits at once if it is a batch job."""
     ports = sorted({port["target"] for port in service.get("ports") or () if port.get("protocol", "tcp") == "tcp"})
-    paths = "".join(f"{kind}_temp_path {_SCRATCH};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+    paths = "".join(f"{kind}_temp_path {_TEMP_PATH};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
     server = f"server {{ {''.join(f'listen {port};' for port in ports)} return 200 stand-in; }}" if ports else ""
     # A single process never changes its user or the owner of a file, so it needs no capability.
     config = (
-        f"daemon off; master_process off; user root; pid {_SCRATCH}.pid; error_log stderr; "
+        f"daemon off; master_process off; user root; pid {_TEMP_PATH}.pid; error_log stderr; "
         f"events {{ worker_connections {len(ports) + 256}; }} http {{ access_log off; {paths} {server} }}"
     )
-    serve = f"echo {shlex.quote(config)} > {_SCRATCH}.conf && exec /usr/sbin/nginx -c {_SCRATCH}.conf"
-    deploy = section(service, "deploy")
-    exits = is_batch_job(service)
-    script = "exit 0" if exits else serve
+    serve = f"echo {shlex.quote(config)} > {_TEMP_PATH}.conf && exec /usr/sbin/nginx -c {_TEMP_PATH}.conf"
+    exits_at_once = is_batch_job(service)
+    script = "exit 0" if exits_at_once else serve
     service.update(image=STAND_IN, entrypoint=["/bin/sh", "-c"], command=[script], healthcheck={"disable": True})
     yield message("a stand-in replaces the image, entrypoint, command and health check")
-    if exits:
+    if exits_at_once:
         yield message("the stand-in exits 0 at once, like a job or a periodic task")
     dropped = [key for key in _DROPPED_SETTINGS if service.pop(key, None)]
-    for key in [*dropped, *(["deploy.resources"] if deploy.pop("resources", None) else [])]:
+    if section(service, "deploy").pop("resources", None):
+        dropped.append("deploy.resources")
+    for key in dropped:
         yield message("the stand-in runs without {setting}", setting=key)
     # The names of users and groups exist only in the real image.
     user = str(service.get("user") or "root")
-    numeric = ":".join(each if each.isdecimal() or each == "root" else _NOBODY for each in user.split(":"))
+    numeric = ":".join(each if each.isdecimal() or each == "root" else _NOBODY_ID for each in user.split(":"))
     if numeric != user:
         service["user"] = numeric
         yield message("user {old} becomes {new}", old=user, new=numeric)
 
 
 def is_batch_job(service: Model) -> bool:
-    """Whether a service is a job, or seems to use a long restart delay as its schedule.
-
-    This is a guess, so it decides only how a stand-in behaves.
-    """
+    """Guess whether a service is a job, or uses a long restart delay as its schedule. Only stand-ins rely on this."""
     policy, health = section(service, "deploy", "restart_policy"), section(service, "healthcheck")
     has_health_check = bool(health) and not health.get("disable") and health.get("test") != ["NONE"]
     is_server = service.get("ports") or service.get("expose") or has_health_check
@@ -161,7 +160,7 @@ def _use_local_logging(service: Model) -> Iterator[Message]:
 
 
 def needs_remote_storage(volume: Model) -> bool:
-    """Whether a volume needs a plugin, a file server or a device."""
+    """Return whether a volume needs a plugin, a file server or a device."""
     options = section(volume, "driver_opts")
     is_local = not options or options.get("type") == "tmpfs" or is_bound_volume(volume)
     return (volume.get("driver") or "local") != "local" or not is_local
@@ -170,8 +169,9 @@ def needs_remote_storage(volume: Model) -> bool:
 def _use_local_drivers(model: Model) -> Iterator[Message]:
     for name, volume in section(model, "volumes").items():
         if volume and needs_remote_storage(volume):
-            driver = section(volume, "driver_opts").get("type") or "driver_opts"
-            driver = driver if volume.get("driver", "local") == "local" else volume["driver"]
+            driver = volume.get("driver", "local")
+            if driver == "local":
+                driver = section(volume, "driver_opts").get("type") or "driver_opts"
             volume.update(driver="local", driver_opts={})
             yield message("volume {name}: a local volume replaces {driver}", name=name, driver=str(driver))
     for name, network in section(model, "networks").items():
@@ -190,13 +190,14 @@ def _free_ssh_port(service: Model) -> Iterator[Message]:
 def _publish_in_host_mode(service: Model, lab: LabTraits) -> Iterator[Message]:
     """Publish the ports in host mode, and adjust the settings that rely on the ingress mesh or a virtual IP."""
     deploy = section(service, "deploy")
-    if ingress := [port for port in service.get("ports") or () if port.get("mode") != "host"]:
-        for port in ingress:
+    if ingress_ports := [port for port in service.get("ports") or () if port.get("mode") != "host"]:
+        for port in ingress_ports:
             port["mode"] = "host"
         yield message("ports are published in host mode")
-    if any(port.get("published") for port in ingress):
+    if any(port.get("published") for port in ingress_ports):
         nodes = len(placement.eligible_nodes(service, lab.nodes) if lab.labels_known else lab.nodes)
-        if 0 < nodes < (replicas := deploy.get("replicas", 1)):
+        replicas = deploy.get("replicas", 1)
+        if 0 < nodes < replicas:
             deploy["replicas"] = nodes
             yield message("replicas are reduced from {old} to {new}, one per eligible node", old=replicas, new=nodes)
         if section(deploy, "update_config").get("order") == "start-first":

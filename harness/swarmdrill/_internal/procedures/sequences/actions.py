@@ -46,14 +46,14 @@ def plan_steps(actions: Iterable[Action], manager_names: Sequence[str]) -> tuple
     running manager, and restarting the leader when no two others can elect a new one. Each change gets a unique mark.
     """
     steps: list[Action] = []
-    running = True
+    is_running = True
     backed_up: set[str] = set()
 
     def set_running(should_run: bool) -> None:
-        nonlocal running
-        if running is not should_run:
+        nonlocal is_running
+        if is_running != should_run:
             steps.append(Action(ActionKind.START if should_run else ActionKind.STOP))
-        running = should_run
+        is_running = should_run
 
     for action in actions:
         match action.kind:
@@ -63,22 +63,22 @@ def plan_steps(actions: Iterable[Action], manager_names: Sequence[str]) -> tuple
                 backed_up |= set(action.managers)
                 steps.append(action)
             case ActionKind.RESTORE:
-                if chosen := tuple(name for name in action.managers if name in backed_up):
+                if restorable := tuple(name for name in action.managers if name in backed_up):
                     set_running(False)
-                    steps.append(Action(ActionKind.RESTORE, chosen))
+                    steps.append(Action(ActionKind.RESTORE, restorable))
             case ActionKind.RESTART_LEADER if len(manager_names) >= 3:
                 set_running(True)
                 steps.append(action)
             case ActionKind.CHANGE | ActionKind.DEPLOY:
                 set_running(True)
-                number = sum(step.kind is action.kind for step in steps) + 1
+                number = [step.kind for step in steps].count(action.kind) + 1
                 steps.append(Action(action.kind, mark=f"{action.kind}-{number}"))
     set_running(True)
     return tuple(steps)
 
 
 def rolls_back_changes(steps: Sequence[Action]) -> bool:
-    """Whether a restore rolls back a change on some manager. Without that, all outcomes look the same."""
+    """Return whether a restore undoes a change on some manager. If none does, all managers have the same marks."""
     changes = 0
     changes_at_backup: dict[str, int] = {}
     for step in steps:

@@ -35,10 +35,10 @@ class MarkBounds:
         return MarkBounds(self.required & leader_marks, self.allowed | leader_marks)
 
     def describe(self) -> Message:
-        sure = sorted(self.required) or message("nothing")
-        if perhaps := sorted(self.allowed - self.required):
-            return message("{sure:,}, and possibly {perhaps:,}", sure=sure, perhaps=perhaps)
-        return message("{sure:,}", sure=sure)
+        required = sorted(self.required) or message("nothing")
+        if optional := sorted(self.allowed - self.required):
+            return message("{sure:,}, and possibly {perhaps:,}", sure=required, perhaps=optional)
+        return message("{sure:,}", sure=required)
 
 
 @dataclass(frozen=True)
@@ -90,25 +90,23 @@ class ExpectedStates:
         for name, directory in self.directories.items():
             bounds = directory.mark_bounds
             surely_has_mark = directory.is_consistent or name == self.last_observation.leader
-            sure = bounds.required | {mark} if surely_has_mark else bounds.required
-            self.directories[name] = replace(directory, mark_bounds=MarkBounds(sure, bounds.allowed | {mark}))
+            required = bounds.required | {mark} if surely_has_mark else bounds.required
+            self.directories[name] = replace(directory, mark_bounds=MarkBounds(required, bounds.allowed | {mark}))
         self.check_after_election(observation)
 
     def check_after_election(self, observation: LeaderState, stopped_manager: str = "") -> None:
         """Check the leader's state after a possible election. `stopped_manager` cannot win."""
         is_same_leader = observation.leader == self.last_observation.leader
         candidates = [name for name in self.directories if name != stopped_manager]
-        eligible = [observation.leader] if is_same_leader else candidates
-        bounds = [self.directories[name].mark_bounds for name in eligible]
+        # A new leader may show the state of any candidate. An unchanged leader must show its own.
+        state_owners = [observation.leader] if is_same_leader else candidates
+        bounds = [self.directories[name].mark_bounds for name in state_owners]
         self._accept_leader_state(observation, bounds, followers_in_sync=self.is_consistent)
 
     def predict(self, logs: Mapping[str, LogPosition], model: Model) -> Prediction:
-        """Predict the outcome of a start with these Raft logs, using the Raft `model`. Each log's state is named after
-        the marks that are expected in it.
-        """
-        return model(
-            {name: replace(log, state_name=self.directories[name].mark_bounds.describe()) for name, log in logs.items()}
-        )
+        """Predict the outcome of a start with these Raft logs. Each log's state is named after its expected marks."""
+        state_names = {name: self.directories[name].mark_bounds.describe() for name in logs}
+        return model({name: replace(log, state_name=state_names[name]) for name, log in logs.items()})
 
     def check_after_start(self, prediction: Prediction, observation: LeaderState) -> None:
         """Check the observation after a start of all managers against the prediction."""

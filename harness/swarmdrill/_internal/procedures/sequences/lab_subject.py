@@ -49,9 +49,8 @@ class ClusterSubject:
     def __init__(self, cluster: Cluster, procedure: DocumentProcedure, compose_file: Path) -> None:
         self._cluster, self._procedure, self._compose_file = cluster, procedure, compose_file
         self._backup = Backup(BACKUP_DIR, {})
-        # The managers that were restored since the last stop.
-        self._restored: set[str] = set()
-        # The position in each dockerd log when all managers were last started. It is unrelated to marker configs.
+        self._restored_since_stop: set[str] = set()
+        # A `LogMark` is a position in each dockerd log (no marker config): here, when all managers were last started.
         self._logs_at_start = LogMark(dict.fromkeys(cluster.managers, 0))
 
     @property
@@ -63,11 +62,11 @@ class ClusterSubject:
 
         After a restore of all managers, also check the swarm's objects against the backups.
         """
-        self._cluster.leader()
+        self._cluster.leader()  # waits for an election
         self._cluster.wait_ready()
         leader = self._cluster.leader()
-        if self._restored == set(self.names):
-            self._restored = set()
+        if self._restored_since_stop == set(self.names):
+            self._restored_since_stop = set()
             expect_restored_objects(leader, self._backup.inspections.values())
         # Docker names a stack's config `<stack>_<config>`, and the stack has the marker's name.
         markers = frozenset(name.split("_")[0] for name in wait_for_same_configs(self._cluster))
@@ -94,11 +93,11 @@ class ClusterSubject:
         self._backup = Backup.together([self._backup, read_backup_from(BACKUP_DIR, machines)])
         if running:
             self._cluster.start_docker(machines)
-            self._cluster.leader()
+            self._cluster.leader()  # waits for an election
 
     def stop(self) -> None:
         self._cluster.stop_docker()
-        self._restored = set()
+        self._restored_since_stop = set()
 
     def restore(self, names: Sequence[str]) -> None:
         """Restore with the procedure's steps. Raises UnfaithfulRestore if the files differ from the backup."""
@@ -106,19 +105,19 @@ class ClusterSubject:
         self._cluster.on_each(self._procedure.steps.delete, machines)
         self._cluster.on_each(lambda machine: self._procedure.steps.copy_back(machine, self._backup), machines)
         manifest.require_kind(self._procedure.inspect(self._cluster, self._backup, machines))
-        self._restored |= set(names)
+        self._restored_since_stop |= set(names)
 
     def start(self) -> Mapping[str, LogPosition]:
         """Start Docker on all managers, and return the Raft log positions that they report."""
         self._logs_at_start = self._cluster.mark(self._cluster.managers)
         self._procedure.steps.start(self._cluster)
         positions = restart_analysis.wait_for_raft_starts(self._cluster, self._logs_at_start).positions
-        return {name: position.to_log_position("") for name, position in positions.items()}  # no state name yet
+        return {name: position.to_log_position(state_name="") for name, position in positions.items()}
 
     def panicked(self) -> str:
         """Return the panics in the dockerd logs since all managers were last started."""
         panics = {
-            name: [e.message for e in parse_raft_events(text) if e.kind is ElectionKind.PANIC]
+            name: [event.message for event in parse_raft_events(text) if event.kind is ElectionKind.PANIC]
             for name, text in self._logs_at_start.since().items()
         }
         return "\n".join(f"{name} panicked: {lines[0]}" for name, lines in panics.items() if lines)

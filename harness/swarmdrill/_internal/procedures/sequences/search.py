@@ -29,14 +29,12 @@ from swarmdrill._internal.procedures.sequences.runner import Contradiction, Sequ
 configuration.set_hypothesis_home_dir(locations.state_directory() / "hypothesis")
 
 MAX_ACTIONS = 7
-_PER_MANAGER = (ActionKind.BACK_UP, ActionKind.RESTORE)
 # Hypothesis may generate this many sequences, plus some per requested example. Most roll back no change, so they are
 # skipped and cost nothing.
 _BASE_GENERATED, _GENERATED_PER_EXAMPLE = 2000, 200
 # Hypothesis shrinks for at most five minutes per round, and the next round resumes from there.
 _SHRINK_ROUNDS = 10
-# The number of contradictions from earlier searches to replay.
-_REPLAYED = 2
+_MAX_REPLAYED_CONTRADICTIONS = 2
 _DATABASE_KEY = b"sequences"
 # Hypothesis treats examples under the main key as fully shrunk, but resumes shrinking those under this secondary key
 # (6.170, engine.py: reuse_existing_test_cases).
@@ -45,28 +43,23 @@ _UNSHRUNK_KEY = _DATABASE_KEY + b".secondary"
 
 @dataclass(frozen=True)
 class SearchResult:
-    """The result of a search. `sequence_count` excludes the runs for shrinking.
+    """The result of a search."""
 
-    `contradiction` is the shortest sequence that contradicts the model, with the observed and the allowed states, or
-    empty. Sequences that ended early, as the model allows, are counted by the kind of their last step, and each has a
-    line in `early_end_details`.
-    """
-
-    sequence_count: int
-    contradiction: Message = NO_MESSAGE
-    early_end_counts: Mapping[ActionKind, int] = field(default_factory=dict)
-    early_end_details: tuple[str, ...] = ()
+    sequence_count: int  # excludes the runs for shrinking
+    contradiction: Message = NO_MESSAGE  # the shortest failing sequence, with the observed and the allowed states
+    early_end_counts: Mapping[ActionKind, int] = field(default_factory=dict)  # by the kind of the last step that ran
+    early_end_details: tuple[str, ...] = ()  # one line for each sequence that ended early
 
     def record_trial(self) -> None:
-        """Record the search's outcome in the trace, for statistics across runs."""
+        """Record the search's outcome as a trial, which is one entry in the statistics across runs."""
         outcome = message("ended early") if self.early_end_counts else message("played to the end")
+        if self.contradiction:
+            outcome = message("contradiction")
         factors = {
             message("sequences played"): self.sequence_count,
             message("sequences that ended early"): sum(self.early_end_counts.values()),
         }
-        trace.trial(
-            message("contradiction") if self.contradiction else outcome, factors, "\n".join(self.early_end_details)
-        )
+        trace.trial(outcome, factors, "\n".join(self.early_end_details))
 
     def describe(self) -> Message:
         """Summarise the contradiction or, without one, how many sequences ran and how many ended early."""
@@ -86,8 +79,9 @@ class SearchResult:
 def action_list_strategy(manager_names: Sequence[str]) -> st.SearchStrategy[list[Action]]:
     """Return a strategy for lists of up to seven arbitrary actions. `plan_steps` turns them into valid sequences."""
     managers = st.frozensets(st.sampled_from(manager_names), min_size=1).map(lambda chosen: tuple(sorted(chosen)))
-    kinds = [st.builds(Action, st.just(kind), managers if kind in _PER_MANAGER else st.just(())) for kind in ActionKind]
-    return st.lists(st.one_of(kinds), max_size=MAX_ACTIONS)
+    managers_by_kind = {ActionKind.BACK_UP: managers, ActionKind.RESTORE: managers}
+    actions = [st.builds(Action, st.just(kind), managers_by_kind.get(kind, st.just(()))) for kind in ActionKind]
+    return st.lists(st.one_of(actions), max_size=MAX_ACTIONS)
 
 
 def search(
@@ -133,15 +127,15 @@ def search(
             store.move(_DATABASE_KEY, _UNSHRUNK_KEY, choices)
         if not any(store.fetch(_UNSHRUNK_KEY)):
             return []
-        return find_shortest(Phase.reuse, Phase.shrink, max_examples=_REPLAYED)
+        return find_shortest(Phase.reuse, Phase.shrink, max_examples=_MAX_REPLAYED_CONTRADICTIONS)
 
     # First replay a contradiction from an earlier search. Without one, generate new sequences.
     runner.is_replaying = True
     failing = resume_shrinking()
     runner.is_replaying = False
-    failing = failing or find_shortest(
-        Phase.generate, Phase.shrink, max_examples=_BASE_GENERATED + _GENERATED_PER_EXAMPLE * examples
-    )
+    if not failing:
+        max_generated = _BASE_GENERATED + _GENERATED_PER_EXAMPLE * examples
+        failing = find_shortest(Phase.generate, Phase.shrink, max_examples=max_generated)
     # Keep shrinking until a round runs no new sequence.
     runs_before = 0
     for _ in range(_SHRINK_ROUNDS):
@@ -175,24 +169,24 @@ class _SequenceRunner:
     _max_examples: int
     _required_passes: int
     _max_shrink_runs: int
-    _pass_counts: Counter[tuple[Action, ...]] = field(default_factory=Counter)
+    _pass_counts: Counter[tuple[Action, ...]] = field(default_factory=Counter)  # a pass also counts for each prefix
     _contradictions: dict[tuple[Action, ...], Message] = field(default_factory=dict)
     shortest_failing: list[Action] = field(default_factory=list)
     # A replay skips no sequence and repeats passing ones, because a contradiction may not recur.
     is_replaying: bool = False
-    run_count: int = 0
-    example_count: int = 0
+    run_count: int = 0  # all runs, including replays and shrinking
+    example_count: int = 0  # newly generated sequences that ran
     early_end_counts: Counter[ActionKind] = field(default_factory=Counter)
     early_end_details: list[str] = field(default_factory=list)
     lab_failure: Exception | None = None
 
     def __call__(self, actions: Sequence[Action]) -> bool:
-        """Whether the sequence contradicts the model. Raises `_StopSearch` when the search is over."""
+        """Return whether the sequence contradicts the model. Raises `_StopSearch` when the search is over."""
         is_done = not self._contradictions and not self.is_replaying and self.example_count == self._max_examples
         if is_done or self.lab_failure is not None:
             raise _StopSearch
         steps = plan_steps(actions, self._manager_names)
-        runs = 0 if self.contradiction_of(actions) else self._runs_needed(steps, _cost(actions))
+        runs = 0 if self.contradiction_of(actions) else self._runs_needed(steps, _choice_count(actions))
         for _ in range(runs):
             self._run(steps)
             if self.lab_failure is not None:
@@ -201,7 +195,7 @@ class _SequenceRunner:
                 break
         if not self.contradiction_of(actions):
             return False
-        if not self.shortest_failing or _cost(actions) < _cost(self.shortest_failing):
+        if not self.shortest_failing or _choice_count(actions) < _choice_count(self.shortest_failing):
             self.shortest_failing = list(actions)
         return True
 
@@ -211,7 +205,7 @@ class _SequenceRunner:
         prefixes = (steps[:number] for number in range(1, len(steps) + 1))
         return next((self._contradictions[each] for each in prefixes if each in self._contradictions), NO_MESSAGE)
 
-    def _runs_needed(self, steps: tuple[Action, ...], cost: int) -> int:
+    def _runs_needed(self, steps: tuple[Action, ...], choice_count: int) -> int:
         """Return how many more times to run a sequence, or 0 to skip it. A new example is counted here.
 
         Until a contradiction is found, each new sequence with a rollback runs once. After that, only variants that are
@@ -228,21 +222,21 @@ class _SequenceRunner:
             self.example_count += 1
             return 1
         # If all known contradictions need a rollback, a shorter sequence without one cannot contradict either.
-        promising = rolls_back or not all(map(rolls_back_changes, self._contradictions))
-        longer = len(steps) > len(plan_steps(self.shortest_failing, self._manager_names))
-        exhausted = self.run_count >= self.example_count + self._max_shrink_runs
-        if not promising or longer or cost > _cost(self.shortest_failing) or exhausted:
+        may_contradict = rolls_back or not all(map(rolls_back_changes, self._contradictions))
+        is_longer = len(steps) > len(plan_steps(self.shortest_failing, self._manager_names))
+        has_more_choices = choice_count > _choice_count(self.shortest_failing)
+        is_over_limit = self.run_count >= self.example_count + self._max_shrink_runs
+        if not may_contradict or is_longer or has_more_choices or is_over_limit:
             return 0
         return (self._required_passes if rolls_back else 1) - self._pass_counts[steps]
 
     def _run(self, steps: tuple[Action, ...]) -> None:
         self.run_count += 1
         description = describe_steps(steps)
-        title = (
-            message("shorter sequence {number}: {steps}", number=self.run_count, steps=description)
-            if self._contradictions
-            else message("sequence {number}: {steps}", number=self.run_count, steps=description)
-        )
+        if self._contradictions:
+            title = message("shorter sequence {number}: {steps}", number=self.run_count, steps=description)
+        else:
+            title = message("sequence {number}: {steps}", number=self.run_count, steps=description)
         try:
             with trace.titled_step(title, is_phase=True):
                 early_end_step = run_sequence(steps, self._cluster_factory(), self._model)
@@ -258,6 +252,7 @@ class _SequenceRunner:
             self._pass_counts.update(steps[:number] for number in range(1, len(steps) + 1))
 
 
-def _cost(actions: Sequence[Action]) -> int:
+def _choice_count(actions: Sequence[Action]) -> int:
     """Estimate the number of choices that Hypothesis makes to generate the actions. Shrinking minimises it."""
-    return sum(2 + (2 * len(action.managers) + 1 if action.managers else 0) for action in actions)
+    # Count two choices for each action and each manager, and one more to end a set of managers.
+    return 2 * len(actions) + sum(2 * len(action.managers) + 1 for action in actions if action.managers)
