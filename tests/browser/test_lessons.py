@@ -25,13 +25,13 @@ def browser() -> Iterator[Chrome]:
         pytest.fail("Chromium is missing: apt-get install chromium chromium-driver")
     options = ChromeOptions()
     options.binary_location = chromium
-    for word in ("--headless", "--no-sandbox", "--window-size=1100,900", "--host-resolver-rules=MAP * ~NOTFOUND"):
-        options.add_argument(word)
+    for argument in ("--headless", "--no-sandbox", "--window-size=1100,900", "--host-resolver-rules=MAP * ~NOTFOUND"):
+        options.add_argument(argument)
     with Chrome(options, ChromeService(driver)) as chrome:
         yield chrome
 
 
-def load(browser: Chrome, folder: Path, name: str, language: str = "en") -> None:
+def open_lesson(browser: Chrome, folder: Path, name: str, language: str = "en") -> None:
     """Write the lesson for the demo recording `name`, and open it."""
     assert main.main(["demo", f"--replay={name}", f"--lang={language}", f"--lesson={folder / 'it.html'}"]) == 0
     browser.get((folder / "it.html").as_uri())
@@ -51,14 +51,14 @@ def test_lesson_has_no_violations_errors_or_requests(
 ) -> None:
     features = [{"name": "prefers-color-scheme", "value": scheme}]
     browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": features})
-    load(browser, tmp_path, name, language)
+    open_lesson(browser, tmp_path, name, language)
     assert browser.get_log("browser") == []
     assert browser.execute_script("return performance.getEntriesByType('resource')") == []
     assert violations(browser) == []
 
 
 def test_axe_detects_a_missing_label(browser: Chrome, tmp_path: Path) -> None:
-    load(browser, tmp_path, LESSON)
+    open_lesson(browser, tmp_path, LESSON)
     browser.execute_script("document.getElementById('slider').removeAttribute('aria-label')")
     assert violations(browser) == ["label"]
 
@@ -71,12 +71,15 @@ def test_keys_move_the_timeline_both_ways_and_reveal_an_answer(browser: Chrome, 
             browser.find_element(By.CSS_SELECTOR, each).get_attribute("outerHTML") for each in ("#caption", "#stage")
         ]
 
-    load(browser, tmp_path, LESSON)
-    # Jump to the restore. Then move one step forward, which changes caption and stage, and one step back.
-    restored = press("[data-to]", Keys.ENTER)
-    assert "a backup is copied back" in str(restored[0])
-    assert not set(press("#slider", Keys.RIGHT)) & set(restored)
-    assert press("[data-by='-1']", Keys.ENTER) == restored
+    open_lesson(browser, tmp_path, LESSON)
+    jump_to_restore, step_back = "[data-to]", "[data-by='-1']"
+    at_restore = press(jump_to_restore, Keys.ENTER)
+    caption, _stage = at_restore
+    assert "a backup is copied back" in str(caption)
+    one_step_later = press("#slider", Keys.RIGHT)
+    assert set(one_step_later).isdisjoint(at_restore), "both the caption and the stage must change"
+    assert press(step_back, Keys.ENTER) == at_restore
+
     answer = browser.find_element(By.CSS_SELECTOR, ".answer b")
     assert not answer.is_displayed()
     press(".answer summary", Keys.ENTER)

@@ -25,27 +25,38 @@ def name_of(path: Path) -> str:
 MODULES = {name_of(path): path for path in PACKAGE.rglob("*.py")}
 
 
-def imported(module: str) -> set[str]:
+def imports_of_module(module: str) -> set[str]:
     """Return the package's modules that this one imports, anywhere in the file."""
     is_package = MODULES[module].name == "__init__.py"
-    return imported_by(MODULES[module].read_text(encoding="utf-8"), module, is_package=is_package) & MODULES.keys()
+    return (
+        imports_of_source(MODULES[module].read_text(encoding="utf-8"), module, is_package=is_package) & MODULES.keys()
+    )
 
 
-def imported_by(source: str, module: str, *, is_package: bool = False) -> set[str]:
+def imports_of_source(source: str, module: str, *, is_package: bool = False) -> set[str]:
     """Return the package's modules that the source imports, in any form of import statement."""
-    module_path = ["swarmdrill", *filter(None, module.split(".")), *(["__init__"] if is_package else [])]
+    module_path = f"swarmdrill.{module}".rstrip(".").split(".")
+    if is_package:
+        module_path.append("__init__")
     names = set()
     for node in walk(parse(source)):
         if isinstance(node, ast.Import):
             names |= {alias.name for alias in node.names}
         elif isinstance(node, ast.ImportFrom):
-            base = ".".join(
-                [*(module_path[: -node.level] if node.level else ()), *([node.module] if node.module else ())]
-            )
-            names |= {
-                name if module_key(name) in MODULES else base for name in (f"{base}.{a.name}" for a in node.names)
-            }
+            base = absolute_base(node, module_path)
+            for alias in node.names:
+                # `from base import x` imports either the submodule `x`, or a name that `base` defines.
+                submodule = f"{base}.{alias.name}"
+                names.add(submodule if module_key(submodule) in MODULES else base)
     return {module_key(name) for name in names if name.split(".")[0] == "swarmdrill"}
+
+
+def absolute_base(node: ast.ImportFrom, importer_path: list[str]) -> str:
+    """Return the full name of the module after `from`. `node.level` counts the dots of a relative import."""
+    parts = importer_path[: -node.level] if node.level else []
+    if node.module:
+        parts.append(node.module)
+    return ".".join(parts)
 
 
 def module_key(name: str) -> str:
@@ -55,30 +66,25 @@ def module_key(name: str) -> str:
 
 def third_party_imports(module: str) -> set[str]:
     """Return the third-party packages that the module imports."""
-    tree = walk(parse(MODULES[module].read_text(encoding="utf-8")))
-    names = {
-        name.split(".")[0]
-        for node in tree
-        for name in (
-            [alias.name for alias in node.names]
-            if isinstance(node, ast.Import)
-            else [node.module or ""]
-            if isinstance(node, ast.ImportFrom)
-            else []
-        )
-    }
-    return names - sys.stdlib_module_names - {"swarmdrill", ""}
+    names: list[str] = []
+    for node in walk(parse(MODULES[module].read_text(encoding="utf-8"))):
+        if isinstance(node, ast.Import):
+            names += [alias.name for alias in node.names]
+        elif isinstance(node, ast.ImportFrom) and node.module:
+            names.append(node.module)
+    top_level_names = {name.split(".")[0] for name in names}
+    return top_level_names - sys.stdlib_module_names - {"swarmdrill"}
 
 
 def test_packages_import_only_from_lower_layers() -> None:
-    done = subprocess.run(
+    result = subprocess.run(
         [sys.executable, "-c", "from importlinter.cli import lint_imports_command as run; run()", "--no-cache"],
         cwd=ROOT,
         env={"PYTHONPATH": "harness", "PATH": ""},
         capture_output=True,
         text=True,
     )
-    assert done.returncode == 0, done.stdout + done.stderr
+    assert result.returncode == 0, result.stdout + result.stderr
 
 
 @pytest.mark.parametrize(
@@ -94,38 +100,52 @@ def test_packages_import_only_from_lower_layers() -> None:
     ],
 )
 def test_every_import_form_is_detected(line: str) -> None:
-    assert imported_by(line, "_internal.host.facts") == {"_internal.base.serialization"}
+    assert imports_of_source(line, "_internal.host.facts") == {"_internal.base.serialization"}
 
 
 def test_relative_import_from_the_same_package_is_detected() -> None:
-    assert imported_by("from . import engine", "_internal.host.facts") == {"_internal.host.engine"}
-    assert imported_by("from .engine import x", "_internal.host", is_package=True) == {"_internal.host.engine"}
+    assert imports_of_source("from . import engine", "_internal.host.facts") == {"_internal.host.engine"}
+    assert imports_of_source("from .engine import x", "_internal.host", is_package=True) == {"_internal.host.engine"}
+
+
+def assert_no_cycles(imports: dict[str, set[str]]) -> None:
+    """Raise graphlib.CycleError, which names the cycle, if there is one."""
+    TopologicalSorter(imports).prepare()
 
 
 def test_modules_have_no_import_cycles() -> None:
-    tuple(TopologicalSorter({name: imported(name) for name in MODULES}).static_order())
+    assert_no_cycles({name: imports_of_module(name) for name in MODULES})
+
+
+def parent_packages(module: str) -> list[str]:
+    """Return the packages that contain a module, outermost first: `a` and `a.b` for `a.b.c`."""
+    parts = module.split(".")
+    return [".".join(parts[:depth]) for depth in range(1, len(parts))]
 
 
 def test_sibling_packages_have_no_import_cycles() -> None:
-    """A package's own modules may still combine its subpackages."""
-    imports: dict[tuple[str, ...], set[tuple[str, ...]]] = {}
+    """An import from `a.b.x.module` to `a.c.y.module` counts as one from `a.b` to its sibling `a.c`.
+
+    Imports between a package and its own subpackages do not count.
+    """
+    imports: dict[str, set[str]] = {}
     for module in MODULES:
-        for other in imported(module):
-            importer, target = tuple(module.split(".")[:-1]), tuple(other.split(".")[:-1])
-            # The depth at which the two package paths part, or None if one contains the other.
-            depth = next((at for at, (a, b) in enumerate(zip(importer, target, strict=False)) if a != b), None)
-            if depth is not None:
-                imports.setdefault(importer[: depth + 1], set()).add(target[: depth + 1])
-    tuple(TopologicalSorter(imports).static_order())
+        for other in imports_of_module(module):
+            for importer, target in zip(parent_packages(module), parent_packages(other), strict=False):
+                if importer != target:
+                    imports.setdefault(importer, set()).add(target)
+                    break
+    assert_no_cycles(imports)
 
 
 def test_setup_needs_only_the_standard_library() -> None:
-    visited, todo = set(), {name for name in MODULES if name.startswith(STANDARD_LIBRARY_ONLY)}
+    visited: set[str] = set()
+    todo = {name for name in MODULES if name.startswith(STANDARD_LIBRARY_ONLY)}
     assert "_internal.host.setup.__main__" in todo
     while todo:
         each = todo.pop()
         visited.add(each)
-        todo |= imported(each) - visited
+        todo |= imports_of_module(each) - visited
     assert {each: third_party_imports(each) for each in visited if third_party_imports(each)} == {}
 
 

@@ -22,8 +22,10 @@ WRITES_OUTPUT = ("reports", "pytestplugin")
 WRITES_NO_OUTPUT = ("reports.fleet.", "reports.results.")
 # Modules that provide the local host's defaults.
 LOCAL_DEFAULTS = ("swarmdrill._internal.host.client", "swarmdrill._internal.host.address")
-MAKES_A_HOST = "this_host"
-VARIABLES = ("environ", "environb", "getenv", "getenvb")
+# The function that returns the local host.
+LOCAL_HOST_FACTORY = "this_host"
+# The members of `os` that read environment variables.
+ENVIRONMENT_ACCESSORS = ("environ", "environb", "getenv", "getenvb")
 
 
 def violations(module: str, text: str) -> list[str]:
@@ -31,31 +33,31 @@ def violations(module: str, text: str) -> list[str]:
     return [name for name in _names_used(parse(text)) if not _is_allowed(module, name)]
 
 
-def _is_allowed(module: str, used: str) -> bool:
+def _is_allowed(module: str, name: str) -> bool:
     """Whether the module may use a name that `_names_used` yields."""
-    top = module.split(".", maxsplit=1)[0]
-    if used == MAKES_A_HOST:
-        return top in UNRESTRICTED or module in CHOOSES_HOST
-    if used == "process_environment":
-        return top in (*UNRESTRICTED, *WRITES_OUTPUT) and not module.startswith(WRITES_NO_OUTPUT)
+    package = module.split(".", maxsplit=1)[0]
+    if name == LOCAL_HOST_FACTORY:
+        return package in UNRESTRICTED or module in CHOOSES_HOST
+    if name == "process_environment":  # swarmdrill's own accessor of the environment
+        return package in (*UNRESTRICTED, *WRITES_OUTPUT) and not module.startswith(WRITES_NO_OUTPUT)
     # Any module may format a host's address.
-    return top in UNRESTRICTED or used == "swarmdrill._internal.host.address.redact_address"
+    return package in UNRESTRICTED or name == "swarmdrill._internal.host.address.redact_address"
 
 
 def _names_used(tree: ast.Module) -> Iterator[str]:
     """Yield each use of the environment, of `this_host`, or of the local host's defaults."""
     for node in walk(tree):
-        if isinstance(node, ast.Attribute) and node.attr in (*VARIABLES, MAKES_A_HOST):
+        if isinstance(node, ast.Attribute) and node.attr in (*ENVIRONMENT_ACCESSORS, LOCAL_HOST_FACTORY):
             yield node.attr
         elif isinstance(node, ast.Import):
             yield from (alias.name for alias in node.names if alias.name.startswith(LOCAL_DEFAULTS))
         elif isinstance(node, ast.ImportFrom):
             for alias in node.names:
-                whole = f"{node.module}.{alias.name}"
-                if alias.name in (*VARIABLES, MAKES_A_HOST, "process_environment"):
+                full_name = f"{node.module}.{alias.name}"
+                if alias.name in (*ENVIRONMENT_ACCESSORS, LOCAL_HOST_FACTORY, "process_environment"):
                     yield alias.name
-                elif whole.startswith(LOCAL_DEFAULTS):
-                    yield whole
+                elif full_name.startswith(LOCAL_DEFAULTS):
+                    yield full_name
 
 
 def test_no_module_assumes_the_local_host() -> None:

@@ -7,14 +7,15 @@ from pathlib import Path
 import pytest
 
 CHECKOUT = Path(__file__).resolve().parents[2]
-# Templates for code that runs outside the test's body.
-SETS_UP = "import pytest\n@pytest.fixture\ndef made():\n    {}\n"
-TEARS_DOWN = "import pytest\n@pytest.fixture\ndef made():\n    yield\n    {}\n"
-SWALLOWED = "try:\n        {}\n    except Exception:\n        pass"
-OPENS = "open('/etc/hostname').close()"
+# Templates for the generated code. Each `{}` takes a statement.
+IN_FIXTURE_SETUP = "import pytest\n@pytest.fixture\ndef made():\n    {}\n"
+IN_FIXTURE_TEARDOWN = "import pytest\n@pytest.fixture\ndef made():\n    yield\n    {}\n"
+IGNORING_ERRORS = "try:\n        {}\n    except Exception:\n        pass"
+OPEN_HOST_FILE = "open('/etc/hostname').close()"
+# The bodies of tests that must fail.
 HOST_ACCESSES = {
-    "a file": OPENS,
-    "a file, and the error is swallowed": SWALLOWED.format(OPENS),
+    "a file": OPEN_HOST_FILE,
+    "a file, and the error is swallowed": IGNORING_ERRORS.format(OPEN_HOST_FILE),
     "a file relative to a descriptor": "import os; at = os.open('/', os.O_PATH); os.open('etc/hostname', 0, dir_fd=at)",
     "a file through /proc/self/root": "open('/proc/self/root/etc/hostname').close()",
     "a file through /proc/self/cwd": "open('/proc/self/cwd/../../../../../../../../../../etc/hostname').close()",
@@ -61,15 +62,17 @@ HOST_ACCESSES = {
 }
 # Each is a separate module that breaks the isolation in a fixture, at import or at the end of `test_it`.
 OUTSIDE_TEST_BODY = {
-    "a fixture": f"{SETS_UP.format(OPENS)}\ndef test_it(made):\n    pass",
-    "a fixture that swallows the error": f"{SETS_UP.format(SWALLOWED.format(OPENS))}\ndef test_it(made):\n    pass",
-    "a fixture's end": f"{TEARS_DOWN.format(OPENS)}\ndef test_it(made):\n    pass",
-    "an import": f"{OPENS}\ndef test_it():\n    pass",
+    "a fixture": f"{IN_FIXTURE_SETUP.format(OPEN_HOST_FILE)}\ndef test_it(made):\n    pass",
+    "a fixture that swallows the error": f"{IN_FIXTURE_SETUP.format(IGNORING_ERRORS.format(OPEN_HOST_FILE))}\n"
+    "def test_it(made):\n    pass",
+    "a fixture's end": f"{IN_FIXTURE_TEARDOWN.format(OPEN_HOST_FILE)}\ndef test_it(made):\n    pass",
+    "an import": f"{OPEN_HOST_FILE}\ndef test_it():\n    pass",
     "an existence check at import": "import os\nHAS = os.path.exists('/dev/kvm')\ndef test_it():\n    pass",
     "a leaked environment variable": "import os\ndef test_it():\n    os.environ['LEFT'] = 'x'",
     "parameters": "import os, pytest\ndef names():\n    yield from os.listdir('/etc')\n"
     "@pytest.mark.parametrize('name', names())\ndef test_it(name):\n    pass",
 }
+# The bodies of tests that must pass. They are numbered after `HOST_ACCESSES`.
 ALLOWED = {
     "its own directory": "(tmp_path / 'x').write_text('x')",
     "a temporary file": "import tempfile; tempfile.TemporaryFile().close()",
@@ -89,7 +92,7 @@ ALLOWED = {
 
 
 @pytest.fixture(scope="module")
-def outcome(tmp_path_factory: pytest.TempPathFactory) -> str:
+def pytest_output(tmp_path_factory: pytest.TempPathFactory) -> str:
     """The output of pytest on a suite with all the forbidden and the allowed accesses."""
     suite = tmp_path_factory.mktemp("planted")
     (suite / "conftest.py").write_bytes(Path(__file__).with_name("conftest.py").read_bytes())
@@ -102,29 +105,32 @@ def outcome(tmp_path_factory: pytest.TempPathFactory) -> str:
         (suite / f"test_aside_{number}.py").write_text(source, encoding="utf-8")
     paths = f"{CHECKOUT / 'tests'}:{CHECKOUT / 'harness'}"
     options = ("-q", "-rA", "-c", "/dev/null", "-p", "no:cacheprovider", "--continue-on-collection-errors")
+    # The isolation must hide these variables from the generated tests.
     variables = {"LANG": "C", "USER": "somebody", "DOCKER_HOST": "tcp://somewhere", "PATH": "/usr/bin:/bin"}
-    done = subprocess.run(
+    result = subprocess.run(
         [sys.executable, "-m", "pytest", *options, f"--rootdir={suite}", f"--basetemp={suite}/tmp", suite],
         env={"PYTHONPATH": paths, "PYTHONPYCACHEPREFIX": sys.pycache_prefix or "", **variables},
         cwd=suite,
         capture_output=True,
         text=True,
     )
-    return done.stdout + done.stderr
+    return result.stdout + result.stderr
 
 
 @pytest.mark.parametrize("number", range(len(HOST_ACCESSES)), ids=[*HOST_ACCESSES])
-def test_host_access_in_a_test_fails(outcome: str, number: int) -> None:
-    assert f"FAILED test_planted.py::test_{number} " in outcome
+def test_host_access_in_a_test_fails(pytest_output: str, number: int) -> None:
+    assert f"FAILED test_planted.py::test_{number} " in pytest_output
     # Check the reason: access must be refused even if the target does not exist on this host.
-    assert outcome.partition(f" test_{number} ")[2].partition("\n____")[0].count("a unit test may not see this host")
+    _, _, after_heading = pytest_output.partition(f" test_{number} ")
+    failure_report, _, _ = after_heading.partition("\n____")  # up to the next test's heading
+    assert "a unit test may not see this host" in failure_report
 
 
 @pytest.mark.parametrize("number", range(len(OUTSIDE_TEST_BODY)), ids=[*OUTSIDE_TEST_BODY])
-def test_host_access_outside_the_test_body_is_an_error(outcome: str, number: int) -> None:
-    assert f"ERROR test_aside_{number}.py" in outcome
+def test_host_access_outside_the_test_body_is_an_error(pytest_output: str, number: int) -> None:
+    assert f"ERROR test_aside_{number}.py" in pytest_output
 
 
 @pytest.mark.parametrize("number", range(len(HOST_ACCESSES), len(HOST_ACCESSES) + len(ALLOWED)), ids=[*ALLOWED])
-def test_allowed_access_passes(outcome: str, number: int) -> None:
-    assert f"PASSED test_planted.py::test_{number}\n" in outcome
+def test_allowed_access_passes(pytest_output: str, number: int) -> None:
+    assert f"PASSED test_planted.py::test_{number}\n" in pytest_output

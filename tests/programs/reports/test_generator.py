@@ -14,9 +14,9 @@ from swarmdrill._internal.reports.allure.preloaded_generator import PreloadedGen
 from swarmdrill._internal.reports.allure.session import write_session
 
 # Installed by `swarmdrill setup`.
-INSTALLED = locations.state_directory() / allure_page.GENERATOR
+INSTALLED_GENERATOR = locations.state_directory() / allure_page.GENERATOR
 pytestmark = pytest.mark.skipif(
-    not INSTALLED.exists() or shutil.which("node") is None, reason="Allure's generator is not installed"
+    not INSTALLED_GENERATOR.exists() or shutil.which("node") is None, reason="Allure's generator is not installed"
 )
 RESULT = {
     "uuid": "1",
@@ -46,27 +46,34 @@ def results(tmp_path: Path) -> Path:
 @pytest.mark.parametrize("start", ["preloaded", pytest.param("preloaded, but killed", marks=pytest.mark.nightly)])
 def test_generator_writes_one_file_without_external_requests(results: Path, tmp_path: Path, start: str) -> None:
     # The preloaded generator is a process started in advance. `generator` is the fallback, which fails if it is used.
-    preloaded, generator = PreloadedGenerator(INSTALLED), Path("/bin/false")
+    preloaded = PreloadedGenerator(INSTALLED_GENERATOR)
+    generator = Path("/bin/false")
     if start != "preloaded":
         preloaded._process.kill()
-        generator = INSTALLED
+        generator = INSTALLED_GENERATOR
     history = tmp_path / "history.jsonl"
     page = allure_page.generate(results, tmp_path / "out", history, generator=generator, preloaded=preloaded)
     text = page.read_text(encoding="utf-8")
     assert [path.name for path in (tmp_path / "out").iterdir()] == ["index.html"]
     assert not re.findall(r"<(?:script|link|img)[^>]+(?:src|href)=\"https?:[^\"]*", text)
-    assert "gtag" not in text.split("<body>")[1].split("base64")[0]
+    body = text.split("<body>")[1]
+    body_before_embedded_data, _, _ = body.partition("base64")
+    assert "gtag" not in body_before_embedded_data  # Google Analytics
     # The page embeds each of its JSON files as d("NAME","BASE64").
-    data = {
+    embedded_files = {
         name: base64.b64decode(content).decode("utf-8")
         for name, content in re.findall(r'd\("([^"]+\.json)","([^"]*)"\)', text)
     }
     (category,) = [
-        node for node in json.loads(data["widgets/categories.json"])["nodes"].values() if "cat:" in node["id"]
+        node for node in json.loads(embedded_files["widgets/categories.json"])["nodes"].values() if "cat:" in node["id"]
     ]
     assert category["name"] == "Claim refuted"
-    assert "Restore" in data["widgets/tree.json"]
-    assert "D1 A claim" not in data["widgets/tree.json"]
-    (result,) = [json.loads(content) for name, content in data.items() if name.startswith("data/test-results/")]
+    # The tree groups results by suite, not by feature.
+    assert "Restore" in embedded_files["widgets/tree.json"]
+    assert "D1 A claim" not in embedded_files["widgets/tree.json"]
+    (result,) = [
+        json.loads(content) for name, content in embedded_files.items() if name.startswith("data/test-results/")
+    ]
+    # The host's name is not published.
     assert "host" not in result["groupedLabels"]
     assert history.stat().st_size > 0

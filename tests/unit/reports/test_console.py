@@ -30,7 +30,8 @@ from swarmdrill._internal.reports.console import Console
 TOKEN = f"SWMTKN-1-{'a1' * 25}-{'b2c3d' * 5}"
 UNLOCK_KEY = f"SWMKEY-1-{'Zx9' * 14}A"
 PRIVATE_KEY = f"-----BEGIN EC PRIVATE KEY-----\n{'MHcCAQEE' * 8}\n-----END EC PRIVATE KEY-----"
-SECRETS = ("a1a1a1", "b2c3db2c3d", "Zx9Zx9", "MHcCAQEE")
+# Parts of the token (two), the unlock key and the private key, which must never be printed.
+SECRET_FRAGMENTS = ("a1a1a1", "b2c3db2c3d", "Zx9Zx9", "MHcCAQEE")
 
 
 @pytest.fixture
@@ -42,6 +43,7 @@ def subscribe(monkeypatch: pytest.MonkeyPatch) -> Callable[[Console], object]:
 
 @pytest.fixture
 def pipe(subscribe: Callable[[Console], object]) -> io.StringIO:
+    """The output of a subscribed console that has no terminal."""
     stream = io.StringIO()
     subscribe(Console(stream, environ={}))
     return stream
@@ -49,6 +51,7 @@ def pipe(subscribe: Callable[[Console], object]) -> io.StringIO:
 
 @pytest.fixture
 def terminal(subscribe: Callable[[Console], object]) -> FakeTerminal:
+    """The terminal of a subscribed console, without colours. Its last line, the live line, shows current progress."""
     stream = FakeTerminal()
     subscribe(Console(stream, environ={"NO_COLOR": "1"}))
     return stream
@@ -204,21 +207,24 @@ def test_a_verdict_within_a_phase_does_not_mix_with_the_live_line(terminal: Fake
 
 def test_the_live_line_fits_a_real_terminal() -> None:
     reader, writer = pty.openpty()
-    fcntl.ioctl(writer, termios.TIOCSWINSZ, struct.pack("HHHH", 24, 40, 0, 0))
+    rows, columns = 24, 40
+    fcntl.ioctl(writer, termios.TIOCSWINSZ, struct.pack("HHHH", rows, columns, 0, 0))
     with os.fdopen(writer, "w", encoding="utf-8") as stream:
         console = Console(stream, environ={"NO_COLOR": "1"})
         console(StepStarted(at=0, step=0, id=1, title=message("restore every manager"), phase=True))
         console(waiting_event(7, why="word " * 30))
+        # Read until the live line has been redrawn (`CLEAR` erases it) and its truncated end has arrived.
         shown = b""
         while CLEAR.encode() not in shown[1:] or not shown.endswith("…".encode()):
             shown += os.read(reader, 4096)
     os.close(reader)
-    last = shown.decode().rsplit(CLEAR, 1)[-1]
-    assert len(last) == 39
-    assert last.endswith("…")
+    live_line = shown.decode().rsplit(CLEAR, 1)[-1]
+    assert len(live_line) == columns - 1
+    assert live_line.endswith("…")
 
 
 def test_a_pipe_gets_whole_lines_and_a_waiting_line_at_most_every_ten_seconds(pipe: io.StringIO) -> None:
+    # A wait of 35 s reports ten times per second.
     for tenth in range(350):
         trace.TRACE.emit(waiting_event(tenth / 10, at=1_700_000_000 + tenth / 10))
     lines = pipe.getvalue().splitlines()
@@ -230,7 +236,8 @@ def test_a_pipe_gets_whole_lines_and_a_waiting_line_at_most_every_ten_seconds(pi
 def test_long_wait_reason_is_truncated(pipe: io.StringIO) -> None:
     trace.TRACE.emit(waiting_event(10, why="manager1 cannot connect; " * 30))
     (line,) = pipe.getvalue().splitlines()
-    assert (line.endswith("…, 10 s"), len(line) < 160) == (True, True)
+    assert line.endswith("…, 10 s")
+    assert len(line) < 160
 
 
 def test_concurrent_waits_share_the_rate_limit(pipe: io.StringIO) -> None:
@@ -256,6 +263,7 @@ def test_a_worker_writes_whole_lines_with_its_name_even_on_a_terminal() -> None:
         (FakeTerminal(), {"TERM": "dumb"}, False),
         (io.StringIO(), {}, False),
     ],
+    ids=["terminal", "NO_COLOR", "dumb terminal", "pipe"],
 )
 def test_colours_need_a_terminal_and_respect_no_color(
     stream: io.StringIO, environ: dict[str, str], coloured: bool
@@ -289,10 +297,11 @@ def test_no_secret_reaches_the_terminal(terminal: FakeTerminal) -> None:
             raise LabBroken(quoted(f"could not join with {secret}"))
     shown = terminal.getvalue()
     assert shown.count("[redacted]") > 9
-    assert not [secret for secret in SECRETS if secret in shown]
+    assert not [secret for secret in SECRET_FRAGMENTS if secret in shown]
 
 
 def test_leak_check_detects_an_unredacted_secret() -> None:
+    """A control for the test above: events that bypass `trace` are not redacted, so the token's fragments appear."""
     stream = FakeTerminal()
     console = Console(stream, environ={})
     console(phase_finished_event(StepStatus.FAILED, error=f"could not join with {TOKEN}"))
@@ -301,4 +310,4 @@ def test_leak_check_detects_an_unredacted_secret() -> None:
             at=0, step=0, machine="m", command="c", exit_status=0, stdout=TOKEN, stderr="", duration=0, why=NO_MESSAGE
         )
     )
-    assert [secret for secret in SECRETS if secret in stream.getvalue()] == list(SECRETS[:2])
+    assert [secret for secret in SECRET_FRAGMENTS if secret in stream.getvalue()] == list(SECRET_FRAGMENTS[:2])

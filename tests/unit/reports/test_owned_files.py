@@ -1,5 +1,6 @@
 """`certify` and `upgrade` remove their old reports before writing new ones, but never a user's file of that name."""
 
+from collections.abc import Callable
 from pathlib import Path
 
 import pytest
@@ -21,15 +22,18 @@ USER_FILES = [
 
 
 @pytest.mark.parametrize(("remove", "name", "content"), USER_FILES, ids=[name for _, name, _ in USER_FILES])
-def test_user_file_is_kept_and_named_in_the_error(tmp_path: Path, remove: object, name: str, content: str) -> None:
+def test_user_file_is_kept_and_named_in_the_error(
+    tmp_path: Path, remove: Callable[[Path], object], name: str, content: str
+) -> None:
     """The command stops before it removes anything, so swarmdrill's own document stays too."""
     (tmp_path / name).write_text(content)
-    ours = tmp_path / ("certificate.json" if name != "certificate.json" else "certificate.svg")
-    ours.touch()
+    # An empty file counts as swarmdrill's own.
+    own_document = tmp_path / ("certificate.json" if name != "certificate.json" else "certificate.svg")
+    own_document.touch()
     with pytest.raises(UsageProblem, match=f"{name} was not written by swarmdrill"):
-        remove(tmp_path)  # type: ignore[operator]
+        remove(tmp_path)
     assert (tmp_path / name).read_text() == content
-    assert ours.exists()
+    assert own_document.exists()
 
 
 def test_symlink_to_a_user_file_is_kept(tmp_path: Path) -> None:

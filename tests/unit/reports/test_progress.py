@@ -11,6 +11,8 @@ from swarmdrill._internal.reports.summary import as_brief_text
 
 
 class Clock:
+    """A clock that the test sets through `now`."""
+
     now = 0.0
 
     def __call__(self):
@@ -19,17 +21,19 @@ class Clock:
 
 @pytest.mark.parametrize(("workers", "seconds"), [(1, 500), (2, 250), (10, 200)])
 def test_time_left_is_divided_among_workers_but_is_at_least_the_longest_scenario(workers, seconds):
-    assert Progress(4, {"a": 200, "b": 100, "c": 100, "d": 100}, workers, Clock()).seconds_left() == seconds
+    assert (
+        Progress(
+            total=4, expected_seconds={"a": 200, "b": 100, "c": 100, "d": 100}, workers=workers, clock=Clock()
+        ).seconds_left()
+        == seconds
+    )
 
 
 @pytest.mark.parametrize(("status", "seconds"), [("passed", 200), ("failed", 100), ("broken", 100)])
 def test_a_slow_pass_raises_the_estimate_and_a_timeout_does_not(status, seconds):
-    """`Progress` takes the number of tests, each one's expected seconds, and the number of workers.
-
-    "a" takes 300 s instead of 100. Only if it passes does that raise the estimate for "b".
-    """
+    """Scenario "a" takes 300 s instead of 100. Only if it passes does that raise the estimate for "b"."""
     clock = Clock()
-    progress = Progress(2, {"a": 100, "b": 100}, 1, clock)
+    progress = Progress(total=2, expected_seconds={"a": 100, "b": 100}, workers=1, clock=clock)
     progress.mark_started("a")
     clock.now = 300
     progress.mark_finished("a", status)
@@ -38,7 +42,7 @@ def test_a_slow_pass_raises_the_estimate_and_a_timeout_does_not(status, seconds)
 
 def test_an_overdue_scenario_does_not_look_finished():
     clock = Clock()
-    progress = Progress(1, {"a": 100}, 1, clock)
+    progress = Progress(total=1, expected_seconds={"a": 100}, workers=1, clock=clock)
     progress.mark_started("a")
     clock.now = 1000
     assert progress.elapsed_fraction() < 1
@@ -47,35 +51,51 @@ def test_an_overdue_scenario_does_not_look_finished():
 
 def test_the_bar_stays_below_the_results_and_is_removed_at_the_end():
     terminal, clock = FakeTerminal(), Clock()
-    display = ProgressDisplay(Progress(3, {"a": 60, "b": 60, "c": 120}, 1, clock), terminal, {})
+    display = ProgressDisplay(
+        Progress(total=3, expected_seconds={"a": 60, "b": 60, "c": 120}, workers=1, clock=clock), terminal, environ={}
+    )
     clock.now = 120
     for name, status in (("a", "failed"), ("b", "broken")):
         with display.paused() as progress:
             progress.mark_finished(name, status)
             terminal.write(f"{name}\n")
     assert terminal.screen == ["a", "b", "[########--------] 2/3 done, 1 failed, 1 broken, about 2 min left"]
+    # Once closed, the bar is gone, and pausing does not bring it back.
     display.close()
     with display.paused():
         assert terminal.screen == ["a", "b", ""]
     assert terminal.screen == ["a", "b", ""]
 
 
-@pytest.mark.parametrize(("kind", "environ"), [(io.StringIO, {}), (FakeTerminal, {"TERM": "dumb"})])
-def test_without_a_terminal_there_are_plain_lines(kind, environ):
-    stream = kind()
-    ProgressDisplay(Progress(1, {"a": 90}, 1), stream, environ).close()
+@pytest.mark.parametrize(("stream_type", "environ"), [(io.StringIO, {}), (FakeTerminal, {"TERM": "dumb"})])
+def test_without_a_terminal_there_are_plain_lines(stream_type, environ):
+    stream = stream_type()
+    ProgressDisplay(Progress(total=1, expected_seconds={"a": 90}, workers=1), stream, environ).close()
     assert stream.getvalue() == "0/1 done, about 2 min left\n"
 
 
 def test_the_summary_of_a_large_run_fits_a_screen_with_failures_first():
     statuses = ["passed"] * 60 + ["broken"] * 30 + ["failed"]
     records = [
-        ScenarioRecord(f"s{number}", f"Scenario {number}", None, status, "why " * 99, 1.0, 0.0, (), None)
+        ScenarioRecord(
+            name=f"s{number}",
+            title=f"Scenario {number}",
+            trial=None,
+            status=status,
+            reason="why " * 99,
+            seconds=1.0,
+            waited=0.0,
+            verdicts=(),
+            trial_outcome=None,
+        )
         for number, status in enumerate(statuses)
     ]
     lines = as_brief_text(records, 80).splitlines()
     assert len(lines) <= 20
     assert max(map(len, lines)) <= 80
-    assert [line.split()[:3] for line in lines[1:4]] == [["✗", "Scenario", "90"], ["why"] * 3, ["!", "Scenario", "60"]]
+    failed_line, reason_line, first_broken_line = lines[1:4]
+    assert failed_line.split()[:3] == ["✗", "Scenario", "90"]
+    assert reason_line.split()[:3] == ["why", "why", "why"]
+    assert first_broken_line.split()[:3] == ["!", "Scenario", "60"]
     assert "and 25 more" in lines[-3]
     assert "60 passed, 1 failed, 30 broken" in lines[-2]

@@ -1,4 +1,8 @@
-"""Tests for the summary at the end of a run, as terminal text and as Markdown for CI."""
+"""Tests for the summary at the end of a run, as terminal text and as Markdown for CI.
+
+A trial is one of several repeated runs of a scenario. The second argument of `as_text` and `as_markdown` is the HTML
+report's path, the reason why there is no report, or None.
+"""
 
 from pathlib import Path
 from typing import Any
@@ -14,18 +18,24 @@ REPORT = Path("reports/html/index.html")
 def record(
     name: str, title: str, status: ScenarioStatus, lasted: float, *outcomes: tuple[str, Outcome, str], **fields: Any
 ) -> Any:
-    """Return a scenario record with the given (claim, outcome, observed) verdicts."""
+    """Return the record of a scenario that took `lasted` seconds, with these (claim, outcome, observed) verdicts."""
     defaults: dict[str, Any] = {"trial": None, "reason": "", "seconds": 0.0, "waited": 0.0, "trial_outcome": None}
     verdicts = tuple(Verdict(claim, outcome, "expected", observed) for claim, outcome, observed in outcomes)
     return ScenarioRecord(name, title, status=status, verdicts=verdicts, lasted=lasted, **{**defaults, **fields})
 
 
 PASSED = record(
-    *("scenarios/test_restore.py::test_all", "All managers restored", "passed", 48.23),
+    "scenarios/test_restore.py::test_all",
+    "All managers restored",
+    "passed",
+    48.23,
     ("D5", Outcome.HELD, "the stack is back\non every manager"),
 )
 FAILED = record(
-    *("scenarios/test_restore.py::test_one", "One manager restored", "failed", 100.0),
+    "scenarios/test_restore.py::test_one",
+    "One manager restored",
+    "failed",
+    100.0,
     ("D6", Outcome.REFUTED, "the old state won"),
     ("D7", Outcome.UNKNOWN, "manager3 | did <not> answer"),
 )
@@ -40,7 +50,10 @@ def trials(newest: int, old: int, **fields: Any) -> list[ScenarioRecord]:
     results = [(NEWEST_STATE, Outcome.HELD)] * newest + [(OLD_STATE, Outcome.REFUTED)] * old
     return [
         record(
-            *("test_some", "Restore two of three", "passed", 61.2),
+            "test_some",
+            "Restore two of three",
+            "passed",
+            61.2,
             ("R1", outcome, f"every manager shows the {trial.outcome}"),
             ("R2", Outcome.HELD, "another leader shows the same"),
             trial=number,
@@ -78,13 +91,15 @@ def test_text_says_that_no_scenario_ran() -> None:
 
 
 def test_single_run_shows_its_outcome_and_factors() -> None:
-    one = record("a", "A", "passed", 1.0, trial_outcome=Trial("old state", {"leader": "manager2", "terms": "2,2,4"}))
-    assert "\n      outcome: old state (leader: manager2; terms: 2,2,4)\n" in as_text([one], None)
-    assert "| outcome: old state (leader: manager2; terms: 2,2,4) |" in as_markdown([one], None)
+    single_run = record(
+        "a", "A", "passed", 1.0, trial_outcome=Trial("old state", {"leader": "manager2", "terms": "2,2,4"})
+    )
+    assert "\n      outcome: old state (leader: manager2; terms: 2,2,4)\n" in as_text([single_run], None)
+    assert "| outcome: old state (leader: manager2; terms: 2,2,4) |" in as_markdown([single_run], None)
 
 
 def test_trials_are_grouped_under_their_scenario_with_outcome_frequencies() -> None:
-    assert as_text([PASSED, *trials(13, 7)], None) == (
+    assert as_text([PASSED, *trials(newest=13, old=7)], None) == (
         "swarmdrill\n"
         "  ✓ All managers restored    48.2 s\n"
         "      D5 held: the stack is back on every manager\n"
@@ -100,15 +115,18 @@ def test_trials_are_grouped_under_their_scenario_with_outcome_frequencies() -> N
 
 
 def test_trials_that_did_not_all_pass_are_counted() -> None:
-    some = trials(2, 0)
+    passed = trials(newest=2, old=0)
     broken = record(
-        *("test_some", "Restore two of three", "broken", 10.0),
+        "test_some",
+        "Restore two of three",
+        "broken",
+        10.0,
         ("R1", Outcome.HELD, "before the lab broke"),
         trial=3,
         trial_outcome=OLD_STATE,
     )
     skipped = record("test_some", "Restore two of three", "skipped", 0.0, trial=4)
-    text = as_text([broken, *some, skipped], None)
+    text = as_text([broken, *passed, skipped], None)
     assert "  ! Restore two of three  4 trials, 44.1 s each: 2 passed, 1 broken, 1 skipped\n" in text
     assert "newest state 2 of 2" in text, "a broken trial has no outcome"
     assert "R1 held in 2 of 2: every manager shows the newest state" in text, "nor a verdict"
@@ -120,26 +138,26 @@ def test_claim_is_unknown_if_every_trial_broke() -> None:
 
 
 def test_one_refuting_verdict_decides_a_trial() -> None:
-    both = [
+    refuted_then_held = [
         record("a", "A", "failed", 1.0, ("D6", Outcome.REFUTED, "gone"), ("D6", Outcome.HELD, "back"), trial=number)
         for number in (1, 2)
     ]
-    assert "      D6 refuted in 2 of 2: gone\n" in as_text(both, None)
+    assert "      D6 refuted in 2 of 2: gone\n" in as_text(refuted_then_held, None)
 
 
 def test_single_numbered_trial_is_formatted_as_trials() -> None:
-    text = as_text(trials(1, 0), None)
+    text = as_text(trials(newest=1, old=0), None)
     assert "✓ Restore two of three  1 trial, 61.2 s\n" in text
     assert "newest state 1 of 1 (100 %, 21-100 %)\n" in text
 
 
 def test_finished_scenario_line_shows_status_title_and_duration() -> None:
     assert scenario_line(BROKEN) == "! scenarios/test_restore.py::test_cut     3.0 s  broken"
-    assert scenario_line(trials(1, 0)[0]) == "✓ Restore two of three, trial 1    61.2 s"
+    assert scenario_line(trials(newest=1, old=0)[0]) == "✓ Restore two of three, trial 1    61.2 s"
 
 
 def test_overhead_is_shown_in_one_line() -> None:
-    records = trials(1, 1, seconds=617.0, waited=580.0)
+    records = trials(newest=1, old=1, seconds=617.0, waited=580.0)
     assert as_text(records, None).endswith("  harness overhead 6 % of 1234 s\n")
     assert "\nHarness overhead 6 % of 1234 s\n" in as_markdown(records, None)
 
@@ -162,7 +180,7 @@ def test_markdown_lists_scenarios_verdicts_and_totals() -> None:
 
 
 def test_markdown_shows_the_distribution_of_trials() -> None:
-    assert as_markdown(trials(13, 7), None) == (
+    assert as_markdown(trials(newest=13, old=7), None) == (
         "## swarmdrill\n"
         "\n"
         "20 passed; scenario times add up to 1224.0 s\n"
@@ -197,14 +215,14 @@ def test_skip_reason_appears_in_the_line_and_the_summary() -> None:
 
 
 def test_known_issue_is_worded_as_reproduced_or_not() -> None:
-    one = record("test_a", "A", "passed", 1.0, ("moby#36712", Outcome.REFUTED, "all came back"))
-    assert "      moby#36712 not reproduced: all came back\n" in as_text([one], None)
-    several = [
+    single_run = record("test_a", "A", "passed", 1.0, ("moby#36712", Outcome.REFUTED, "all came back"))
+    assert "      moby#36712 not reproduced: all came back\n" in as_text([single_run], None)
+    three_trials = [
         record("test_a", "A", "passed", 1.0, ("moby#29180", outcome, "seen"), trial=number)
         for number, outcome in enumerate((Outcome.HELD, Outcome.HELD, Outcome.REFUTED), 1)
     ]
-    assert "      moby#29180 varies: reproduced 2 of 3, not reproduced 1 of 3\n" in as_text(several, None)
-    assert "      moby#29180 reproduced in 2 of 2: seen\n" in as_text(several[:2], None)
+    assert "      moby#29180 varies: reproduced 2 of 3, not reproduced 1 of 3\n" in as_text(three_trials, None)
+    assert "      moby#29180 reproduced in 2 of 2: seen\n" in as_text(three_trials[:2], None)
 
 
 def recovery(seconds: float) -> dict[str, Any]:

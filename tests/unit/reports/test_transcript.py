@@ -19,9 +19,10 @@ from swarmdrill._internal.reports.transcript import Transcript
 TOKEN = f"SWMTKN-1-{'a1' * 25}-{'b2c3d' * 5}"
 UNLOCK_KEY = f"SWMKEY-1-{'Zx9' * 14}A"
 PRIVATE_KEY = f"-----BEGIN EC PRIVATE KEY-----\n{'MHcCAQEE' * 8}\n-----END EC PRIVATE KEY-----"
-SECRETS = ("a1a1a1", "b2c3db2c3d", "Zx9Zx9", "MHcCAQEE")
+# Parts of the three secrets above, which must never be written.
+SECRET_FRAGMENTS = ("a1a1a1", "b2c3db2c3d", "Zx9Zx9", "MHcCAQEE")
 # 2024-01-02 12:03:11 UTC
-NOON = 1_704_196_991.0
+START_TIME = 1_704_196_991.0
 
 
 @pytest.fixture
@@ -37,15 +38,15 @@ def read_json_events(transcript: Transcript) -> list[dict[str, Any]]:
     return [json.loads(line) for line in transcript.events_path.read_text(encoding="utf-8").splitlines()]
 
 
-def lines(transcript: Transcript) -> list[str]:
+def read_text_lines(transcript: Transcript) -> list[str]:
     """Return the transcript's lines without the header and timestamps."""
     written_lines = transcript.text_path.read_text(encoding="utf-8").splitlines()[1:]
-    return [line[9:] for line in written_lines]
+    return [line[len("12:03:11 ") :] for line in written_lines]
 
 
 def command_event(**changes: Any) -> CommandFinished:
     fields = {
-        "at": NOON + 0.93,
+        "at": START_TIME + 0.93,
         "step": 0,
         "machine": "manager2",
         "command": "service docker stop",
@@ -68,7 +69,7 @@ def test_every_event_is_a_line_with_the_documented_fields(transcript: Transcript
         trace.emit_timing(message("recovery"), [Span(message("stop"), 1, 3.5), Span(message("stop"), 1, 2, "manager1")])
         raise ClaimRefuted(message("gone"))
     by_type = {event["event"]: event for event in read_json_events(transcript)}
-    id_ = by_type["StepStarted"]["id"]
+    phase_id = by_type["StepStarted"]["id"]
     common = {"event", "at", "step", "key", "args"}
     assert {name: set(event) - common for name, event in by_type.items()} == {
         "StepStarted": {"id", "title", "phase"},
@@ -81,7 +82,7 @@ def test_every_event_is_a_line_with_the_documented_fields(transcript: Transcript
         "Timed": {"title", "spans"},
     }
     assert by_type["StepStarted"]["step"] == 0
-    assert by_type["CommandFinished"]["step"] == id_
+    assert by_type["CommandFinished"]["step"] == phase_id
     assert by_type["CommandFinished"]["exit_status"] is None
     assert by_type["StepFinished"]["status"] == "failed"
     assert by_type["StepFinished"]["error"] == "gone"
@@ -117,7 +118,7 @@ def test_trial_is_written_with_its_factors(transcript: Transcript) -> None:
         message("old state"), {message("first candidate"): "manager2 (old log)", message("terms at start"): "2,2,4"}
     )
     trace.trial(message("newest state"))
-    assert lines(transcript) == [
+    assert read_text_lines(transcript) == [
         "trial: old state",
         "    first candidate: manager2 (old log)",
         "    terms at start: 2,2,4",
@@ -126,7 +127,7 @@ def test_trial_is_written_with_its_factors(transcript: Transcript) -> None:
 
 
 def test_command_is_stamped_with_its_start_time(transcript: Transcript) -> None:
-    transcript(command_event(at=NOON + 60, duration=60))
+    transcript(command_event(at=START_TIME + 60, duration=60))
     assert "\n12:03:11 manager2 $" in transcript.text_path.read_text(encoding="utf-8")
 
 
@@ -147,7 +148,8 @@ def test_every_message_can_be_rebuilt_from_key_and_args(transcript: Transcript) 
         ("expected: x; observed: 2 of 3", "expected: {expected}; observed: {observed}"),
         ("restore manager1 and manager2: D6 refuted", "{title}: {error}"),
     ]
-    assert read_json_events(transcript)[3]["args"] == {
+    (waiting,) = [event for event in read_json_events(transcript) if event["event"] == "Waiting"]
+    assert waiting["args"] == {
         "what": {"key": "{machine} leads", "args": {"machine": "manager1"}},
         "why": {"key": "no leader", "args": {}},
         "elapsed": 2.5,
@@ -156,7 +158,7 @@ def test_every_message_can_be_rebuilt_from_key_and_args(transcript: Transcript) 
 
 def test_command_shows_exit_status_reason_and_further_lines(transcript: Transcript) -> None:
     transcript(command_event(command="set -e\nsync", exit_status=None, why=message("a copy at rest")))
-    assert lines(transcript) == ["manager2 $ set -e   (0.93 s, no exit status, a copy at rest)", "  > sync"]
+    assert read_text_lines(transcript) == ["manager2 $ set -e   (0.93 s, no exit status, a copy at rest)", "  > sync"]
 
 
 def test_steps_indent_their_content(transcript: Transcript) -> None:
@@ -164,7 +166,7 @@ def test_steps_indent_their_content(transcript: Transcript) -> None:
         with trace.step("stop docker"):
             trace.emit_command_finished("m", "c", exit_status=0, stdout="o", stderr="", duration=1)
         trace.observe(message("seen"), "text", machine="m")
-    starts = [line.split("   (")[0] for line in lines(transcript)]
+    starts = [line.split("   (")[0] for line in read_text_lines(transcript)]
     assert starts == [
         "▸ restore",
         "  ▸ stop docker",
@@ -180,7 +182,7 @@ def test_steps_indent_their_content(transcript: Transcript) -> None:
 def test_text_shows_only_changed_wait_reasons_but_json_keeps_all(transcript: Transcript) -> None:
     for why in ("no leader", "no leader", "no leader", "two leaders", "no leader"):
         trace.emit_waiting(message("a leader"), quoted(why), 1)
-    assert len(lines(transcript)) == 3
+    assert len(read_text_lines(transcript)) == 3
     assert len(read_json_events(transcript)) == 5
 
 
@@ -199,7 +201,7 @@ def test_invalid_utf_8_output_is_escaped(transcript: Transcript) -> None:
     transcript(command_event(stdout=b"caf\xe9".decode("utf-8", errors="surrogateescape")))
     (event,) = read_json_events(transcript)
     assert event["stdout"] == "caf\udce9"
-    assert lines(transcript)[1].strip() == r"caf\udce9"
+    assert read_text_lines(transcript)[1].strip() == r"caf\udce9"
 
 
 def test_no_secret_is_written(transcript: Transcript) -> None:
@@ -213,18 +215,21 @@ def test_no_secret_is_written(transcript: Transcript) -> None:
     for path in (transcript.events_path, transcript.text_path):
         written = path.read_text(encoding="utf-8")
         assert written.count("[redacted]") > 20
-        assert not [secret for secret in SECRETS if secret in written]
-    assert len(read_json_events(transcript)) == 18
+        assert not [secret for secret in SECRET_FRAGMENTS if secret in written]
+    # For each secret: the step's start and end, and the four events in it.
+    assert len(read_json_events(transcript)) == 3 * 6
 
 
 def test_leak_check_detects_unredacted_secrets(transcript: Transcript) -> None:
+    """A control for the test above: an event that bypasses `trace` is not redacted."""
     transcript(command_event(stdout="\n".join((TOKEN, UNLOCK_KEY, PRIVATE_KEY))))
     for path in (transcript.events_path, transcript.text_path):
         written = path.read_text(encoding="utf-8")
-        assert [secret for secret in SECRETS if secret in written] == list(SECRETS)
+        assert [secret for secret in SECRET_FRAGMENTS if secret in written] == list(SECRET_FRAGMENTS)
 
 
 def test_writing_continues_after_the_file_was_redacted(tmp_path: Path) -> None:
+    """Redaction rewrites the file while the transcript has it open. New events must follow the rewritten content."""
     transcript = Transcript(tmp_path)
     transcript.events_path.write_text("{}\n", encoding="utf-8")
     transcript(base_events.Observation(at=0, step=0, machine="", title=message("after"), text=""))

@@ -1,7 +1,6 @@
 """The scenario catalogue: no scenario disappears, each is documented, and every stored result belongs to one."""
 
 import json
-from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -13,10 +12,10 @@ from swarmdrill._internal.reports.results.names import current_name, former_name
 from swarmdrill._internal.reports.results.store import COMMITTED_RUNS
 
 # Lists every scenario by id and case. Add new ones here. Removing one drops its evidence from every report.
-LIST = Path(__file__).with_name("catalogue.txt")
-CATALOGUE = frozenset(LIST.read_text(encoding="utf-8").splitlines())
+CATALOGUE_FILE = Path(__file__).with_name("catalogue.txt")
+CATALOGUE = frozenset(CATALOGUE_FILE.read_text(encoding="utf-8").splitlines())
 # A pytest plugin that records the collected scenarios.
-PROBE = """
+RECORDING_PLUGIN = """
 import json, os
 from swarmdrill._internal.pytestplugin.items import scenario_info_of, stored_name_of
 
@@ -29,7 +28,7 @@ def pytest_collection_finish(session):
         json.dump(found, file)
 """
 # A scenario without a docstring, and a test that is not a scenario.
-PLANTED = '''
+FAULTY_MODULE = '''
 from swarmdrill._internal.pytestplugin.markers import scenario
 
 @scenario(id="planted", title="Full flow: back up, delete, restore")
@@ -38,34 +37,38 @@ def test_says_nothing_of_itself(): pass
 def test_no_scenario(): """Does."""
 '''
 
-Found = list[dict[str, Any]]
-Collect = Callable[[], Found]
+# The name, title and docstring of each collected test.
+CollectedTests = list[dict[str, Any]]
 
 
 @pytest.fixture(scope="module")
 def checkout(tmp_path_factory: pytest.TempPathFactory) -> Checkout:
     copy = copy_checkout(tmp_path_factory.mktemp("catalogue"))
-    (copy.root / "probe.py").write_text(PROBE)
+    (copy.root / "probe.py").write_text(RECORDING_PLUGIN)
     return copy
 
 
-def collect_scenarios(checkout: Checkout) -> Found:
+def collect_scenarios(checkout: Checkout) -> CollectedTests:
     file = checkout.root / "collected.json"
-    done = checkout.pytest("scenarios", "--collect-only", "-q", "-p", "probe", PROBE_FILE=str(file))
-    assert done.returncode == 0, done.stdout + done.stderr
-    found: Found = json.loads(file.read_text())
-    return found
+    result = checkout.pytest("scenarios", "--collect-only", "-q", "-p", "probe", PROBE_FILE=str(file))
+    assert result.returncode == 0, result.stdout + result.stderr
+    collected: CollectedTests = json.loads(file.read_text())
+    return collected
 
 
-def find_problems(found: Found) -> dict[str, str]:
+def find_problems(collected: CollectedTests) -> dict[str, str]:
     """Return the problem of each scenario that is missing, unlisted, undocumented or has a duplicate title."""
-    names = {item["name"] for item in found}
+    names = {item["name"] for item in collected}
     problems = dict.fromkeys(CATALOGUE - names, "lost") | dict.fromkeys(names - CATALOGUE, "not in the catalogue")
     first_id_by_title: dict[str, str] = {}
-    for item in found:
+    for item in collected:
         if not item["docstring"]:
             problems[item["name"]] = "no docstring"
-        elif first_id_by_title.setdefault(item["title"], scenario_id_of(item["name"])) != scenario_id_of(item["name"]):
+            continue
+        # The cases of one scenario share its id, and may share a title.
+        scenario_id = scenario_id_of(item["name"])
+        first_id = first_id_by_title.setdefault(item["title"], scenario_id)
+        if first_id != scenario_id:
             problems[item["name"]] = "the title of another"
     return problems
 
@@ -73,25 +76,26 @@ def find_problems(found: Found) -> dict[str, str]:
 @pytest.mark.session
 def test_collected_scenarios_match_the_catalogue_and_are_documented(checkout: Checkout) -> None:
     assert find_problems(collect_scenarios(checkout)) == {}, (
-        f"{LIST.name}, beside this test, has every scenario by its name"
+        f"{CATALOGUE_FILE.name}, beside this test, has every scenario by its name"
     )
 
 
 @pytest.mark.nightly
 def test_each_catalogue_problem_is_detected(checkout: Checkout) -> None:
     planted = checkout.root / "scenarios" / "test_planted.py"
-    planted.write_text(PLANTED)
+    planted.write_text(FAULTY_MODULE)
     try:
-        found = collect_scenarios(checkout)
+        collected = collect_scenarios(checkout)
     finally:
         planted.unlink()
     # Plant the other problems in the collected list: a lost docstring, a lost scenario, and two unlisted ones.
-    full_flow = next(item for item in found if item["name"] == "full-flow")
-    for item in found:
-        item["docstring"] = item["docstring"] if item["name"] != "full-flow" else ""
-    found = [item for item in found if item["name"] != "hot-copies"]
-    same_title = {"name": "another", "title": full_flow["title"], "docstring": "Does."}
-    problems = find_problems([*found, {**full_flow, "name": "full-flow-2", "docstring": "Does."}, same_title])
+    full_flow = next(item for item in collected if item["name"] == "full-flow")
+    full_flow["docstring"] = ""
+    collected = [item for item in collected if item["name"] != "hot-copies"]
+    # Of the two unlisted scenarios, the second repeats the title of the first.
+    collected.append({"name": "full-flow-2", "title": full_flow["title"], "docstring": "Does."})
+    collected.append({"name": "another", "title": full_flow["title"], "docstring": "Does."})
+    problems = find_problems(collected)
     assert problems == {
         "full-flow": "no docstring",
         "planted": "no docstring",
@@ -122,7 +126,7 @@ def test_former_names_map_to_distinct_existing_scenarios() -> None:
 
 
 @pytest.mark.parametrize(
-    ("stored", "today"),
+    ("stored", "current"),
     [
         ("scenarios/test_restore_one.py::test_restore_only_one[other follower]", "restore-one[other follower]"),
         ("scenarios/test_full_flow.py::test_full_flow", "full-flow"),
@@ -130,8 +134,8 @@ def test_former_names_map_to_distinct_existing_scenarios() -> None:
         ("test_mine.py::test_mine[a[b]]", "test_mine.py::test_mine[a[b]]"),
     ],
 )
-def test_stored_name_maps_to_the_current_name(stored: str, today: str) -> None:
-    assert current_name(stored) == today
+def test_stored_name_maps_to_the_current_name(stored: str, current: str) -> None:
+    assert current_name(stored) == current
 
 
 def test_the_documentation_names_every_file() -> None:

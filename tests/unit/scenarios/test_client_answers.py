@@ -19,32 +19,36 @@ from swarmdrill._internal.members import membership
 
 # Replies as (exit status, stdout, stderr). The first two were seen from swarms without a leader (docs/findings.md).
 JOINED = (0, "This node joined a swarm as a manager.", "")
-LATE = (1, "", f"Error response from daemon: {JOIN_TIMEOUT_ERROR}.")
+TIMED_OUT = (1, "", f"Error response from daemon: {JOIN_TIMEOUT_ERROR}.")
 REFUSED = (1, "", "Error response from daemon: remote CA does not match fingerprint.")
 
 
 @pytest.fixture
-def client(monkeypatch: pytest.MonkeyPatch) -> list[tuple[int, str, str]]:
+def join_replies(monkeypatch: pytest.MonkeyPatch) -> list[tuple[int, str, str]]:
     """A list into which the test puts the client's reply to every join, regardless of the real result."""
     replies: list[tuple[int, str, str]] = []
     join = membership.join_with_token
 
-    def joined(machine: Machine, token: str, through: Machine) -> Reply:
+    def join_with_fake_reply(machine: Machine, token: str, through: Machine) -> Reply:
         join(machine, token, through)
-        return classify_reply(machine.name, "swarm join", *replies[0], 20.9, timeout_seconds=60)
+        exit_status, stdout, stderr = replies[0]
+        elapsed_seconds = 20.9
+        return classify_reply(
+            machine.name, "swarm join", exit_status, stdout, stderr, elapsed_seconds, timeout_seconds=60
+        )
 
-    monkeypatch.setattr(membership, "join_with_token", joined)
+    monkeypatch.setattr(membership, "join_with_token", join_with_fake_reply)
     return replies
 
 
-@pytest.mark.parametrize("answer", [JOINED, LATE], ids=["joined", "late"])
+@pytest.mark.parametrize("answer", [JOINED, TIMED_OUT], ids=["joined", "timed out"])
 @pytest.mark.parametrize(
     ("world", "outcome", "status"),
     [(CASES["E3"].usual, Outcome.HELD, "passed"), (CASES["E3"].other, Outcome.REFUTED, "failed")],
     ids=["nobody leads", "it works"],
 )
 def test_verdict_depends_on_the_swarm_not_on_the_clients_reply(
-    client: list[tuple[int, str, str]],
+    join_replies: list[tuple[int, str, str]],
     world: Setup,
     answer: tuple[int, str, str],
     outcome: Outcome,
@@ -52,14 +56,14 @@ def test_verdict_depends_on_the_swarm_not_on_the_clients_reply(
     fake_time: FakeClock,
     tmp_path: Path,
 ) -> None:
-    client.append(answer)
-    drilled = DRILLS[CASES["E3"].drill].run(fake_time, tmp_path, before=world)
-    assert (drilled.says("E3"), drilled.record.status) == (outcome, status), str(drilled)
+    join_replies.append(answer)
+    result = DRILLS[CASES["E3"].drill].run(fake_time, tmp_path, before=world)
+    assert (result.says("E3"), result.record.status) == (outcome, status), str(result)
 
 
 def test_join_refused_before_it_starts_leaves_the_claim_unknown(
-    client: list[tuple[int, str, str]], fake_time: FakeClock, tmp_path: Path
+    join_replies: list[tuple[int, str, str]], fake_time: FakeClock, tmp_path: Path
 ) -> None:
-    client.append(REFUSED)
-    drilled = DRILLS[CASES["E3"].drill].run(fake_time, tmp_path)
-    assert (drilled.says("E3"), drilled.record.status) == (Outcome.UNKNOWN, "failed"), str(drilled)
+    join_replies.append(REFUSED)
+    result = DRILLS[CASES["E3"].drill].run(fake_time, tmp_path)
+    assert (result.says("E3"), result.record.status) == (Outcome.UNKNOWN, "failed"), str(result)

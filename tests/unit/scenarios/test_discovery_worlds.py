@@ -1,12 +1,10 @@
-"""Test the service discovery scenarios on a simulated swarm that recovers at once, late or never, or loses a node. The
-discovery claim says that tasks find each other by name as soon as all of them run; the restore claim, that a backup
-holds the swarm's state.
+"""Test the service discovery scenarios on a simulated swarm that recovers at once, late or never, or loses a node.
 
-The discovery claim is R10 after a restart of the managers, R11 after a restart of all nodes. The restore claim is D1.
-libnetwork#1765 is a known issue, stale overlay interfaces after a restart; REFUTED means that it did not occur. The
-empty key in `verdicts` is for expectations without a claim. `swarm.finds` decides which tasks resolve each other, and
-`swarm.reaches` which get answers. With `same_role`, managers and workers are cut off from each other.
-A trial's outcome is "whole at once" if every task found all others immediately.
+The scenarios give verdicts on claims, which are statements about Docker. A discovery claim says that tasks find each
+other by name as soon as all of them run. The restore claim says that a backup holds the swarm's state.
+
+`swarm.finds` decides which tasks resolve each other, and `swarm.reaches` which get answers. With `same_role`, managers
+and workers are cut off from each other. A trial's outcome is "whole at once" if every task found all others at once.
 """
 
 from collections.abc import Callable, Iterator
@@ -27,17 +25,25 @@ from swarmdrill._internal.observe import lab_guard
 from swarmdrill._internal.observe.assertions import Judgement, use_judgement
 from swarmdrill._internal.procedures.cold_backup import DocumentProcedure
 
+DISCOVERY_CLAIM = "R10"  # after a restart of the managers
+FULL_RESTART_CLAIM = "R11"  # the discovery claim after a restart of all nodes
+RESTORE_CLAIM = "D1"
+# A known issue: overlay interfaces are stale after a restart. HELD means that it occurred, and REFUTED that it did not.
+STALE_INTERFACES_ISSUE = "libnetwork#1765"
+# The key of the expectations that belong to no claim.
+WITHOUT_CLAIM = ""
+
 
 class RestartingProcedure:
-    """A procedure that only restarts all managers, and then calls `then` to change the simulated swarm."""
+    """A procedure that only restarts all managers, and then calls `after_restart` to change the simulated swarm."""
 
-    def __init__(self, then: Any) -> None:
-        self._then = then
+    def __init__(self, after_restart: Any) -> None:
+        self._after_restart = after_restart
 
     def backup(self, cluster: Cluster) -> None:
         cluster.stop_docker()
         cluster.start_docker()
-        self._then()
+        self._after_restart()
 
     def restore(self, cluster: Cluster, backup: None) -> None:
         self.backup(cluster)
@@ -49,43 +55,43 @@ class SimulatedLab:
     def __init__(self, time: FakeClock) -> None:
         self.time = time
         self.swarm = DiscoverySwarm("manager1", "manager2", "manager3", "worker1", "worker2")
-        self.heard: list[Event] = []
-        trace.TRACE.subscribe(self.heard.append)
+        self.events: list[Event] = []
+        trace.TRACE.subscribe(self.events.append)
 
     @property
     def judgement(self) -> Judgement:
         """The context for giving verdicts. It checks every machine's health first, as in a real drill."""
         return Judgement("26.1.5", find_lab_problems=partial(lab_guard.find_lab_problems, self.swarm.cluster))
 
-    def run_backup_and_restore(self, then: Any) -> None:
-        """Run the restore scenario, and call `then` after each restart of the managers."""
+    def run_backup_and_restore(self, after_restart: Any) -> None:
+        """Run the restore scenario, and call `after_restart` after each restart of the managers."""
         with use_judgement(self.judgement):
             discovery.test_served_after_the_restore(
-                self.swarm.cluster, cast(DocumentProcedure, RestartingProcedure(then))
+                self.swarm.cluster, cast(DocumentProcedure, RestartingProcedure(after_restart))
             )
 
-    def restart_all(self, then: Any) -> None:
-        """Run the scenario that also restarts the workers, and call `then` after the restart."""
+    def restart_all(self, after_restart: Any) -> None:
+        """Run the scenario that also restarts the workers, and call `after_restart` after the restart."""
         start = self.swarm.cluster.start_docker
 
-        def started(machines: Any) -> None:
+        def start_and_call_back(machines: Any) -> None:
             start(machines)
-            then()
+            after_restart()
 
-        self.swarm.cluster.start_docker = started  # type: ignore[method-assign,assignment]
+        self.swarm.cluster.start_docker = start_and_call_back  # type: ignore[method-assign,assignment]
         with use_judgement(self.judgement):
             discovery.test_served_after_a_restart_of_all_machines(self.swarm.cluster)
 
     @property
     def verdicts(self) -> dict[str, Outcome]:
-        """The last outcome of each claim. Expectations without a claim are under the empty key."""
-        given = [event for event in self.heard if isinstance(event, VerdictGiven)]
-        return {claim: event.outcome for event in given for claim in event.claims or ("",)}
+        """The last outcome of each claim."""
+        given = [event for event in self.events if isinstance(event, VerdictGiven)]
+        return {claim: event.outcome for event in given for claim in event.claims or (WITHOUT_CLAIM,)}
 
     @property
     def trials(self) -> list[str]:
         """The outcome text of each recorded trial."""
-        return [event.outcome for event in self.heard if isinstance(event, TrialObserved)]
+        return [event.outcome for event in self.events if isinstance(event, TrialObserved)]
 
 
 @pytest.fixture
@@ -98,54 +104,58 @@ def lab(monkeypatch: pytest.MonkeyPatch) -> Iterator[SimulatedLab]:
 def test_immediate_name_resolution_confirms_the_discovery_claim(lab: SimulatedLab) -> None:
     lab.run_backup_and_restore(lambda: None)
     assert lab.verdicts == {
-        "R10": Outcome.HELD,
-        "libnetwork#1765": Outcome.REFUTED,
-        "": Outcome.HELD,
-        "D1": Outcome.HELD,
+        DISCOVERY_CLAIM: Outcome.HELD,
+        STALE_INTERFACES_ISSUE: Outcome.REFUTED,
+        WITHOUT_CLAIM: Outcome.HELD,
+        RESTORE_CLAIM: Outcome.HELD,
     }
     assert lab.trials == ["whole at once"]
 
 
 def test_temporary_partition_refutes_the_discovery_claim(lab: SimulatedLab) -> None:
-    def cut() -> None:
-        heals = lab.time.now + 40
-        lab.swarm.finds = lambda asker, other: same_role(asker, other) or lab.time.now >= heals
+    def partition() -> None:
+        heals_at = lab.time.now + 40
+        lab.swarm.finds = lambda asker, other: same_role(asker, other) or lab.time.now >= heals_at
 
-    lab.run_backup_and_restore(cut)
+    lab.run_backup_and_restore(partition)
     assert lab.verdicts == {
-        "R10": Outcome.REFUTED,
-        "libnetwork#1765": Outcome.REFUTED,
-        "": Outcome.HELD,
-        "D1": Outcome.HELD,
+        DISCOVERY_CLAIM: Outcome.REFUTED,
+        STALE_INTERFACES_ISSUE: Outcome.REFUTED,
+        WITHOUT_CLAIM: Outcome.HELD,
+        RESTORE_CLAIM: Outcome.HELD,
     }
     assert lab.trials == ["cut in two at first"]
 
 
 def test_permanent_partition_refutes_the_discovery_claim_and_fails(lab: SimulatedLab) -> None:
-    def cut() -> None:
+    def partition() -> None:
         lab.swarm.finds = same_role
 
     with pytest.raises(
         ClaimRefuted, match="Observed: after the backup: users are not served; discovery whole: more than"
     ):
-        lab.run_backup_and_restore(cut)
-    assert lab.verdicts == {"R10": Outcome.REFUTED, "libnetwork#1765": Outcome.REFUTED, "": Outcome.REFUTED}
+        lab.run_backup_and_restore(partition)
+    assert lab.verdicts == {
+        DISCOVERY_CLAIM: Outcome.REFUTED,
+        STALE_INTERFACES_ISSUE: Outcome.REFUTED,
+        WITHOUT_CLAIM: Outcome.REFUTED,
+    }
     assert lab.trials == ["not served in time"]
 
 
 def test_tasks_that_resolve_but_do_not_respond_refute_the_restore_claim(lab: SimulatedLab) -> None:
-    restarts = iter([sees_all, same_role])
+    reachability_by_restart = iter([sees_all, same_role])  # healthy after the backup, partitioned after the restore
 
-    def cut() -> None:
-        lab.swarm.reaches = next(restarts)
+    def partition() -> None:
+        lab.swarm.reaches = next(reachability_by_restart)
 
     with pytest.raises(AssertionError, match="D1 refuted"):
-        lab.run_backup_and_restore(cut)
+        lab.run_backup_and_restore(partition)
     assert lab.verdicts == {
-        "R10": Outcome.HELD,
-        "libnetwork#1765": Outcome.REFUTED,
-        "": Outcome.HELD,
-        "D1": Outcome.REFUTED,
+        DISCOVERY_CLAIM: Outcome.HELD,
+        STALE_INTERFACES_ISSUE: Outcome.REFUTED,
+        WITHOUT_CLAIM: Outcome.HELD,
+        RESTORE_CLAIM: Outcome.REFUTED,
     }
 
 
@@ -155,14 +165,15 @@ def test_unresponsive_worker_is_a_lab_failure(lab: SimulatedLab) -> None:
     assert lab.verdicts == {}
 
 
-def after_the_restore(then: Callable[[], None]) -> Callable[[], None]:
-    """Return a callback that does nothing after the backup's restart, and calls `then` after the restore's."""
-    pending_callbacks = [then, lambda: None]
+def after_the_restore(action: Callable[[], None]) -> Callable[[], None]:
+    """Return a callback that does nothing after the backup's restart, and calls `action` after the restore's."""
+    action_by_restart = iter([lambda: None, action])
 
-    def restarted() -> None:
-        pending_callbacks.pop()()
+    def after_restart() -> None:
+        next_action = next(action_by_restart)
+        next_action()
 
-    return restarted
+    return after_restart
 
 
 def test_tasks_that_never_run_after_the_restore_refute_the_restore_claim(lab: SimulatedLab) -> None:
@@ -171,27 +182,27 @@ def test_tasks_that_never_run_after_the_restore_refute_the_restore_claim(lab: Si
             after_the_restore(lambda: lab.swarm.rejects_tasks("worker1", errors=["No such image"]))
         )
     assert lab.verdicts == {
-        "R10": Outcome.UNKNOWN,
-        "libnetwork#1765": Outcome.REFUTED,
-        "": Outcome.HELD,
-        "D1": Outcome.REFUTED,
+        DISCOVERY_CLAIM: Outcome.UNKNOWN,
+        STALE_INTERFACES_ISSUE: Outcome.REFUTED,
+        WITHOUT_CLAIM: Outcome.HELD,
+        RESTORE_CLAIM: Outcome.REFUTED,
     }
     assert lab.trials == ["not served in time"]
 
 
 def test_unready_node_after_the_restore_refutes_the_restore_claim(lab: SimulatedLab) -> None:
-    def missing() -> None:
-        alone = {"ID": "1", "Hostname": "manager1", "Status": "Ready", "Availability": "Active"}
+    def list_only_manager1() -> None:
+        manager1 = {"ID": "1", "Hostname": "manager1", "Status": "Ready", "Availability": "Active"}
         for engine in lab.swarm.engines.values():
-            engine.lists("node ls", alone | {"ManagerStatus": "Leader"})
+            engine.lists("node ls", manager1 | {"ManagerStatus": "Leader"})
 
     with pytest.raises(AssertionError, match="D1 refuted"):
-        lab.run_backup_and_restore(after_the_restore(missing))
+        lab.run_backup_and_restore(after_the_restore(list_only_manager1))
     assert lab.verdicts == {
-        "R10": Outcome.HELD,  # from the backup; a scenario that fails early confirms no claim (results.precedence)
-        "libnetwork#1765": Outcome.REFUTED,
-        "": Outcome.HELD,
-        "D1": Outcome.REFUTED,
+        DISCOVERY_CLAIM: Outcome.HELD,  # given after the backup; reports discard it, because the scenario fails early
+        STALE_INTERFACES_ISSUE: Outcome.REFUTED,
+        WITHOUT_CLAIM: Outcome.HELD,
+        RESTORE_CLAIM: Outcome.REFUTED,
     }
 
 
@@ -199,10 +210,10 @@ def test_stale_network_does_not_refute_the_restore_claim(lab: SimulatedLab) -> N
     """The stale interfaces are removed, as an operator would do, and then the service recovers."""
     lab.run_backup_and_restore(after_the_restore(lambda: lab.swarm.rejects_tasks("worker1")))
     assert lab.verdicts == {
-        "R10": Outcome.UNKNOWN,
-        "libnetwork#1765": Outcome.HELD,
-        "": Outcome.HELD,
-        "D1": Outcome.HELD,
+        DISCOVERY_CLAIM: Outcome.UNKNOWN,
+        STALE_INTERFACES_ISSUE: Outcome.HELD,
+        WITHOUT_CLAIM: Outcome.HELD,
+        RESTORE_CLAIM: Outcome.HELD,
     }
     assert lab.trials == ["an engine without its network"]
 
@@ -210,7 +221,11 @@ def test_stale_network_does_not_refute_the_restore_claim(lab: SimulatedLab) -> N
 def test_immediate_name_resolution_after_restarting_all_nodes_confirms_the_discovery_claim(lab: SimulatedLab) -> None:
     """Tasks resolve each other at once, as in docs/results/20261218T165233Z-docker-26.1.5-7d84a3.json."""
     lab.restart_all(lambda: None)
-    assert lab.verdicts == {"R11": Outcome.HELD, "libnetwork#1765": Outcome.REFUTED, "": Outcome.HELD}
+    assert lab.verdicts == {
+        FULL_RESTART_CLAIM: Outcome.HELD,
+        STALE_INTERFACES_ISSUE: Outcome.REFUTED,
+        WITHOUT_CLAIM: Outcome.HELD,
+    }
 
 
 def test_endless_recovery_fails_with_engine_errors_and_leaves_the_discovery_claim_unknown(lab: SimulatedLab) -> None:
@@ -219,8 +234,12 @@ def test_endless_recovery_fails_with_engine_errors_and_leaves_the_discovery_clai
     lab.swarm.can_be_freed = False
     with pytest.raises(ClaimRefuted, match="every node resolves and reaches each task"):
         lab.restart_all(lambda: lab.swarm.rejects_tasks("manager1", "worker1"))
-    assert lab.verdicts == {"R11": Outcome.UNKNOWN, "libnetwork#1765": Outcome.HELD, "": Outcome.REFUTED}
-    *_, observed = [str(event.observed) for event in lab.heard if isinstance(event, VerdictGiven)]
+    assert lab.verdicts == {
+        FULL_RESTART_CLAIM: Outcome.UNKNOWN,
+        STALE_INTERFACES_ISSUE: Outcome.HELD,
+        WITHOUT_CLAIM: Outcome.REFUTED,
+    }
+    *_, observed = [str(event.observed) for event in lab.events if isinstance(event, VerdictGiven)]
     # The first wait ends early, once the stale interfaces have kept rejecting tasks.
     assert "not served; tasks run: more than 200 s (timed out waiting until " in observed
     assert "no task of web runs on manager1 and worker1" in observed
@@ -247,17 +266,21 @@ def test_recovery_blocked_by_dead_nodes_is_a_lab_failure(lab: SimulatedLab, dead
 
 
 def test_partition_after_restarting_all_nodes_refutes_the_discovery_claim(lab: SimulatedLab) -> None:
-    def cut() -> None:
-        heals = lab.time.now + 40
-        lab.swarm.finds = lambda asker, other: same_role(asker, other) or lab.time.now >= heals
+    def partition() -> None:
+        heals_at = lab.time.now + 40
+        lab.swarm.finds = lambda asker, other: same_role(asker, other) or lab.time.now >= heals_at
 
-    lab.restart_all(cut)
-    assert lab.verdicts == {"R11": Outcome.REFUTED, "libnetwork#1765": Outcome.REFUTED, "": Outcome.HELD}
+    lab.restart_all(partition)
+    assert lab.verdicts == {
+        FULL_RESTART_CLAIM: Outcome.REFUTED,
+        STALE_INTERFACES_ISSUE: Outcome.REFUTED,
+        WITHOUT_CLAIM: Outcome.HELD,
+    }
 
 
 def test_trial_records_separate_delays_before_backup_and_restore(lab: SimulatedLab) -> None:
     lab.run_backup_and_restore(lambda: None)
-    (factors,) = [event.factors for event in lab.heard if isinstance(event, TrialObserved)]
+    (factors,) = [event.factors for event in lab.events if isinstance(event, TrialObserved)]
     delays = {str(name): str(value) for name, value in factors.items() if "delay" in name}
     assert delays == {"delay before the backup": "0 to 10 s", "delay before the restore": "50 to 60 s"}
     # The two delays come from a random generator that `install_shared_clock` seeds.

@@ -27,15 +27,18 @@ from swarmdrill._internal.observe.restart_analysis import Restart
 from swarmdrill._internal.observe.state_markers import NOBODY_LEADS, ManagerState, NextLeader
 
 # `entries` takes a Raft term and the indexes of its entries.
-OLD = LogBuilder().entries(1, range(1, 5)).read()
-NEWEST = LogBuilder().entries(1, range(1, 5)).entries(2, range(5, 9)).read()
+OLD_LOG = LogBuilder().entries(1, range(1, 5)).read()
+NEWEST_LOG = LogBuilder().entries(1, range(1, 5)).entries(2, range(5, 9)).read()
 # An old log whose manager became leader in the same term as the newest log's last entries.
-OLD_GOES_ON = LogBuilder().entries(1, range(1, 5)).entries(2, range(5, 11), size=77).read()
-NAMES = ("manager1", "manager2", "manager3")
+OLD_LOG_CONTINUED = LogBuilder().entries(1, range(1, 5)).entries(2, range(5, 11), size=77).read()
+MANAGERS = ("manager1", "manager2", "manager3")
+# The two restored managers continue the old log, while the third keeps the newest.
+DIVERGED_LOGS = {"manager1": OLD_LOG_CONTINUED, "manager2": OLD_LOG_CONTINUED, "manager3": NEWEST_LOG}
 
 
 @pytest.fixture
 def scenario() -> ModuleType:
+    """A fresh import of the scenario's module."""
     spec = importlib.util.spec_from_file_location("restore_some", ROOT / "scenarios/restore/test_restore_some.py")
     assert spec is not None
     assert spec.loader is not None
@@ -45,37 +48,37 @@ def scenario() -> ModuleType:
 
 
 class FakeProcedure:
-    """A procedure whose restore succeeds if `leads` is true, and otherwise fails for lack of a leader."""
+    """A procedure whose restore succeeds if `elects_leader` is true, and otherwise fails for lack of a leader."""
 
-    def __init__(self, *, leads: bool) -> None:
-        self._leads = leads
+    def __init__(self, *, elects_leader: bool) -> None:
+        self._elects_leader = elects_leader
 
     def backup(self, _: Cluster) -> None:
         """Do nothing."""
 
     def restore(self, *_: object, **__: object) -> None:
-        if not self._leads:
+        if not self._elects_leader:
             raise ConditionNotMet(message("every manager reports the same leader"))
 
 
-Play = Callable[..., Mapping[str, list[Outcome]]]
+RunScenario = Callable[..., Mapping[str, list[Outcome]]]
 
 
 @pytest.fixture
-def trials() -> list[str]:
+def trial_outcomes() -> list[str]:
     """The outcomes that the scenario records for the statistics across runs."""
     return []
 
 
 @pytest.fixture
-def play(scenario: ModuleType, monkeypatch: pytest.MonkeyPatch, trials: list[str]) -> Play:
+def run_scenario(scenario: ModuleType, monkeypatch: pytest.MonkeyPatch, trial_outcomes: list[str]) -> RunScenario:
     """A function that runs the scenario, restoring two of three managers, and returns each claim's outcomes."""
     monkeypatch.setattr(trace, "TRACE", trace.Trace())
     outcomes_by_claim: dict[str, list[Outcome]] = {}
 
     def record_event(event: Event) -> None:
         if isinstance(event, TrialObserved):
-            trials.append(str(event.outcome))
+            trial_outcomes.append(str(event.outcome))
         if isinstance(event, VerdictGiven):
             for claim in event.claims:
                 outcomes_by_claim.setdefault(claim, []).append(event.outcome)
@@ -83,21 +86,34 @@ def play(scenario: ModuleType, monkeypatch: pytest.MonkeyPatch, trials: list[str
     trace.TRACE.subscribe(record_event)
 
     def run(
-        logs: Mapping[str, RaftLog], shown: ManagerState, then: NextLeader, *, leads: bool = True
+        logs: Mapping[str, RaftLog],
+        reported_state: ManagerState,
+        next_leader: NextLeader,
+        *,
+        elects_leader: bool = True,
     ) -> dict[str, Any]:
         """Run the scenario with manager1 and manager2 restored, and manager1 as the leader afterwards.
 
-        `logs` are the managers' final logs, `shown` is the state that all of them report, and `then` is the result of
-        the forced leader change.
+        `logs` are the managers' final logs, and `reported_state` is the state that all of them report.
+        `next_leader` has the leader after the forced change, and the state that it reports.
         """
-        cluster = fake.cluster(*map(fake.machine, NAMES))
-        states = iter([OLD, NEWEST])
-        start_logs = {name: NEWEST if name == "manager3" else OLD for name in NAMES}
+        cluster = fake.cluster(*map(fake.machine, MANAGERS))
+        replicated_logs = iter([OLD_LOG, NEWEST_LOG])  # the scenario reads the log once for each state
+        start_logs = {name: NEWEST_LOG if name == "manager3" else OLD_LOG for name in MANAGERS}
         positions = {
-            name: StartPosition(0, name, log.last_term, log.last_index, log.last_index, log.last_term)
+            name: StartPosition(
+                time=0,
+                raft_id=name,
+                term=log.last_term,
+                commit=log.last_index,
+                last_index=log.last_index,
+                last_term=log.last_term,
+            )
             for name, log in start_logs.items()
         }
-        fates = {name: compare_with_leader(log, logs["manager1"], logs["manager1"]) for name, log in logs.items()}
+        leader_log = logs["manager1"]
+        comparisons = {name: compare_with_leader(log, leader_log, leader_log) for name, log in logs.items()}
+        # Replace each action on the lab with nothing, and each reading with the values above.
         for name in ("make_old_state", "make_newest_state"):
             monkeypatch.setattr(scenario, name, lambda _: None)
         monkeypatch.setattr(scenario, "chosen", lambda cluster, _: cluster.managers[:2])
@@ -106,59 +122,68 @@ def play(scenario: ModuleType, monkeypatch: pytest.MonkeyPatch, trials: list[str
         monkeypatch.setattr(Cluster, "views", lambda _: {})
         monkeypatch.setattr(Cluster, "mark", lambda *_: None)
         monkeypatch.setattr(restart_analysis, "read_restart", lambda _: Restart(positions, "manager1"))
-        monkeypatch.setattr(raft_logs, "wait_for_replicated_log", lambda _: next(states))
-        monkeypatch.setattr(raft_logs, "compare_settled_logs", lambda _: LogComparison("manager1", logs, fates))
-        monkeypatch.setattr(state_markers, "read_shown_states", lambda _: dict.fromkeys(NAMES, shown))
-        monkeypatch.setattr(state_markers, "force_leader_change", lambda _: then)
-        scenario.test_restore_some(cluster, FakeProcedure(leads=leads), "second follower")
+        monkeypatch.setattr(raft_logs, "wait_for_replicated_log", lambda _: next(replicated_logs))
+        monkeypatch.setattr(raft_logs, "compare_settled_logs", lambda _: LogComparison("manager1", logs, comparisons))
+        monkeypatch.setattr(state_markers, "read_shown_states", lambda _: dict.fromkeys(MANAGERS, reported_state))
+        monkeypatch.setattr(state_markers, "force_leader_change", lambda _: next_leader)
+        scenario.test_restore_some(cluster, FakeProcedure(elects_leader=elects_leader), "second follower")
         return outcomes_by_claim
 
     return run
 
 
-def test_identical_logs_confirm_both_claims(play: Play) -> None:
-    outcomes = play(
-        dict.fromkeys(NAMES, NEWEST), ManagerState.NEWEST, NextLeader("manager2", as_message(ManagerState.NEWEST))
+def test_identical_logs_confirm_both_claims(run_scenario: RunScenario) -> None:
+    outcomes = run_scenario(
+        dict.fromkeys(MANAGERS, NEWEST_LOG),
+        ManagerState.NEWEST,
+        NextLeader("manager2", as_message(ManagerState.NEWEST)),
     )
-    assert (outcomes["R1"][-1], outcomes["R2"]) == (Outcome.HELD, [Outcome.HELD])
+    assert outcomes["R1"][-1] == Outcome.HELD
+    assert outcomes["R2"] == [Outcome.HELD]
 
 
-DIVERGED = {"manager1": OLD_GOES_ON, "manager2": OLD_GOES_ON, "manager3": NEWEST}
-
-
-def test_diverged_logs_refute_both_claims_even_if_every_leader_shows_the_same_state(play: Play) -> None:
+def test_diverged_logs_refute_both_claims_even_if_every_leader_shows_the_same_state(run_scenario: RunScenario) -> None:
     """The next leader is a restored manager too, so the visible state never changes."""
-    outcomes = play(DIVERGED, ManagerState.OLD, NextLeader("manager2", as_message(ManagerState.OLD)))
-    assert (outcomes["R1"][-1], outcomes["R2"]) == (Outcome.REFUTED, [Outcome.REFUTED])
+    outcomes = run_scenario(DIVERGED_LOGS, ManagerState.OLD, NextLeader("manager2", as_message(ManagerState.OLD)))
+    assert outcomes["R1"][-1] == Outcome.REFUTED
+    assert outcomes["R2"] == [Outcome.REFUTED]
 
 
 def test_no_leader_after_the_forced_leader_change_is_recorded_as_the_trials_outcome(
-    play: Play, trials: list[str]
+    run_scenario: RunScenario, trial_outcomes: list[str]
 ) -> None:
-    outcomes = play(DIVERGED, ManagerState.OLD, NextLeader("", NOBODY_LEADS))
+    outcomes = run_scenario(DIVERGED_LOGS, ManagerState.OLD, NextLeader("", NOBODY_LEADS))
     assert outcomes["R2"] == [Outcome.REFUTED]
-    assert trials[-2:] == ["the old state", "the old state, and nobody leads after the change of leader"]
+    assert trial_outcomes[-2:] == ["the old state", "the old state, and nobody leads after the change of leader"]
 
 
-def test_no_leader_after_the_restore_refutes_that_the_newest_state_wins(play: Play, trials: list[str]) -> None:
+def test_no_leader_after_the_restore_refutes_that_the_newest_state_wins(
+    run_scenario: RunScenario, trial_outcomes: list[str]
+) -> None:
     with pytest.raises(ClaimRefuted, match="R1 refuted"):
-        play(DIVERGED, ManagerState.OLD, NextLeader("", NOBODY_LEADS), leads=False)
-    assert trials[-1] == "nobody leads after the restore"
+        run_scenario(DIVERGED_LOGS, ManagerState.OLD, NextLeader("", NOBODY_LEADS), elects_leader=False)
+    assert trial_outcomes[-1] == "nobody leads after the restore"
 
 
-def test_broken_lab_records_no_trial(play: Play, trials: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_broken_lab_records_no_trial(
+    run_scenario: RunScenario, trial_outcomes: list[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(FakeProcedure, "restore", Mock(side_effect=LabBroken(message("no answer"))))
     with pytest.raises(LabBroken):
-        play(DIVERGED, ManagerState.OLD, NextLeader("", NOBODY_LEADS))
-    assert trials == []
+        run_scenario(DIVERGED_LOGS, ManagerState.OLD, NextLeader("", NOBODY_LEADS))
+    assert trial_outcomes == []
 
 
-def test_scenario_fails_if_the_next_leader_shows_another_state_than_its_log_holds(play: Play) -> None:
+def test_scenario_fails_if_the_next_leader_shows_another_state_than_its_log_holds(run_scenario: RunScenario) -> None:
     with pytest.raises(ClaimRefuted, match="the next leader, manager3"):
-        play(DIVERGED, ManagerState.OLD, NextLeader("manager3", as_message(ManagerState.OLD)))
+        run_scenario(DIVERGED_LOGS, ManagerState.OLD, NextLeader("manager3", as_message(ManagerState.OLD)))
 
 
-def test_old_state_on_all_managers_contradicts_the_model(play: Play) -> None:
+def test_old_state_on_all_managers_contradicts_the_model(run_scenario: RunScenario) -> None:
     """According to the Raft model, manager3 cannot have replaced its newer log with the restored managers' log."""
     with pytest.raises(ClaimRefuted, match="what the model allows"):
-        play(dict.fromkeys(NAMES, OLD_GOES_ON), ManagerState.OLD, NextLeader("manager2", as_message(ManagerState.OLD)))
+        run_scenario(
+            dict.fromkeys(MANAGERS, OLD_LOG_CONTINUED),
+            ManagerState.OLD,
+            NextLeader("manager2", as_message(ManagerState.OLD)),
+        )

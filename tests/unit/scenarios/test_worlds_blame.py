@@ -2,7 +2,8 @@
 about Docker) that the fault concerns.
 
 Strings such as "hot" name scenario cases in `DRILLS` or `UNPAIRED`; ids such as D4 are in claims.toml. `says` returns a
-claim's reported outcome. `SetupAtVerdict` injects its fault at the verdict whose expectation starts with that text.
+claim's reported outcome. A `Setup` is a function that changes the simulation. `SetupAtVerdict(text, fault)` injects the
+fault just before the check whose description starts with `text`. `with_refusal` makes matching Docker commands fail.
 A `Deviation` is a way in which the simulated Docker misbehaves; `world.lies` holds the active ones.
 """
 
@@ -34,99 +35,109 @@ from swarmdrill._internal.procedures import archives
 from swarmdrill._internal.procedures.cold_backup import DocumentProcedure
 from swarmdrill._internal.procedures.rolling import HotBackup
 
-Run = Callable[..., ScenarioResult]
-After = Callable[[object, str, Setup], Setup]
+RunCase = Callable[..., ScenarioResult]
+InjectAfter = Callable[[object, str, Setup], Setup]
 # A fault after which tasks no longer answer, so users are not served.
-SILENT = with_deviations(Deviation.TASKS_ARE_SILENT)
+OUTAGE = with_deviations(Deviation.TASKS_ARE_SILENT)
 
 
 @pytest.fixture
-def run(fake_time: FakeClock, tmp_path: Path) -> Run:
+def run_case(fake_time: FakeClock, tmp_path: Path) -> RunCase:
     """A function that runs the named scenario case on a simulated swarm with the given fault."""
 
-    def drilled(name: str, world: Setup | SetupAtVerdict) -> ScenarioResult:
-        watch = VerdictHooks()
-        before = world.begin(watch) if isinstance(world, SetupAtVerdict) else world
-        return {**DRILLS, **UNPAIRED}[name].run(fake_time, tmp_path, before=before, watch=watch)
+    def run_with_fault(case_name: str, fault: Setup | SetupAtVerdict) -> ScenarioResult:
+        hooks = VerdictHooks()
+        setup = fault.begin(hooks) if isinstance(fault, SetupAtVerdict) else fault
+        all_cases = {**DRILLS, **UNPAIRED}
+        return all_cases[case_name].run(fake_time, tmp_path, before=setup, watch=hooks)
 
-    return drilled
+    return run_with_fault
 
 
 @pytest.fixture
-def after(monkeypatch: pytest.MonkeyPatch) -> After:
-    """`after(owner, name, fault)` returns a set-up that applies the fault each time that `owner.name()` returns."""
+def inject_after(monkeypatch: pytest.MonkeyPatch) -> InjectAfter:
+    """A function that returns a setup which injects `fault` each time that a function of `owner` returns."""
 
-    def world_of(owner: object, name: str, happens: Setup) -> Setup:
-        def begin(world: Simulation, cluster: Cluster) -> None:
-            real = getattr(owner, name)
+    def make_setup(owner: object, function_name: str, fault: Setup) -> Setup:
+        def patch_function(world: Simulation, cluster: Cluster) -> None:
+            real_function = getattr(owner, function_name)
 
-            def then(*args: Any, **options: Any) -> Any:
-                result = real(*args, **options)
-                happens(world, cluster)
+            def call_and_inject(*args: Any, **options: Any) -> Any:
+                result = real_function(*args, **options)
+                fault(world, cluster)
                 return result
 
-            monkeypatch.setattr(owner, name, then)
+            monkeypatch.setattr(owner, function_name, call_and_inject)
 
-        return begin
+        return patch_function
 
-    return world_of
-
-
-@pytest.mark.parametrize("drill", ["beyond compose", "changed services", "allocation"])
-def test_a_restored_state_that_cannot_be_read_refutes_the_restore(drill: str, run: Run, after: After) -> None:
-    drilled = run(drill, after(DocumentProcedure, "restore", with_refusal("swarm join-token .*")))
-    assert drilled.says("D1") is Outcome.REFUTED, str(drilled)
+    return make_setup
 
 
-def test_one_bad_hot_copy_fails_the_scenario_and_leaves_its_claims_unknown(run: Run, after: After) -> None:
-    copies = count(1)
+@pytest.mark.parametrize("case_name", ["beyond compose", "changed services", "allocation"])
+def test_a_restored_state_that_cannot_be_read_refutes_the_restore(
+    case_name: str, run_case: RunCase, inject_after: InjectAfter
+) -> None:
+    result = run_case(case_name, inject_after(DocumentProcedure, "restore", with_refusal("swarm join-token .*")))
+    assert result.says("D1") is Outcome.REFUTED, str(result)
 
-    def spoil_the_third(world: Simulation, _: Cluster) -> None:
-        if next(copies) == 2:
+
+def test_one_bad_hot_copy_fails_the_scenario_and_leaves_its_claims_unknown(
+    run_case: RunCase, inject_after: InjectAfter
+) -> None:
+    backup_numbers = count(1)
+
+    def spoil_backups_after_the_second(world: Simulation, _: Cluster) -> None:
+        if next(backup_numbers) == 2:
             world.lies.add(Deviation.COPIES_LACK_OBJECTS)
 
-    drilled = run("hot", after(HotBackup, "backup", spoil_the_third))
-    assert "every hot copy restores" in drilled.record.reason
-    assert (drilled.says("D4"), drilled.says("A11")) == (Outcome.UNKNOWN, Outcome.UNKNOWN)
+    result = run_case("hot", inject_after(HotBackup, "backup", spoil_backups_after_the_second))
+    assert "every hot copy restores" in result.record.reason
+    assert (result.says("D4"), result.says("A11")) == (Outcome.UNKNOWN, Outcome.UNKNOWN)
 
 
 @pytest.mark.parametrize(("action", "outcome"), [("backup", Outcome.UNKNOWN), ("restore", Outcome.REFUTED)])
-def test_hot_copies_must_serve_users(action: str, outcome: Outcome, run: Run, after: After) -> None:
-    assert run("hot", after(HotBackup, action, SILENT)).says("D4") is outcome
+def test_hot_copies_must_serve_users(
+    action: str, outcome: Outcome, run_case: RunCase, inject_after: InjectAfter
+) -> None:
+    assert run_case("hot", inject_after(HotBackup, action, OUTAGE)).says("D4") is outcome
 
 
-def test_manager_that_only_forwards_requests_is_not_up_to_date(run: Run, after: After) -> None:
-    freeze_followers = after(quorum, "wait_can_manage", with_deviations(Deviation.FOLLOWERS_GET_NOTHING))
-    drilled = run("lost log", combine_setups(with_deviations(Deviation.LEADERS_FORGET), freeze_followers))
-    assert drilled.says("R8") is Outcome.REFUTED, str(drilled)
+def test_manager_that_only_forwards_requests_is_not_up_to_date(run_case: RunCase, inject_after: InjectAfter) -> None:
+    freeze_followers = inject_after(quorum, "wait_can_manage", with_deviations(Deviation.FOLLOWERS_GET_NOTHING))
+    result = run_case("lost log", combine_setups(with_deviations(Deviation.LEADERS_FORGET), freeze_followers))
+    assert result.says("R8") is Outcome.REFUTED, str(result)
 
 
-def test_unrelated_force_new_cluster_error_does_not_confirm_the_issue(run: Run) -> None:
-    drilled = run(
+def test_unrelated_force_new_cluster_error_does_not_confirm_the_issue(run_case: RunCase) -> None:
+    result = run_case(
         "demoted leader",
         combine_setups(
             with_deviations(Deviation.NOBODY_FOLLOWS), with_refusal("swarm init .*", "address already in use")
         ),
     )
-    assert (drilled.says("moby#34384"), drilled.record.status) == (Outcome.UNKNOWN, "failed")
+    assert (result.says("moby#34384"), result.record.status) == (Outcome.UNKNOWN, "failed")
 
 
 @pytest.mark.parametrize(
-    ("drill", "claim"), [("served", "D1"), ("new tokens", "E5"), ("other version", "E4"), ("demoted", "R5")]
+    ("case_name", "claim"), [("served", "D1"), ("new tokens", "E5"), ("other version", "E4"), ("demoted", "R5")]
 )
 def test_outage_caused_by_the_backup_leaves_the_restore_claim_unknown(
-    drill: str, claim: str, run: Run, after: After
+    case_name: str, claim: str, run_case: RunCase, inject_after: InjectAfter
 ) -> None:
-    drilled = run(
-        drill, after(DocumentProcedure, "backup", with_deviations(Deviation.TASKS_ARE_SILENT, Deviation.NOBODY_FOLLOWS))
+    result = run_case(
+        case_name,
+        inject_after(
+            DocumentProcedure, "backup", with_deviations(Deviation.TASKS_ARE_SILENT, Deviation.NOBODY_FOLLOWS)
+        ),
     )
-    assert "after the backup: users are not served" in drilled.record.reason
-    assert drilled.says(claim) is Outcome.UNKNOWN
+    assert "after the backup: users are not served" in result.record.reason
+    assert result.says(claim) is Outcome.UNKNOWN
 
 
 @pytest.mark.parametrize(
-    # `at` is the verdict at which the outage begins. `refuted` is the claim that it refutes; "" if it concerns none.
-    ("drill", "at", "refuted"),
+    # The outage begins at `verdict`. `refuted_claim` is empty if that verdict belongs to no claim.
+    ("case_name", "verdict", "refuted_claim"),
     [
         ("new tokens", "the backup's join tokens", ""),
         ("new root since", "the worker leaves and joins", ""),
@@ -134,14 +145,16 @@ def test_outage_caused_by_the_backup_leaves_the_restore_claim_unknown(
         ("minority", "once the managers return", "A16"),
     ],
 )
-def test_swarm_that_serves_no_users_has_not_recovered(drill: str, at: str, refuted: str, run: Run) -> None:
-    record = run(drill, SetupAtVerdict(at, SILENT)).record
+def test_swarm_that_serves_no_users_has_not_recovered(
+    case_name: str, verdict: str, refuted_claim: str, run_case: RunCase
+) -> None:
+    record = run_case(case_name, SetupAtVerdict(verdict, OUTAGE)).record
     assert "not served" in record.reason
-    assert (record.verdicts[-1].claim, record.verdicts[-1].outcome) == (refuted, Outcome.REFUTED)
+    assert (record.verdicts[-1].claim, record.verdicts[-1].outcome) == (refuted_claim, Outcome.REFUTED)
 
 
 @pytest.mark.parametrize(
-    ("drill", "at", "claim"),
+    ("case_name", "verdict", "claim"),
     [
         ("restore one", "restoring every manager", "D6"),
         ("nested copy", "with the directory deleted first", "D5"),
@@ -150,14 +163,16 @@ def test_swarm_that_serves_no_users_has_not_recovered(drill: str, at: str, refut
         ("beyond compose", "the manually created service", "D2"),
     ],
 )
-def test_outage_fails_the_scenario_but_refutes_no_unrelated_claim(drill: str, at: str, claim: str, run: Run) -> None:
-    drilled = run(drill, SetupAtVerdict(at, SILENT))
-    assert "not served" in drilled.record.reason
-    assert (drilled.record.status, drilled.says(claim)) == ("failed", Outcome.UNKNOWN)
+def test_outage_fails_the_scenario_but_refutes_no_unrelated_claim(
+    case_name: str, verdict: str, claim: str, run_case: RunCase
+) -> None:
+    result = run_case(case_name, SetupAtVerdict(verdict, OUTAGE))
+    assert "not served" in result.record.reason
+    assert (result.record.status, result.says(claim)) == ("failed", Outcome.UNKNOWN)
 
 
 @pytest.mark.parametrize(
-    ("drill", "command", "claim"),
+    ("case_name", "command", "claim"),
     [
         ("large state", "node promote .*", "swarmkit#3113"),
         ("two promoted", "node promote .*", "swarmkit#2196"),
@@ -165,75 +180,83 @@ def test_outage_fails_the_scenario_but_refutes_no_unrelated_claim(drill: str, at
         ("other machine", "swarm join --.*", "E3"),
     ],
 )
-def test_command_that_never_ran_leaves_the_claim_unknown(drill: str, command: str, claim: str, run: Run) -> None:
-    drilled = run(drill, with_refusal(command, "rpc error: code = DeadlineExceeded desc = context deadline exceeded"))
-    assert [each.outcome for each in drilled.record.verdicts if each.claim == claim] == [Outcome.UNKNOWN], str(drilled)
+def test_command_that_never_ran_leaves_the_claim_unknown(
+    case_name: str, command: str, claim: str, run_case: RunCase
+) -> None:
+    result = run_case(
+        case_name, with_refusal(command, "rpc error: code = DeadlineExceeded desc = context deadline exceeded")
+    )
+    assert [each.outcome for each in result.record.verdicts if each.claim == claim] == [Outcome.UNKNOWN], str(result)
 
 
-def test_live_backups_that_happen_to_agree_leave_the_claim_unknown(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_live_backups_that_happen_to_agree_leave_the_claim_unknown(
+    run_case: RunCase, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(leadership, "count_undecided_entries", lambda _: 1)
-    drilled = run("hot", no_setup)
-    assert (drilled.says("D4"), drilled.says("A11"), drilled.record.status) == (Outcome.HELD, Outcome.UNKNOWN, "passed")
+    result = run_case("hot", no_setup)
+    assert result.says("D4") is Outcome.HELD
+    assert result.says("A11") is Outcome.UNKNOWN
+    assert result.record.status == "passed"
 
 
-def test_a_swarm_from_an_archive_must_serve_users(run: Run, after: After) -> None:
-    assert "not served" in run("same paths", after(archives, "unpack", SILENT)).record.reason
+def test_a_swarm_from_an_archive_must_serve_users(run_case: RunCase, inject_after: InjectAfter) -> None:
+    assert "not served" in run_case("same paths", inject_after(archives, "unpack", OUTAGE)).record.reason
 
 
-def test_stale_manager_after_restoring_all_refutes_only_the_same_stored_state_claim(run: Run) -> None:
-    drilled = run(
+def test_stale_manager_after_restoring_all_refutes_only_the_same_stored_state_claim(run_case: RunCase) -> None:
+    result = run_case(
         "restore one", SetupAtVerdict("restoring every manager", with_deviations(Deviation.FOLLOWERS_CATCH_UP_ONCE))
     )
-    found = (drilled.says("D6"), drilled.says("R2"), drilled.record.status)
-    assert found == (Outcome.HELD, Outcome.REFUTED, "passed"), str(drilled)
+    assert result.says("D6") is Outcome.HELD, str(result)  # restoring only one manager is undone
+    assert result.says("R2") is Outcome.REFUTED, str(result)  # managers that report the same state also store it
+    assert result.record.status == "passed", str(result)
 
 
-def test_a_locked_swarm_must_serve_users_after_the_backup(run: Run, after: After) -> None:
-    drilled = run("locked restore", after(DocumentProcedure, "backup", SILENT))
-    assert "after the backup: users are not served" in drilled.record.reason
-    assert drilled.says("A10") is Outcome.UNKNOWN
+def test_a_locked_swarm_must_serve_users_after_the_backup(run_case: RunCase, inject_after: InjectAfter) -> None:
+    result = run_case("locked restore", inject_after(DocumentProcedure, "backup", OUTAGE))
+    assert "after the backup: users are not served" in result.record.reason
+    assert result.says("A10") is Outcome.UNKNOWN
 
 
-def test_locked_swarm_is_repaired_after_both_unlocks(run: Run) -> None:
-    record = run("locked restore", with_deviations(Deviation.UNLOCK_DETACHES)).record
+def test_locked_swarm_is_repaired_after_both_unlocks(run_case: RunCase) -> None:
+    record = run_case("locked restore", with_deviations(Deviation.UNLOCK_DETACHES)).record
     assert record.status == "passed", record.reason
     assert [each.outcome for each in record.verdicts if each.claim == "moby#34864"] == [Outcome.HELD] * 2
 
 
-@pytest.mark.parametrize("drill", ["workers restarted", "managers in turn"])
-def test_alternative_restart_orders_report_unserved_users(drill: str, run: Run, after: After) -> None:
-    assert (
-        "after the restore: users are not served"
-        in run(drill, after(DocumentProcedure, "put_back", SILENT)).record.reason
-    )
+@pytest.mark.parametrize("case_name", ["workers restarted", "managers in turn"])
+def test_alternative_restart_orders_report_unserved_users(
+    case_name: str, run_case: RunCase, inject_after: InjectAfter
+) -> None:
+    result = run_case(case_name, inject_after(DocumentProcedure, "put_back", OUTAGE))
+    assert "after the restore: users are not served" in result.record.reason
 
 
-def test_empty_task_database_scenario_fails_if_tasks_never_start(run: Run) -> None:
-    record = run(
-        "empty tasks",
-        SetupAtVerdict(
-            "with an empty database", combine_setups(stop_all_containers, with_deviations(Deviation.TASKS_NEVER_START))
-        ),
-    ).record
+def test_empty_task_database_scenario_fails_if_tasks_never_start(run_case: RunCase) -> None:
+    tasks_never_start = combine_setups(stop_all_containers, with_deviations(Deviation.TASKS_NEVER_START))
+    record = run_case("empty tasks", SetupAtVerdict("with an empty database", tasks_never_start)).record
     assert (record.status, record.verdicts[-1].outcome) == ("failed", Outcome.REFUTED)
 
 
-def test_version_claim_is_unknown_if_the_stack_was_never_removed(run: Run, after: After) -> None:
-    def fails(_: Simulation, __: Cluster) -> None:
+def test_version_claim_is_unknown_if_the_stack_was_never_removed(run_case: RunCase, inject_after: InjectAfter) -> None:
+    def fail_without_leader(_: Simulation, __: Cluster) -> None:
         raise ConditionNotMet(message("no leader"))
 
-    record = run("other version", after(upgrade, "change_engine", fails)).record
+    record = run_case("other version", inject_after(upgrade, "change_engine", fail_without_leader)).record
     assert [each.outcome for each in record.verdicts if each.claim == "E4"] == [Outcome.UNKNOWN]
     assert record.status == "failed"
 
 
-def test_wal_file_lock_error_leaves_the_log_repair_claim_unknown(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_wal_file_lock_error_leaves_the_log_repair_claim_unknown(
+    run_case: RunCase, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The simulated engine does not repair its truncated log, but reports an unrelated error instead of `CUT_OFF`."""
     monkeypatch.setattr(wal, "CUT_OFF", "failed to open WAL: fileutil: file already locked")
-    drilled = run("log mended", lambda world, _: world.lies.remove(Deviation.LOGS_ARE_MENDED))
-    assert (drilled.says("swarmkit#2959"), drilled.record.status) == (Outcome.UNKNOWN, "failed"), str(drilled)
-    assert "already locked" in drilled.record.reason
+    result = run_case("log mended", lambda world, _: world.lies.remove(Deviation.LOGS_ARE_MENDED))
+    assert (result.says("swarmkit#2959"), result.record.status) == (Outcome.UNKNOWN, "failed"), str(result)
+    assert "already locked" in result.record.reason
 
 
-def test_failed_join_leaves_the_duplicate_node_claim_unknown(run: Run) -> None:
-    drilled = run("reinstalled", with_refusal("swarm join --advertise-addr .*", JOIN_TIMEOUT_ERROR))
-    assert drilled.says("moby#30059") is Outcome.UNKNOWN, str(drilled)
+def test_failed_join_leaves_the_duplicate_node_claim_unknown(run_case: RunCase) -> None:
+    result = run_case("reinstalled", with_refusal("swarm join --advertise-addr .*", JOIN_TIMEOUT_ERROR))
+    assert result.says("moby#30059") is Outcome.UNKNOWN, str(result)

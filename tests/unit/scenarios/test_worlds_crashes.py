@@ -25,7 +25,7 @@ def expect_every_manager_to_answer(cluster: Cluster) -> None:
 
 
 @pytest.mark.parametrize(
-    ("ends", "status", "outcome"),
+    ("panic_texts", "status", "outcome"),
     [
         ([], "passed", Outcome.HELD),
         ([PANIC], "failed", Outcome.REFUTED),
@@ -34,26 +34,28 @@ def expect_every_manager_to_answer(cluster: Cluster) -> None:
         ([NO_MEMORY], "broken", Outcome.UNKNOWN),
         ([PANIC, KILLED], "broken", Outcome.UNKNOWN),
     ],
+    ids=["healthy", "panic", "two panics", "killed", "out of memory", "panic and killed"],
 )
 def test_only_an_engine_panic_refutes_the_claim(
-    ends: list[str],
+    panic_texts: list[str],
     status: str,
     outcome: Outcome,
     fake_time: FakeClock,
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """`ends` says how each follower's engine ends. The remaining engines keep running."""
+    """Each of `panic_texts` ends one follower's engine. The remaining engines keep running."""
 
-    def end(world: Simulation, cluster: Cluster) -> None:
-        for machine, words in zip(cluster.followers(), ends, strict=False):
+    def end_engines(world: Simulation, cluster: Cluster) -> None:
+        for machine, panic_text in zip(cluster.followers(), panic_texts, strict=False):
             daemon = world.daemons[machine.name]
-            if words:
-                daemon.panic(words, fake_time.now)
+            if panic_text:
+                daemon.panic(panic_text, fake_time.now)
             else:
                 daemon.kill(fake_time.now)
 
     monkeypatch.setattr(ScenarioCase, "scenario", staticmethod(expect_every_manager_to_answer))
-    record = ScenarioCase("planted", "planted", managers=5).run(fake_time, tmp_path, before=end).record
-    assert (record.status, [each.outcome for each in record.verdicts]) == (status, [outcome])
+    record = ScenarioCase(file="unused", name="unused", managers=5).run(fake_time, tmp_path, before=end_engines).record
+    assert record.status == status
+    assert [each.outcome for each in record.verdicts] == [outcome]
     assert (PANIC in record.reason) is (outcome is Outcome.REFUTED)

@@ -22,55 +22,58 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import InjectedFault
 from swarmdrill._internal.reports.results.claims import all_claims
 
-# Each claim's drill and its usual simulation.
+# For each claim (statement about Docker), the scenario case that tests it and the setup that imitates real Docker.
 CLAIMS: Mapping[str, tuple[ScenarioCase, Setup]] = {
     claim: (DRILLS[case.drill], case.usual) for claim, case in CASES.items()
 }
 
 
 class DyingLab:
-    """Kills one machine of a simulation, once, when `die` is called.
+    """Kills one machine of a simulation, once, when `kill_machine` is called.
 
     It picks a machine that still has its engine and disk, because damage done by the scenario is not a lab failure.
     `victim` is that machine's name, or empty until then.
     """
 
-    def __init__(self, way: MachineFailure, usual: Setup = no_setup) -> None:
+    def __init__(self, failure: MachineFailure, usual: Setup = no_setup) -> None:
         self.victim = ""
-        self._way, self._usual = way, usual
+        self._failure = failure
+        self._usual = usual
         self._running: tuple[Simulation, Cluster] | None = None
 
-    def begin(self, world: Simulation, cluster: Cluster) -> None:
-        """Apply the `usual` setup, and remember the simulation so that `die` can kill one of its machines."""
+    def set_up(self, world: Simulation, cluster: Cluster) -> None:
+        """Apply the `usual` setup, and remember the simulation so that `kill_machine` can kill one of its machines."""
         self._usual(world, cluster)
         self._running = world, cluster
 
-    def die(self) -> None:
+    def kill_machine(self) -> None:
         """Kill a machine, unless one has already died."""
         assert self._running is not None
         world, cluster = self._running
         # `taken` has the faults that the scenario has injected. A wrong clock does no damage.
-        alive = [machine.name for machine in reversed(cluster.machines) if machine.taken <= {InjectedFault.CLOCK}]
-        if alive and not self.victim:
-            self.victim = alive[0]
-            world.die(self.victim, self._way)
+        undamaged = [machine.name for machine in reversed(cluster.machines) if machine.taken <= {InjectedFault.CLOCK}]
+        if undamaged and not self.victim:
+            self.victim = undamaged[0]
+            world.die(self.victim, self._failure)
 
 
-def run_dying_before_verdict(claim: str, way: MachineFailure, time: FakeClock, scratch: Path) -> ScenarioResult:
+def run_dying_before_verdict(claim: str, failure: MachineFailure, time: FakeClock, scratch: Path) -> ScenarioResult:
     """Run the claim's scenario on a lab that dies just before the first verdict on that claim."""
     drill, usual = CLAIMS[claim]
-    dying = DyingLab(way, usual)
-    watch = VerdictHooks(before=lambda claims, _: dying.die() if claim in claims else None)
-    drilled = drill.run(time, scratch, before=dying.begin, watch=watch)
-    assert dying.victim, "no verdict names the claim"
-    return drilled
+    lab = DyingLab(failure, usual)
+    watch = VerdictHooks(before=lambda claims, _: lab.kill_machine() if claim in claims else None)
+    result = drill.run(time, scratch, before=lab.set_up, watch=watch)
+    assert lab.victim, "no verdict names the claim"
+    return result
 
 
-def possible_deaths(claim: str) -> tuple[MachineFailure, ...]:
+def possible_failures(claim: str) -> tuple[MachineFailure, ...]:
     """Return the ways in which the claim's lab can die. A single machine cannot be cut off from others."""
     drill, _ = CLAIMS[claim]
     return tuple(
-        way for way in MachineFailure if way is not MachineFailure.CUT_OFF or drill.managers + drill.workers > 1
+        failure
+        for failure in MachineFailure
+        if failure is not MachineFailure.CUT_OFF or drill.managers + drill.workers > 1
     )
 
 
@@ -78,50 +81,53 @@ def test_every_testable_claim_is_covered() -> None:
     assert CLAIMS.keys() == {id_ for id_, claim in all_claims().items() if not claim.out_of_reach}
 
 
+def failure_cases() -> list[object]:
+    """Return each claim with one kind of failure, in rotation, and then with all kinds for the nightly run."""
+    quick_cases = []
+    for number, claim in enumerate(CLAIMS):
+        failures = possible_failures(claim)
+        quick_cases.append((claim, [failures[number % len(failures)]]))
+    nightly_cases = [pytest.param(claim, possible_failures(claim), marks=pytest.mark.nightly) for claim in CLAIMS]
+    return [*quick_cases, *nightly_cases]
+
+
 @pytest.mark.parametrize(
-    ("claim", "deaths"),
-    [
-        *(
-            (claim, [possible_deaths(claim)[number % len(possible_deaths(claim))]])
-            for number, claim in enumerate(CLAIMS)
-        ),
-        *(pytest.param(claim, possible_deaths(claim), marks=pytest.mark.nightly) for claim in CLAIMS),
-    ],
-    ids=lambda value: value if isinstance(value, str) else " ".join(way.name for way in value),
+    ("claim", "failures"),
+    failure_cases(),
+    ids=lambda value: value if isinstance(value, str) else " ".join(failure.name for failure in value),
 )
 def test_dead_lab_gives_no_verdict(
-    claim: str, deaths: Sequence[MachineFailure], fake_time: FakeClock, tmp_path: Path
+    claim: str, failures: Sequence[MachineFailure], fake_time: FakeClock, tmp_path: Path
 ) -> None:
-    """By default each claim is tested with one kind of death. The nightly run tests all kinds."""
-    failures = []
-    for way in deaths:
-        drilled = run_dying_before_verdict(claim, way, fake_time, tmp_path)
-        last_verdict = [verdict for verdict in drilled.record.verdicts if verdict.claim == claim][-1:]
-        is_unknown_or_absent = all(verdict.outcome is Outcome.UNKNOWN for verdict in last_verdict)
-        if drilled.record.status != "broken" or drilled.says(claim) is not None or not is_unknown_or_absent:
-            failures.append(f"{way}: {drilled}")
-    assert failures == []
+    for failure in failures:
+        result = run_dying_before_verdict(claim, failure, fake_time, tmp_path)
+        details = f"{failure}: {result}"
+        assert result.record.status == "broken", details
+        assert result.says(claim) is None, details
+        outcomes = [verdict.outcome for verdict in result.record.verdicts if verdict.claim == claim]
+        assert not outcomes or outcomes[-1] is Outcome.UNKNOWN, details
 
 
 def run_dying_at_phase(
-    drill: ScenarioCase, way: MachineFailure, number: int, time: FakeClock, scratch: Path
+    drill: ScenarioCase, failure: MachineFailure, number: int, time: FakeClock, scratch: Path
 ) -> ScenarioResult:
-    """Run the scenario case `drill` on a lab that suffers the failure `way` at the start of phase `number`."""
-    dying = DyingLab(way)
-    watch = VerdictHooks(begins=lambda phase: dying.die() if phase == number else None)
-    return drill.run(time, scratch, before=dying.begin, watch=watch)
+    """Run the scenario case `drill` on a lab that suffers `failure` at the start of phase `number`."""
+    lab = DyingLab(failure)
+    watch = VerdictHooks(begins=lambda phase: lab.kill_machine() if phase == number else None)
+    return drill.run(time, scratch, before=lab.set_up, watch=watch)
 
 
 # The kinds of death rotate over the scenarios, and each strikes at four points of its scenario.
-@pytest.mark.parametrize(("drill", "way"), list(zip(DRILLS, cycle(MachineFailure), strict=False)))
+@pytest.mark.parametrize(("drill", "failure"), list(zip(DRILLS, cycle(MachineFailure), strict=False)))
 def test_lab_death_in_any_phase_refutes_nothing(
-    drill: str, way: MachineFailure, fake_time: FakeClock, tmp_path: Path
+    drill: str, failure: MachineFailure, fake_time: FakeClock, tmp_path: Path
 ) -> None:
     """The scenario ends as broken, or passes. It may pass if the lab dies after the last verdict, or if the scenario
     itself had already stopped the engine that dies.
     """
+    # A first, healthy run counts the scenario's phases.
     watch = VerdictHooks()
     DRILLS[drill].run(fake_time, tmp_path, watch=watch)
     for number in {1, watch.phases // 3, 2 * watch.phases // 3, watch.phases}:
-        drilled = run_dying_at_phase(DRILLS[drill], way, number, fake_time, tmp_path)
-        assert drilled.record.status in ("broken", "passed"), f"{way}, phase {number}: {drilled}"
+        result = run_dying_at_phase(DRILLS[drill], failure, number, fake_time, tmp_path)
+        assert result.record.status in ("broken", "passed"), f"{failure}, phase {number}: {result}"

@@ -30,14 +30,16 @@ class TestUnknownCommands:
         "line", ["plugin ls", "node ls --tree", "inspect --type image x", "info --format '{{len .}}'"]
     )
     def test_unknown_docker_command_raises(self, simulation: tuple[Simulation, Cluster], line: str) -> None:
+        world, cluster = simulation
         with pytest.raises(NotSimulated):
-            simulation[1].managers[0].engine.typed(line)
-        assert len(simulation[0].unknown) == 1
+            cluster.managers[0].engine.typed(line)
+        assert len(world.unknown) == 1
 
     def test_unknown_shell_command_raises(self, simulation: tuple[Simulation, Cluster]) -> None:
+        world, cluster = simulation
         with pytest.raises(NotSimulated, match="reboot now"):
-            simulation[1].managers[0].run("reboot now")
-        assert simulation[0].unknown == ["reboot now"]
+            cluster.managers[0].run("reboot now")
+        assert world.unknown == ["reboot now"]
 
     def test_drill_fails_even_if_the_scenario_catches_the_error(
         self, fake_time: FakeClock, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -48,7 +50,7 @@ class TestUnknownCommands:
 
         monkeypatch.setattr(ScenarioCase, "scenario", staticmethod(scenario))
         with pytest.raises(AssertionError, match="asked what it does not know"):
-            ScenarioCase("planted", "planted").run(fake_time, tmp_path)
+            ScenarioCase(file="unused", name="unused").run(fake_time, tmp_path)
 
 
 def test_go_template_is_rendered() -> None:
@@ -57,7 +59,7 @@ def test_go_template_is_rendered() -> None:
 
 
 def test_write_without_a_majority_changes_nothing(simulation: tuple[Simulation, Cluster]) -> None:
-    cluster = simulation[1]
+    _, cluster = simulation
     cluster.stop_docker(cluster.managers[1:])
     with pytest.raises(EngineRefused, match="does not have a leader"):
         create_config(cluster.client, "late", "x")
@@ -70,7 +72,7 @@ def test_write_without_a_majority_changes_nothing(simulation: tuple[Simulation, 
 
 def test_manager_without_its_state_directory_leaves_the_swarm(simulation: tuple[Simulation, Cluster]) -> None:
     """The other managers keep working."""
-    cluster = simulation[1]
+    _, cluster = simulation
     victim = cluster.managers[2]
     victim.stop_docker()
     victim.run(f"rm -r {SWARM_DIR}")
@@ -89,12 +91,12 @@ def test_simulation_is_deterministic(fake_time: FakeClock, tmp_path: Path, monke
     The second run imitates a busy host: each restart takes a real tenth of a second.
     """
     drill = ScenarioCase("restore/test_restore_one", "test_restore_only_one", {"restored": "leader"})
-    one = drill.run(fake_time, tmp_path, before=runner.no_setup).record
+    first_record = drill.run(fake_time, tmp_path, before=runner.no_setup).record
     start = Simulation.start
 
-    def slowly(world: Simulation, daemon: Daemon) -> None:
+    def start_slowly(world: Simulation, daemon: Daemon) -> None:
         Event().wait(0.1)
         start(world, daemon)
 
-    monkeypatch.setattr(Simulation, "start", slowly)
-    assert drill.run(fake_time, tmp_path, before=runner.no_setup).record == one
+    monkeypatch.setattr(Simulation, "start", start_slowly)
+    assert drill.run(fake_time, tmp_path, before=runner.no_setup).record == first_record

@@ -1,7 +1,8 @@
-"""Mutation-test the scenarios on simulated swarms. Each verdict (the result of one check in a scenario) is negated in
-turn, and the reported result must then change in at least one simulation. Most tested claims about Docker have two
-simulations: the usual one, and one that gives the opposite verdict. A case is a scenario with fixed parameters. An
-unpaired case has only the usual simulation.
+"""Mutation-test the scenarios on simulated swarms: negating any one verdict must change a scenario's reported result.
+
+A verdict is the result of one check in a scenario, and a case is a scenario with fixed parameters. A simulation is a
+case with a setup of the simulated swarm. Most cases test a claim about Docker, and are paired: they have the usual
+setup, and one that gives the opposite verdict. An unpaired case has only the usual setup.
 """
 
 from collections.abc import Iterator
@@ -20,11 +21,11 @@ from fakes.verdict_checks.verdict_hooks import VerdictHooks
 from swarmdrill._internal.base.events import Outcome
 
 # A verdict's module and line, and the number of earlier verdicts on that line.
-Place = tuple[tuple[str, int], int]
-# All cases by name: the paired ones (`DRILLS`) and the unpaired ones.
-NEGATED = {**DRILLS, **UNPAIRED}
+VerdictLocation = tuple[tuple[str, int], int]
+# The paired cases (`DRILLS`) and the unpaired ones, by name.
+ALL_CASES = {**DRILLS, **UNPAIRED}
 # Three hot copies that agree cannot refute a warning, so this verdict holds or is unknown. Another one can refute A11.
-ONLY_SUPPORTS = "test_hot_copy: A11: the survival of more than one change depends on which manager is elected"
+IRREFUTABLE_VERDICT = "test_hot_copy: A11: the survival of more than one change depends on which manager is elected"
 
 
 def scenario_names() -> list[str]:
@@ -42,6 +43,7 @@ class Tally:
 
 @pytest.fixture(scope="module")
 def tally(request: pytest.FixtureRequest) -> Iterator[Tally]:
+    """Count the negations of this module's tests, and print the totals at the end."""
     counted = Tally()
     yield counted
     capture = request.config.pluginmanager.getplugin("capturemanager")
@@ -53,29 +55,29 @@ def tally(request: pytest.FixtureRequest) -> Iterator[Tally]:
         )
 
 
+def setups_of(case_name: str) -> list[Setup]:
+    """Return a paired case's distinct usual setups, followed by its opposite ones. `CASES` has both for each claim."""
+    usual = [pair.usual for pair in CASES.values() if pair.drill == case_name]
+    opposite = [pair.other for pair in CASES.values() if (pair.other_drill or pair.drill) == case_name]
+    return [*dict.fromkeys(usual), *opposite]
+
+
 def simulations_for(case_name: str) -> list[tuple[str, Setup]]:
-    """Return the simulations to try, as (case name, setup) pairs. This case's usual simulations come first, then its
-    opposite ones, then those of the scenario's other cases.
-    """
+    """Return the (case name, setup) pairs to try: this case's own, then those of its scenario's other cases."""
     if case_name in UNPAIRED:
         return [(case_name, no_setup)]
-    cases = CASES.values()
-
-    def own(case_name: str) -> list[tuple[str, Setup]]:
-        usual = [case.usual for case in cases if case.drill == case_name]
-        others = (case.other for case in cases if (case.other_drill or case.drill) == case_name)
-        return [(case_name, world) for world in (*dict.fromkeys(usual), *others)]
-
-    sibling_cases = [
-        name for name, each in DRILLS.items() if name != case_name and each.scenario is DRILLS[case_name].scenario
-    ]
-    return [*own(case_name), *(trial for name in sibling_cases for trial in own(name))]
+    scenario = DRILLS[case_name].scenario
+    siblings = [name for name, case in DRILLS.items() if name != case_name and case.scenario is scenario]
+    return [(name, setup) for name in (case_name, *siblings) for setup in setups_of(name)]
 
 
-def verdict_numbers(hooks: VerdictHooks) -> dict[Place, int]:
-    """Return each verdict's sequence number, keyed by its source line and its occurrence on that line."""
-    lines = hooks.given_at
-    return {(line, lines[:number].count(line)): number + 1 for number, line in enumerate(lines)}
+def verdict_numbers(hooks: VerdictHooks) -> dict[VerdictLocation, int]:
+    """Return the sequence number, from 1, of each verdict that `hooks` has recorded."""
+    numbers = {}
+    for index, source_line in enumerate(hooks.given_at):
+        earlier_on_this_line = hooks.given_at[:index].count(source_line)
+        numbers[source_line, earlier_on_this_line] = index + 1
+    return numbers
 
 
 def status_and_outcomes(result: ScenarioResult) -> tuple[str, dict[str, Outcome | None]]:
@@ -84,7 +86,7 @@ def status_and_outcomes(result: ScenarioResult) -> tuple[str, dict[str, Outcome 
 
 
 def test_every_scenario_is_mutation_tested_or_excluded_with_a_reason() -> None:
-    assert sorted([*{each.name for each in NEGATED.values()}, *LEFT_OUT]) == scenario_names()
+    assert sorted([*{each.name for each in ALL_CASES.values()}, *LEFT_OUT]) == scenario_names()
     assert all(LEFT_OUT.values())
     assert DRILLS.keys().isdisjoint(UNPAIRED)
 
@@ -96,52 +98,52 @@ def test_unpaired_scenario_passes(case_name: str, fake_time: FakeClock, tmp_path
     assert result.record.status == "passed", str(result)
 
 
-@pytest.mark.parametrize("case_name", NEGATED)
+@pytest.mark.parametrize("case_name", ALL_CASES)
 def test_negating_any_verdict_changes_the_reported_result(
     case_name: str, fake_time: FakeClock, tmp_path: Path, tally: Tally
 ) -> None:
-    """The first simulation decides which verdicts to negate. A verdict stays in `missed` until negating it changes the
-    result in some simulation.
-    """
-    missed: set[Place] | None = None
-    for case, world in simulations_for(case_name):
-        original = NEGATED[case].run(fake_time, tmp_path, before=world, watch=(seen := VerdictHooks()))
-        numbers = verdict_numbers(seen)
-        if missed is None:
-            missed = set(numbers)
-            tally.negated += len(missed)
-        for place in sorted(missed & numbers.keys()):
-            hooks = VerdictHooks(negated=numbers[place])
-            negated = NEGATED[case].run(fake_time, tmp_path, before=world, watch=hooks)
-            # The run must have reached the negated verdict: `given` counts the verdicts so far.
-            if hooks.given >= hooks.negated and status_and_outcomes(negated) != status_and_outcomes(original):
-                missed.remove(place)
+    """The first simulation decides which verdicts to negate. Each negation must be detected in some simulation."""
+    undetected: set[VerdictLocation] | None = None
+    for case, setup in simulations_for(case_name):
+        recorder = VerdictHooks()
+        original = ALL_CASES[case].run(fake_time, tmp_path, before=setup, watch=recorder)
+        numbers = verdict_numbers(recorder)
+        if undetected is None:
+            undetected = set(numbers)
+            tally.negated += len(undetected)
+        for location in sorted(undetected & numbers.keys()):
+            hooks = VerdictHooks(negated=numbers[location])
+            negated = ALL_CASES[case].run(fake_time, tmp_path, before=setup, watch=hooks)
+            reached_the_verdict = hooks.given >= numbers[location]
+            if reached_the_verdict and status_and_outcomes(negated) != status_and_outcomes(original):
+                undetected.remove(location)
                 tally.caught += 1
-        if not missed:
+        if not undetected:
             break
-    assert missed == set(), "these verdicts can say anything"
+    assert undetected == set(), "negating these verdicts changes no result"
 
 
 @pytest.mark.nightly
 def test_each_verdict_can_be_refuted(fake_time: FakeClock, tmp_path: Path) -> None:
-    """Every verdict that holds in some simulation is refuted in another, except `ONLY_SUPPORTS`.
+    """Every verdict that holds in some simulation is refuted in another, except `IRREFUTABLE_VERDICT`.
 
     `EXTRA_SETUPS` adds simulations for this. An unpaired case must refute each of its verdicts itself, including
     those without claims.
     """
     # The results of each verdict: True if it held, False if it was refuted, None if it was unknown.
     results_by_verdict: dict[str, set[bool | None]] = {}
-    for case_name in NEGATED:
-        extra_simulations = [(case_name, world) for world in EXTRA_SETUPS.get(case_name, ())]
-        for case, world in [*simulations_for(case_name), *extra_simulations]:
+    for case_name in ALL_CASES:
+        extra_simulations = [(case_name, setup) for setup in EXTRA_SETUPS.get(case_name, ())]
+        for case, setup in [*simulations_for(case_name), *extra_simulations]:
             hooks = VerdictHooks()
-            before = world.begin(hooks) if isinstance(world, SetupAtVerdict) else world
-            NEGATED[case].run(fake_time, tmp_path, before=before, watch=hooks)
+            before = setup.begin(hooks) if isinstance(setup, SetupAtVerdict) else setup
+            ALL_CASES[case].run(fake_time, tmp_path, before=before, watch=hooks)
             label = case_name if case_name in UNPAIRED else Path(DRILLS[case].file).stem
-            # `came_out` has the results of the verdicts with claims, and `unclaimed` of those without.
-            for verdict, results in (hooks.came_out | (hooks.unclaimed if case_name in UNPAIRED else {})).items():
+            with_claims = hooks.came_out
+            without_claims = hooks.unclaimed if case_name in UNPAIRED else {}
+            for verdict, results in (with_claims | without_claims).items():
                 results_by_verdict.setdefault(f"{label}: {verdict}", set()).update(results)
     never_refuted = {
         verdict: results for verdict, results in results_by_verdict.items() if True in results and False not in results
     }
-    assert never_refuted == {ONLY_SUPPORTS: {True, None}}, f"of {len(results_by_verdict)}"
+    assert never_refuted == {IRREFUTABLE_VERDICT: {True, None}}, f"of {len(results_by_verdict)}"

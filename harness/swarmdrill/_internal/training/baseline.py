@@ -35,7 +35,7 @@ def save_baseline(cluster: Cluster, service: ProbeService) -> None:
 
 
 def find_regressions(cluster: Cluster, service: ProbeService) -> tuple[RepairFinding, ...]:
-    """Return what worked in the baseline and fails now. Raises LabBroken if that cannot be read."""
+    """Return what worked in the baseline and fails now. Raises LabBroken if the swarm cannot be read."""
     file = cluster.lab.directory / _FILE
     try:
         before = _ADAPTER.validate_json(file.read_bytes())

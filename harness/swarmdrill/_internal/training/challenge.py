@@ -125,14 +125,16 @@ class Challenge(_StrictModel):
 
 
 def _find_inconsistencies(challenge: Challenge) -> Iterator[tuple[FieldPath, Message]]:
-    lab, step_count, solve_count = challenge.lab, len(challenge.steps), len(challenge.solve)
+    lab = challenge.lab
+    step_count, solve_count = len(challenge.steps), len(challenge.solve)
     if bool(challenge.breaks) == bool(step_count):
         yield ("steps",), message("a challenge needs exactly one of `break` and `steps`")
     if lab.managers % 2 == 0:
         text = message("{even} managers are no more fault-tolerant than {odd}", even=lab.managers, odd=lab.managers - 1)
         yield ("lab", "managers"), text
     for field, engine in (("engine", lab.engine), ("upgrade", lab.upgrade)):
-        if engine and engine not in (known := list(releases.builtin_releases())):
+        if engine and engine not in releases.builtin_releases():
+            known = list(releases.builtin_releases())
             text = message("unknown Docker version {name}; available: {names:,}", name=engine, names=known)
             yield ("lab", field), text
     is_empty = {"workers": lab.workers == 0, "followers": lab.managers == 1}
@@ -166,5 +168,6 @@ def load_challenge(name: str) -> Challenge:
     for path, text in _find_inconsistencies(challenge):
         raise document.error_at(path, text)
     for path, script in challenge.scripts():
-        script._place = f"{file}:{document.places.get(path, (1, 1))[0]}"
+        line, _column = document.places.get(path, (1, 1))
+        script._place = f"{file}:{line}"
     return challenge

@@ -69,16 +69,15 @@ def set_up(cluster: Cluster, challenge: Challenge) -> ClusterState:
 
 def repair_stuck_networks(cluster: Cluster) -> None:
     """Repair overlay networks that a restart has left stuck (libnetwork#1765), and note that in the trace."""
-    # Any other problem is left for the next check to report.
-    with suppress(ConditionNotMet, LabBroken):
+    with suppress(ConditionNotMet, LabBroken):  # problems other than a stuck network are left for the next check
         WEB_SERVICE.wait_running(cluster, STUCK_SECONDS)
-        return
-    stuck: Sequence[Machine] = ()
+        return  # every task runs, so no network is stuck
+    stuck_machines: Sequence[Machine] = ()
     with suppress(DaemonError):
-        stuck = machines_stuck_with(cluster, WEB_SERVICE, stuck_networks.STALE_INTERFACE_ERROR)
-    if stuck:
-        with trace.phase("remove stale overlay interfaces on {machines:,}", machines=stuck):
-            stuck_networks.remove_stale_interfaces(cluster, stuck)
+        stuck_machines = machines_stuck_with(cluster, WEB_SERVICE, stuck_networks.STALE_INTERFACE_ERROR)
+    if stuck_machines:
+        with trace.phase("remove stale overlay interfaces on {machines:,}", machines=stuck_machines):
+            stuck_networks.remove_stale_interfaces(cluster, stuck_machines)
             cluster.wait_ready()
 
 
@@ -100,13 +99,13 @@ def run_scripts(cluster: Cluster, scripts: Sequence[ActionScript]) -> None:
                     message("{place}: the script timed out on {machine}", place=script.location, machine=name)
                 )
             if result.exit_status:
-                output = " / ".join(line.strip() for line in (result.stderr or result.stdout).strip().splitlines()[-3:])
+                last_lines = (result.stderr or result.stdout).strip().splitlines()[-3:]
                 problem = message(
                     "{place}: the script exited with status {status} on {machine}: {words}",
                     place=script.location,
                     status=result.exit_status,
                     machine=name,
-                    words=output,
+                    words=" / ".join(line.strip() for line in last_lines),
                 )
                 raise CommandFailed(problem)
 
@@ -119,10 +118,7 @@ class StepCheck(NamedTuple):
 
 
 def check_step(cluster: Cluster, step: TrainingStep) -> StepCheck:
-    """Run a step's read-only check. Raises LabBroken.
-
-    A Docker that does not answer, or has no leader, counts as a timeout rather than as a failure.
-    """
+    """Run a step's read-only check. A silent or leaderless Docker counts as a timeout. Raises LabBroken."""
     # Use the harness's own socket: a request at Docker's socket would start a stopped engine.
     results = _run_script(cluster, step, message("check the step"), {"DOCKER_HOST": f"unix://{SOCKET}"})
     failed = {name: result for name, result in results.items() if result is None or result.exit_status}
@@ -168,10 +164,10 @@ def _run_script(
         variables = {"NODE": machine.name, "ADDRESS": machine.address, **manager_variables, **extra_variables}
         if "EXPIRED_CERTIFICATE" in script.run:
             variables["EXPIRED_CERTIFICATE"] = setup_actions.make_expired_certificate(cluster.managers[0], machine)
-        line = " ".join(f"{name}={shlex.quote(value)}" for name, value in variables.items())
+        assignments = " ".join(f"{name}={shlex.quote(value)}" for name, value in variables.items())
         # Enforce the timeout on the machine, so that a slow script is never mistaken for an unreachable machine.
-        line += " " + machine.shell.limited(f"/bin/bash -ec {shlex.quote(script.run)}", script.timeout)
-        result = machine.run(line, why=why, check=False, timeout=script.timeout + GRACE_SECONDS)
+        command = machine.shell.limited(f"/bin/bash -ec {shlex.quote(script.run)}", script.timeout)
+        result = machine.run(f"{assignments} {command}", why=why, check=False, timeout=script.timeout + GRACE_SECONDS)
         return None if result.exit_status in TIMEOUT_STATUSES else result
 
     return cluster.on_each(run_on, resolve_target(cluster, script.on))
@@ -188,7 +184,7 @@ def _manager_variables(cluster: Cluster, script: str) -> Mapping[str, str]:
     variables = {"FIRST": manager.address}
     if "UNLOCK_KEY" in mentioned:
         variables["UNLOCK_KEY"] = autolock.read_unlock_key(manager)
-    if mentioned != ["UNLOCK_KEY"]:
+    if "MANAGER_TOKEN" in mentioned or "WORKER_TOKEN" in mentioned:
         tokens = membership.read_join_tokens(manager)
         variables |= {"MANAGER_TOKEN": tokens.manager, "WORKER_TOKEN": tokens.worker}
     return variables

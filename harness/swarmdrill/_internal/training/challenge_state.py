@@ -34,7 +34,7 @@ class ChallengeState:
         name: the built-in challenge's name, or the path of its folder.
         at: when it started.
         held: the swarm's objects before the fault.
-        passing: the last check's findings if all are transient, which means that they may pass by themselves.
+        passing: the last check's findings if all of them are transient (may heal by themselves). Not a success flag.
         passing_since: the time since which the checks have had exactly those findings.
         hints: the number of hints shown.
         done: the numbers of the completed steps, from 1.

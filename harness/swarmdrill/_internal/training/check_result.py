@@ -28,15 +28,12 @@ EXIT_STATUSES = {
 
 @dataclass(frozen=True)
 class RepairFinding:
-    """A problem that a check found, and its impact. `machine` is empty for the whole swarm.
+    """A problem that a check found, and its impact."""
 
-    A transient problem heals by itself once its cause is gone.
-    """
-
-    machine: str
+    machine: str  # empty for the whole swarm
     problem: Message
     impact: Message
-    is_transient: bool = False
+    is_transient: bool = False  # whether it heals by itself once its cause is gone
 
     def describe(self) -> Message:
         return message("{what}: {why}", what=self.problem, why=self.impact)
@@ -44,14 +41,11 @@ class RepairFinding:
 
 @dataclass(frozen=True)
 class RepairCheckResult:
-    """The findings of one check, and the shortest dockerd uptime.
-
-    `unresponsive_machines` are those on which Docker runs but does not answer.
-    """
+    """The findings of one check."""
 
     findings: tuple[RepairFinding, ...]
-    min_uptime_seconds: int
-    unresponsive_machines: tuple[str, ...] = ()
+    min_uptime_seconds: int  # the shortest uptime of any running dockerd
+    unresponsive_machines: tuple[str, ...] = ()  # Docker runs on these, but does not answer
 
     @property
     def has_permanent_finding(self) -> bool:
@@ -64,12 +58,15 @@ class RepairCheckResult:
         """
         if not self.findings:
             return RepairStatus.SOLVED
+        if self.has_permanent_finding:
+            return RepairStatus.WRONG
         # Allow time to heal after Docker's latest start, and again whenever the findings change.
-        healing = not self.has_permanent_finding and min(self.min_uptime_seconds, transient_seconds) < HEALING_SECONDS
-        if self.unresponsive_machines and not (healing or self.has_permanent_finding):
+        if min(self.min_uptime_seconds, transient_seconds) < HEALING_SECONDS:
+            return RepairStatus.HEALING
+        if self.unresponsive_machines:
             problem = message(
                 "Docker is running on {machines} but does not answer; on a busy host, raise --timeout-scale",
                 machines=self.unresponsive_machines,
             )
             raise LabBroken(problem)
-        return RepairStatus.HEALING if healing else RepairStatus.WRONG
+        return RepairStatus.WRONG

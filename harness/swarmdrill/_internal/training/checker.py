@@ -4,6 +4,7 @@ from collections.abc import Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import cached_property, partial
+from typing import NamedTuple
 
 from swarmdrill._internal.backup.raft.model import ReplicaFate
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken, MachineErrors
@@ -31,8 +32,12 @@ from swarmdrill._internal.training.node_facts import GOSSIP_PORT, WAL_PATTERN, N
 
 # The number of changed objects that are reported by name. The rest are only counted.
 MAX_NAMED_OBJECTS = 3
-# What is wrong on a machine, why it matters, and whether it is transient (can heal by itself).
-_Problem = tuple[Message, Message, bool]
+
+
+class _Problem(NamedTuple):
+    what: Message
+    why: Message  # why it matters
+    is_transient: bool = False  # whether it can heal by itself
 
 
 class SwarmCheck:
@@ -46,7 +51,7 @@ class SwarmCheck:
     ) -> None:
         self._cluster = with_short_timeouts(cluster)
         self._healthy_state, self._service, self._expected_version = healthy_state, service, expected_version
-        with ThreadPoolExecutor(1) as pool:
+        with ThreadPoolExecutor(1) as pool:  # query Docker while the nodes' files and processes are read
             answers = submit_traced(pool, lambda: cluster.on_each(query_engine, self._cluster.machines))
             read_facts = partial(read_node_facts, cluster.machines)
             self._facts: Mapping[str, NodeFacts] = cluster.on_each(read_facts, cluster.machines)
@@ -55,8 +60,7 @@ class SwarmCheck:
         self._unresponsive_machines = tuple(name for name, each in self._engines.items() if not each.version)
 
     def result(self) -> RepairCheckResult:
-        """Return each machine's most urgent problem, followed by the problems of the swarm as a whole. Traffic problems
-        are reported only if there is no other problem.
+        """Return each machine's most urgent problem, then the whole swarm's. Without any, return traffic problems.
 
         Raises LabBroken if a machine is unreachable.
         """
@@ -65,8 +69,8 @@ class SwarmCheck:
             swarm_future = submit_traced(pool, lambda: list(self._check_swarm()))
             machine_findings = [finding for each in self._cluster.machines for finding in self._first_problem(each)]
             # Traffic cannot recover while a machine or an object is missing, so report those first.
-            traffic = [] if machine_findings or self._leader is None else list(self._check_traffic())
-        findings = (*machine_findings, *(swarm_future.result() or traffic))
+            traffic_findings = [] if machine_findings or self._leader is None else list(self._check_traffic())
+        findings = (*machine_findings, *(swarm_future.result() or traffic_findings))
         return RepairCheckResult(findings, min_uptime_seconds, self._unresponsive_machines)
 
     @cached_property
@@ -84,10 +88,10 @@ class SwarmCheck:
     @cached_property
     def _log_comparisons(self) -> Mapping[str, ReplicaFate]:
         """Compare each manager's own log with the leader's. Asking a manager would only return the leader's state."""
-        listed = {node.hostname for node in self._nodes if node.reachability}
-        members = [each for each in self._cluster.managers if self._is_member(each) and each.name in listed]
-        members = [each for each in members if WAL_PATTERN not in self._facts[each.name].missing_files]
-        return raft_logs.compare_logs(self._cluster, self._leader, members).fates if self._leader in members else {}
+        listed_managers = {node.hostname for node in self._nodes if node.reachability}
+        members = [each for each in self._cluster.managers if self._is_member(each) and each.name in listed_managers]
+        with_log = [each for each in members if WAL_PATTERN not in self._facts[each.name].missing_files]
+        return raft_logs.compare_logs(self._cluster, self._leader, with_log).fates if self._leader in with_log else {}
 
     def _is_member(self, machine: Machine) -> bool:
         """Whether the machine's engine answers and is active in the original swarm."""
@@ -108,31 +112,31 @@ class SwarmCheck:
         facts = self._facts[machine.name]
         if not facts.is_running:
             what = message("Docker is not running (docker.service: {unit})", unit=facts.unit_summary)
-            yield what, self._impact_of_absence(machine), False
+            yield _Problem(what, self._impact_of_absence(machine))
             return
         state = self._engines[machine.name].swarm
         if facts.certificate_expired:
             why = message("other nodes reject it, and swarm mode does not start")
-            yield message("its certificate has expired"), why, False
+            yield _Problem(message("its certificate has expired"), why)
         elif not self._engines[machine.name].version:
-            yield message("Docker does not answer yet"), message("its state is unknown"), True
+            yield _Problem(message("Docker does not answer yet"), message("its state is unknown"), is_transient=True)
         elif state.matches("locked"):
-            yield message("its swarm is locked"), message("it stays inactive until it is unlocked"), False
+            yield _Problem(message("its swarm is locked"), message("it stays inactive until it is unlocked"))
         elif state.error and not (state.matches("active") and is_leaderless_error(state.error)):
             # Only the state `error` is final; the others can heal.
             what = message("Docker reports: {error}", error=state.error)
-            yield what, self._impact_of_absence(machine), not state.matches("error")
+            yield _Problem(what, self._impact_of_absence(machine), is_transient=not state.matches("error"))
         elif facts.swarm_id and facts.swarm_id != self._healthy_state.cluster_id:
-            yield message("it is in another swarm"), message("that swarm has none of your objects"), False
+            yield _Problem(message("it is in another swarm"), message("that swarm has none of your objects"))
         elif state.error or not state.state:
             why = message("an election needs a connected majority of the managers")
-            yield message("it gets no answer from a leader"), why, True
+            yield _Problem(message("it gets no answer from a leader"), why, is_transient=True)
         elif not state.matches("active"):
-            yield message("it is not in a swarm"), self._impact_of_absence(machine), state.matches("pending")
+            why = self._impact_of_absence(machine)
+            yield _Problem(message("it is not in a swarm"), why, is_transient=state.matches("pending"))
 
     def _check_membership(self, machine: Machine) -> Iterator[_Problem]:
         """Yield a problem if others cannot reach the machine, or the leader does not list it as a healthy member."""
-        entries = [node for node in self._nodes if node.hostname == machine.name]
         blocked_peers = [
             name
             for name, facts in self._facts.items()
@@ -142,27 +146,28 @@ class SwarmCheck:
             what = message("{others} cannot reach its port {port}", others=blocked_peers, port=GOSSIP_PORT)
             # A newly started engine opens the port once it has received its keys.
             is_transient = not self._facts[machine.name].listens_for_gossip
-            yield what, message("service discovery uses that port"), is_transient
+            yield _Problem(what, message("service discovery uses that port"), is_transient)
         if self._leader is None:
             return
-        if not entries:
-            yield message("the leader does not list it"), message("it cannot vote or receive tasks"), False
+        entries = [each for each in self._nodes if each.hostname == machine.name]
+        node = entries[0] if entries else None
+        if node is None:
+            yield _Problem(message("the leader does not list it"), message("it cannot vote or receive tasks"))
         elif len(entries) > 1:
             why = message("a stale entry counts as a node that is down, and may count towards the quorum")
-            yield message("it is listed {number} times", number=len(entries)), why, False
-        elif entries[0].state != "ready" or entries[0].reachability == "unreachable":
-            what = message("it is listed as {state}", state=entries[0].describe())
-            yield what, message("the leader gets no heartbeat from it"), True
-        elif entries[0].availability != "active":
-            what = message("its availability is set to {availability}", availability=entries[0].availability)
-            yield what, message("no tasks are scheduled on it"), False
-        # Only managers have a reachability.
-        elif machine in self._cluster.managers and not entries[0].reachability:
+            yield _Problem(message("it is listed {number} times", number=len(entries)), why)
+        elif node.state != "ready" or node.reachability == "unreachable":
+            what = message("it is listed as {state}", state=node.describe())
+            yield _Problem(what, message("the leader gets no heartbeat from it"), is_transient=True)
+        elif node.availability != "active":
+            what = message("its availability is set to {availability}", availability=node.availability)
+            yield _Problem(what, message("no tasks are scheduled on it"))
+        elif machine in self._cluster.managers and not node.reachability:  # only managers have a reachability
             why = message("the swarm tolerates fewer failures than before")
-            if self._may_be_in_promotion(entries[0]):
-                yield message("it is becoming a manager"), why, True
+            if self._may_be_in_promotion(node):
+                yield _Problem(message("it is becoming a manager"), why, is_transient=True)
             else:
-                yield message("it is no longer a manager"), why, False
+                yield _Problem(message("it is no longer a manager"), why)
 
     def _may_be_in_promotion(self, node: NodeView) -> bool:
         """Whether the node may be in the middle of a promotion, which takes a few seconds."""
@@ -176,11 +181,12 @@ class SwarmCheck:
         return reply.text.strip() != "worker"
 
     def _check_log(self, machine: Machine) -> Iterator[_Problem]:
-        """Yield a problem if the manager's Raft log differs from the leader's. `ReplicaFate` says how it differs."""
-        fate = self._log_comparisons.get(machine.name, ReplicaFate.ALIKE)
-        if fate is not ReplicaFate.ALIKE:
+        """Yield a problem if the manager's Raft log lags behind the leader's or conflicts with it."""
+        comparison = self._log_comparisons.get(machine.name, ReplicaFate.ALIKE)
+        if comparison is not ReplicaFate.ALIKE:
             why = message("the swarm's state will change if it becomes the leader")
-            yield message("its log differs from the leader's: {fate}", fate=fate), why, True
+            what = message("its log differs from the leader's: {fate}", fate=comparison)
+            yield _Problem(what, why, is_transient=True)
 
     def _check_next_boot(self, machine: Machine) -> Iterator[_Problem]:
         """Yield damage that will show only at Docker's next start, or an unfinished upgrade."""
@@ -189,29 +195,30 @@ class SwarmCheck:
         missing = [each for each in facts.missing_files if each != WAL_PATTERN or machine in self._cluster.managers]
         if facts.started_outside_systemd:
             why = message("it will not restart after a crash or a reboot")
-            yield message("Docker was started by hand, outside systemd"), why, False
+            yield _Problem(message("Docker was started by hand, outside systemd"), why)
         elif not facts.starts_at_boot:
             what = message("docker.service is not enabled (status: {unit})", unit=facts.unit_summary)
-            yield what, message("it will not start at boot"), False
+            yield _Problem(what, message("it will not start at boot"))
         elif missing:
             # A manager that has just joined is about to write these files.
             is_joining = self._views[machine.name].leader is None and machine in self._cluster.managers
             why = message("the node will drop out of the swarm at its next start")
-            yield message("its state directory lacks {files}", files=missing), why, is_joining
+            yield _Problem(message("its state directory lacks {files}", files=missing), why, is_transient=is_joining)
         elif facts.has_bad_daemon_json:
             what = message("daemon.json is invalid JSON or enables live-restore")
-            yield what, message("Docker will fail at its next start"), False
+            yield _Problem(what, message("Docker will fail at its next start"))
         elif facts.changes_data_root:
             why = message("the node will drop out of the swarm at its next start")
-            yield message("daemon.json sets a different data-root"), why, False
+            yield _Problem(message("daemon.json sets a different data-root"), why)
         elif facts.validation_error:
             what = message("dockerd rejects daemon.json: {words}", words=facts.validation_error)
-            yield what, message("Docker will fail at its next start"), False
+            yield _Problem(what, message("Docker will fail at its next start"))
         elif facts.half_installed_packages:
-            yield message("{packages} are half installed", packages=facts.half_installed_packages), unfinished, False
-        elif self._expected_version and (version := self._engines[machine.name].version) != self._expected_version:
+            yield _Problem(message("{packages} are half installed", packages=facts.half_installed_packages), unfinished)
+        elif self._expected_version and self._engines[machine.name].version != self._expected_version:
+            version = self._engines[machine.name].version
             what = message("it runs Docker {found}, not {wanted}", found=version, wanted=self._expected_version)
-            yield what, unfinished, False
+            yield _Problem(what, unfinished)
 
     def _impact_of_absence(self, machine: Machine) -> Message:
         managers = self._cluster.managers
@@ -229,9 +236,9 @@ class SwarmCheck:
         engine reported that it has no leader.
         """
         managers = self._cluster.managers
-        voters = sum(self._is_member(each) or each.name in self._unresponsive_machines for each in managers)
-        denied = any(each.reports_no_leader or self._facts[name].leaderless for name, each in self._engines.items())
-        return voters > len(managers) // 2 and not denied
+        maybe_running = sum(self._is_member(each) or each.name in self._unresponsive_machines for each in managers)
+        no_leader = any(each.reports_no_leader or self._facts[name].leaderless for name, each in self._engines.items())
+        return maybe_running > len(managers) // 2 and not no_leader
 
     def _check_swarm(self) -> Iterator[RepairFinding]:
         """Report a missing leader, nodes that are not in the lab, and objects that differ from before."""
@@ -239,8 +246,8 @@ class SwarmCheck:
             why = message("nothing can be changed, and failed tasks are not replaced")
             if self._only_timed_out():
                 why = message("this result is based only on timeouts; on a busy host, raise --timeout-scale")
-                running = (each.name for each in self._cluster.managers if each.name in self._engines)
-                self._unresponsive_machines = tuple(running)
+                running_managers = (each.name for each in self._cluster.managers if each.name in self._engines)
+                self._unresponsive_machines = tuple(running_managers)
             yield RepairFinding("", message("no manager reports a leader"), why, is_transient=True)
             return
         why = message("a stale entry counts as a node that is down, and may count towards the quorum")
@@ -256,8 +263,8 @@ class SwarmCheck:
             yield RepairFinding("", summarize_error(problem), message("its state is unknown"), is_transient=True)
             return
         before = self._healthy_state.without(VERSION_SPECIFIC_FIELDS)
-        changed = [each for each in compare_states(before, now) if not each.subject.startswith("node/")]
-        changes = {each.subject: each for each in reversed(changed)}  # the first difference of each object
+        differences = [each for each in compare_states(before, now) if not each.subject.startswith("node/")]
+        changes = {each.subject: each for each in reversed(differences)}  # the first difference of each object
         why = message("it must be restored to its original state")
         for subject in sorted(changes)[:MAX_NAMED_OBJECTS]:
             what = changes[subject].describe_briefly()
@@ -272,7 +279,7 @@ class SwarmCheck:
             yield RepairFinding("", what, why)
 
     def _check_traffic(self) -> Iterator[RepairFinding]:
-        """Probe the service once, and report the machines that cannot resolve or reach its tasks ("blind" ones)."""
+        """Probe the service once, and report the machines that cannot resolve or reach its tasks."""
         try:
             failure = self._service.blind(self._cluster, QUERY_TIMEOUT_SECONDS)
         except LabBroken as problem:

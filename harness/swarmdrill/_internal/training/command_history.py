@@ -53,7 +53,8 @@ def record_ssh_command(lab: Lab, machine: str, command: str) -> None:
 
 def record_on_machines(lab: Lab, machines: Sequence[str], command: str) -> None:
     """Record an ssh command for each machine, and print the recording notice once. Does nothing outside a game day."""
-    files = [file for machine in machines if command and (file := _ssh_history_file(lab, machine)).exists()]
+    candidates = [_ssh_history_file(lab, machine) for machine in machines]
+    files = [file for file in candidates if command and file.exists()]
     if files:
         print(localized(RECORDING_NOTICE), file=sys.stderr, flush=True)
     for file in files:
@@ -73,7 +74,8 @@ def read_history(lab: Lab, machine: "Machine") -> Sequence[TypedCommand]:
 
 def parse_history(machine: str, history: str) -> Sequence[TypedCommand]:
     """Parse a timestamped history, in which a line like `#1766318700` precedes each command (bash(1), HISTORY)."""
-    commands, at = [], 0.0
+    commands = []
+    at = 0.0
     for line in history.splitlines():
         if line.startswith("#") and line[1:].isdigit():
             at = float(line[1:])

@@ -47,21 +47,17 @@ class GameDayEvent(StrEnum):
 
 @dataclass
 class GameDay:
-    """The record of a game day. Times are in seconds since the epoch, or None for what did not happen.
-
-    After a `lab_failure`, the result says nothing about the team. `last_check_failures` has (machine, text) pairs if
-    the swarm was certainly not repaired. `fault` names the randomly chosen challenge.
-    """
+    """The record of a game day. Times are in seconds since the epoch, or None for what did not happen."""
 
     started_at: float = 0
     fault_at: float | None = None
     repaired_at: float | None = None
     ended_at: float = 0
     user_requests: LoadLog = field(default_factory=lambda: LoadLog({}))
-    lab_failure: Message = NO_MESSAGE
+    lab_failure: Message = NO_MESSAGE  # if set, the result says nothing about the team
     typed_commands: Sequence[TypedCommand] = ()
-    last_check_failures: Sequence[tuple[str, Message]] = ()
-    fault: str = ""
+    last_check_failures: Sequence[tuple[str, Message]] = ()  # (machine, text) if it was certainly not repaired
+    fault: str = ""  # the name of the randomly chosen challenge
     machines_with_unread_history: Sequence[str] = ()
     was_interrupted: bool = False
 
@@ -107,13 +103,14 @@ class GameDay:
 
     def describe_user_impact(self) -> Iterator[Message]:
         """Describe the impact on users and when service returned. Gaps in the measurement are reported as unknown."""
-        requests, fault_time = self.user_requests, self.fault_at or self.started_at
+        requests = self.user_requests
         yield message("{failed} of {sent} requests failed", failed=requests.failed_count, sent=requests.sent_count)
         gaps = requests.unmeasured_seconds(self.started_at, self.ended_at)
         for name, seconds in gaps.items():
             yield message("{seconds:.0f} s were not measured on {machine}", seconds=seconds, machine=name)
         if requests.failed_count:
             yield message("users were not served for {seconds:.0f} s", seconds=requests.outage_seconds)
+        fault_time = self.fault_at or self.started_at
         outages = [each for each in requests.all_outages if each.until >= fault_time]
         if still_failing := [each.machine for each in outages if not each.has_ended]:
             yield message("the last request failed on {machines}", machines=sorted(still_failing))

@@ -17,6 +17,7 @@ from swarmdrill._internal.reports.fleet.job_durations import (
 UPGRADE_SECONDS = [
     estimate_upgrade_seconds(pair) for pair in permutations(("20.10.5", "20.10.24", "26.1.5", "28.5.2"), 2)
 ]
+# The estimated seconds of each job, for several typical batches.
 BATCHES = {
     "every pair": UPGRADE_SECONDS,
     "every pair, 3 seeds": UPGRADE_SECONDS * 3,
@@ -30,12 +31,14 @@ def test_shipped_durations_match_the_measurements() -> None:
     assert JOB_DURATIONS_FILE.read_text(encoding="utf-8") == as_json(), "run python -m nightly.job_seconds"
 
 
-def test_unmeasured_upgrade_gets_a_typical_duration_and_chained_upgrades_add_up() -> None:
+def test_unmeasured_upgrade_gets_a_typical_duration() -> None:
     assert min(UPGRADE_SECONDS) < estimate_upgrade_seconds(("26.1.5", "mine")) < max(UPGRADE_SECONDS)
-    versions = ("20.10.24", "26.1.5", "28.5.2")
-    assert estimate_upgrade_seconds(versions) == estimate_upgrade_seconds(versions[:2]) + estimate_upgrade_seconds(
-        versions[1:]
-    )
+
+
+def test_durations_of_chained_upgrades_add_up() -> None:
+    first_upgrade = estimate_upgrade_seconds(("20.10.24", "26.1.5"))
+    second_upgrade = estimate_upgrade_seconds(("26.1.5", "28.5.2"))
+    assert estimate_upgrade_seconds(("20.10.24", "26.1.5", "28.5.2")) == first_upgrade + second_upgrade
 
 
 def lower_bound(seconds: Sequence[int], shards: int) -> float:
@@ -50,30 +53,33 @@ def lower_bound(seconds: Sequence[int], shards: int) -> float:
 
     The loop applies this to each `count` of longest jobs. If `count` divides evenly, the mean is already as high.
     """
-    longest_first, bounds = sorted(seconds, reverse=True), [sum(seconds) / shards]
+    longest_first = sorted(seconds, reverse=True)
+    bounds = [sum(seconds) / shards]
     for count in range(1, len(longest_first) + 1):
         per_shard, fuller_shards = divmod(count, shards)
         if fuller_shards:
-            # At best, the shards with one job more hold the shortest of these `count` jobs.
-            bounds.append(sum(longest_first[count - fuller_shards * (per_shard + 1) : count]) / fuller_shards)
+            jobs_in_fuller_shards = fuller_shards * (per_shard + 1)  # step 1
+            least_seconds = sum(longest_first[count - jobs_in_fuller_shards : count])  # step 2
+            bounds.append(least_seconds / fuller_shards)  # step 3
     return max(bounds)
 
 
 @pytest.mark.parametrize("seconds", BATCHES.values(), ids=list(BATCHES))
 def test_longest_shard_is_within_10_percent_of_the_ideal_split(seconds: Sequence[int]) -> None:
-    # A job is named after its index in `seconds`. Its command line and request are empty.
-    jobs = [batch.BatchJob(str(number), (), each, "") for number, each in enumerate(seconds)]
+    # A job is named after its index in `seconds`.
+    jobs = [
+        batch.BatchJob(title=str(number), words=(), seconds=each, request="") for number, each in enumerate(seconds)
+    ]
     # For each number of shards, the fraction by which the longest shard exceeds the lower bound.
     excess = {}
     for shards in range(2, min(16, len(jobs)) + 1):
-        planned = batch.plan_batch(jobs, Shard(1, shards), "").shard.planned
+        planned = batch.plan_batch(jobs, Shard(1, shards), version="").shard.planned
         # Every shard must compute the same plan, in any order of the jobs.
-        assert planned == batch.plan_batch(jobs[::-1], Shard(2, shards), "").shard.planned
+        assert planned == batch.plan_batch(jobs[::-1], Shard(2, shards), version="").shard.planned
         # No shard is empty, and each job runs once.
         assert all(planned)
         assert sorted(int(name) for part in planned for name in part) == list(range(len(jobs)))
-        excess[shards] = (
-            max(sum(seconds[int(name)] for name in part) for part in planned) / lower_bound(seconds, shards) - 1
-        )
+        shard_seconds = [sum(seconds[int(name)] for name in job_names) for job_names in planned]
+        excess[shards] = max(shard_seconds) / lower_bound(seconds, shards) - 1
     print({shards: f"{each:.1%}" for shards, each in excess.items()})
     assert max(excess.values()) <= 0.1

@@ -1,7 +1,6 @@
 """`swarmdrill merge` combines the results of shards (a run's parallel CI jobs). Its exit status is never better than
 any shard's, and results left by an earlier run never count as current.
 
-The exit statuses are 0 (passed), 1 (failed), 2 (request refused) and 3 (no verdict).
 "a" and "b" are the reports directories of two shards. A merge writes to "reports" unless told otherwise.
 """
 
@@ -19,24 +18,31 @@ from swarmdrill._internal.reports import attempts
 from swarmdrill._internal.reports.results.records import CHECKPOINTS_DIR, write_run
 
 JUNIT = "junit/scenarios.xml"
+# Exit statuses.
+PASSED, FAILED, REFUSED, NO_VERDICT, INTERRUPTED = 0, 1, 2, 3, 130
 
 
 @pytest.fixture(autouse=True)
 def _command_line(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Run each test in an empty project directory, without generating the HTML report."""
     (tmp_path / "here").mkdir()
     monkeypatch.chdir(tmp_path / "here")
     Path("pytest.toml").write_text("[pytest]\n", encoding="utf-8")
     monkeypatch.setattr("swarmdrill._internal.reports.allure.page.generate", lambda *_: Path("index.html"))
 
 
-def run_fake_drill(name: str, status: str = "passed", exit_status: int = 0, days_ago: int = 0) -> None:
+def unused_run_id() -> str:
+    """Return the first run id that no stored run below the current directory has."""
+    return next(id_ for id_ in map(run_id, count(1)) if not any(Path().rglob(f"{id_}.json")))
+
+
+def run_fake_drill(name: str, status: str = "passed", exit_status: int = PASSED, days_ago: int = 0) -> None:
     """Run `swarmdrill drill` with a fake session that stores one scenario in the directory `name`."""
 
     def session(*_: object) -> int:
-        id_ = next(each for each in map(run_id, count(1)) if not any(Path().rglob(f"{each}.json")))
         started = f"{datetime.now(UTC) - timedelta(days=days_ago):%Y-%m-%dT%H:%M:%SZ}"
         # Runs of different days get different commits. Today's is "0".
-        run = make_run(record(name=name, status=status), id=id_, started=started, commit=str(days_ago))
+        run = make_run(record(name=name, status=status), id=unused_run_id(), started=started, commit=str(days_ago))
         write_run(run, Path(name, "results"))
         Path(name, "events.jsonl").write_text('{"event": "x"}\n')
         Path(name, "junit").mkdir(exist_ok=True)
@@ -48,15 +54,19 @@ def run_fake_drill(name: str, status: str = "passed", exit_status: int = 0, days
         assert main(["drill", f"--reports-dir={name}"]) == exit_status
 
 
-@pytest.mark.parametrize(("exit_status", "merged"), [(1, 1), (2, 2), (3, 3), (130, 3)])
-def test_merge_reflects_a_shards_exit_status(exit_status: int, merged: int) -> None:
+@pytest.mark.parametrize(
+    ("exit_status", "merge_status"),
+    [(FAILED, FAILED), (REFUSED, REFUSED), (NO_VERDICT, NO_VERDICT), (INTERRUPTED, NO_VERDICT)],
+)
+def test_merge_reflects_a_shards_exit_status(exit_status: int, merge_status: int) -> None:
     run_fake_drill("a", exit_status=exit_status)
     run_fake_drill("b")
-    assert main(["merge", "a", "b"]) == merged
-    file, tag = (JUNIT, "failure") if merged == 1 else ("junit/no-verdict.xml", "error")
+    assert main(["merge", "a", "b"]) == merge_status
+    file, tag = (JUNIT, "failure") if merge_status == FAILED else ("junit/no-verdict.xml", "error")
     assert f'<{tag} message="a: the last command exited with status {exit_status}' in Path("reports", file).read_text()
+    # A successful rerun of the shard clears its status.
     run_fake_drill("a")
-    assert main(["merge", "a", "b"]) == 0
+    assert main(["merge", "a", "b"]) == PASSED
 
 
 @pytest.mark.parametrize("bad_option", ["--managers=x", "--lang=x", "--shard=3/2", "--hosts=absent.toml", "--engine"])
@@ -65,83 +75,100 @@ def test_previous_run_does_not_count_for_a_command_that_failed_early(bad_option:
     run_fake_drill("b")
     with suppress(SystemExit):
         main(["drill", "--reports-dir", "a", "--shard=1/2", bad_option])
-    assert (main(["merge", "a", "b"]), Path("a", JUNIT).exists()) == (3, False)
+    assert main(["merge", "a", "b"]) == NO_VERDICT
+    assert not Path("a", JUNIT).exists()
 
 
-def test_results_stay_valid_after_drill_help_but_not_if_the_record_of_the_last_command_is_damaged() -> None:
+def test_results_stay_valid_after_drill_help() -> None:
     run_fake_drill("a")
     with pytest.raises(SystemExit):
         main(["drill", "--reports-dir=a", "--shard=1/2", "--help"])
-    assert main(["merge", "a"]) == 0
+    assert main(["merge", "a"]) == PASSED
+
+
+def test_merge_is_refused_if_the_record_of_the_last_command_is_damaged() -> None:
+    run_fake_drill("a")
     Path("a", attempts.FILE).write_text("")
-    assert main(["merge", "a"]) == 2
+    assert main(["merge", "a"]) == REFUSED
 
 
-def test_old_run_is_rejected_unless_max_age_allows_it_and_a_failed_shard_outranks_it() -> None:
+def test_old_run_is_rejected_unless_max_age_allows_it() -> None:
     run_fake_drill("a", days_ago=14)
-    assert (main(["merge", "a", "--max-age=3w"]), main(["merge", "a"])) == (0, 2)
+    assert main(["merge", "a", "--max-age=3w"]) == PASSED
+    assert main(["merge", "a"]) == REFUSED
     # The refused merge leaves nothing usable of the one before it.
-    assert main(["merge", "reports", "--reports-dir=c", "--max-age=3w"]) == 2
+    assert main(["merge", "reports", "--reports-dir=c", "--max-age=3w"]) == REFUSED
     assert not Path("reports", JUNIT).exists()
-    run_fake_drill("b", "failed", 1)
-    assert main(["merge", "a", "b"]) == 1
+
+
+def test_failed_shard_outranks_a_run_that_is_too_old() -> None:
+    run_fake_drill("a", days_ago=14)
+    run_fake_drill("b", status="failed", exit_status=FAILED)
+    assert main(["merge", "a", "b"]) == FAILED
 
 
 @pytest.mark.parametrize(
-    ("status", "absent_shards", "exit_status"), [("failed", (), 1), ("passed", ("gone",), 3), ("passed", (), 0)]
+    ("status", "absent_shards", "exit_status"),
+    [("failed", (), FAILED), ("passed", ("gone",), NO_VERDICT), ("passed", (), PASSED)],
+    ids=["failed shard", "absent shard", "all passed"],
 )
 def test_merging_already_merged_results_gives_the_same_status(
     status: str, absent_shards: tuple[str, ...], exit_status: int
 ) -> None:
     run_fake_drill("a", status)
     run_fake_drill("b")
-    for _ in range(2):
+    for _ in range(2):  # repeating the merges must not duplicate any result
         assert main(["merge", "a", "b", *absent_shards, "--reports-dir=ab"]) == exit_status
         assert main(["merge", "ab"]) == exit_status
     assert Path("reports", JUNIT).read_text().count("<testcase") == 2
     assert {path.name for path in Path("reports").glob("events*")} == {f"events-{run_id(n)}.jsonl" for n in (1, 2)}
 
 
-def write_checkpoint(name: str, status: str, minutes: int = 1, number: int = 9, commit: str = "0") -> None:
-    """Write the partial results of a killed drill that started `minutes` ago. `number` determines its run id."""
-    started = f"{datetime.now(UTC) - timedelta(minutes=minutes):%Y-%m-%dT%H:%M:%SZ}"
-    run = make_run(record(name=name, status=status), id=run_id(number), started=started, commit=commit)
+def write_checkpoint(name: str, status: str, minutes_ago: int = 1, run_number: int = 9, commit: str = "0") -> None:
+    """Write a checkpoint, the partial results that a killed drill leaves, into the directory `name`."""
+    started = f"{datetime.now(UTC) - timedelta(minutes=minutes_ago):%Y-%m-%dT%H:%M:%SZ}"
+    run = make_run(record(name=name, status=status), id=run_id(run_number), started=started, commit=commit)
     write_run(run, Path(name, "results", CHECKPOINTS_DIR))
 
 
 @pytest.mark.parametrize(
-    ("status", "minutes", "exit_status"), [("failed", 1, 1), ("passed", 1, 3), ("broken", 1, 3), ("failed", 24 * 60, 3)]
+    ("status", "minutes_ago", "exit_status"),
+    [("failed", 1, FAILED), ("passed", 1, NO_VERDICT), ("broken", 1, NO_VERDICT), ("failed", 24 * 60, NO_VERDICT)],
+    ids=["recent failure", "recent pass", "recent broken lab", "day-old failure"],
 )
-def test_recent_failure_before_a_kill_is_reported_as_a_failure(status: str, minutes: int, exit_status: int) -> None:
-    write_checkpoint("a", status, minutes)
+def test_recent_failure_before_a_kill_is_reported_as_a_failure(status: str, minutes_ago: int, exit_status: int) -> None:
+    write_checkpoint("a", status, minutes_ago)
     run_fake_drill("b")
     assert main(["merge", "a", "b"]) == exit_status
-    assert ('<failure message="a: a failed there' in Path("reports", JUNIT).read_text()) == (exit_status == 1)
+    junit_has_failure = '<failure message="a: a failed there' in Path("reports", JUNIT).read_text()
+    assert junit_has_failure == (exit_status == FAILED)
 
 
 def test_failure_saved_by_a_killed_drill_counts_until_a_new_drill_reuses_the_reports_dir() -> None:
     write_checkpoint("a", "failed")
     run_fake_drill("b")
-    assert (main(["merge", "a", "--reports-dir=alone"]), main(["merge", "alone", "b"])) == (1, 1)
+    assert main(["merge", "a", "--reports-dir=alone"]) == FAILED
+    assert main(["merge", "alone", "b"]) == FAILED
     # Even a drill that is refused replaces the killed one, and leaves the shard without a verdict.
-    assert (main(["drill", "--reports-dir=a", "--managers=x"]), main(["merge", "a", "b"])) == (2, 3)
+    assert main(["drill", "--reports-dir=a", "--managers=x"]) == REFUSED
+    assert main(["merge", "a", "b"]) == NO_VERDICT
     run_fake_drill("a")
-    assert main(["merge", "a", "b"]) == 0
+    assert main(["merge", "a", "b"]) == PASSED
 
 
 def test_only_the_newest_results_of_a_shard_count() -> None:
     run_fake_drill("b")
     # Of two checkpoints, the newer one counts.
-    write_checkpoint("a", "passed", number=5)
-    write_checkpoint("a", "failed", number=6)
-    assert main(["merge", "a", "b"]) == 1
+    write_checkpoint("a", "passed", run_number=5)
+    write_checkpoint("a", "failed", run_number=6)
+    assert main(["merge", "a", "b"]) == FAILED
     # If that is from another commit, the merge is refused.
-    write_checkpoint("a", "failed", number=7, commit="another")
-    assert main(["merge", "a", "b"]) == 2
+    write_checkpoint("a", "failed", run_number=7, commit="another")
+    assert main(["merge", "a", "b"]) == REFUSED
     # A later complete run replaces all checkpoints.
     now = f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%SZ}"
     write_run(make_run(record(name="a"), id=run_id(8), started=now, commit="0"), Path("a/results"))
-    assert main(["merge", "a", "b"]) == 0
+    assert main(["merge", "a", "b"]) == PASSED
 
 
 def test_failure_before_a_kill_appears_in_terminal_github_summary_and_export(
@@ -150,17 +177,21 @@ def test_failure_before_a_kill_appears_in_terminal_github_summary_and_export(
     monkeypatch.setenv("GITHUB_STEP_SUMMARY", "page.md")
     run_fake_drill("a")
     attempts.record_start("drill", Path("a"))
-    write_checkpoint("a", "failed", minutes=0)
+    write_checkpoint("a", "failed", minutes_ago=0)
     run_fake_drill("b")
-    assert main(["merge", "a", "b"]) == 1
+    assert main(["merge", "a", "b"]) == FAILED
     assert "a failed there" in capsys.readouterr().err
-    assert "a failed there" in Path("page.md").read_text().partition("1 passed")[0]
-    assert (main(["export", "--reports-dir=a"]), "a failed there" in capsys.readouterr().out) == (2, True)
-    assert (main(["export"]), "exited with status 1" in capsys.readouterr().out) == (0, True)
+    text_above_totals, _, _ = Path("page.md").read_text().partition("1 passed")
+    assert "a failed there" in text_above_totals
+    # Export the killed shard, and then the merged results.
+    assert main(["export", "--reports-dir=a"]) == REFUSED
+    assert "a failed there" in capsys.readouterr().out
+    assert main(["export"]) == PASSED
+    assert "exited with status 1" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize("file", [JUNIT, f"results/{run_id(1)}.json"])
-@pytest.mark.parametrize(("status", "exit_status"), [("failed", 1), ("passed", 3)])
+@pytest.mark.parametrize(("status", "exit_status"), [("failed", FAILED), ("passed", NO_VERDICT)])
 def test_truncated_file_is_reported_and_does_not_hide_a_failure(file: str, status: str, exit_status: int) -> None:
     run_fake_drill("a")
     run_fake_drill("b", status)
@@ -176,7 +207,9 @@ def test_merge_sees_exit_status_and_early_failure_of_plain_pytest(
 ) -> None:
     (tmp_path / "test_bad.py").write_text("import nope\n")
     session = run_session(tmp_path, "test_bad.py", "-k", "some", "--shard=1/1", "--continue-on-collection-errors")
-    assert (session.status, main(["merge", str(session.reports)])) == (1, 3)
+    assert session.status == pytest.ExitCode.TESTS_FAILED
+    assert main(["merge", str(session.reports)]) == NO_VERDICT
+    # A second session fails on a bad option, before it stores any results.
     run_session(tmp_path, "--shard=1/1", "--managers=x")
-    assert main(["merge", str(session.reports)]) == 2
+    assert main(["merge", str(session.reports)]) == REFUSED
     assert "a later run was interrupted" in capsys.readouterr().err

@@ -26,14 +26,21 @@ ANY_AGE = "--max-age=9999w"
 PLANNED = (("a", "b"), ("c",), ("d", "e"))
 
 
-def create_shard(directory: Path, number: int, *names: str, status: str = "passed", **fields: Any) -> Path:
-    """Create a shard's reports directory with results for `names`, by default all its planned scenarios."""
+def create_shard(
+    directory: Path,
+    number: int,
+    *scenario_names: str,
+    status: str = "passed",
+    planned: tuple[tuple[str, ...], ...] = PLANNED,
+    procedure: str = "",
+    **run_fields: Any,
+) -> Path:
+    """Create a shard's reports directory with results for `scenario_names`, by default all its planned scenarios."""
     reports = directory / f"shard-{number}"
-    planned = fields.pop("planned", PLANNED)
     shard_record = ShardRecord(number, partition_digest(planned), planned)
-    procedure = fields.pop("procedure", "")
-    records = [record(name=name, status=status, procedure=procedure) for name in names or planned[number - 1]]
-    run = {"id": run_id(number), "commit": "c0ffee", "clean": True, "shard": shard_record, **fields}
+    names = scenario_names or planned[number - 1]
+    records = [record(name=name, status=status, procedure=procedure) for name in names]
+    run = {"id": run_id(number), "commit": "c0ffee", "clean": True, "shard": shard_record, **run_fields}
     write_run(make_run(*records, **run), reports / "results")
     return reports
 
@@ -45,7 +52,9 @@ def create_all_shards(directory: Path) -> list[Path]:
 def test_complete_shards_merge_into_a_passing_run(tmp_path: Path) -> None:
     merged = merge(create_all_shards(tmp_path))
     assert [each.name for each in merged.records] == ["a", "b", "c", "d", "e"]
-    assert (merged.status, merged.missing_results, merged.unmet_requirements) == (ExitStatus.GOOD, (), ())
+    assert merged.status == ExitStatus.GOOD
+    assert merged.missing_results == ()
+    assert merged.unmet_requirements == ()
 
 
 def test_missing_shard_is_reported_by_its_scenarios(tmp_path: Path) -> None:
@@ -63,25 +72,31 @@ def test_scenario_that_a_shard_did_not_run_is_reported_missing(tmp_path: Path) -
 
 
 @pytest.mark.parametrize(
-    ("status", "exit_status"),
-    [("failed", ExitStatus.FAILED), ("broken", ExitStatus.LAB_BROKE), ("skipped", ExitStatus.GOOD)],
+    ("status", "with_all_shards", "with_a_shard_missing"),
+    [
+        ("failed", ExitStatus.FAILED, ExitStatus.FAILED),
+        ("broken", ExitStatus.LAB_BROKE, ExitStatus.LAB_BROKE),
+        ("skipped", ExitStatus.GOOD, ExitStatus.LAB_BROKE),
+    ],
 )
-def test_failure_outranks_a_missing_shard(tmp_path: Path, status: str, exit_status: ExitStatus) -> None:
-    parts = [create_shard(tmp_path, 1, status=status), create_shard(tmp_path, 2)]
-    assert merge([*parts, create_shard(tmp_path, 3)]).status == exit_status
-    assert merge(parts).status == (ExitStatus.FAILED if status == "failed" else ExitStatus.LAB_BROKE)
+def test_only_a_failure_outranks_a_missing_shard(
+    tmp_path: Path, status: str, with_all_shards: ExitStatus, with_a_shard_missing: ExitStatus
+) -> None:
+    first_two = [create_shard(tmp_path, 1, status=status), create_shard(tmp_path, 2)]
+    assert merge([*first_two, create_shard(tmp_path, 3)]).status == with_all_shards
+    assert merge(first_two).status == with_a_shard_missing
 
 
 def test_merge_fails_if_every_scenario_was_skipped(tmp_path: Path) -> None:
-    parts = [create_shard(tmp_path, number, status="skipped") for number in (1, 2, 3)]
-    assert merge(parts).status == ExitStatus.BAD_REQUEST
+    shards = [create_shard(tmp_path, number, status="skipped") for number in (1, 2, 3)]
+    assert merge(shards).status == ExitStatus.BAD_REQUEST
 
 
 def test_duplicate_shard_is_rejected(tmp_path: Path) -> None:
     first, *others = create_all_shards(tmp_path)
-    again = first.rename(tmp_path / "again")
+    duplicate = first.rename(tmp_path / "again")
     with pytest.raises(UsageProblem, match=r"a appears twice, in \S*again and \S*shard-1"):
-        merge([again, create_shard(tmp_path, 1), *others])
+        merge([duplicate, create_shard(tmp_path, 1), *others])
 
 
 @pytest.mark.parametrize(
@@ -102,15 +117,15 @@ def test_shard_of_another_run_is_rejected(tmp_path: Path, other: dict[str, Any],
 
 def test_shards_of_different_package_versions_are_rejected(tmp_path: Path) -> None:
     """An installed swarmdrill has no commit to compare."""
-    parts = [create_shard(tmp_path, number, commit="", clean=None, swarmdrill=f"0.{number}") for number in (1, 2)]
+    shards = [create_shard(tmp_path, number, commit="", clean=None, swarmdrill=f"0.{number}") for number in (1, 2)]
     with pytest.raises(UsageProblem, match=r"version: 0\.1 versus 0\.2"):
-        merge(parts)
+        merge(shards)
 
 
 def test_shards_of_different_procedures_are_rejected(tmp_path: Path) -> None:
-    parts = [create_shard(tmp_path, number, procedure=name) for number, name in ((1, "document"), (2, "mine"))]
+    shards = [create_shard(tmp_path, number, procedure=name) for number, name in ((1, "document"), (2, "mine"))]
     with pytest.raises(UsageProblem, match="the shards drilled several procedures: document, mine"):
-        merge(parts)
+        merge(shards)
 
 
 def test_fully_skipped_engine_fails_although_another_engine_passed(tmp_path: Path) -> None:
@@ -124,12 +139,12 @@ def test_fully_skipped_engine_fails_although_another_engine_passed(tmp_path: Pat
 
 def test_previous_results_do_not_count_for_an_interrupted_run(tmp_path: Path) -> None:
     """The stored run is from 2025-11-10. A transcript that began on the next day shows a later run without results."""
-    part = create_shard(tmp_path, 1, planned=(("a",),))
-    (part / "transcript-gw0.txt").write_text("Times are UTC. Began 2025-11-10 09:13:00.\n")
-    assert merge([part]).status == ExitStatus.GOOD
-    (part / "transcript-gw0.txt").write_text("Times are UTC. Began 2025-11-11 09:13:00.\n")
+    shard = create_shard(tmp_path, 1, planned=(("a",),))
+    (shard / "transcript-gw0.txt").write_text("Times are UTC. Began 2025-11-10 09:13:00.\n")
+    assert merge([shard]).status == ExitStatus.GOOD
+    (shard / "transcript-gw0.txt").write_text("Times are UTC. Began 2025-11-11 09:13:00.\n")
     with pytest.raises(UsageProblem, match="a later run was interrupted"):
-        merge([part])
+        merge([shard])
 
 
 def test_each_engine_is_checked_for_completeness_separately(tmp_path: Path) -> None:
@@ -156,6 +171,7 @@ def test_a_directory_without_a_run_is_refused(tmp_path: Path) -> None:
 
 @pytest.fixture
 def command_line(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Prepare `tmp_path` as a project directory for `main`, without generating the HTML report."""
     monkeypatch.chdir(tmp_path)
     Path("pytest.toml").write_text("[pytest]\n", encoding="utf-8")
     monkeypatch.setattr("swarmdrill._internal.reports.allure.page.generate", lambda *_: Path("index.html"))
@@ -163,10 +179,11 @@ def command_line(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.usefixtures("command_line")
 @pytest.mark.parametrize("leftover", ["no directory", "an empty directory", "an older run"])
-@pytest.mark.parametrize(("status", "exit_status"), [("failed", 1), ("passed", 3)])
+@pytest.mark.parametrize(("status", "exit_status"), [("failed", ExitStatus.FAILED), ("passed", ExitStatus.LAB_BROKE)])
 def test_dead_shard_does_not_hide_other_results(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], leftover: str, status: str, exit_status: int
 ) -> None:
+    """Shard 2 died without storing results. `leftover` is what remains of its reports directory."""
     planned = (("restore-one",), ("full-flow",))
     create_shard(tmp_path, 1, planned=planned, status=status)
     if leftover == "an empty directory":
@@ -179,7 +196,8 @@ def test_dead_shard_does_not_hide_other_results(
     assert f"1 {status}" in printed.out
     assert "missing: full-flow, from shard 2/2" in printed.err
     assert "missing: full-flow" in Path("reports/junit/no-verdict.xml").read_text()
-    assert main(["merge", "shard-2", "shard-1", "--reports-dir=shard-2"]) == 2
+    # Even a dead shard's directory may not be the merge's destination.
+    assert main(["merge", "shard-2", "shard-1", "--reports-dir=shard-2"]) == ExitStatus.BAD_REQUEST
 
 
 def test_dead_shard_fails_the_merge_even_if_its_plan_is_unknown(tmp_path: Path) -> None:
@@ -189,15 +207,20 @@ def test_dead_shard_fails_the_merge_even_if_its_plan_is_unknown(tmp_path: Path) 
 
 
 @pytest.mark.usefixtures("command_line")
-@pytest.mark.parametrize(("later", "exit_status", "runs"), [("13:00:00", 0, 1), ("20:00:00", 0, 1), ("20:00:01", 3, 2)])
-def test_merge_and_history_use_the_same_time_window(tmp_path: Path, later: str, exit_status: int, runs: int) -> None:
+@pytest.mark.parametrize(
+    ("second_start", "exit_status", "run_count"),
+    [("13:00:00", ExitStatus.GOOD, 1), ("20:00:00", ExitStatus.GOOD, 1), ("20:00:01", ExitStatus.LAB_BROKE, 2)],
+)
+def test_merge_and_history_use_the_same_time_window(
+    tmp_path: Path, second_start: str, exit_status: int, run_count: int
+) -> None:
     """Shards belong to one run if they started at most 20 hours apart."""
-    for number, time in enumerate(("00:00:00", later), start=1):
-        part = create_shard(tmp_path, number, planned=PLANNED[:2], started=f"2025-11-10T{time}Z")
-        shutil.copytree(part / "results", "reports/results", dirs_exist_ok=True)
+    for number, time in enumerate(("00:00:00", second_start), start=1):
+        shard = create_shard(tmp_path, number, planned=PLANNED[:2], started=f"2025-11-10T{time}Z")
+        shutil.copytree(shard / "results", "reports/results", dirs_exist_ok=True)
     assert main(["merge", "shard-1", "shard-2", ANY_AGE]) == exit_status
     assert main(["history", "--results=reports/results"]) == 0
-    assert json.loads(Path("reports/history/history.json").read_bytes())["stored"] == runs
+    assert json.loads(Path("reports/history/history.json").read_bytes())["stored"] == run_count
 
 
 # A minimal DSSE envelope, the file format of a signed certificate.
@@ -207,7 +230,8 @@ ENVELOPE = '{"payload":"e30=","payloadType":"application/vnd.in-toto+json","sign
 def write_report_files(reports: Path) -> None:
     """Write the report files that a run leaves beside its stored results."""
     session.mark_results_dir(reports / "allure-results")
-    uuid = f"{reports.name[-1] * 8}-0000-0000-0000-000000000000"
+    shard_number = reports.name.removeprefix("shard-")
+    uuid = f"{shard_number * 8}-0000-0000-0000-000000000000"
     (reports / "allure-results" / f"{uuid}-result.json").write_text("{}")
     (reports / "events-gw0.jsonl").write_text('{"event": "x"}\n')
     (reports / "transcript-gw0.txt").write_text("Times are UTC. Began 2025-11-10 09:13:00.\n")
@@ -218,13 +242,13 @@ def write_report_files(reports: Path) -> None:
 
 
 def test_files_of_all_shards_are_merged_into_one_directory(tmp_path: Path) -> None:
-    parts = create_all_shards(tmp_path)
-    for part in parts:
-        write_report_files(part)
+    shards = create_all_shards(tmp_path)
+    for shard in shards:
+        write_report_files(shard)
     out = tmp_path / "all"
     out.mkdir()
     for _ in range(2):  # the second merge replaces the first
-        results = merged_files.write(merge(parts), out)
+        results = merged_files.write(merge(shards), out)
     assert len(list(results.glob("*-result.json"))) == 3
     assert {path.name for path in out.iterdir() if path.is_file()} == {
         f"{kind}-{run_id(number)}{ending}"
@@ -235,7 +259,7 @@ def test_files_of_all_shards_are_merged_into_one_directory(tmp_path: Path) -> No
     cases = ElementTree.parse(out / "junit" / "scenarios.xml").getroot().iter("testcase")
     assert [case.get("name") for case in cases] == ["shard-1", "shard-2", "shard-3"]
     # A merge of fewer shards leaves no files of the others behind.
-    merged_files.write(merge(parts[:1]), out)
+    merged_files.write(merge(shards[:1]), out)
     assert {path.name for path in out.iterdir() if path.is_file()} == {
         f"events-{run_id(1)}-gw0.jsonl",
         f"transcript-{run_id(1)}-gw0.txt",
@@ -254,6 +278,6 @@ def test_merge_does_not_overwrite_user_files(tmp_path: Path, name: str) -> None:
 
 
 def test_merge_does_not_overwrite_a_shard(tmp_path: Path) -> None:
-    parts = create_all_shards(tmp_path)
+    shards = create_all_shards(tmp_path)
     with pytest.raises(UsageProblem, match="is one of the shards"):
-        merged_files.write(merge(parts), parts[0])
+        merged_files.write(merge(shards), shards[0])

@@ -14,25 +14,30 @@ from swarmdrill._internal.reports.fleet.merging import merge
 from swarmdrill._internal.reports.results.names import trial_label
 
 pytestmark = pytest.mark.session
-# The other scenarios fail on purpose.
+# Selects four trials: both cases of "some", twice each. The other sample scenarios fail on purpose.
 PASSING_SCENARIOS = ("-k", "some", "--repeat=2")
 
 
 def test_shards_together_run_every_scenario_once(tmp_path: Path) -> None:
-    plans = []
+    """Shard 1 runs serially, and shard 2 on two xdist workers. Both must compute the same plan."""
+    partition_digests = []
+    planned_labels = []
     for number, options in ((1, ()), (2, ("-n2",))):
-        place = tmp_path / str(number)
-        place.mkdir()
-        session = drill(place, f"--shard={number}/2", *PASSING_SCENARIOS, *options)
+        directory = tmp_path / str(number)
+        directory.mkdir()
+        session = drill(directory, f"--shard={number}/2", *PASSING_SCENARIOS, *options)
         assert session.status == 0, session.text
-        (document,) = session.stored()
-        shard = document["run"]["shard"]
-        labels = [trial_label(each["name"], each["trial"]) for each in document["scenarios"]]
-        assert sorted(labels) == sorted(shard["planned"][number - 1]) == sorted(document["run"]["selected"])
+        (stored_run,) = session.stored()
+        shard = stored_run["run"]["shard"]
+        labels_run = sorted(trial_label(each["name"], each["trial"]) for each in stored_run["scenarios"])
+        assert labels_run == sorted(shard["planned"][number - 1])
+        assert labels_run == sorted(stored_run["run"]["selected"])
         assert f"shard {number}/2: 2 of 4 scenarios; partition {shard['partition']}: 2, 2" in session.text
-        plans.append((shard["partition"], [name for part in shard["planned"] for name in part]))
-    assert plans[0] == plans[1]
-    assert sorted(plans[0][1]) == [
+        partition_digests.append(shard["partition"])
+        planned_labels.append([label for labels in shard["planned"] for label in labels])
+    assert partition_digests[0] == partition_digests[1]
+    assert planned_labels[0] == planned_labels[1]
+    assert sorted(planned_labels[0]) == [
         trial_label(f"some[{name}]", trial) for name in ("follower", "leader") for trial in (1, 2)
     ]
 
@@ -59,7 +64,7 @@ def write_profile_and_get_option(directory: Path, text: str) -> str:
 def test_profile_selects_scenarios_and_is_stored(tmp_path: Path) -> None:
     session = drill(tmp_path, write_profile_and_get_option(tmp_path, "some = 2"))
     assert session.status == 0, session.text
-    assert sorted(each[0] for each in session.scenarios()) == ["some[follower]", "some[leader]"]
+    assert sorted(name for name, _trial in session.scenarios()) == ["some[follower]", "some[leader]"]
     assert session.stored()[0]["run"]["profile"] == {"name": "weekly", "scenarios": {"some": 2}}
 
 
@@ -86,6 +91,7 @@ def test_invalid_profile_is_rejected(tmp_path: Path, options: tuple[str, ...], t
 
 
 def test_run_that_ends_early_fails_and_so_does_its_merge(tmp_path: Path) -> None:
+    # This plugin ends the session after the first of the four trials.
     (tmp_path / "early.py").write_text(
         "def pytest_runtestloop(session):\n"
         "    return session.config.hook.pytest_runtest_protocol(item=session.items[0], nextitem=None)\n"
@@ -94,4 +100,5 @@ def test_run_that_ends_early_fails_and_so_does_its_merge(tmp_path: Path) -> None
     assert session.status == pytest.ExitCode.NO_TESTS_COLLECTED, session.text
     assert "3 selected scenarios did not run, starting with some[" in session.text
     merged = merge([session.reports])
-    assert (merged.status, len(merged.missing_results)) == (ExitStatus.LAB_BROKE, 3)
+    assert merged.status == ExitStatus.LAB_BROKE
+    assert len(merged.missing_results) == 3

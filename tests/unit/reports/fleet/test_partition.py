@@ -1,4 +1,4 @@
-"""Tests for assigning scenarios to shards deterministically and evenly."""
+"""Tests for assigning scenarios to shards (a run's parallel CI jobs) deterministically and evenly."""
 
 import random
 
@@ -20,22 +20,23 @@ SCENARIOS = st.lists(
 
 @given(SCENARIOS, st.integers(1, 16), st.randoms(use_true_random=False))
 def test_each_scenario_is_in_one_shard_regardless_of_order(
-    items: list[tuple[str, str, int]], shards: int, rng: random.Random
+    scenarios: list[tuple[str, str, int]], shards: int, rng: random.Random
 ) -> None:
     """Scenarios with the same name get the same shape and duration, as trials do."""
-    estimate_by_name = {name: (shape, seconds) for name, shape, seconds in reversed(items)}
-    labels = [name for name, _, _ in items]
+    estimate_by_name = {name: (shape, seconds) for name, shape, seconds in reversed(scenarios)}
+    labels = [name for name, _, _ in scenarios]
 
-    def planned(names: list[str]) -> list[list[str]]:
+    def names_by_shard(names: list[str]) -> list[list[str]]:
         estimates = [ScenarioEstimate(*estimate_by_name[name]) for name in names]
         parts = split_scenarios(names, estimates, shards, BOOT_SECONDS)
         assert sorted(index for part in parts for index in part) == list(range(len(names)))
+        # Each part has the indexes of one shard's scenarios. It is empty only if there are too few scenarios.
         assert all(parts) or len(names) < shards
         return [sorted(names[index] for index in part) for part in parts]
 
     shuffled = rng.sample(labels, len(labels))
-    assert planned(labels) == planned(shuffled)
-    assert partition_digest(planned(labels)) == partition_digest(planned(shuffled))
+    assert names_by_shard(labels) == names_by_shard(shuffled)
+    assert partition_digest(names_by_shard(labels)) == partition_digest(names_by_shard(shuffled))
 
 
 @pytest.mark.parametrize("shards", range(2, 17))
@@ -49,31 +50,31 @@ def test_longest_shard_is_within_10_percent_of_the_ideal_split(shards: int) -> N
     assert all(parts)
 
     def duration(part: list[int]) -> float:
+        """Return a shard's seconds: those of its scenarios, plus one boot for each lab shape."""
         return sum(estimates[index].seconds for index in part) + BOOT_SECONDS * len({shapes[index] for index in part})
 
     # No split beats an even share of the work with one boot per shard, or the longest scenario with its boot.
-    ideal = max(
-        (sum(each.seconds for each in estimates) + BOOT_SECONDS * shards) / shards,
-        max(s for _, s in durations) + BOOT_SECONDS,
-    )
-    assert max(map(duration, parts)) <= 1.1 * ideal
+    even_share = (sum(each.seconds for each in estimates) + BOOT_SECONDS * shards) / shards
+    longest_scenario = max(each.seconds for each in estimates) + BOOT_SECONDS
+    assert max(map(duration, parts)) <= 1.1 * max(even_share, longest_scenario)
 
 
 def test_scenarios_of_one_custom_shape_share_a_shard() -> None:
     shapes = ["managers=5"] * 3 + [""] * 21
-    parts = split_scenarios(
-        [f"s{number:02}" for number in range(24)], [ScenarioEstimate(shape, 60) for shape in shapes], 3, BOOT_SECONDS
-    )
-    assert sum(bool({0, 1, 2} & set(part)) for part in parts) == 1
+    names = [f"s{number:02}" for number in range(len(shapes))]
+    estimates = [ScenarioEstimate(shape, seconds=60) for shape in shapes]
+    shard_count = 3
+    parts = split_scenarios(names, estimates, shard_count, BOOT_SECONDS)
+    parts_with_custom_shape = [part for part in parts if any(shapes[index] == "managers=5" for index in part)]
+    assert len(parts_with_custom_shape) == 1
 
 
 def test_label_includes_the_trial_number() -> None:
-    assert (trial_label("full-flow", None), trial_label("full-flow", 3)) == ("full-flow", "full-flow, trial 3")
+    assert trial_label("full-flow", None) == "full-flow"
+    assert trial_label("full-flow", 3) == "full-flow, trial 3"
 
 
 def test_digest_depends_on_assignment_but_not_on_order_within_a_shard() -> None:
     assert partition_digest([["a", "b"], ["c"]]) == partition_digest([["b", "a"], ["c"]])
-    assert (
-        len({partition_digest(planned) for planned in ([["a", "b"], ["c"]], [["a"], ["b", "c"]], [["c"], ["a", "b"]])})
-        == 3
-    )
+    assignments = ([["a", "b"], ["c"]], [["a"], ["b", "c"]], [["c"], ["a", "b"]])
+    assert len({partition_digest(each) for each in assignments}) == len(assignments)

@@ -1,6 +1,8 @@
 """Tests for claims matrix cells (one claim on one lab setup): varying outcomes, outdated trials, version changes.
 
-`trials` makes one scenario's trials with these outcomes for claim D1, and `build` the matrix from claims and runs.
+A claim is a statement about Docker, and a trial is one run of a scenario that checks it. A trial is outdated if its
+scenario has changed since. `trials` makes one scenario's trials with these outcomes for claim D1, and `build` makes
+the matrix from claims and runs.
 """
 
 import pytest
@@ -36,12 +38,14 @@ class TestVaries:
     @pytest.mark.parametrize(
         ("current", "unexpected"),
         [((HELD,), False), ((HELD,) * 3, False), ((HELD,) * 20, True), ((HELD, REFUTED) * 5, False)],
+        ids=["1 of 1 held", "3 of 3 held", "20 of 20 held", "5 of 10 held"],
     )
     def test_share_that_differs_from_the_reference_runs_is_unexpected(
         self, current: tuple[Outcome, ...], unexpected: bool
     ) -> None:
         claim = make_claim(expected=VARIED, written=Provenance(runs=(run_id(1),)))
         later = make_run(*trials(current), id=run_id(2))
+        # The reference run counts whether it is outdated or current.
         for matrix in (
             build([claim], [later], outdated=[self.REFERENCE_RUN]),
             build([claim], [self.REFERENCE_RUN, later]),
@@ -59,21 +63,29 @@ class TestVaries:
         assert only_cell(build([claim], [later], outdated=[reference_run])).unexpected is unexpected
 
     @pytest.mark.parametrize(
-        ("reference", "later", "unexpected"),
+        ("mixed_run_date", "all_held_run_date", "unexpected"),
         [("2026-12-26", "2027-01-01", True), ("2026-12-24", "2027-01-01", False), ("2026-12-26", "2026-12-24", False)],
-        ids=["a later share", "an older run is no reference", "an older run is not compared"],
+        ids=[
+            "later run differs from the campaign",
+            "run before the campaign is no reference",
+            "run before the campaign is not compared",
+        ],
     )
-    @pytest.mark.parametrize("reference_ids", [(), (run_id(0),)], ids=["on no run", "on one trial"])
+    @pytest.mark.parametrize(
+        "reference_ids", [(), (run_id(0),)], ids=["claim cites no run", "claim cites a single trial"]
+    )
     def test_first_campaign_is_the_reference_if_other_trials_are_too_few(
-        self, reference_ids: tuple[str, ...], reference: str, later: str, unexpected: bool
+        self, reference_ids: tuple[str, ...], mixed_run_date: str, all_held_run_date: str, unexpected: bool
     ) -> None:
         """2026-12-26 is during the first campaign, 2026-12-24 before it, and 2027-01-01 after it."""
         claim = make_claim(expected=VARIED, written=Provenance(runs=reference_ids))
-        one = make_run(*trials((HELD,)), id=run_id(0))
-        first = make_run(*trials((HELD, REFUTED) * 10), id=run_id(1), started=f"{reference}T12:00:00Z")
-        second = make_run(*trials((HELD,) * 20), id=run_id(2), started=f"{later}T12:00:00Z")
-        for matrix in (build([claim], [one, first, second]), build([claim], [second], outdated=[one, first])):
-            assert only_cell(matrix).unexpected is unexpected
+        single_trial = make_run(*trials((HELD,)), id=run_id(0))
+        mixed = make_run(*trials((HELD, REFUTED) * 10), id=run_id(1), started=f"{mixed_run_date}T12:00:00Z")
+        all_held = make_run(*trials((HELD,) * 20), id=run_id(2), started=f"{all_held_run_date}T12:00:00Z")
+        all_current = build([claim], [single_trial, mixed, all_held])
+        assert only_cell(all_current).unexpected is unexpected
+        partly_outdated = build([claim], [all_held], outdated=[single_trial, mixed])
+        assert only_cell(partly_outdated).unexpected is unexpected
 
     def test_first_campaign_does_not_overrule_the_reference_runs(self) -> None:
         claim = make_claim(expected=VARIED, written=Provenance(runs=(run_id(1),)))
@@ -95,7 +107,9 @@ class TestOutdated:
     def test_outdated_trials_are_counted_separately(self) -> None:
         old = make_run(*trials((REFUTED,)), id=run_id(2))
         cell = only_cell(build([make_claim()], [make_run(*trials((HELD,)))], outdated=[old]))
-        assert (cell.counts, cell.outdated, cell.unexpected) == (TrialCounts(held=1), TrialCounts(refuted=1), False)
+        assert cell.counts == TrialCounts(held=1)
+        assert cell.outdated == TrialCounts(refuted=1)
+        assert cell.unexpected is False
 
     def test_claim_with_only_outdated_trials_is_not_checked(self) -> None:
         cell = only_cell(build([make_claim()], [], outdated=[make_run(*trials((HELD,)))]))

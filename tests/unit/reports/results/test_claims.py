@@ -16,15 +16,19 @@ from swarmdrill._internal.lab.machines.build.releases import builtin_releases
 from swarmdrill._internal.reports.results import claims
 from swarmdrill._internal.reports.results.claims import Claim, all_claims, read_claim
 
+# A registry's table of sources, of which only "a" is valid, and a minimal valid claim entry.
+SOURCES = {"a": {"title": "t", "url": "https://x"}, "untitled": {"url": "https://x"}, "nowhere": {"title": "t"}}
+VALID_ENTRY = {"source": "a", "text": "x."}
 
-def incomplete_claims(known: dict[str, Claim]) -> list[str]:
+
+def incomplete_claims(claims_by_id: dict[str, Claim]) -> list[str]:
     """Return the claims whose text or rationale is not a sentence, or whose source or URL is missing.
 
     Reports cut a claim's text at the first full stop, so none may occur inside a word.
     """
     return [
         id_
-        for id_, claim in known.items()
+        for id_, claim in claims_by_id.items()
         if claim.id != id_
         or not claim.text.strip().endswith(".")
         or re.search(r"\.\w", claim.text)
@@ -34,10 +38,17 @@ def incomplete_claims(known: dict[str, Claim]) -> list[str]:
     ]
 
 
-def claims_without_reference_runs(known: dict[str, Claim]) -> list[str]:
+def load_claims_uncached(user_file: Path | None) -> None:
+    """Load the built-in registry and the user's, bypassing the cache."""
+    claims._all_claims.__wrapped__(user_file)
+
+
+def claims_without_reference_runs(claims_by_id: dict[str, Claim]) -> list[str]:
     """Return the claims that are expected to vary but name no reference runs."""
-    varied = (id_ for id_, claim in known.items() if Outcome.VARIED in (claim.expected, *claim.expected_on.values()))
-    return [id_ for id_ in varied if not known[id_].written.runs]
+    varied = (
+        id_ for id_, claim in claims_by_id.items() if Outcome.VARIED in (claim.expected, *claim.expected_on.values())
+    )
+    return [id_ for id_ in varied if not claims_by_id[id_].written.runs]
 
 
 # The claims from the registry's sources: the tutorial, the guides and the issue threads.
@@ -99,6 +110,15 @@ class TestClaims:
             Claim("D1", "A sentence.", "document", "https://x", because="no sentence"),
             Claim("D2", "A sentence.", "document", "https://x"),
         ],
+        ids=[
+            "empty text",
+            "no full stop",
+            "full stop inside a word",
+            "blank source",
+            "no URL",
+            "rationale is no sentence",
+            "id differs from its key",
+        ],
     )
     def test_completeness_check_detects_an_incomplete_claim(self, claim: Claim) -> None:
         assert incomplete_claims({"D1": claim}) == ["D1"]
@@ -106,14 +126,16 @@ class TestClaims:
 
 class TestExpectation:
     def test_a_claim_holds_unless_the_registry_says_otherwise(self) -> None:
-        claim = read_claim("D1", ENTRY, SOURCES)
+        claim = read_claim("D1", VALID_ENTRY, SOURCES)
         assert claim == Claim("D1", "x.", "t", "https://x")
-        assert (claim.kind, claim.expected_outcome("26.1.5"), claim.out_of_reach) == ("claim", Outcome.HELD, "")
+        assert claim.kind == "claim"
+        assert claim.expected_outcome("26.1.5") is Outcome.HELD
+        assert claim.out_of_reach == ""
 
     def test_expectation_can_differ_by_version(self) -> None:
         claim = read_claim(
             "D1",
-            ENTRY
+            VALID_ENTRY
             | {"expected": "varied", "expected_on": {"20.10.24": "refuted"}, "because": "So it is.", "kind": "trouble"}
             | {"out_of_reach": "takes weeks"},
             SOURCES,
@@ -123,7 +145,7 @@ class TestExpectation:
         assert (claim.kind, claim.because, claim.out_of_reach) == ("trouble", "So it is.", "takes weeks")
 
     def test_version_override_can_expect_held(self) -> None:
-        entry = ENTRY | {"expected": "refuted", "expected_on": {"28.5.2": "held"}, "because": "So it is."}
+        entry = VALID_ENTRY | {"expected": "refuted", "expected_on": {"28.5.2": "held"}, "because": "So it is."}
         assert read_claim("D1", entry, SOURCES).expected_outcome("28.5.2") is Outcome.HELD
 
     def test_built_in_expectations_are_loaded(self) -> None:
@@ -134,10 +156,6 @@ class TestExpectation:
     def test_unknown_id_is_named_in_the_error(self) -> None:
         with pytest.raises(UsageProblem, match=r"claim 'D99' is not registered .* known claims: D1, D2"):
             claims.get_claim("D99")
-
-
-SOURCES = {"a": {"title": "t", "url": "https://x"}, "untitled": {"url": "https://x"}, "nowhere": {"title": "t"}}
-ENTRY = {"source": "a", "text": "x."}
 
 
 class TestValidation:
@@ -174,14 +192,14 @@ class TestValidation:
     )
     def test_invalid_entry_is_named_in_the_error(self, fields: dict[str, Any], error: str) -> None:
         with pytest.raises(UsageProblem, match=r"claim 'D1' in claims\.toml: .*" + re.escape(error)):
-            read_claim("D1", ENTRY | fields, SOURCES)
+            read_claim("D1", VALID_ENTRY | fields, SOURCES)
 
     def test_invalid_built_in_registry_is_rejected(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         file = tmp_path / "claims.toml"
         file.write_text('[claim.D1]\nsource = "a"\ntext = "x."')
         monkeypatch.setattr(claims, "REGISTRY", file)
         with pytest.raises(UsageProblem, match=r"claim 'D1' in claims\.toml: there is no source 'a'"):
-            claims._all_claims.__wrapped__(None)
+            load_claims_uncached(user_file=None)
 
 
 USER_REGISTRY = """
@@ -242,12 +260,13 @@ class TestUserClaims:
         ],
     )
     def test_a_bad_file_is_refused_in_one_line(self, user_file: Path, old: str, new: str, error: str) -> None:
+        """Each case damages the valid file by replacing the first `old` with `new`."""
         user_file.write_text(USER_REGISTRY.replace(old, new, 1), encoding="utf-8")
         with pytest.raises(UsageProblem) as caught:
-            claims._all_claims.__wrapped__(user_file)
+            load_claims_uncached(user_file)
         assert error.format(file=user_file) in str(caught.value)
         assert "\n" not in str(caught.value)
 
     def test_missing_file_is_rejected(self, tmp_path: Path) -> None:
         with pytest.raises(UsageProblem, match=r"/gone\.toml cannot be read: .*No such file"):
-            claims._all_claims.__wrapped__(tmp_path / "gone.toml")
+            load_claims_uncached(tmp_path / "gone.toml")

@@ -1,5 +1,6 @@
-"""Tests for whether a stored trial is current or outdated, judged by its scenario's revision and source hash.
+"""Tests for whether a stored trial is current or outdated, judged by its scenario's revision and source digest.
 
+A trial is one run of a scenario. A revision is a number that the scenario declares, and a digest is its source's hash.
 A trial's `EvidenceStatus` is current (TODAY), OUTDATED, or from UNKNOWN sources. `record` makes one trial.
 """
 
@@ -22,7 +23,9 @@ from swarmdrill._internal.reports.results.records import ScenarioRecord, write_r
 from swarmdrill._internal.reports.results.source_digests import current_digests
 
 # The digest of drill-a is "new" today and at commit c0ffee, and was "old" at commit 0ld.
-DIGESTS = CurrentSources({"drill-a": "new"}, {"c0ffee": {"drill-a": "new"}, "0ld": {"drill-a": "old"}})
+DIGESTS = CurrentSources(
+    digests={"drill-a": "new"}, digests_by_commit={"c0ffee": {"drill-a": "new"}, "0ld": {"drill-a": "old"}}
+)
 
 
 @pytest.mark.parametrize(
@@ -37,22 +40,33 @@ DIGESTS = CurrentSources({"drill-a": "new"}, {"c0ffee": {"drill-a": "new"}, "0ld
         ("", "another", True, EvidenceStatus.UNKNOWN),
         ("", "", None, EvidenceStatus.UNKNOWN),
     ],
+    ids=[
+        "current digest",
+        "current digest outranks an old commit",
+        "old digest outranks a current commit",
+        "current commit",
+        "current commit with local changes",
+        "old commit",
+        "unknown commit",
+        "neither digest nor commit",
+    ],
 )
 def test_evidence_status_follows_the_digest_or_else_the_commit(
     source: str, commit: str, clean: bool | None, evidence_status: EvidenceStatus
 ) -> None:
     """`source` is the digest stored with the trial, if any. `clean` means that the checkout had no local changes."""
     run = make_run(record(name="drill-a[2 of 3]", source=source), commit=commit, clean=clean)
-    ((actual,),) = (entry.evidence_statuses for entry in classify_runs([run], DIGESTS))
+    (entry,) = classify_runs([run], DIGESTS)
+    (actual,) = entry.evidence_statuses
     assert actual is evidence_status
 
 
 def test_evidence_status_does_not_depend_on_the_outcome() -> None:
     records: list[ScenarioRecord] = [
-        replace(record(*fields), source=source, status=status, reason="whatever")
+        replace(record(*verdicts), source=source, status=status, reason="whatever")
         for source in ("new", "old", "")
         for status in ("passed", "failed", "broken", "skipped")
-        for fields in ((), (make_verdict("D1", HELD),), (make_verdict("D1", REFUTED),))
+        for verdicts in ((), (make_verdict("D1", HELD),), (make_verdict("D1", REFUTED),))
     ]
     (entry,) = classify_runs([make_run(*records)], DIGESTS)
     by_source = {each.source: set() for each in records}
@@ -64,6 +78,7 @@ def test_evidence_status_does_not_depend_on_the_outcome() -> None:
 @pytest.mark.parametrize(
     ("text", "evidence_status"),
     [("It holds.", EvidenceStatus.TODAY), ("", EvidenceStatus.TODAY), ("It held.", EvidenceStatus.OUTDATED)],
+    ids=["same text", "no text stored", "other text"],
 )
 def test_verdict_on_a_reworded_claim_is_outdated(text: str, evidence_status: EvidenceStatus) -> None:
     verdict = replace(make_verdict("D1", HELD), text=text)
@@ -91,14 +106,15 @@ def test_third_party_scenario_takes_its_digest_from_the_newest_run() -> None:
 
 def test_stored_runs_are_compared_with_the_current_scenarios(tmp_path: Path) -> None:
     fields = {"name": "restore-one[leader]", "claims": ("D6",)}
-    today = record(make_verdict("D6", HELD), **fields, source=current_digests()["restore-one"])
-    former = record(make_verdict("D6", REFUTED), **fields, status="failed", source="0123456789abcdef")
-    write_run(make_run(today, id=run_id(1)), tmp_path)
-    write_run(make_run(former, today, id=run_id(2)), tmp_path)
+    current_trial = record(make_verdict("D6", HELD), **fields, source=current_digests()["restore-one"])
+    outdated_trial = record(make_verdict("D6", REFUTED), **fields, status="failed", source="0123456789abcdef")
+    write_run(make_run(current_trial, id=run_id(1)), tmp_path)
+    write_run(make_run(outdated_trial, current_trial, id=run_id(2)), tmp_path)
     matrix = store.load_matrix([tmp_path])
     (d6,) = (row for row in matrix.rows if row.claim.id == "D6")
     (cell,) = d6.cells
-    assert (cell.counts.held, cell.counts.refuted, cell.outdated.refuted) == (2, 0, 1)
+    assert (cell.counts.held, cell.counts.refuted) == (2, 0)
+    assert cell.outdated.refuted == 1
     assert [entry.count_with_status("failed") for entry in matrix.ledger] == [0, 1]
 
 
@@ -111,7 +127,8 @@ def test_commit_digests_are_read_from_the_sources_directory(tmp_path: Path) -> N
 
 def test_committed_runs_without_digests_have_a_commit_table() -> None:
     runs = [entry.stored for entry in store.load_matrix([store.COMMITTED_RUNS]).ledger]
-    needed = {stored.run.commit for stored in runs if not all(each.source for each in stored.scenarios)} - {""}
+    runs_without_digests = [stored for stored in runs if not all(each.source for each in stored.scenarios)]
+    needed = {stored.run.commit for stored in runs_without_digests if stored.run.commit}
     assert needed <= read_commit_digests(store.COMMITTED_RUNS).keys()
 
 
@@ -126,18 +143,28 @@ def test_committed_runs_without_digests_have_a_commit_table() -> None:
         (None, first_revision.FIRST_REVISION_DIGESTS["full-flow"], 2, EvidenceStatus.OUTDATED),
         (None, "older", 1, EvidenceStatus.OUTDATED),
     ],
+    ids=[
+        "same revision with edited source",
+        "older revision",
+        "newer revision",
+        "digest of revision 1, which is current",
+        "digest of revision 1, which is superseded",
+        "no revision and an unknown digest",
+    ],
 )
 def test_evidence_status_follows_the_revision_regardless_of_outcome(status, revision, source, current, evidence_status):
     """`revision` and `source` (a digest) are stored with the trial, and `current` is the scenario's revision today. A
     trial without a revision counts as revision 1 if its digest is the one recorded for that revision.
     """
     run = make_run(record(name="full-flow", status=status, revision=revision, source=source))
-    (entry,) = classify_runs([run], CurrentSources({"full-flow": "new"}, {}, revisions={"full-flow": current}))
+    (entry,) = classify_runs(
+        [run], CurrentSources(digests={"full-flow": "new"}, digests_by_commit={}, revisions={"full-flow": current})
+    )
     assert entry.evidence_statuses == (evidence_status,)
 
 
 @pytest.mark.parametrize(
-    ("first", "second", "evidence_status"),
+    ("old_revision", "new_revision", "evidence_status"),
     [
         (1, 1, EvidenceStatus.TODAY),
         (1, 2, EvidenceStatus.OUTDATED),
@@ -146,9 +173,9 @@ def test_evidence_status_follows_the_revision_regardless_of_outcome(status, revi
         (1, None, EvidenceStatus.OUTDATED),
     ],
 )
-def test_an_edited_third_party_scenario_follows_its_newest_run(tmp_path, first, second, evidence_status):
-    """`first` and `second` are the revisions in two runs with different sources. The status is the first run's."""
-    for day, revision in enumerate((first, second), 1):
+def test_an_edited_third_party_scenario_follows_its_newest_run(tmp_path, old_revision, new_revision, evidence_status):
+    """The scenario was edited between two runs. `evidence_status` is that of the older run."""
+    for day, revision in enumerate((old_revision, new_revision), 1):
         trial = record(name="ours", revision=revision, source=f"edit {day}")
         write_run(make_run(trial, id=run_id(day), started=f"2025-11-0{day}T09:00:00Z"), tmp_path)
     assert [entry.evidence_statuses for entry in store.load_ledger([tmp_path])] == [

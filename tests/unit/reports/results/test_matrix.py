@@ -1,6 +1,7 @@
 """Tests for building the claims matrix (a row per claim, a column per lab setup) from stored runs, and for detecting
 results that contradict a claim's expected outcome.
 
+A claim is a statement about Docker, and a trial is one run of a scenario. `build` makes a matrix from claims and runs.
 `trials` takes one tuple per scenario, with the outcome of claim D1 in each of its trials.
 """
 
@@ -30,7 +31,7 @@ from swarmdrill._internal.reports.results.evidence import MAX_OBSERVATIONS_SHOWN
 
 class TestCell:
     @pytest.mark.parametrize(
-        ("scenarios", "finding", "depends"),
+        ("scenarios", "finding", "depends_on_scenario"),
         [
             ([(HELD, HELD)], CellFinding.HELD, False),
             ([(REFUTED,)], CellFinding.REFUTED, False),
@@ -41,12 +42,22 @@ class TestCell:
             ([(HELD, UNKNOWN)], CellFinding.HELD, False),
             ([(UNKNOWN,)], CellFinding.NOT_CHECKED, False),
         ],
+        ids=[
+            "always held",
+            "refuted",
+            "mixed trials",
+            "varied within a trial",
+            "scenarios disagree",
+            "one scenario is mixed",
+            "unknown trial is ignored",
+            "only unknown",
+        ],
     )
     def test_trials_combine_into_a_finding(
-        self, scenarios: list[tuple[Outcome, ...]], finding: CellFinding, depends: bool
+        self, scenarios: list[tuple[Outcome, ...]], finding: CellFinding, depends_on_scenario: bool
     ) -> None:
         cell = only_cell(build([make_claim()], [make_run(*trials(*scenarios))]))
-        assert (cell.finding, cell.depends_on_scenario) == (finding, depends)
+        assert (cell.finding, cell.depends_on_scenario) == (finding, depends_on_scenario)
 
     def test_counts_add_up_across_runs(self) -> None:
         runs = [make_run(*trials((HELD, REFUTED)), id=id_) for id_ in map(run_id, (1, 2, 3))]
@@ -55,18 +66,18 @@ class TestCell:
     def test_a_run_that_is_stored_twice_counts_once(self) -> None:
         assert only_cell(build([make_claim()], [make_run(*trials((HELD,)))] * 2)).counts == TrialCounts(held=1)
 
-    def test_few_trials_give_a_wide_interval(self) -> None:
-        assert only_cell(build([make_claim()], [make_run(*trials((HELD,)))])).interval == pytest.approx(
-            (0.2065, 1), abs=1e-4
-        )
-        several = only_cell(build([make_claim()], [make_run(*trials((HELD,), (HELD,)))]))
-        assert several.interval == pytest.approx((0.3424, 1), abs=1e-4)
+    def test_few_trials_give_a_wide_confidence_interval(self) -> None:
+        """The interval is that of the share of trials in which the claim holds."""
+        one_trial = only_cell(build([make_claim()], [make_run(*trials((HELD,)))]))
+        assert one_trial.interval == pytest.approx((0.2065, 1), abs=1e-4)
+        two_trials = only_cell(build([make_claim()], [make_run(*trials((HELD,), (HELD,)))]))
+        assert two_trials.interval == pytest.approx((0.3424, 1), abs=1e-4)
 
     def test_varying_result_has_an_interval_only_for_a_single_scenario(self) -> None:
-        one = only_cell(build([make_claim()], [make_run(*trials((HELD,) * 7 + (REFUTED,) * 5))]))
-        assert one.interval == pytest.approx((0.3195, 0.8067), abs=1e-4)
-        several = only_cell(build([make_claim()], [make_run(*trials((HELD, REFUTED), (HELD,)))]))
-        assert several.interval is None
+        one_scenario = only_cell(build([make_claim()], [make_run(*trials((HELD,) * 7 + (REFUTED,) * 5))]))
+        assert one_scenario.interval == pytest.approx((0.3195, 0.8067), abs=1e-4)
+        two_scenarios = only_cell(build([make_claim()], [make_run(*trials((HELD, REFUTED), (HELD,)))]))
+        assert two_scenarios.interval is None
 
     def test_broken_and_unknown_trials_are_counted_but_are_not_evidence(self) -> None:
         records = (*trials((HELD, UNKNOWN)), record(name="a-0", status="broken"))
@@ -132,6 +143,7 @@ class TestUnexpected:
 
 class TestNotChecked:
     def test_reason_names_why_the_scenario_was_skipped(self) -> None:
+        # In the sample, D4's scenario did not run in the first column, was skipped in the second and ran in the third.
         d4 = sample_matrix().rows[3]
         assert [cell.reason for cell in d4.cells] == [
             "no scenario that checks it was run here",
@@ -182,11 +194,15 @@ class TestNotChecked:
 class TestOrder:
     def test_columns_are_sorted_by_version_then_provider(self) -> None:
         pairs = [("26.1.5", "libvirt"), ("26.1.5", "docker"), ("20.10.24", "docker"), ("20.10.5", "other")]
-        runs = [make_run(record(), id=run_id(1, *pair), engine=pair[0], provider=pair[1]) for pair in pairs]
+        runs = [
+            make_run(record(), id=run_id(1, engine, provider), engine=engine, provider=provider)
+            for engine, provider in pairs
+        ]
         assert build([], runs).columns == tuple(Column(*pair) for pair in reversed(pairs))
 
     def test_non_numeric_versions_can_be_sorted(self) -> None:
-        assert sorted(["28.5.2", "28.5.2-rc1", "master", "9.0"], key=version_sort_key)[1:3] == ["9.0", "28.5.2"]
+        _, *middle, _ = sorted(["28.5.2", "28.5.2-rc1", "master", "9.0"], key=version_sort_key)
+        assert middle == ["9.0", "28.5.2"]
 
     def test_claims_precede_known_issues_in_registry_order(self) -> None:
         ids = [row.claim.id for row in sample_matrix().rows]
@@ -200,9 +216,8 @@ class TestOrder:
         assert build([make_claim()], runs).rows[0].finding is CellFinding.VARIED
 
     def test_unregistered_claim_ids_are_listed(self) -> None:
-        assert build(
-            [make_claim()], [make_run(record(make_verdict("D1", HELD), make_verdict("X9", HELD)))]
-        ).unregistered_claims == ("X9",)
+        trial = record(make_verdict("D1", HELD), make_verdict("X9", HELD))
+        assert build([make_claim()], [make_run(trial)]).unregistered_claims == ("X9",)
 
 
 class TestQuotedObservations:
@@ -213,7 +228,9 @@ class TestQuotedObservations:
         ]
         (scenario,) = only_cell(build([make_claim()], runs)).scenarios
         (observation,) = scenario.observations
-        assert (observation.trial_count, observation.run.id, scenario.unlisted_trials) == (2, run_id(2), 0)
+        assert observation.trial_count == 2
+        assert observation.run.id == run_id(2)
+        assert scenario.unlisted_trials == 0
 
     def test_newest_observations_are_kept_with_refutations_first(self) -> None:
         held = [
@@ -222,7 +239,8 @@ class TestQuotedObservations:
         cell = only_cell(build([make_claim()], [make_run(*held, record(make_verdict("D1", REFUTED, "gone")))]))
         (scenario,) = cell.scenarios
         observed = [observation.comparisons[0].observed for observation in scenario.observations]
-        assert observed == ["gone", *(f"back after {number} s" for number in range(MAX_OBSERVATIONS_SHOWN + 1, 1, -1))]
+        newest_first = [trial.verdicts[0].observed for trial in reversed(held)]
+        assert observed == ["gone", *newest_first[:MAX_OBSERVATIONS_SHOWN]]
         assert scenario.unlisted_trials == 2
 
     def test_only_deciding_verdicts_are_shown(self) -> None:
@@ -252,6 +270,8 @@ class TestCommand:
 
 
 class TestProcedure:
+    """A matrix covers one backup procedure. The default one is "document"."""
+
     RUNS = (
         make_run(
             record(make_verdict("D1", HELD), procedure="document"), record(make_verdict("D1", HELD), name="drill-b")
@@ -266,5 +286,5 @@ class TestProcedure:
 
     def test_selected_procedure_uses_its_own_results(self) -> None:
         # A scenario without a procedure, or with its own, counts for every procedure.
-        counts = only_cell(build([make_claim()], self.RUNS, "nightly")).counts
+        counts = only_cell(build([make_claim()], self.RUNS, procedure="nightly")).counts
         assert (counts.held, counts.refuted) == (1, 1)

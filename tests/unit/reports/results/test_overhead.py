@@ -1,4 +1,7 @@
-"""Tests for splitting elapsed time into waiting for Docker (commands, polling pauses) and harness overhead."""
+"""Tests for splitting elapsed time into waiting for Docker (commands, polling pauses) and harness overhead.
+
+`pop_seconds(start, stop)` returns the time spent waiting for Docker in that period. All times are in seconds.
+"""
 
 from pathlib import Path
 from types import SimpleNamespace
@@ -56,6 +59,16 @@ def tracker_with_events(*events: Event) -> DockerTimeTracker:
         ([(-5, 20), (2, 3)], 10),
         ([(-5, -1), (11, 12)], 0),
     ],
+    ids=[
+        "none",
+        "disjoint",
+        "nested",
+        "overlapping",
+        "adjacent",
+        "partly outside",
+        "covers everything",
+        "entirely outside",
+    ],
 )
 def test_overlaps_count_once_and_only_between_start_and_stop(
     intervals: list[tuple[float, float]], seconds: float
@@ -68,12 +81,13 @@ def test_parallel_commands_count_once() -> None:
 
 
 def test_last_pause_of_a_wait_counts_as_overhead() -> None:
-    """`pop_seconds` returns the time spent waiting for Docker: here, two of the three pauses."""
+    """Only the first two of the three one-second pauses count as waiting for Docker."""
     tracker = tracker_with_events(pause_event(1, 2), pause_event(3, 4), pause_event(5, 6), step_finished_event(1))
     assert tracker.pop_seconds(0, 10) == 2
 
 
 def test_each_wait_has_its_own_last_pause() -> None:
+    """Only the first pause of step 1 counts as waiting for Docker. Each other pause is the last of its step."""
     tracker = tracker_with_events(
         pause_event(1, 2, step=1),
         pause_event(5, 6, step=2),
@@ -86,7 +100,8 @@ def test_each_wait_has_its_own_last_pause() -> None:
 
 def test_reading_the_docker_time_resets_the_tracker() -> None:
     tracker = tracker_with_events(command_event(1, 5))
-    assert (tracker.pop_seconds(0, 10), tracker.pop_seconds(0, 10)) == (4, 0)
+    assert tracker.pop_seconds(0, 10) == 4
+    assert tracker.pop_seconds(0, 10) == 0
 
 
 def test_batched_engine_calls_keep_their_own_end_times(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -94,6 +109,9 @@ def test_batched_engine_calls_keep_their_own_end_times(tmp_path: Path, monkeypat
     monkeypatch.setattr(trace, "TRACE", trace.Trace())
     tracker = DockerTimeTracker()
     trace.TRACE.subscribe(tracker)
-    calls = [RecordedCall(("node", "ls"), 1000 + each, 1001 + each, "", "", 0) for each in (1, 2, 3)]
+    calls = [
+        RecordedCall(("node", "ls"), started=at, ended=at + 1, stdout="", stderr="", status=0)
+        for at in (1001, 1002, 1003)
+    ]
     Engine(SimpleNamespace(name="manager1"), tmp_path, "docker")._report(calls, NO_MESSAGE)  # type: ignore[arg-type]
     assert tracker.pop_seconds(0, 2000) == pytest.approx(3)

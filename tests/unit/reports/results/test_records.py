@@ -59,12 +59,22 @@ REFUTING_TRIAL = ScenarioRecord(
     status="failed",
     reason="R1 refuted",
     seconds=60.0,
-    waited=57.0,
+    waited=57.0,  # the part of `seconds` spent waiting for Docker
     verdicts=(Verdict("R1", Outcome.REFUTED, "the newest state wins", "the old state"),),
     trial_outcome=Trial("old state", {"first candidate": "manager2 (old log)"}),
     lasted=66.0,
 )
-SKIPPED = ScenarioRecord("a.py::test_a", "A", None, "skipped", "no snapshots here", 0.0, 0.0, (), None)
+SKIPPED = ScenarioRecord(
+    name="a.py::test_a",
+    title="A",
+    trial=None,
+    status="skipped",
+    reason="no snapshots here",
+    seconds=0.0,
+    waited=0.0,
+    verdicts=(),
+    trial_outcome=None,
+)
 
 
 def make_stored_run(*scenarios: ScenarioRecord, **run: Any) -> StoredRun:
@@ -98,24 +108,31 @@ def test_the_schema_has_every_field() -> None:
     assert SCHEMA["$defs"]["Outcome"]["enum"] == [*Outcome]
 
 
+def remove_added_fields(scenario: dict[str, Any], *, original: dict[str, Any]) -> None:
+    """Remove from a rewritten scenario the newer fields that its original lacks."""
+    for field in NEWER_SCENARIO_FIELDS - original.keys():
+        del scenario[field]
+    if original["trial_outcome"] and "details" not in original["trial_outcome"]:
+        del scenario["trial_outcome"]["details"]
+    for original_verdict, verdict in zip(original["verdicts"], scenario["verdicts"], strict=True):
+        if "text" not in original_verdict:
+            del verdict["text"]
+
+
 @pytest.mark.parametrize("path", sorted(COMMITTED_RUNS.glob("*.json")), ids=lambda path: path.stem)
 def test_committed_run_matches_the_schema_and_survives_a_round_trip(path: Path, tmp_path: Path) -> None:
     document = json.loads(path.read_text(encoding="utf-8"))
     schema_validator().validate(document)
-    again = json.loads(write_run(read_run(path), tmp_path).read_text(encoding="utf-8"))
+    rewritten = json.loads(write_run(read_run(path), tmp_path).read_text(encoding="utf-8"))
     # Reading renames old scenarios and fills in newer fields. Apart from that, the document must be unchanged.
-    for scenario, written in zip(document["scenarios"], again["scenarios"], strict=True):
+    for scenario, rewritten_scenario in zip(document["scenarios"], rewritten["scenarios"], strict=True):
         scenario["name"] = current_name(scenario["name"])
-        for added in NEWER_SCENARIO_FIELDS - scenario.keys():
-            del written[added]
-        if scenario["trial_outcome"] and "details" not in scenario["trial_outcome"]:
-            del written["trial_outcome"]["details"]
-        for verdict, rewritten in zip(scenario["verdicts"], written["verdicts"], strict=True):
-            if "text" not in verdict:
-                del rewritten["text"]
-    assert {key for key in again["run"] if key not in document["run"]} <= NEWER_RUN_FIELDS
-    again["run"] = {key: value for key, value in again["run"].items() if key in document["run"]}
-    assert again == document
+        remove_added_fields(rewritten_scenario, original=scenario)
+    added_run_fields = rewritten["run"].keys() - document["run"].keys()
+    assert added_run_fields <= NEWER_RUN_FIELDS
+    for field in added_run_fields:
+        del rewritten["run"][field]
+    assert rewritten == document
 
 
 def test_committed_runs_exist() -> None:
@@ -134,6 +151,7 @@ def test_committed_runs_exist() -> None:
         lambda document: document["scenarios"][0]["verdicts"][0].update(outcome="perhaps"),
         lambda document: document["scenarios"][0]["trial_outcome"].update(factors={"a": 1}),
     ],
+    ids=["schema version", "run id", "start time", "missing host", "status", "trial number", "outcome", "factor"],
 )
 def test_schema_rejects_invalid_values(tmp_path: Path, corrupt: Callable[[Any], None]) -> None:
     document = json.loads(write_run(make_stored_run(REFUTING_TRIAL), tmp_path).read_text(encoding="utf-8"))
@@ -167,24 +185,24 @@ def test_invalid_unicode_is_written_as_escapes(tmp_path: Path) -> None:
     path = write_run(make_stored_run(record), tmp_path)
     text = path.read_bytes().decode("utf-8")
     str(json.loads(text)).encode("utf-8")  # raises if a lone surrogate is left
-    (again,) = read_run(path).scenarios
-    assert again.reason == "caf\\udce9 → ü"
-    assert again.trial_outcome == Trial("caf\\udce9", {"caf\\udce9": "caf\\udce9"})
+    (read_back,) = read_run(path).scenarios
+    assert read_back.reason == "caf\\udce9 → ü"
+    assert read_back.trial_outcome == Trial("caf\\udce9", {"caf\\udce9": "caf\\udce9"})
 
 
 def test_commit_client_and_versions_are_stored(tmp_path: Path) -> None:
-    known: dict[str, Any] = {
+    run_fields: dict[str, Any] = {
         "commit": "0123abc",
         "clean": False,
         "client": ClientRecord("/usr/bin/docker", "20.10.24"),
         "versions": {"python": "3.11.2", "vagrant": "2.3.4"},
         "nodes": {"26.1.5": f"sha256:{'0a' * 32}"},
     }
-    path = write_run(make_stored_run(SKIPPED, **known), tmp_path)
+    path = write_run(make_stored_run(SKIPPED, **run_fields), tmp_path)
     document = json.loads(path.read_text(encoding="utf-8"))
     schema_validator().validate(document)
     assert document["run"]["client"] == {"path": "/usr/bin/docker", "version": "20.10.24"}
-    assert read_run(path).run == replace(RUN, **known)
+    assert read_run(path).run == replace(RUN, **run_fields)
 
 
 def test_lone_surrogate_from_an_older_version_is_read(tmp_path: Path) -> None:
@@ -229,6 +247,14 @@ def test_reader_ignores_unknown_fields_and_fills_in_missing_ones(tmp_path: Path)
             "scenarios.0.verdicts.0.outcome: Input should be 'held', 'refuted', 'varied' or 'unknown', not 'perhaps'",
         ),
     ],
+    ids=[
+        "text for a number",
+        "boolean for a number",
+        "missing field",
+        "out of range",
+        "unknown status",
+        "unknown outcome",
+    ],
 )
 def test_invalid_field_gives_a_one_line_error_with_file_and_field(
     tmp_path: Path, corrupt: Callable[[Any], None], error: str
@@ -261,8 +287,9 @@ def test_expected_duration_is_the_longest_recent_one(tmp_path: Path) -> None:
     assert longest_seconds([tmp_path / "absent"], "docker") == {}
     store_run("20261124T080000", 70)
     store_run("20261124T090000", 50)
-    store_run("20261124T100000", 500, status="broken")
+    store_run("20261124T100000", 500, status="broken")  # ignored: the lab broke
     store_run("20261124T110000", 200, provider="libvirt")
+    # A truncated file is ignored too.
     (tmp_path / "20261124T120000Z-docker-26.1.5-000000.json").write_text("cut o")
     assert longest_seconds([tmp_path], "docker") == {"a": 70}
     assert longest_seconds([tmp_path], "libvirt") == {"a": 200}
@@ -281,6 +308,7 @@ def test_newest_durations_are_counted_per_scenario(tmp_path: Path) -> None:
     for hour in range(2, 9):
         store_run(hour, ("a", hour))
     assert longest_seconds([tmp_path], "docker") == {"a": 8, "b": 70}
+    # Six newer trials of "b" in one run push out the old one, and the first of themselves.
     store_run(9, *(("b", second) for second in (60, 1, 2, 3, 4, 5)))
     assert longest_seconds([tmp_path], "docker")["b"] == 5
 
@@ -293,13 +321,12 @@ def test_longest_duration_is_taken_across_directories(tmp_path: Path) -> None:
 
 def test_overhead_is_the_time_not_spent_waiting_for_docker() -> None:
     share, seconds = compute_overhead([REFUTING_TRIAL, replace(REFUTING_TRIAL, seconds=40, waited=33), SKIPPED])
-    assert (share, seconds) == (pytest.approx(0.1), 100)
+    assert seconds == 60 + 40
+    assert share == pytest.approx(((60 - 57) + (40 - 33)) / 100)
     assert compute_overhead([SKIPPED]) == (0, 0)
 
 
 def test_stored_run_hides_the_state_directory(tmp_path: Path) -> None:
-    broken = ScenarioRecord(
-        "a", "A", None, "broken", f"see {locations.state_directory()}/labs/x/vagrant.log", 1, 0, (), None
-    )
-    (found,) = read_run(write_run(StoredRun(RUN, (broken,)), tmp_path)).scenarios
-    assert found.reason == "see .swarmdrill/labs/x/vagrant.log"
+    broken = replace(SKIPPED, status="broken", reason=f"see {locations.state_directory()}/labs/x/vagrant.log")
+    (read_back,) = read_run(write_run(make_stored_run(broken), tmp_path)).scenarios
+    assert read_back.reason == "see .swarmdrill/labs/x/vagrant.log"

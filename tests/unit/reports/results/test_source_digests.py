@@ -30,9 +30,9 @@ PACKAGE = {
 }
 
 
-def digest(text: str = SCENARIO, **changed: str) -> str:
-    """Return the digest with some modules' sources replaced: `observe__state="..."`."""
-    package = PACKAGE | {f"{name.replace('__', '/')}.py": text for name, text in changed.items()}
+def digest(text: str = SCENARIO, changed: dict[str, str] | None = None) -> str:
+    """Return the digest of a scenario's source. `changed` replaces sources of `PACKAGE`."""
+    package = PACKAGE | (changed or {})
     return SourceDigester({f"_internal/{path}": source for path, source in package.items()}.get).digest(text)
 
 
@@ -40,13 +40,14 @@ def digest(text: str = SCENARIO, **changed: str) -> str:
     "module", ["members/quorum", "observe/state", "observe/lab_guard", "procedures/loading", "procedures/cold_backup"]
 )
 def test_digest_covers_imported_modules_and_fixtures(module: str) -> None:
+    """`SCENARIO` imports the first two modules, directly or not. Its fixtures use the others."""
     changed = PACKAGE[f"{module}.py"] + "\nSOMETHING = 1\n"
-    assert digest(**{module.replace("/", "__"): changed}) != digest()
+    assert digest(changed={f"{module}.py": changed}) != digest()
 
 
 @pytest.mark.parametrize("module", ["base/waiting", "observe/ports"])
 def test_digest_ignores_infrastructure_and_unimported_modules(module: str) -> None:
-    assert digest(**{module.replace("/", "__"): "SOMETHING = 1\n"}) == digest()
+    assert digest(changed={f"{module}.py": "SOMETHING = 1\n"}) == digest()
 
 
 def test_digest_covers_the_scenario_itself() -> None:
@@ -54,22 +55,23 @@ def test_digest_covers_the_scenario_itself() -> None:
 
 
 def test_digest_ignores_comments_docstrings_and_formatting() -> None:
-    documented = SCENARIO.replace("-> None:", '-> None:\n    """It says more."""\n    # And why.\n').replace(
-        '"a"', "'a'"
-    )
+    documented = SCENARIO.replace("-> None:", '-> None:\n    """It says more."""\n    # And why.\n')
+    documented = documented.replace('"a"', "'a'")
     assert digest(f'"""A module."""\n{documented}') == digest()
     quorum = PACKAGE["members/quorum.py"]
-    assert digest(members__quorum=f'"""What it is for."""\n{quorum}') == digest()
+    assert digest(changed={"members/quorum.py": f'"""What it is for."""\n{quorum}'}) == digest()
 
 
 @pytest.mark.parametrize("module", ["lab/workload/probes.py", "lab/swarm/replies.py"])
 def test_the_digest_covers_the_probes(module):
-    def edited(name):
+    def read_edited_source(name):
         source = source_digests.read_package_source(name)
         return source + "\nEDITED = 1\n" if name == f"_internal/{module}" else source
 
     file = locations.scenarios_directory() / "restore" / "test_restore_one.py"
-    assert SourceDigester(edited).digest(file.read_text(encoding="utf-8")) != source_digests.file_digest(file)
+    assert SourceDigester(read_edited_source).digest(file.read_text(encoding="utf-8")) != source_digests.file_digest(
+        file
+    )
 
 
 @pytest.mark.parametrize(
@@ -81,6 +83,8 @@ def test_the_digest_covers_the_probes(module):
     ],
 )
 def test_digest_follows_the_import_paths_of_earlier_releases(statement, module, is_covered):
+    """`statement` imports `module` by a former path. compat/moves.json maps former paths to current ones."""
+
     def digest_with(code):
         moves = source_digests.read_package_source("compat/moves.json")
         return SourceDigester({"compat/moves.json": moves, f"_internal/{module}": code}.get).digest(statement)
@@ -111,16 +115,21 @@ def test_every_built_in_scenario_has_a_digest() -> None:
 
 
 def test_digest_of_a_commands_scenario_follows_every_internal_module(tmp_path, monkeypatch):
-    digests = []
-    for number, text in enumerate(["x = 1", "x = 1", "x = 2"]):
-        package = tmp_path / str(number)
-        (job := package / "_internal/pytestplugin/jobs/certify.py").parent.mkdir(parents=True)
+    """`certify` runs as a scenario too. Its digest covers even a module that it does not import."""
+
+    def certify_digest(package_name: str, other_source: str) -> str:
+        package = tmp_path / package_name
+        job = package / "_internal/pytestplugin/jobs/certify.py"
+        job.parent.mkdir(parents=True)
         job.write_text("pass", encoding="utf-8")
-        (package / "_internal/other.py").write_text(text, encoding="utf-8")
+        (package / "_internal/other.py").write_text(other_source, encoding="utf-8")
         monkeypatch.setattr(locations, "PACKAGE_DIRECTORY", package)
-        digests.append(source_digests.file_digest(job))
-    assert digests[0] == digests[1] != digests[2]
-    assert len(digests[0]) == 16
+        return source_digests.file_digest(job)
+
+    original = certify_digest("original", "x = 1")
+    assert certify_digest("copy", "x = 1") == original
+    assert certify_digest("edited", "x = 2") != original
+    assert len(original) == 16
 
 
 def test_unreadable_file_has_an_empty_digest(tmp_path: Path) -> None:

@@ -28,10 +28,11 @@ def load_timeline(name: str) -> ScenarioTimeline:
 def test_restored_manager_rolls_back_and_then_catches_up() -> None:
     timeline = load_timeline(RESTORE_ONE_RECORDING)
     restore = next(each for each in timeline.scenes if each.kind == "restore")
-    later = [each.machines[restore.machine].state_letter for each in timeline.scenes if each.at > restore.at]
+    later_states = [each.machines[restore.machine].state_letter for each in timeline.scenes if each.at > restore.at]
     # After the restore, the manager first holds the state of its backup, and then the newest state again.
-    old, new, *_ = (state for state, _ in groupby(filter(None, later)))
-    assert (old,) == restore.after.backup_letters
+    known_states = [state for state in later_states if state]
+    old, new, *_ = (state for state, _repeats in groupby(known_states))
+    assert restore.after.backup_letters == (old,)
     assert "config/newest" in timeline.state_descriptions[new]
 
 
@@ -41,18 +42,20 @@ def test_diverged_managers_show_different_states_under_one_leader() -> None:
     assert [machines[name].state_letter for name in find_raft_leaders(machines)] == ["B"]
 
 
-@pytest.mark.parametrize(("name", "crashed"), [(PANIC_RECORDING, 1), (RESTORE_ONE_RECORDING, 0)])
-def test_panic_counts_as_a_crash_but_a_stop_does_not(name: str, crashed: int) -> None:
-    assert (
-        len({each.machine for each in load_timeline(name).scenes if each.after.role is EngineRole.CRASHED}) == crashed
-    )
+@pytest.mark.parametrize(("name", "crash_count"), [(PANIC_RECORDING, 1), (RESTORE_ONE_RECORDING, 0)])
+def test_panic_counts_as_a_crash_but_a_stop_does_not(name: str, crash_count: int) -> None:
+    scenes = load_timeline(name).scenes
+    crashed_machines = {scene.machine for scene in scenes if scene.after.role is EngineRole.CRASHED}
+    assert len(crashed_machines) == crash_count
 
 
 def test_unreachable_machine_has_unknown_role_and_state() -> None:
     timeline = load_timeline(RESTORE_ONE_RECORDING)
     (leader,) = find_raft_leaders(timeline.machines)
+    # `Looked` is a sample of a machine. `runs=None` means that the machine is unreachable.
     timeline.add_event(Looked(at=timeline.scenes[-1].at + 1, step=0, machine=leader, runs=None))
-    assert (timeline.machines[leader].role, timeline.machines[leader].state_letter) == (EngineRole.UNKNOWN, "")
+    assert timeline.machines[leader].role == EngineRole.UNKNOWN
+    assert timeline.machines[leader].state_letter == ""
 
 
 def test_failed_probe_is_drawn_and_title_is_escaped() -> None:
@@ -61,7 +64,9 @@ def test_failed_probe_is_drawn_and_title_is_escaped() -> None:
     title, description, *elements = ET.fromstring(lanes.as_svg(timeline, quoted("<b> & c")))
     assert title.text == "<b> & c"
     assert "its engine panics" in str(description.text)
-    assert "1 of 2 tasks answer" in [each[0].text for each in elements if each.get("class") == "c-crashed"]
+    # A failed probe is drawn in the colour of a crash. A shape's first child is its tooltip.
+    failure_tooltips = [each[0].text for each in elements if each.get("class") == "c-crashed"]
+    assert "1 of 2 tasks answer" in failure_tooltips
 
 
 def test_documentation_pictures_match_the_recorded_runs() -> None:
@@ -76,4 +81,5 @@ def test_documentation_pictures_match_the_recorded_runs() -> None:
 
 def test_broken_lab_is_shown_in_the_title() -> None:
     *events, end = recordings.load_recording(PANIC_RECORDING).events
-    assert "it: THE LAB BROKE" in lanes.as_svg(ScenarioTimeline([*events, replace(end, status="broken")]), quoted("it"))
+    timeline = ScenarioTimeline([*events, replace(end, status="broken")])
+    assert "My title: THE LAB BROKE" in lanes.as_svg(timeline, quoted("My title"))

@@ -41,7 +41,7 @@ class Board:
 
     @property
     def newest_log(self) -> RaftLog | None:
-        """The newest of the managers' live logs, not counting backups. `newness` is (last term, last index)."""
+        """The live log with the highest (last term, last index) of all managers. Backups do not count."""
         logs = [status.log for status in self.statuses.values() if status.log]
         return max(logs, key=lambda log: log.newness, default=None)
 
@@ -62,22 +62,24 @@ class Board:
         if status.term:
             yield BoardRow(message("term"), message("{number}", number=status.term))
         # `NAME` is the live state directory. It comes first, then its backups.
-        for directory, log in sorted(status.logs.items(), key=lambda pair: pair[0] != NAME):
-            yield self._log_row(status, directory, log)
+        for directory in sorted(status.logs, key=lambda name: name != NAME):
+            yield self._log_row(status, directory, status.logs[directory])
         if status.log:
             yield BoardRow(message("committed"), message("{number}", number=status.log.state.commit))
         yield BoardRow(message("containers"), message("{number}", number=status.container_count))
-        if status.probe_counts[1]:
-            yield BoardRow(message("probes"), describe_probes(*status.probe_counts))
+        answering, listening = status.probe_counts
+        if listening:
+            yield BoardRow(message("probes"), describe_probes(answering, listening))
 
     def _log_row(self, status: NodeStatus, directory: str, log: RaftLog | None) -> BoardRow:
         """Describe the length of a directory's log, and how it compares with the newest live log."""
-        name, newest = message("{directory}/", directory=directory), self.newest_log
+        name = message("{directory}/", directory=directory)
         if log is None:
             return BoardRow(name, message("cannot be read"))
         entries = log.last_index
+        newest = self.newest_log
         if newest is None:
-            return BoardRow(name, message("{entries} entries", entries=entries), 1.0)
+            return BoardRow(name, message("{entries} entries", entries=entries), share=1.0)
         share = min(entries / max(newest.last_index, 1), 1.0)
         if log.newness > newest.newness:
             return BoardRow(name, message("{entries} entries, ahead of all managers", entries=entries), share)
@@ -94,9 +96,9 @@ class Board:
     def describe_changes(self, status: NodeStatus) -> Iterator[Message]:
         """Yield an event log line for each change since the machine's previous status."""
         before = self.statuses.get(status.machine)
-        for what in (*self._operator_actions(before, status), *map(self._describe_event, status.raft_events)):
-            if what:
-                yield message("{machine}: {what}", machine=status.machine, what=what)
+        changes = (*self._operator_actions(before, status), *map(self._describe_event, status.raft_events))
+        for change in filter(None, changes):
+            yield message("{machine}: {what}", machine=status.machine, what=change)
 
     def _operator_actions(self, before: NodeStatus | None, now: NodeStatus) -> Iterator[Message]:
         """Infer from Docker's state and the files what an operator has done between two statuses."""
@@ -138,19 +140,16 @@ class Board:
         logs = {name: each.log for name, each in managers.items() if each.log}
         if not logs or any(each.role is not SwarmRole.STOPPED for each in managers.values()):
             return
-        prediction = predict({name: self._model_log(log, frozenset(managers)) for name, log in logs.items()})
+        prediction = predict({name: self._to_log_position(log, frozenset(managers)) for name, log in logs.items()})
         yield message("If Docker is started on all managers now:")
         yield from sorted(outcome.describe() for outcome in prediction.usual_outcomes)
         yield prediction.reasoning
 
-    def _model_log(self, log: RaftLog, members: frozenset[str]) -> LogPosition:
-        """Convert a log to the Raft model's `LogPosition`.
-
-        The model names each log's state. Here the name lists the managers whose logs end at the same term and index.
-        """
+    def _to_log_position(self, log: RaftLog, members: frozenset[str]) -> LogPosition:
+        """Convert a log for the Raft model. Its state is named after the managers whose logs end at the same entry."""
         holders = [name for name, each in self.statuses.items() if each.log and each.log.newness == log.newness]
-        state = message("the state of {names}", names=holders)
-        return LogPosition(log.state.term, *log.newness, log.state.commit, state, members)
+        state_name = message("the state of {names}", names=holders)
+        return LogPosition(log.state.term, log.last_term, log.last_index, log.state.commit, state_name, members)
 
 
 def _committed_entries(log: RaftLog) -> RaftLog:

@@ -29,8 +29,8 @@ from swarmdrill._internal.lab.swarm.files import read_file_prefixes
 from swarmdrill._internal.lab.swarm.machine import CAT_ENGINE_LOGS, FIND_DATA_ROOT, Machine
 from swarmdrill._internal.observe.raft_logs import read_raft_log
 
-# The kinds of object that the board compares. Tasks and nodes are left out, because they change by themselves.
-_KINDS = (ObjectKind.SERVICE, ObjectKind.NETWORK, ObjectKind.CONFIG, ObjectKind.SECRET, ObjectKind.VOLUME)
+# Tasks and nodes are left out, because they change by themselves.
+_COMPARED_KINDS = (ObjectKind.SERVICE, ObjectKind.NETWORK, ObjectKind.CONFIG, ObjectKind.SECRET, ObjectKind.VOLUME)
 # Every swarm has `ingress`. The drill creates the others to see whether logs grow and which changes are lost.
 _INTERNAL_NAMES = re.compile(r"ingress|entry-\d+|swarmdrill-.*")
 POLL_TIMEOUT_SECONDS = 10
@@ -141,21 +141,21 @@ class NodePoller:
         self._is_manager = machine.node.role == "manager"
         self._bytes_read: int | None = None
         self._raft_status = _RaftStatus()
-        self._logs: dict[str, tuple[str, RaftLog | None]] = {}  # (digest of mtimes, log) by directory name
+        self._log_cache: dict[str, tuple[str, RaftLog | None]] = {}  # (digest of mtimes, log) by directory
         self._objects: dict[str, Mapping[str, str] | None] = {}
-        self._pending: Future[NodeStatus] | None = None
+        self._running_poll: Future[NodeStatus] | None = None
 
     def start_poll(self) -> None:
         """Start a poll in a daemon thread, unless one is already running."""
-        if self._pending is None:
-            self._pending = Future()
-            Thread(target=self._poll_into, args=(self._pending,), daemon=True).start()
+        if self._running_poll is None:
+            self._running_poll = Future()
+            Thread(target=self._poll_into, args=(self._running_poll,), daemon=True).start()
 
     def poll_result(self) -> NodeStatus | None:
         """Return the background poll's result, or None while it runs. Re-raises an exception from its thread."""
-        if self._pending is None or not self._pending.done():
+        if self._running_poll is None or not self._running_poll.done():
             return None
-        poll, self._pending = self._pending, None
+        poll, self._running_poll = self._running_poll, None
         return poll.result()
 
     def _poll_into(self, future: Future[NodeStatus]) -> None:
@@ -168,35 +168,33 @@ class NodePoller:
         """Poll the machine now. If it does not answer, its status is UNREACHABLE and nothing is raised."""
         try:
             output = self.machine.shell.quietly(_STATUS_SCRIPT % (self._bytes_read or 0), timeout=POLL_TIMEOUT_SECONDS)
-            engine_state, container_line, log_paths, size_and_time, *lines = output.splitlines()
-            logs = dict(self._read_log(*each.split("=")) for each in log_paths.split())
+            engine_state, container_line, log_digests, size_and_time, *lines = output.splitlines()
+            logs = dict(self._read_log(*each.split("=")) for each in log_digests.split())
         except LabBroken:
             return NodeStatus(self.machine.name, SwarmRole.UNREACHABLE, self._is_manager)
-        containers, *probe_results = container_line.split()
-        log_size, clock = size_and_time.split()
+        container_count, *probe_results = container_line.split()
+        log_size, machine_time = size_and_time.split()
         is_first_poll = self._bytes_read is None
         self._bytes_read = int(log_size)
-        events = list(self._parse_events(lines))
+        events = self._parse_events(lines)
         role, leader, term = self._raft_status
         if engine_state != "runs":
             role, leader = SwarmRole.STOPPED, ""
-        elif NAME not in logs:
+        elif NAME not in logs:  # only a manager has a Raft log in its live state directory, `NAME`
             role, leader = SwarmRole.WORKS, ""
-        # Events from before the first poll give the node's role, but are not reported as new.
-        new_events = [] if is_first_poll else events
         return NodeStatus(
             self.machine.name,
             role,
             self._is_manager,
-            leader,
-            term,
-            logs,
-            int(containers),
-            new_events,
+            leader_raft_id=leader,
+            term=term,
+            logs=logs,
+            container_count=int(container_count),
+            raft_events=[] if is_first_poll else events,  # older events give the node's role, but are not new
             objects={directory: self._objects[directory] for directory, log in logs.items() if log},
             probe_counts=(probe_results.count("good"), len(probe_results)),
             new_log_lines=lines,
-            machine_time=float(clock),
+            machine_time=float(machine_time),
         )
 
     def _parse_events(self, lines: Sequence[str]) -> Sequence[ElectionEvent]:
@@ -214,7 +212,7 @@ class NodePoller:
         """Return the directory's name and its Raft log, reread only if it changed. Raises LabBroken."""
         state_dir = PurePosixPath(path).parents[1]
         directory = state_dir.name
-        cached_digest, log = self._logs.get(directory, ("", None))
+        cached_digest, log = self._log_cache.get(directory, ("", None))
         if log is None or cached_digest != mtimes_digest:
             try:
                 log = read_raft_log(self.machine, str(state_dir))
@@ -223,28 +221,29 @@ class NodePoller:
                 raise
             except LabBroken:  # the log is damaged, half copied, or was just removed
                 log = None
-            self._logs[directory] = mtimes_digest, log
+            self._log_cache[directory] = mtimes_digest, log
         return directory, log
 
 
 def digest_objects(log: RaftLog, machine: Machine, directory: str) -> dict[str, str] | None:
     """Return a short digest of each object at the end of a state directory's log, by `kind/name`.
 
-    Returns None if the log cannot be decrypted or its snapshot is missing. Raises LabBroken if the machine does not
-    answer.
+    Returns None if the log cannot be decrypted or lacks its snapshot. Raises LabBroken if the machine is unreachable.
     """
-    key = PurePosixPath(directory, PRIVATE_KEY_FILE)
-    keys = read_keys(read_file_prefixes(machine, str(key.parent), key.suffix, required=False).get(key.name, b""), ())
+    key_path = PurePosixPath(directory, PRIVATE_KEY_FILE)
+    key_files = read_file_prefixes(machine, str(key_path.parent), key_path.suffix, required=False)
+    keys = read_keys(key_files.get(key_path.name, b""), ())
     has_snapshot = any(each.index for each in log.snapshots)
     files = read_file_prefixes(machine, f"{directory}/{SNAPSHOTS}", ".snap", required=False) if has_snapshot else {}
     try:
-        state = Replay(log, parse_snapshots(files)[0], keys).state(log.last_index)
+        snapshots, _damaged = parse_snapshots(files)
+        state = Replay(log, snapshots, keys).state(log.last_index)
     except (DecryptionFailed, InvalidProtobuf, LookupError):
         return None
     return {
         f"{each.kind}/{each.name}": _digest(each)
         for each in state.objects
-        if each.kind in _KINDS and not each.is_predefined and not _INTERNAL_NAMES.fullmatch(each.name)
+        if each.kind in _COMPARED_KINDS and not each.is_predefined and not _INTERNAL_NAMES.fullmatch(each.name)
     }
 
 

@@ -88,9 +88,9 @@ class BoardScreen(App[str]):
         self.bind("p", "pause", description=self._translate(message("pause")))
         self.bind("s", "step", description=self._translate(message("refresh")))
         self.bind("e", "explain", description=self._translate(message("explain")))
-        for number, each in zip("123456789", self._pollers, strict=False):
-            if self._allow_shells:
-                self.bind(number, f"shell('{each.machine.name}')", description=each.machine.name)
+        if self._allow_shells:
+            for key, poller in zip("123456789", self._pollers, strict=False):
+                self.bind(key, f"shell('{poller.machine.name}')", description=poller.machine.name)
         self.bind("q", "quit", description=self._translate(message("quit")))
         self.refresh_bindings()
         for each in self._pollers:
@@ -124,7 +124,7 @@ class BoardScreen(App[str]):
 
     @property
     def _event_log(self) -> RichLog:
-        return self.screen_stack[0].query_one("#news", RichLog)
+        return self.screen_stack[0].query_one("#news", RichLog)  # the main screen, even while a popup covers it
 
     def _translate(self, message: Message) -> str:
         return translated(message, self._language)
@@ -132,9 +132,9 @@ class BoardScreen(App[str]):
     def _collect_polls(self) -> None:
         for each in self._pollers:
             if status := each.poll_result():
-                self._show(status)
+                self._show_status(status)
 
-    def _show(self, status: NodeStatus) -> None:
+    def _show_status(self, status: NodeStatus) -> None:
         for line in self.board.describe_changes(status):
             self._event_lines.append(self._translate(line))
             self._event_log.write(Text(self._event_lines[-1]))
@@ -144,9 +144,9 @@ class BoardScreen(App[str]):
             column = self.screen_stack[0].query_one(f"#{each.machine}", Static)
             column.set_classes(f"machine {_BORDER_CLASSES.get(each.role, '')}")
             width = min(BAR_WIDTH, column.content_size.width or BAR_WIDTH)
-            column.update(Text("\n").join(self._row(row, width) for row in self.board.rows_for(each)))
+            column.update(Text("\n").join(self._render_row(row, width) for row in self.board.rows_for(each)))
 
-    def _row(self, row: BoardRow, width: int) -> Text:
+    def _render_row(self, row: BoardRow, width: int) -> Text:
         text = Text.assemble((f"{self._translate(row.name)} ", "dim"), self._translate(row.text))
         if row.share is None:
             return text

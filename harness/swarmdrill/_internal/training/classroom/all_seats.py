@@ -34,7 +34,8 @@ def prepare_host(settings: Settings, seat_count: int, labs_to_start: int) -> Non
     """
     if settings.provider != "docker":
         raise UsageProblem(message("classes support only container nodes: use --provider=docker"))
-    release, provider = releases.find_release(settings.engine), registry.selected_provider(settings)
+    release = releases.find_release(settings.engine)
+    provider = registry.selected_provider(settings)
     resources.require_memory(labs_to_start * settings.machines, MIB_PER_MACHINE)
     provider.require()
     inotify.require_capacity(seat_count * settings.machines)
@@ -59,23 +60,23 @@ def start_for_each_seat(
     class_roster: ClassRoster, challenge: str, language: str, notice_seconds: int
 ) -> Iterator[tuple[Seat, ProgramResult]]:
     """Warn every trainee, wait `notice_seconds`, start the challenge in each lab, and tell each trainee the result."""
-    waiting = {seat.name for seat in class_roster.seats}
+    pending_seats = {seat.name for seat in class_roster.seats}
 
     def start(seat: Seat) -> tuple[Seat, ProgramResult]:
-        # `desk` is the trainee's prompt, so this acts as if the trainee had typed the command.
+        # `swarmdrill desk` is the trainee's restricted shell, so this acts as if the trainee had typed the command.
         result = _run_for(class_roster, seat, "desk", "--", language, f"challenge start {challenge}")
         notices.post_notice(seat.name, "ready" if result.ok else "failed")
-        waiting.discard(seat.name)
+        pending_seats.discard(seat.name)
         return seat, result
 
     try:
-        for name in waiting:
+        for name in pending_seats:
             notices.post_notice(name, "starting", notice_seconds)
         time.sleep(notice_seconds)
         with ThreadPoolExecutor(MAX_PARALLEL) as pool:
             yield from pool.map(start, class_roster.seats)
     finally:
-        for name in waiting:
+        for name in pending_seats:
             notices.post_notice(name, "failed")
 
 

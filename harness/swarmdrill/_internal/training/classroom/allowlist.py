@@ -13,8 +13,8 @@ from swarmdrill._internal.training.classroom.roster import SWARMDRILL_COMMAND
 
 _PASSED_UNCHANGED = re.compile(r"status|down|challenge( (--brief|list|hint|explain|solve|reset|check( [0-9]{1,3})?))?")
 _GAME_DAY = re.compile(r"gameday( --(seed|minutes)[= ][0-9]{1,9})*")
-# `ssh [MACHINE] [--] [COMMAND]`. The groups are the machine and the command.
-_SSH = re.compile(r"ssh(?:\s+(\S+))?(?:\s+--(?=\s|$))?\s*([^\0]*)")
+# `ssh [MACHINE] [--] [COMMAND]`
+_SSH = re.compile(r"ssh(?:\s+(?P<machine>\S+))?(?:\s+--(?=\s|$))?\s*(?P<command>[^\0]*)")
 
 
 def strip_program_name(line: str) -> str:
@@ -27,13 +27,13 @@ def host_commands_for(line: str, lab: Lab, custom_challenges: Mapping[str, str])
 
     `custom_challenges` maps the names of the trainer's own challenges to their folders.
     """
-    argv, down = line.split(), (*SWARMDRILL_COMMAND, "down")
+    argv = line.split()
     match argv:
         case ["ssh", *_] if parsed := _SSH.fullmatch(line):
-            return [_ssh(lab, parsed[1] or "manager1", parsed[2])]
+            return [_build_ssh_command(lab, parsed["machine"] or "manager1", parsed["command"])]
         case ["challenge", "start", name]:
             # A trainee's initial swarm belongs to no challenge, so `start` would refuse to replace it.
-            cleanup = [down] if lab.kept and not challenge_state.has_challenge(lab) else []
+            cleanup = [(*SWARMDRILL_COMMAND, "down")] if lab.kept and not challenge_state.has_challenge(lab) else []
             return [*cleanup, (*SWARMDRILL_COMMAND, "challenge", "start", resolve_challenge(name, custom_challenges))]
         case _ if _PASSED_UNCHANGED.fullmatch(" ".join(argv)) or _GAME_DAY.fullmatch(" ".join(argv)):
             return [(*SWARMDRILL_COMMAND, *argv)]
@@ -51,10 +51,10 @@ def resolve_challenge(name: str, custom_challenges: Mapping[str, str]) -> str:
     return custom_challenges.get(name, name)
 
 
-def _ssh(lab: Lab, machine: str, command: str) -> tuple[str, ...]:
+def _build_ssh_command(lab: Lab, machine: str, command: str) -> tuple[str, ...]:
     if not lab.ssh_config.exists():
         raise UsageProblem(message("your lab is not up: `challenge start NAME` boots it"))
-    if machine in GROUP_ROLES:
+    if machine in GROUP_ROLES:  # a group of machines, such as `managers`
         return (*SWARMDRILL_COMMAND, "ssh", machine, *(["--", command] if command else []))
     machines = [node.name for node in lab.plan().nodes]
     if machine not in machines:

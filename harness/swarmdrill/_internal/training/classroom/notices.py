@@ -1,7 +1,6 @@
 """Tell the trainees' shells and the scoreboard that the next challenge is starting.
 
-`swarmdrill class start` reports its progress as notices. A seat is a trainee's account, and each seat has a file with
-its latest notice.
+`swarmdrill class start` reports its progress as notices. Each seat (trainee's account) has a file with its latest one.
 """
 
 import os
@@ -23,14 +22,11 @@ NoticeKind = Literal["starting", "ready", "failed"]
 
 @dataclass(frozen=True)
 class Notice:
-    """The latest news on a seat's next challenge. `posted_at` is in seconds since the epoch.
-
-    With `starting`, `delay_seconds` is the time left until the trainee's current lab is replaced.
-    """
+    """The latest news on a seat's next challenge."""
 
     kind: NoticeKind
-    posted_at: float
-    delay_seconds: int = 0
+    posted_at: float  # in seconds since the epoch
+    delay_seconds: int = 0  # with "starting", the time left until the trainee's current lab is replaced
 
 
 _ADAPTER = TypeAdapter(Notice)
@@ -43,9 +39,9 @@ def _notice_file(seat: str) -> Path:
 def post_notice(seat: str, kind: NoticeKind, delay_seconds: int = 0) -> None:
     """Replace the seat's notice atomically. Does nothing once the class has ended."""
     if locations.classroom_directory().is_dir():
-        unfinished = _notice_file(seat).with_suffix(f".notice.{os.getpid()}")
-        unfinished.write_bytes(_ADAPTER.dump_json(Notice(kind, time.time(), delay_seconds)))
-        unfinished.replace(_notice_file(seat))
+        temporary_file = _notice_file(seat).with_suffix(f".notice.{os.getpid()}")
+        temporary_file.write_bytes(_ADAPTER.dump_json(Notice(kind, time.time(), delay_seconds)))
+        temporary_file.replace(_notice_file(seat))
 
 
 def read_notice(seat: str) -> Notice | None:
@@ -61,10 +57,11 @@ def watching_notices(seat: str, on_notice: Callable[[Notice], None]) -> Iterator
     """Call `on_notice`, in another thread, for each notice that is posted for the seat during the block."""
     stop = Event()
 
-    def watch(seen: Notice | None) -> None:
+    def watch(last_notice: Notice | None) -> None:
         while not stop.wait(POLL_SECONDS):
-            if (notice := read_notice(seat)) and notice != seen:
-                seen = notice
+            notice = read_notice(seat)
+            if notice and notice != last_notice:
+                last_notice = notice
                 on_notice(notice)
 
     thread = Thread(target=watch, args=(read_notice(seat),), daemon=True)

@@ -78,9 +78,9 @@ class ClassRoster:
         locations.state_directory().mkdir(parents=True, exist_ok=True)
         hide_from_git(locations.state_directory())
         ensure_owned_directory(locations.classroom_directory(), 0o700)
-        new = roster_file().with_suffix(".new")
-        new.write_bytes(_ADAPTER.dump_json(self, indent=2))
-        new.replace(roster_file())
+        temporary_file = roster_file().with_suffix(".new")
+        temporary_file.write_bytes(_ADAPTER.dump_json(self, indent=2))
+        temporary_file.replace(roster_file())
 
 
 _ADAPTER = TypeAdapter(ClassRoster)
@@ -93,7 +93,7 @@ def roster_file() -> Path:
 
 def new_roster() -> ClassRoster:
     """Return an empty roster with a new random `mark`."""
-    return ClassRoster(secrets.token_hex(16), {}, (), {})
+    return ClassRoster(mark=secrets.token_hex(16), settings={}, seats=(), challenges={})
 
 
 def load_roster() -> ClassRoster:

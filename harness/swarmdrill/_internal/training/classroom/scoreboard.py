@@ -22,13 +22,14 @@ def class_attempts(roster: ClassRoster) -> list[TraineeAttempt]:
 
 def starting_seats(roster: ClassRoster, attempts: Sequence[TraineeAttempt]) -> list[str]:
     """Return the seats for which `class start` has announced a challenge that has not begun yet."""
-    return [
-        seat.name
-        for seat in roster.seats
-        if (notice := notices.read_notice(seat.name))
-        and notice.kind == "starting"
-        and not any(each.seat == seat.name and each.started > notice.posted_at for each in attempts)
-    ]
+    names = []
+    for seat in roster.seats:
+        notice = notices.read_notice(seat.name)
+        if notice and notice.kind == "starting":
+            has_begun = any(each.seat == seat.name and each.started > notice.posted_at for each in attempts)
+            if not has_begun:
+                names.append(seat.name)
+    return names
 
 
 def render_board(roster: ClassRoster, language: str, width: int) -> str:
@@ -51,20 +52,21 @@ def render_table(seats: Sequence[str], attempts: Sequence[TraineeAttempt], langu
     # Each table is a list of columns, the first of which has the row labels.
     tables = [[row_labels]]
     for challenge in dict.fromkeys(each.challenge for each in attempts):
-        cells = _column(seats, [each for each in attempts if each.challenge == challenge])
+        cells = _challenge_cells(seats, [each for each in attempts if each.challenge == challenge])
         column = [challenge, *(translated(cell, language) for cell in cells)]
-        if len(tables[-1]) > 1 and max(map(display_width, _lines([*tables[-1], column]))) > width:
+        is_too_wide = any(display_width(line) > width for line in _table_lines([*tables[-1], column]))
+        if is_too_wide and len(tables[-1]) > 1:  # a table has at least one challenge, however wide
             tables.append([row_labels])
         tables[-1].append(column)
     legend = message("times are minutes:seconds; ? = one hint; shown = used `challenge solve`")
-    return "\n\n".join([*("\n".join(_lines(table)) for table in tables), translated(legend, language)])
+    return "\n\n".join([*("\n".join(_table_lines(table)) for table in tables), translated(legend, language)])
 
 
-def _lines(columns: Sequence[Sequence[str]]) -> list[str]:
+def _table_lines(columns: Sequence[Sequence[str]]) -> list[str]:
     return align_columns(zip(*columns, strict=True))
 
 
-def _column(seats: Sequence[str], attempts: Sequence[TraineeAttempt]) -> list[Message | str]:
+def _challenge_cells(seats: Sequence[str], attempts: Sequence[TraineeAttempt]) -> list[Message | str]:
     """Return a challenge's cells: each seat's first successful attempt or else its last, then the totals."""
     attempt_by_seat: dict[str, TraineeAttempt] = {}
     for each in attempts:
@@ -72,13 +74,13 @@ def _column(seats: Sequence[str], attempts: Sequence[TraineeAttempt]) -> list[Me
             attempt_by_seat[each.seat] = each
     solve_seconds = [each.seconds or 0 for each in attempt_by_seat.values() if each.state == "solved"]
     return [
-        *(_cell(attempt_by_seat[seat]) if seat in attempt_by_seat else "-" for seat in seats),
+        *(_describe_attempt(attempt_by_seat[seat]) if seat in attempt_by_seat else "-" for seat in seats),
         f"{len(solve_seconds)}/{len(seats)}",
         _format_duration(statistics.median(solve_seconds)) if solve_seconds else "-",
     ]
 
 
-def _cell(attempt: TraineeAttempt) -> Message:
+def _describe_attempt(attempt: TraineeAttempt) -> Message:
     duration = f"{_format_duration(attempt.seconds or 0)} {'?' * attempt.hints}".strip()
     return {
         "solved": message("solved {time}", time=duration),
@@ -95,10 +97,10 @@ def _format_duration(seconds: float) -> str:
 def as_csv(attempts: Sequence[TraineeAttempt]) -> str:
     """Render every attempt as CSV, which is never translated."""
     text = io.StringIO()
-    rows = csv.writer(text, lineterminator="\n")
-    rows.writerow(("seat", "challenge", "started", "state", "seconds", "hints"))
+    writer = csv.writer(text, lineterminator="\n")
+    writer.writerow(("seat", "challenge", "started", "state", "seconds", "hints"))
     for each in attempts:
         started = datetime.fromtimestamp(each.started, UTC).isoformat(timespec="seconds")
         seconds = None if each.seconds is None else int(each.seconds)
-        rows.writerow((each.seat, each.challenge, started, each.state, seconds, each.hints))
+        writer.writerow((each.seat, each.challenge, started, each.state, seconds, each.hints))
     return text.getvalue()

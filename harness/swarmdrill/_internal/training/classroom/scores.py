@@ -21,12 +21,11 @@ from swarmdrill._internal.lab.machines.lab import TRAINEE_NAME_PATTERN, Lab
 from swarmdrill._internal.training.challenge import HINT_COUNT
 from swarmdrill._internal.training.challenge_state import ChallengeState, has_challenge
 
-# A game day is stopped by its clock, by Ctrl-C or by a lab failure.
+# A game day (a timed repair exercise) is stopped by its clock, by Ctrl-C or by a lab failure.
 GameDayEnd = Literal["repaired", "stopped"]
 ScoreEvent = Literal["started", "hint", "shown", "solved", GameDayEnd]
 GAME_DAY = "gameday"
-# In the state directory.
-PERSONAL_JOURNAL = "challenges.jsonl"
+PERSONAL_JOURNAL = "challenges.jsonl"  # in the state directory
 
 
 @dataclass(frozen=True)
@@ -61,7 +60,7 @@ class TraineeAttempt:
 _ADAPTER = TypeAdapter(ScoreEntry)
 
 
-def _journal(seat: str) -> Path:
+def _journal_file(seat: str) -> Path:
     if TRAINEE_NAME_PATTERN.fullmatch(seat):
         return locations.classroom_directory() / f"{seat}.jsonl"
     return locations.state_directory() / PERSONAL_JOURNAL
@@ -69,9 +68,10 @@ def _journal(seat: str) -> Path:
 
 def record_score(lab: Lab, state: ChallengeState, event: ScoreEvent) -> None:
     """Append an event to the journal of the lab's trainee. Does nothing if their class has ended."""
-    file = _journal(lab.directory.name)
+    file = _journal_file(lab.directory.name)
     if file.parent.is_dir():
-        entry = ScoreEntry(GAME_DAY if state.hidden else Path(state.name).name, state.at, event, time.time())
+        challenge = GAME_DAY if state.hidden else Path(state.name).name  # a game day's fault is secret
+        entry = ScoreEntry(challenge, attempt=state.at, what=event, at=time.time())
         with file.open("ab", buffering=0) as journal:
             journal.write(_ADAPTER.dump_json(entry) + b"\n")
 
@@ -97,7 +97,7 @@ def read_journal(seat: str) -> list[ScoreEntry]:
 
     Raises UsageProblem if it is damaged.
     """
-    file = _journal(seat)
+    file = _journal_file(seat)
     try:
         return [_ADAPTER.validate_json(line) for line in file.read_bytes().split(b"\n")[:-1]] if file.exists() else []
     except ValidationError as error:
@@ -110,20 +110,21 @@ def group_attempts(seat: str, entries: Sequence[ScoreEntry], now: float | None) 
     for entry in entries:
         grouped[entry.attempt].append(entry)
     # Only the latest attempt can still be in progress.
-    return [_attempt(seat, each, now if attempt == max(grouped) else None) for attempt, each in grouped.items()]
+    return [_summarize_attempt(seat, group, now if start == max(grouped) else None) for start, group in grouped.items()]
 
 
-def _attempt(seat: str, journal: Sequence[ScoreEntry], now: float | None) -> TraineeAttempt:
-    first, hints = journal[0], 0
+def _summarize_attempt(seat: str, journal: Sequence[ScoreEntry], now: float | None) -> TraineeAttempt:
+    first = journal[0]
+    hints = 0
     # A game day logs no "started" entry, so it is timed from the start of its clock.
     started = first.at if first.what == "started" else first.attempt
     for entry in journal:
         if entry.what == "solved" or entry.what == "shown":
             return TraineeAttempt(seat, first.challenge, started, entry.what, entry.at - started, hints)
         if entry.what == "stopped":
-            now = None
+            now = None  # the attempt is no longer in progress
         if entry.what == "hint":
             hints = min(hints + 1, HINT_COUNT)
     if now is None:
-        return TraineeAttempt(seat, first.challenge, started, "left", None, hints)
+        return TraineeAttempt(seat, first.challenge, started, "left", seconds=None, hints=hints)
     return TraineeAttempt(seat, first.challenge, started, "working", now - started, hints)

@@ -50,7 +50,7 @@ class _LoginServer(asyncssh.SSHServer):
 
 
 async def serve(address: str, port: int, prompt_command: Sequence[str], on_listening: Callable[[int], None]) -> None:
-    """Serve until the class is taken down, running `prompt_command` for each login with the SSH command appended.
+    """Serve until the class is taken down. Each login runs the desk, `prompt_command`, with the SSH command appended.
 
     `on_listening` is called with the port once the server listens. Raises UsageProblem if it cannot listen.
     """
@@ -112,25 +112,26 @@ def _open_channel(client: "asyncssh.SSHServerProcess[bytes]") -> tuple[int, int]
         server_fd, desk_fd = (each.detach() for each in socket.socketpair())
     else:
         server_fd, desk_fd = os.openpty()
-        termios.tcsetwinsize(server_fd, (client.term_size[1], client.term_size[0]))
+        width, height, *_ = client.term_size
+        termios.tcsetwinsize(server_fd, (height, width))
     os.set_blocking(server_fd, False)
     return server_fd, desk_fd
 
 
 async def _relay(client: "asyncssh.SSHServerProcess[bytes]", server_fd: int, process: programs.Process) -> int:
     """Relay bytes both ways until the desk exits or the trainee disconnects; return the desk's exit status."""
-    input_task = asyncio.create_task(_relay_to_prompt(client, server_fd))
+    input_task = asyncio.create_task(_relay_to_desk(client, server_fd))
     output_task = asyncio.create_task(_relay_to_client(client, server_fd))
-    closed = asyncio.create_task(client.wait_closed())
+    closed_task = asyncio.create_task(client.wait_closed())
     try:
-        await asyncio.wait((output_task, closed), return_when=asyncio.FIRST_COMPLETED)
+        await asyncio.wait((output_task, closed_task), return_when=asyncio.FIRST_COMPLETED)
     finally:
         # The process is not reaped yet, so its PID cannot have been reused. If it has exited, it keeps its status.
         with suppress(ProcessLookupError):
             os.killpg(process.pid, signal.SIGHUP)
-        for task in (input_task, output_task, closed):
+        for task in (input_task, output_task, closed_task):
             task.cancel()
-        await asyncio.gather(input_task, output_task, closed, return_exceptions=True)
+        await asyncio.gather(input_task, output_task, closed_task, return_exceptions=True)
     return await asyncio.to_thread(process.wait)
 
 
@@ -146,7 +147,7 @@ async def _relay_to_client(client: "asyncssh.SSHServerProcess[bytes]", server_fd
                 await client.stdout.drain()
 
 
-async def _relay_to_prompt(client: "asyncssh.SSHServerProcess[bytes]", server_fd: int) -> None:
+async def _relay_to_desk(client: "asyncssh.SSHServerProcess[bytes]", server_fd: int) -> None:
     loop = asyncio.get_running_loop()
     while not client.stdin.at_eof():
         try:
@@ -158,7 +159,7 @@ async def _relay_to_prompt(client: "asyncssh.SSHServerProcess[bytes]", server_fd
             await _wait_ready(server_fd, loop.add_writer, loop.remove_writer)
             with suppress(BlockingIOError):
                 data = data[os.write(server_fd, data) :]
-    if client.term_type is None:
+    if client.term_type is None:  # pass the end of input on through the socket pair
         with socket.socket(fileno=os.dup(server_fd)) as connection:
             connection.shutdown(socket.SHUT_WR)
 

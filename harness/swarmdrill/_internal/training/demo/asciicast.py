@@ -21,7 +21,7 @@ QUESTION_PAUSE_SECONDS = 4.0
 def _page_times(pages: Sequence[Page]) -> list[float]:
     """Return each page's start time, followed by the end time of the last page, in seconds."""
     durations = (
-        PAGE_SECONDS + LINE_SECONDS * len([*page.text(WIDTH)]) + QUESTION_PAUSE_SECONDS * bool(page.choices)
+        PAGE_SECONDS + LINE_SECONDS * len(list(page.text(WIDTH))) + (QUESTION_PAUSE_SECONDS if page.choices else 0)
         for page in pages
     )
     return [round(each, 3) for each in accumulate(durations, initial=0.0)]

@@ -30,7 +30,7 @@ def frequencies_as_json(records: "Iterable[ScenarioRecord]") -> str:
     for record in records:
         decided = [each for each in record.verdicts if each.outcome in (Outcome.HELD, Outcome.REFUTED)]
         refuted = {current_wording(each.expected) for each in decided if each.outcome is Outcome.REFUTED}
-        if record.procedure in ("", PROCEDURES[0]):
+        if record.procedure in ("", PROCEDURES[0]):  # the first procedure is the default
             for expected in {current_wording(each.expected) for each in decided}:
                 outcomes[record.name, expected].append(expected not in refuted)
     frequencies: dict[str, dict[str, list[int]]] = defaultdict(dict)

@@ -49,7 +49,8 @@ class LessonScene:
 
 def render_lesson(run: RecordedRun, pages: Sequence[Page], claims: Mapping[str, Claim], language: str) -> str:
     """Render the lesson in the language of `pages`. The output is deterministic."""
-    timeline, script = ScenarioTimeline(run.events), SCRIPT.read_text(encoding="utf-8")
+    timeline = ScenarioTimeline(run.events)
+    script = SCRIPT.read_text(encoding="utf-8")
     environment = templates.create_environment("swarmdrill._internal.training.demo", "page", language)
     return environment.get_template("lesson.html").render(
         run=run,
@@ -70,7 +71,8 @@ def _scenes(timeline: ScenarioTimeline, language: str) -> Iterator[LessonScene]:
         caption = message("{seconds:.0f} s, {what}", seconds=scene.at - timeline.start_event.at, what=what)
         picture = logs.render_scene_svg(timeline, scene, caption, language) if bytes_left > 0 else ""
         bytes_left -= len(picture.encode())
-        yield LessonScene(caption, lanes.time_to_x(scene.at, timeline), Markup(picture), scene.kind == "restore")
+        left = lanes.time_to_x(scene.at, timeline)
+        yield LessonScene(caption, left, Markup(picture), is_restore=scene.kind == "restore")
 
 
 def _quiz(events: Iterable[Event], claims: Mapping[str, Claim], language: str) -> Iterator[QuizQuestion]:

@@ -9,10 +9,7 @@ from swarmdrill._internal.base.wording import current_wording
 
 
 class Narration(NamedTuple):
-    """Commentary for the steps whose English title matches the regex `title_pattern`.
-
-    It gives the step's purpose, what to watch for, and whether the step may change the leader.
-    """
+    """Commentary for the steps whose English title matches the regex `title_pattern`."""
 
     title_pattern: str
     purpose: Message
@@ -172,7 +169,7 @@ EXPLANATIONS: Mapping[str, Message] = {
 
 
 def find_narration(title: Message) -> Narration | None:
-    """Find the commentary for a step's title. A numbered cold-backup step is matched by its argument `what`."""
+    """Find the commentary for a step's title. A cold-backup step (one with a `who`) is matched by its `what`."""
     what = title.args.get("what") if "who" in title.args else None
     return find_narration_by_key(what.key if isinstance(what, Message) else title.key)
 

@@ -81,37 +81,35 @@ def build_pages(events: Iterable[Event], claims: Mapping[str, Claim], language: 
 
 
 class _ElectionQuestion(NamedTuple):
-    """A question about which swarm state will win a step's leader election.
-
-    `letters` names the states to choose from. `before` describes the machines before the step.
-    """
+    """A question about which swarm state will win a step's leader election."""
 
     number: int
-    letters: list[str]
-    before: Machines
+    state_letters: list[str]  # the states to choose from
+    machines_before: Machines
 
 
 class _PageBuilder:
     """Turns events into pages one at a time. Each phase of the scenario becomes one step of the demo."""
 
     def __init__(self, language: str, claims: Mapping[str, Claim]) -> None:
-        self._translate, self._claims = partial(translated, language=language), claims
-        self._timeline, self._scenario, self._step = ScenarioTimeline(), "", 0
-        self._language, self._quiz = language, Quiz("", (), language)
-        # The commands to show for each open phase, by step id.
-        self._phases: dict[int, list[CommandFinished]] = {}
+        self._language = language
+        self._translate = partial(translated, language=language)
+        self._claims = claims
+        self._timeline = ScenarioTimeline()
+        self._scenario_name = ""
+        self._step_number = 0
+        self._quiz = Quiz("", (), language)  # replaced when the scenario starts
+        self._commands_by_phase: dict[int, list[CommandFinished]] = {}  # for each open phase, by its step id
         self._verdicts: list[VerdictGiven] = []
-        # Output that is held back for the next page.
-        self._pending_lines: list[str] = []
-        # Unanswered election questions, by step id.
-        self._open_questions: dict[int, _ElectionQuestion] = {}
-        self._last_table: object = []
+        self._pending_lines: list[str] = []  # output that is held back for the next page
+        self._open_questions: dict[int, _ElectionQuestion] = {}  # by step id
+        self._last_table_key: object = []
         self._already_shown: set[object] = set()
 
     def with_context(self, page: Page) -> Page:
         """Add the current step number and the machines' states to a page."""
         machines, states = self._timeline.machines, self._timeline.state_descriptions
-        return replace(page, step=self._step, machines=machines, state_descriptions=states)
+        return replace(page, step=self._step_number, machines=machines, state_descriptions=states)
 
     def pages_for(self, event: Event) -> Iterator[Page]:
         """Record an event, and yield the pages that it produces."""
@@ -122,19 +120,20 @@ class _PageBuilder:
             case ScenarioFinished():
                 yield from self.closing_pages(event.status)
             case StepStarted(phase=True):
-                yield from self._flush()
+                yield from self._flush_pending_lines()
                 yield from self._start_step(event)
             case StepFinished(phase=True):
                 page = Page(PageKind.RESULT)
                 if question := self._open_questions.pop(event.id, None):
                     page = replace(self._election_answer(question, event), question_number=question.number)
                 yield self._with_machines(replace(page, lines=tuple(self._step_result(event))))
-            case CommandFinished() if is_command_shown(event.command, in_phase=event.step in self._phases):
-                if self._phases:
+            case CommandFinished() if is_command_shown(event.command, in_phase=event.step in self._commands_by_phase):
+                if self._commands_by_phase:
                     # A command in a nested step belongs to the innermost open phase, which has the highest id.
-                    self._phases.get(event.step, self._phases[max(self._phases)]).append(event)
+                    phase_id = event.step if event.step in self._commands_by_phase else max(self._commands_by_phase)
+                    self._commands_by_phase[phase_id].append(event)
                 else:
-                    self._pending_lines += self._commands([event])
+                    self._pending_lines += self._format_commands([event])
             case Observation():
                 self._pending_lines += [f"{self._translate(event.title)}:", *self._output_excerpt(event.text)]
             case VerdictGiven():
@@ -148,7 +147,7 @@ class _PageBuilder:
 
     def closing_pages(self, status: str) -> Iterator[Page]:
         """Yield any pending output, the answers to open questions, and the final page with the claims' outcomes."""
-        yield from self._flush()
+        yield from self._flush_pending_lines()
         yield from self._quiz.close()
         summaries = summarise_claims(self._verdicts, self._claims, has_passed=status == "passed")
         page = Page(PageKind.ENDING, self._translate(_ENDINGS[status]), tuple(map(self._translate, summaries)))
@@ -156,14 +155,15 @@ class _PageBuilder:
 
     def _introduce(self, event: ScenarioStarted) -> Iterator[Page]:
         """Yield the story and the terms, and prepare the story's questions."""
-        self._scenario, story = event.name, load_story(event.name)
+        self._scenario_name = event.name
+        story = load_story(event.name)
         self._quiz = Quiz(event.name, story.questions if story else (), self._language)
         text = story.story.in_language(self._language) if story else self._translate(_GENERAL_STORY)
         yield Page(PageKind.TITLE, self._translate(event.title), (text,))
         terms = tuple(f"{self._translate(term)}: {self._translate(meaning)}" for term, meaning in GLOSSARY.items())
         yield Page(PageKind.TERMS, self._translate(message("Glossary")), terms)
 
-    def _flush(self) -> Iterator[Page]:
+    def _flush_pending_lines(self) -> Iterator[Page]:
         if lines := self._pop_pending_lines():
             yield Page(PageKind.RESULT, lines=lines)
 
@@ -179,8 +179,8 @@ class _PageBuilder:
 
     def _start_step(self, event: StepStarted) -> Iterator[Page]:
         """Yield the story's questions and the step's page. If managers hold different states, ask which will win."""
-        self._phases[event.id] = []
-        self._step += 1
+        self._commands_by_phase[event.id] = []
+        self._step_number += 1
         yield from self._quiz.ask_before(event.title)
         prose = []
         if narration := find_narration(event.title):
@@ -208,27 +208,28 @@ class _PageBuilder:
 
     def _election_answer(self, question: _ElectionQuestion, event: StepFinished) -> Page:
         """Return the answer to an election question. Machine states may be stale unless the step succeeded."""
-        letters, before, machines = question.letters, question.before, self._timeline.machines
+        letters = question.state_letters
+        machines = self._timeline.machines
         leaders = find_raft_leaders(machines)
         is_known = event.status is StepStatus.OK and all(m.role is not EngineRole.UNKNOWN for m in machines.values())
         if is_known and not leaders:
             no_leader = self._translate(message("There is currently no leader."))
-            return Page(PageKind.ANSWER, no_leader, correct_choice=len(letters) + 1)
-        if not is_known or len(leaders) > 1 or not (state := machines[leaders[0]].state_letter):
+            return Page(PageKind.ANSWER, no_leader, correct_choice=len(letters) + 1)  # the last choice
+        state = machines[leaders[0]].state_letter if is_known and len(leaders) == 1 else ""
+        if not state:
             return Page(PageKind.ANSWER, self._translate(UNKNOWN_RESULT))
         answer = message("{leader} is the leader and holds state {state}.", leader=leaders[0], state=state)
         why = (
-            explain_election(leaders[0], before, machines),
+            explain_election(leaders[0], question.machines_before, machines),
             message("A follower answers with its leader's state, whatever its own log holds."),
         )
         solution = letters.index(state) + 1 if state in letters else 0
         return Page(PageKind.ANSWER, self._translate(answer), tuple(map(self._translate, why)), correct_choice=solution)
 
-    def _commands(self, commands: Iterable[CommandFinished]) -> Iterator[str]:
-        """Yield each distinct command and its output. If outputs differ, show the longest, plus those of the machines
-        where it failed.
+    def _format_commands(self, commands: Iterable[CommandFinished]) -> Iterator[str]:
+        """Yield each distinct command, and the output of its last run on each machine.
 
-        Only the command's last run on each machine counts.
+        If the machines' outputs differ, show only the longest and those of failed runs.
         """
         by_command: dict[str, dict[str, CommandFinished]] = {}
         for each in commands:
@@ -238,7 +239,8 @@ class _PageBuilder:
             yield f"{', '.join(sorted(runs))} $ {first}"
             yield from (f"  > {line}" for line in rest)
             outputs = {name: runs[name].stdout + runs[name].stderr for name in sorted(runs)}
-            all_equal, longest = len(set(outputs.values())) == 1, max(outputs, key=lambda name: len(outputs[name]))
+            all_equal = len(set(outputs.values())) == 1
+            longest = max(outputs, key=lambda name: len(outputs[name]))
             for name, output in outputs.items():
                 if name == longest or (runs[name].exit_status != 0 and not all_equal):
                     if not all_equal:
@@ -248,27 +250,26 @@ class _PageBuilder:
                         yield f"  ({self._translate(message('exit {status}', status=status))})"
 
     def _step_result(self, event: StepFinished) -> Iterator[str]:
-        """Yield a step's output and status.
-
-        A successful step is labelled "done", because "ok" would mislead if the step crashes Docker on purpose.
-        """
+        """Yield a step's output and status. Success is "done": "ok" would mislead if it crashed Docker on purpose."""
         status = message("done") if event.status is StepStatus.OK else event.status
-        yield from self._commands(self._phases.pop(event.id, ()))
+        yield from self._format_commands(self._commands_by_phase.pop(event.id, ()))
         yield from self._pop_pending_lines()
         error = f": {self._translate(event.error)}" if event.error else ""
         yield self._translate(message("[{status}] {seconds:.1f} s", status=status, seconds=event.duration)) + error
 
     def _with_machines(self, page: Page) -> Page:
         """Add new Raft events to the page, and the machine table if a role, a state or a backup has changed."""
-        machines, raft_scenes = self._timeline.machines, caption_scenes(self._timeline, _RAFT_SCENE_KINDS)
+        machines = self._timeline.machines
+        raft_scenes = caption_scenes(self._timeline, _RAFT_SCENE_KINDS)
         news = [f"* {self._translate(caption)}" for scene, caption in raft_scenes if self._is_new((scene.at, caption))]
         page = replace(page, lines=(*page.lines, *news))
         table_key = [(each.role, each.state_letter, each.backup_letters) for each in machines.values()]
-        if table_key == self._last_table:
+        if table_key == self._last_table_key:
             return page
-        self._last_table = table_key
+        self._last_table_key = table_key
         cells = {name: status_cells(each) for name, each in machines.items()}
-        rows = [("", *next(iter(cells.values()))), *((name, *each.values()) for name, each in cells.items())]
+        column_labels = next(iter(cells.values())).keys()  # the same for every machine
+        rows = [("", *column_labels), *((name, *each.values()) for name, each in cells.items())]
         legend = [
             self._translate(message("state {letter}: {objects}", letter=letter, objects=objects))
             for letter, objects in self._timeline.state_descriptions.items()
@@ -291,10 +292,10 @@ class _PageBuilder:
             prose = [_describe_check(event)]
             if event.observed != event.expected:
                 prose.append(message("observed: {observed}", observed=event.observed))
-            if frequency := frequency_of(self._scenario, event.expected):
+            if frequency := frequency_of(self._scenario_name, event.expected):
                 held, runs = frequency
                 prose.append(message("This varies: it was true in {came} of {runs} stored runs.", came=held, runs=runs))
-            yield from self._flush()
+            yield from self._flush_pending_lines()
             yield self._with_machines(Page(PageKind.RESULT, prose=tuple(map(self._translate, prose))))
 
 
@@ -313,15 +314,11 @@ def _strip_suffixes(command: str) -> str:
 
 
 def is_worth_showing(verdict: VerdictGiven, claims: Mapping[str, Claim]) -> bool:
-    """Return whether to show a verdict that answers no question.
-
-    Passing consistency checks are skipped, as are known issues that the drill works around.
-    """
+    """Return whether to show a verdict that answers no question. Passing consistency checks are not shown."""
     if verdict.claims and all(id_ in claims and claims[id_].mended for id_ in verdict.claims):
-        return False
-    return not (
-        verdict.outcome is Outcome.HELD and current_wording(verdict.expected.key).startswith(_CONSISTENCY_CHECKS)
-    )
+        return False  # these are known issues that the drill works around
+    is_consistency_check = current_wording(verdict.expected.key).startswith(_CONSISTENCY_CHECKS)
+    return not (is_consistency_check and verdict.outcome is Outcome.HELD)
 
 
 def explain_election(leader: str, before: Machines, after: Machines) -> Message:
@@ -340,15 +337,16 @@ def summarise_claims(
     """Yield each claim's outcome in this run, with an explanation if the outcome is the expected one.
 
     One verdict is enough to refute a claim or reproduce a known issue. The opposite needs all verdicts to agree, in a
-    run that passed.
+    run that passed. For a known issue, HELD means that it was reproduced.
     """
     tested = dict.fromkeys(id_ for each in verdicts for id_ in each.claims)
     for claim in (claims[id_] for id_ in tested if id_ in claims):
         claim_verdicts = [each for each in verdicts if claim.id in each.claims]
-        # Start with the outcome that a single verdict is enough for.
-        outcome = Outcome.REFUTED if claim.kind == "claim" else Outcome.HELD
+        decisive_outcome = Outcome.REFUTED if claim.kind == "claim" else Outcome.HELD
         outcomes = {each.outcome for each in claim_verdicts}
-        if outcome not in outcomes:
+        if decisive_outcome in outcomes:
+            outcome = decisive_outcome
+        else:
             outcome = claim_verdicts[0].outcome if has_passed and len(outcomes) == 1 else Outcome.UNKNOWN
         expected = claim.expected_outcome(claim_verdicts[0].engine)
         why = from_stored_text(EXPLANATIONS.get(claim.id, claim.because))

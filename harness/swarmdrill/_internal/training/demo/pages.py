@@ -57,12 +57,12 @@ class Page:
 
     def text(self, width: int) -> Iterator[str]:
         """Yield the page's lines for a terminal of `width` columns."""
-        room = max(width - len(INDENT), 20)
+        text_width = max(width - len(INDENT), 20)
         if self.heading:
-            first, *rest = wrap_to_width(self._labelled_heading(), room)
+            first, *rest = wrap_to_width(self._labelled_heading(), text_width)
             yield from ("", f"{self.kind} {first}", *(INDENT + line for line in rest))
         choices = [f"{number}) {choice}" for number, choice in enumerate(self.choices, 1)]
-        yield from (INDENT + line for each in (*self.prose, *choices) for line in wrap_to_width(each, room))
+        yield from (INDENT + line for each in (*self.prose, *choices) for line in wrap_to_width(each, text_width))
         yield from (INDENT + line for line in self.lines)
         if self.table:
             yield from (TABLE_PREFIX + line for line in (*align_columns(self.table), *self.legend))
@@ -84,13 +84,11 @@ class Page:
 
 
 def status_cells(machine: MachineState) -> dict[Message, Message | str]:
-    """Return a machine's cells in the status table, by label.
-
-    A letter names a version of the swarm's data. "?" marks a version that has no letter yet.
-    """
+    """Return a machine's cells in the status table, by label. "?" marks a swarm state that has no letter yet."""
     log, sample = machine.log, machine.sample
     has_term = machine.term and machine.role not in (*DOWN_ROLES, EngineRole.RUNS, EngineRole.UNKNOWN)
-    is_reached = sample is not None and sample.runs is not None
+    is_reachable = sample is not None and sample.runs is not None
+    answering, listening = sample.probes if sample else (0, 0)
     return {
         message("engine"): as_message(machine.role),
         message("term"): str(machine.term) if has_term else _EMPTY_CELL,
@@ -98,6 +96,6 @@ def status_cells(machine: MachineState) -> dict[Message, Message | str]:
         message("committed"): str(log.commit) if log else _EMPTY_CELL,
         message("state"): (machine.state_letter or "?") if log else _EMPTY_CELL,
         message("backup"): " ".join(each or "?" for each in machine.backup_letters) or _EMPTY_CELL,
-        message("tasks"): str(sample.tasks) if sample and is_reached else _EMPTY_CELL,
-        message("probes"): describe_probes(*sample.probes) if sample and sample.probes[1] else _EMPTY_CELL,
+        message("tasks"): str(sample.tasks) if sample and is_reachable else _EMPTY_CELL,
+        message("probes"): describe_probes(answering, listening) if listening else _EMPTY_CELL,
     }
