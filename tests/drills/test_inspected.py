@@ -11,7 +11,7 @@ import subprocess
 from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import pytest
 
@@ -47,12 +47,12 @@ from swarmdrill._internal.procedures.object_listing import KINDS
 from swarmdrill._internal.procedures.unlocking import UnlockingSteps
 from swarmdrill._internal.pytestplugin.markers import Shape, scenario
 
-# These objects change while engines stop, so only their user-set fields are compared.
-VOLATILE = ObjectKind.NODE, ObjectKind.NETWORK
+# These objects change by themselves while engines stop, so their versions are not compared.
+VOLATILE_KINDS = (ObjectKind.NODE, ObjectKind.NETWORK, ObjectKind.CLUSTER)
 # For each kind: the details that the inspector shows, and a function that reads each from the docker client's output.
 # `KINDS` has a pair for each kind, whose second item is such a mapping.
-SHOWN: Mapping[ObjectKind, Mapping[str, Callable[[Any], object]]] = {
-    **{kind: shown for kind, (_, shown) in KINDS.items()},
+DETAIL_READERS: Mapping[ObjectKind, Mapping[str, Callable[[Any], object]]] = {
+    **{kind: readers for kind, (_, readers) in KINDS.items()},
     ObjectKind.NODE: {
         **KINDS[ObjectKind.NODE][1],
         "address": lambda each: each["Status"]["Addr"],
@@ -68,11 +68,18 @@ SHOWN: Mapping[ObjectKind, Mapping[str, Callable[[Any], object]]] = {
     },
 }
 # This many configs of nearly 500 kB, the limit on 20.10.5, fill more than one log file.
-LARGE = 80
+LARGE_CONFIG_COUNT = 80
 # An object's kind and id.
-Key = tuple[ObjectKind, str]
-# An object's name, version (0 if it changes by itself), label names and `SHOWN` details.
-Summary = tuple[str, int, frozenset[str], tuple[object, ...]]
+ObjectKey = tuple[ObjectKind, str]
+
+
+class Summary(NamedTuple):
+    """The compared fields of a swarm object."""
+
+    name: str
+    version: int  # 0 for `VOLATILE_KINDS`
+    label_names: frozenset[str]
+    details: tuple[object, ...]  # in the order of `DETAIL_READERS`
 
 
 @scenario(id="inspected-backup", title="A backup that is looked into")
@@ -91,11 +98,12 @@ def test_inspected_backup(
     label_node(cluster.client, "manager2", "zone", "north")
     stack.wait_running(cluster)
 
-    inspections = expect_same(cluster, procedure, tmp_path)
+    expects_snapshot = entries < 100
+    inspections = expect_backups_match_swarm(cluster, procedure, tmp_path)
     expect(
         (),
         message("they have a snapshot where one is made every {entries} entries", entries=entries),
-        holds=all(has_snapshot(inspection) == (entries < 100) for inspection in inspections),
+        holds=all(has_snapshot(inspection) == expects_snapshot for inspection in inspections),
         observed=join_messages([quoted(str(inspection.log)) for inspection in inspections]),
     )
 
@@ -105,9 +113,9 @@ def test_inspected_long_log(cluster: Cluster, procedure: DocumentProcedure, tmp_
     """Inspect a log of several files. Engines start a new file at 64 MB."""
     with trace.step("write more than that"):
         # A removal writes the object to the log a second time.
-        for number in range(LARGE):
-            create_and_remove_config(cluster, f"large-{number}", 490_000)
-    expect_same(cluster, procedure, tmp_path)
+        for number in range(LARGE_CONFIG_COUNT):
+            create_and_remove_config(cluster, f"large-{number}", size=490_000)
+    expect_backups_match_swarm(cluster, procedure, tmp_path)
     manifests = [read_manifest(machine, BACKUP_DIR) for machine in cluster.managers]
     wal_file_counts = [sum(path.endswith(".wal") for path in manifest) for manifest in manifests]
     expect(
@@ -135,11 +143,13 @@ def test_inspected_unusual(cluster: Cluster, stack: Stack, tmp_path: Path) -> No
     rotate = "swarm ca --rotate --quiet --ca-cert /tmp/swarm.crt --ca-key /tmp/swarm.key"
     manager.engine.typed(rotate, timeout=180).or_raise()
     manager.run("cmp /tmp/swarm.crt /var/lib/docker/swarm/certificates/swarm-root-ca.crt")
+    # Empty the task store, and take the backup.
     cluster.stop_docker([manager])
     manager.run("truncate --size=0 /var/lib/docker/swarm/worker/tasks.db")
     archive = download_backup(cluster, manager, "/var/lib/docker/swarm", tmp_path)
     cluster.start_docker([manager])
     cluster.wait_ready()
+    # Show that the swarm still works: a node can join, and a stack runs.
     membership.leave(worker).or_raise()
     membership.remove(worker.name, through=manager, force=True).or_raise()
     membership.join_with_token(worker, membership.read_join_tokens(manager).worker, manager).or_raise()
@@ -220,15 +230,15 @@ def test_inspected_life(
             OPERATIONS[operation](cluster, f"it-{number}")
             cluster.wait_ready()
 
-    expect_same(cluster, procedure, tmp_path)
+    expect_backups_match_swarm(cluster, procedure, tmp_path)
 
 
-def expect_same(cluster: Cluster, procedure: DocumentProcedure, scratch: Path) -> tuple[Inspection, ...]:
+def expect_backups_match_swarm(cluster: Cluster, procedure: DocumentProcedure, scratch: Path) -> tuple[Inspection, ...]:
     """Back up every manager, and check that each backup is good and matches the live objects."""
     live = read_live_objects(cluster.client)
     reply = autolock.request_unlock_key(cluster.leader())
     is_locked = reply.done and reply.text.startswith(autolock.KEY_PREFIX)
-    key = decode_unlock_key(reply.text) if is_locked else b""
+    unlock_key = decode_unlock_key(reply.text) if is_locked else b""
     steps = UnlockingSteps(procedure.steps, reply.text) if is_locked else procedure.steps
     backup = DocumentProcedure(steps).backup(cluster)
     archives = {
@@ -236,11 +246,11 @@ def expect_same(cluster: Cluster, procedure: DocumentProcedure, scratch: Path) -
     }
     files = {name: read_backup(archive)[0] for name, archive in archives.items()}
     now = datetime.now(UTC)
-    inspections = {name: (each, inspect(each, now, unlock_keys=[key])) for name, each in files.items()}
+    inspections = {name: (each, inspect(each, now, unlock_keys=[unlock_key])) for name, each in files.items()}
 
     for name, (_, inspection) in inspections.items():
         objects = inspection.state.objects if inspection.state else ()
-        compared = (each for each in objects if each.kind in SHOWN and not each.is_predefined)
+        compared = (each for each in objects if each.kind in DETAIL_READERS and not each.is_predefined)
         in_backup = {(each.kind, each.id): summarize(each) for each in compared}
         differences = [
             f"{key}: {live.get(key)}, it has {in_backup.get(key)}" for key in differing_keys(live, in_backup)
@@ -255,13 +265,15 @@ def expect_same(cluster: Cluster, procedure: DocumentProcedure, scratch: Path) -
             ),
         )
     backup_set = assess_backup_set(list(inspections.values()))
+    if backup_set:
+        set_description = quoted("; ".join(line.strip() for line in format_backup_set(backup_set, len(files))))
+    else:
+        set_description = message("nothing")
     expect(
         (),
         message("together the backups are of one moment"),
         holds=backup_set is not None and backup_set.is_restorable_together and not backup_set.without_backup,
-        observed=quoted("; ".join(map(str.strip, format_backup_set(backup_set, len(files)))))
-        if backup_set
-        else message("nothing"),
+        observed=set_description,
     )
     return tuple(inspection for _, inspection in inspections.values())
 
@@ -280,30 +292,31 @@ def download_backup(cluster: Cluster, machine: Machine, directory: str, scratch:
     return archive
 
 
-def differing_keys(reported: Mapping[Key, Summary], in_backup: Mapping[Key, Summary]) -> list[Key]:
-    """Return the keys of the objects that differ between the live swarm (`reported`) and a backup (`in_backup`)."""
-    return [key for key in reported | in_backup if reported.get(key) != in_backup.get(key)]
+def differing_keys(live: Mapping[ObjectKey, Summary], in_backup: Mapping[ObjectKey, Summary]) -> list[ObjectKey]:
+    """Return the keys of the objects that differ between the live swarm and a backup."""
+    return [key for key in live | in_backup if live.get(key) != in_backup.get(key)]
 
 
-def summarize(each: StoredObject) -> Summary:
+def summarize(stored: StoredObject) -> Summary:
     """Return the compared fields of a stored object."""
-    volatile = each.kind in (*VOLATILE, ObjectKind.CLUSTER)
-    details = tuple(each.details.get(name) for name in SHOWN[each.kind])
-    return each.name, 0 if volatile else each.version, frozenset(each.labels), details
+    version = 0 if stored.kind in VOLATILE_KINDS else stored.version
+    details = tuple(stored.details.get(name) for name in DETAIL_READERS[stored.kind])
+    return Summary(stored.name, version, frozenset(stored.labels), details)
 
 
-def read_live_objects(engine: Engine) -> dict[Key, Summary]:
+def read_live_objects(engine: Engine) -> dict[ObjectKey, Summary]:
     """Return the compared fields of every swarm object, read with the docker client. Local networks are skipped."""
     objects = {}
-    for kind, shown in SHOWN.items():
-        for each in inspect_all(engine, kind):
-            if kind is ObjectKind.NETWORK and each["Scope"] != "swarm":
+    for kind, readers in DETAIL_READERS.items():
+        for document in inspect_all(engine, kind):
+            if kind is ObjectKind.NETWORK and document["Scope"] != "swarm":
                 continue
-            spec = each.get("Spec", each)
-            name = each["Description"]["Hostname"] if kind is ObjectKind.NODE else spec["Name"]
-            version = 0 if kind in (*VOLATILE, ObjectKind.CLUSTER) else each["Version"]["Index"]
-            details = tuple(read(each) for read in shown.values())
-            objects[kind, each.get("ID") or each["Id"]] = name, version, frozenset(spec["Labels"] or ()), details
+            spec = document.get("Spec", document)  # a network has no Spec
+            name = document["Description"]["Hostname"] if kind is ObjectKind.NODE else spec["Name"]
+            version = 0 if kind in VOLATILE_KINDS else document["Version"]["Index"]
+            details = tuple(read(document) for read in readers.values())
+            object_id = document.get("ID") or document["Id"]
+            objects[kind, object_id] = Summary(name, version, frozenset(spec["Labels"] or ()), details)
     return objects
 
 

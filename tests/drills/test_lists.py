@@ -16,9 +16,9 @@ from swarmdrill._internal.observe.assertions import expect
 from swarmdrill._internal.pytestplugin.markers import scenario
 
 # The client truncates these kinds' ids without --no-trunc.
-SHORTENED = (lists.NETWORKS, lists.IMAGES, lists.CONTAINERS, lists.TASKS)
+KINDS_WITH_SHORT_IDS = (lists.NETWORKS, lists.IMAGES, lists.CONTAINERS, lists.TASKS)
 # The kinds whose full documents are compared too.
-WHOLE = (lists.NODES, lists.CONFIGS, lists.SECRETS)
+KINDS_COMPARED_IN_FULL = (lists.NODES, lists.CONFIGS, lists.SECRETS)
 
 
 @scenario(id="lists-without-a-client", title="Lists without a client")
@@ -33,9 +33,8 @@ def test_lists(cluster: Cluster) -> None:
     endpoints = [each for each in vars(lists).values() if isinstance(each, lists.ListEndpoint)]
     kinds = [each for each in endpoints if each is not lists.CLUSTER_VOLUMES]
     for engine in (machine.engine for machine in cluster.managers):
-        differences = [compare_rows(engine, kind) for kind in kinds] + [
-            compare_documents(engine, kind) for kind in WHOLE
-        ]
+        differences = [compare_rows(engine, kind) for kind in kinds]
+        differences += [compare_documents(engine, kind) for kind in KINDS_COMPARED_IN_FULL]
         differences.append(compare_volumes(engine))
         expect(
             (),
@@ -54,9 +53,9 @@ def compare_rows(engine: Engine, kind: lists.ListEndpoint) -> Message:
     """
     # `command` is the equivalent client command. For tasks, it ends in a `$(...)` that lists the services.
     command, _, substitution = kind.command.partition(" $(")
-    ids = engine.docker("service", "ls", "--quiet").or_raise().split() if substitution else []
-    no_trunc = ["--no-trunc"] if kind in SHORTENED else []
-    client_rows = engine.docker(*command.split(), *ids, *no_trunc, "--format", "{{json .}}").rows()
+    service_ids = engine.docker("service", "ls", "--quiet").or_raise().split() if substitution else []
+    no_trunc = ["--no-trunc"] if kind in KINDS_WITH_SHORT_IDS else []
+    client_rows = engine.docker(*command.split(), *service_ids, *no_trunc, "--format", "{{json .}}").rows()
     api_rows = engine.listed(kind).rows()
     pairs = [
         (api_row, client_row)
@@ -64,17 +63,14 @@ def compare_rows(engine: Engine, kind: lists.ListEndpoint) -> Message:
         for client_row in client_rows
         if api_row["ID"].startswith(client_row["ID"])
     ]
-    same = all(
-        str(client_row[name]).startswith(api_row[name])
+    columns_match = all(
+        str(client_row[column]).startswith(api_row[column])
         for api_row, client_row in pairs
-        for name in api_row.keys() & client_row.keys()
-        if name != "ID"
+        for column in api_row.keys() & client_row.keys()
+        if column != "ID"
     )
-    return (
-        NO_MESSAGE
-        if same and len(pairs) == len(api_rows) == len(client_rows) > 0
-        else describe_both(api_rows, client_rows)
-    )
+    all_rows_paired = len(pairs) == len(api_rows) == len(client_rows) > 0
+    return NO_MESSAGE if columns_match and all_rows_paired else describe_both(api_rows, client_rows)
 
 
 def compare_volumes(engine: Engine) -> Message:

@@ -19,7 +19,7 @@ from swarmdrill._internal.procedures.sequences.lab_subject import SubjectFactory
 from swarmdrill._internal.procedures.sequences.search import search
 from swarmdrill._internal.pytestplugin.markers import scenario
 
-SHORTEST = ["back up", "change", "stop all", "restore", "start all"]
+SHORTEST_SEQUENCE = ["back up", "change", "stop all", "restore", "start all"]
 
 
 def newest_wins(logs: Mapping[str, LogPosition]) -> Prediction:
@@ -27,7 +27,7 @@ def newest_wins(logs: Mapping[str, LogPosition]) -> Prediction:
     newest = max(logs.values(), key=lambda log: log.recency_key)
     # `ALIKE` means that all managers end with the same log.
     outcomes = frozenset({StartOutcome(newest.state_name, ReplicaFate.ALIKE)})
-    return Prediction(outcomes, outcomes, "the newest always wins")  # the usual and the possible outcomes
+    return Prediction(usual_outcomes=outcomes, possible_outcomes=outcomes, reasoning="the newest always wins")
 
 
 @scenario(id="wrong-model", title="A wrong model is found out")
@@ -43,5 +43,6 @@ def test_wrong_model(cluster: Cluster, drill_settings: Settings, tmp_path: Path)
     trace.observe(message("results of the sequences"), result.describe())
     assert result.contradiction, result.describe()
     # The text starts with the actions, separated by semicolons. Compare them without managers and details.
-    steps = result.contradiction.split(": ")[0].split("; ")
-    assert [step.split(" manager")[0].split(" (")[0] for step in steps] == SHORTEST, result.describe()
+    sequence, _, _ = result.contradiction.partition(": ")
+    actions = [step.split(" manager")[0].split(" (")[0] for step in sequence.split("; ")]
+    assert actions == SHORTEST_SEQUENCE, result.describe()

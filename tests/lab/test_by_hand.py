@@ -54,8 +54,8 @@ def test_bare_vagrant_up_then_reuse(product: Product) -> None:
 @pytest.mark.usefixtures("whole_checkout")  # it builds images, and test_kills.py watches all builds of the checkout
 @pytest.mark.parametrize("engine", ["20.10.24", "26.1.5", "28.5.2"])
 def test_inspected_backup_matches_a_swarm_with_history(product: Product, engine: str) -> None:
-    life = f"{DRILLS / 'test_inspected.py'}::test_inspected_life"
-    run = product.drill(life, f"--engine={engine}")
+    scenario = f"{DRILLS / 'test_inspected.py'}::test_inspected_life"
+    run = product.drill(scenario, f"--engine={engine}")
     assert run.wait() == 0, run.text()
 
 
@@ -68,25 +68,25 @@ def test_an_intermediate_ca_and_an_empty_task_store_are_usable(product: Product)
 @pytest.fixture
 def private_state_dir(product: Product, tmp_path: Path) -> Iterator[Path]:
     """A private state directory that shares only the checkout's docker client and boxes."""
-    own = tmp_path / "state"
-    prepare_state_directory(own)
+    state_dir = tmp_path / "state"
+    prepare_state_directory(state_dir)
     for name in ("bin", "boxes"):
         if (shared := LABS.parent / name).exists():
-            (own / name).symlink_to(shared)
-    yield own
-    product.swarmdrill("down", f"--state-dir={own}")
+            (state_dir / name).symlink_to(shared)
+    yield state_dir
+    product.swarmdrill("down", f"--state-dir={state_dir}")
 
 
 @pytest.mark.nightly
 @pytest.mark.usefixtures("whole_checkout")
 def test_keep_failed_keeps_the_lab(product: Product, private_state_dir: Path, tmp_path: Path) -> None:
     """With --keep=failed, a failed scenario's lab remains until `down` removes it."""
-    secrets, own_state = tmp_path / "secrets.json", f"--state-dir={private_state_dir}"
-    run = product.drill(str(DRILLS / "test_leaking.py"), "--keep=failed", own_state, SECRETS_FILE=str(secrets))
+    secrets, state_option = tmp_path / "secrets.json", f"--state-dir={private_state_dir}"
+    run = product.drill(str(DRILLS / "test_leaking.py"), "--keep=failed", state_option, SECRETS_FILE=str(secrets))
     assert run.wait() == 1
     assert {"machines", "directories"} <= leftovers(run.lab, private_state_dir / "labs").keys()
-    assert f"{run.lab}" in product.swarmdrill("status", own_state).stdout
-    done = product.swarmdrill("down", own_state)
+    assert f"{run.lab}" in product.swarmdrill("status", state_option).stdout
+    done = product.swarmdrill("down", state_option)
     assert done.returncode == 0, done.stderr
     assert leftovers(run.lab, private_state_dir / "labs") == {}
 

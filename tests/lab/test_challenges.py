@@ -57,8 +57,10 @@ def test_game_day_reports_detection_and_repair_times(product: Product, tmp_path:
     assert product.swarmdrill("challenge", "check", f"--state-dir={state}").returncode == 0
     # The stored game day gives the same debrief again.
     (stored,) = tmp_path.glob("days/gameday/*")
-    again = product.swarmdrill("gameday", f"--debrief={stored}", "--lang=en")
-    assert (again.returncode, "REPAIRED" in again.stdout, again.stdout in day.text()) == (0, True, True)
+    debrief = product.swarmdrill("gameday", f"--debrief={stored}", "--lang=en")
+    assert debrief.returncode == 0
+    assert "REPAIRED" in debrief.stdout
+    assert debrief.stdout in day.text()
 
 
 @pytest.mark.nightly
@@ -95,7 +97,8 @@ def test_documented_challenge_workflow_works(product: Product, tmp_path: Path) -
         "swarmdrill: no challenge has been started; see `swarmdrill challenge list`\n",
     )
     status, output = challenge("start", "missing-manager")
-    assert (status, "manager3 was rebooted last night" in output) == (0, True), output
+    assert status == 0, output
+    assert "manager3 was rebooted last night" in output, output
     status, output = challenge("check")
     assert status == 1
     assert "manager1  healthy\n" in output
@@ -103,73 +106,90 @@ def test_documented_challenge_workflow_works(product: Product, tmp_path: Path) -
     assert output.endswith("not solved yet\n")
     hints = [challenge("hint")[1] for _ in range(4)]
     assert len(set(hints)) == 3, "the last hint is repeated"
-    assert challenge("solve")[0] == 0
+    status, output = challenge("solve")
+    assert status == 0, output
     deadline = time.monotonic() + HEALING_SECONDS
-    while (result := challenge("check"))[0]:
-        assert result[0] == 4, f"the swarm should be recovering, not failed: {result[1]}"
-        assert time.monotonic() < deadline, result[1]
+    status, output = challenge("check")
+    while status != 0:
+        assert status == 4, f"the swarm should be recovering, not failed: {output}"
+        assert time.monotonic() < deadline, output
+        status, output = challenge("check")
     assert product.swarmdrill("down", f"--state-dir={tmp_path / 'state'}").returncode == 0
 
 
 @pytest.mark.nightly
 def test_check_answers_within_five_seconds_and_changes_nothing(product: Product, tmp_path: Path) -> None:
     """Measured with and without a leader; `pytest -s` shows the times. An unreachable machine is a lab error."""
-    state, medians = f"--state-dir={tmp_path / 'state'}", {}
+    state = f"--state-dir={tmp_path / 'state'}"
+    median_seconds: dict[str, float] = {}
 
-    def on(machine: str, line: str) -> int:
+    def run_on(machine: str, line: str) -> int:
         return product.swarmdrill("ssh", machine, state, "--", line).returncode
 
     def check() -> tuple[int, str]:
+        """Return the exit status and output of `challenge check`."""
         done = product.swarmdrill("challenge", "check", state, "--lang=en")
         return done.returncode, done.stdout + done.stderr
 
-    def measure(name: str, status: int, expected: str) -> None:
-        wait_until(lambda: expected in check()[1], name)
+    def measure(name: str, expected_status: int, expected_text: str) -> None:
+        """Wait until the check prints `expected_text`. Then time five checks, and store their median under `name`."""
+        wait_until(lambda: expected_text in check()[1], name)
         seconds = []
         for _ in range(5):
-            began, result = time.monotonic(), check()
+            began = time.monotonic()
+            status, output = check()
             seconds.append(time.monotonic() - began)
-            assert (result[0], expected in result[1]) == (status, True), result
-        medians[name] = statistics.median(seconds)
-        print(f"{name}: {medians[name]:.1f} s ({min(seconds):.1f} to {max(seconds):.1f})\n{result[1]}")
+            assert status == expected_status, output
+            assert expected_text in output
+        median_seconds[name] = statistics.median(seconds)
+        print(f"{name}: {median_seconds[name]:.1f} s ({min(seconds):.1f} to {max(seconds):.1f})\n{output}")
 
     try:
         assert product.swarmdrill("challenge", "start", "drained-nodes", state).returncode == 0
         assert product.swarmdrill("challenge", "solve", state).returncode == 0
         measure("solved", 0, "solved in")
         for machine in ("manager1", "manager2", "manager3"):
-            assert on(machine, "iptables -I INPUT ! -i lo -p tcp --dport 2377 -j DROP") == 0
+            assert run_on(machine, "iptables -I INPUT ! -i lo -p tcp --dport 2377 -j DROP") == 0
         measure("all run, nobody leads", 4, "no manager reports a leader: nothing can be changed")
         for machine in ("manager2", "manager3"):
-            assert on(machine, "systemctl kill --signal=KILL docker.service") == 0
+            assert run_on(machine, "systemctl kill --signal=KILL docker.service") == 0
         measure("quorum lost", 1, "1 of 3 managers are active")
-        assert on("manager2", "pgrep -x dockerd") == 1, "the check must not start Docker through its socket"
-        assert on("manager3", "iptables -I INPUT -p tcp --syn --dport 22 -j REJECT") == 0
+        assert run_on("manager2", "pgrep -x dockerd") == 1, "the check must not start Docker through its socket"
+        assert run_on("manager3", "iptables -I INPUT -p tcp --syn --dport 22 -j REJECT") == 0
         assert check()[0] == 3
     finally:
         product.swarmdrill("down", state)
-    assert max(medians.values()) < 5, medians
+    assert max(median_seconds.values()) < 5, median_seconds
 
 
 @pytest.mark.nightly
 def test_stale_interface_is_removed_during_setup_and_reported_by_check(product: Product, tmp_path: Path) -> None:
     """Plants libnetwork#1765: an interface already has the VXLAN id of the service's network when Docker starts."""
-    planted = """
+    plant_stale_interface = """
         id=$(docker network inspect -f '{{index .Options "com.docker.network.driver.overlay.vxlanid_list"}}' mesh)
         systemctl stop docker.socket docker
         REMOVE_INTERFACES
         until ip link add left type vxlan id $id dstport 4789; do sleep 0.2; done
         systemctl start docker.socket docker
     """.replace("REMOVE_INTERFACES", CLEANUP_SCRIPT)
-    text, steps = {"en": "x", "ja": "x"}, [{"on": "manager3", "run": planted}]
-    challenge = dict.fromkeys(("title", "brief", "explain"), text) | dict.fromkeys(("prepare", "break", "solve"), steps)
-    (tmp_path / "challenge.yaml").write_text(json.dumps({"version": 1, "hints": [text] * 3, **challenge}))
+    text = {"en": "x", "ja": "x"}
+    steps = [{"on": "manager3", "run": plant_stale_interface}]
+    challenge = {
+        "version": 1,
+        "hints": [text] * 3,
+        "title": text,
+        "brief": text,
+        "explain": text,
+        "prepare": steps,
+        "break": steps,
+        "solve": steps,
+    }
+    (tmp_path / "challenge.yaml").write_text(json.dumps(challenge))
     argv = (f"--state-dir={tmp_path / 'state'}", "--lang=en")
     try:
         started = product.swarmdrill("challenge", "start", str(tmp_path), *argv)
-        assert (started.returncode, "interfaces on manager3" in started.stdout) == (0, True), (
-            started.stdout + started.stderr
-        )
+        assert started.returncode == 0, started.stdout + started.stderr
+        assert "interfaces on manager3" in started.stdout, started.stdout + started.stderr
         wait_until(
             lambda: STALE_INTERFACE_ERROR in product.swarmdrill("challenge", "check", *argv).stdout,
             "Docker's error in the check's output",

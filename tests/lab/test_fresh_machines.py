@@ -22,8 +22,8 @@ def fresh_resources() -> list[str]:
     """Return the containers, volumes and cgroups of this checkout's fresh machines."""
     label_filter = ("--quiet", "--filter", f"label={LABEL}")
     containers = _docker("ps", "--all", "--no-trunc", *label_filter)
-    groups = [str(path) for each in containers for path in Path("/sys/fs/cgroup").glob(f"*/docker/{each}")]
-    return [*containers, *_docker("volume", "ls", *label_filter), *groups]
+    cgroups = [str(path) for each in containers for path in Path("/sys/fs/cgroup").glob(f"*/docker/{each}")]
+    return [*containers, *_docker("volume", "ls", *label_filter), *cgroups]
 
 
 def _docker(*arguments: str) -> list[str]:
@@ -59,12 +59,12 @@ def trial(tmp_path: Path, whole_checkout: None) -> Iterator[Run]:
 
 
 @pytest.mark.parametrize(
-    "number",
+    "signum",
     [signal.SIGINT, pytest.param(signal.SIGTERM, marks=pytest.mark.nightly)],
-    ids=lambda number: number.name,
+    ids=lambda signum: signum.name,
 )
-def test_an_interrupted_trial_removes_its_machines(trial: Run, number: signal.Signals) -> None:
-    trial.signal(number)
+def test_an_interrupted_trial_removes_its_machines(trial: Run, signum: signal.Signals) -> None:
+    trial.signal(signum)
     assert trial.wait() == 130, trial.text()
     assert fresh_resources() == []
 
@@ -76,7 +76,8 @@ def test_next_command_removes_the_machines_of_a_killed_trial(trial: Run) -> None
     resources = fresh_resources()
     assert resources, "the killed trial should have left machines"
     removed = _run_fresh("--remove")
-    assert (removed.returncode, fresh_resources()) == (0, []), removed.stderr
+    assert removed.returncode == 0, removed.stderr
+    assert fresh_resources() == [], removed.stderr
     assert not any(Path(path).exists() for path in resources if path.startswith("/"))
 
 

@@ -1,4 +1,7 @@
-"""No leftovers remain after Ctrl-C, SIGTERM or `kill -9` during boot, a scenario or teardown."""
+"""No leftovers remain after Ctrl-C, SIGTERM or `kill -9` during boot, a scenario or teardown.
+
+`swarmdrill status`, like the other commands, first removes the lab of a killed process.
+"""
 
 import os
 import signal
@@ -12,7 +15,7 @@ from product.leftovers import leftovers, read
 from product.running import Product, Run
 from swarmdrill._internal.lab.machines.build import sandbox
 
-QUICK = str(DRILLS / "test_quick.py")
+QUICK_SCENARIOS = str(DRILLS / "test_quick.py")
 SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGKILL)
 
 
@@ -37,24 +40,27 @@ def nightly_except(chosen: signal.Signals) -> list[object]:
 
 
 # Covers each signal and each moment once. The other combinations run nightly.
-PAIRS = [(signal.SIGINT, at_boot), (signal.SIGTERM, in_scenario), (signal.SIGKILL, in_teardown)]
+ALWAYS_RUN = [(signal.SIGINT, at_boot), (signal.SIGTERM, in_scenario), (signal.SIGKILL, in_teardown)]
 
 
 @pytest.mark.parametrize(
-    ("signum", "moment"),
+    ("signum", "wait_for_moment"),
     [
         pytest.param(
-            *(signum, moment),
-            id=f"{signum.name}-{moment.__name__}",
-            marks=[] if (signum, moment) in PAIRS else pytest.mark.nightly,
+            signum,
+            wait_for_moment,
+            id=f"{signum.name}-{wait_for_moment.__name__}",
+            marks=[] if (signum, wait_for_moment) in ALWAYS_RUN else pytest.mark.nightly,
         )
         for signum in SIGNALS
-        for moment in (at_boot, in_scenario, in_teardown)
+        for wait_for_moment in (at_boot, in_scenario, in_teardown)
     ],
 )
-def test_signal_leaves_nothing_behind(product: Product, signum: signal.Signals, moment: Callable[[Run], None]) -> None:
-    run = product.drill(QUICK, "-k", "restart" if moment is in_scenario else "leader")
-    moment(run)
+def test_signal_leaves_nothing_behind(
+    product: Product, signum: signal.Signals, wait_for_moment: Callable[[Run], None]
+) -> None:
+    run = product.drill(QUICK_SCENARIOS, "-k", "restart" if wait_for_moment is in_scenario else "leader")
+    wait_for_moment(run)
     run.signal(signum)
     assert run.wait() != 0
     status = product.swarmdrill("status")
@@ -65,7 +71,7 @@ def test_ctrl_c_lets_make_drill_take_its_lab_down(product: Product) -> None:
     """The terminal interrupts make, tox and pytest at once, and the outer ones must wait for the teardown."""
     run = product.make_drill("full-flow")
     in_scenario(run)
-    lab = f"run-{run.pytest()}"
+    lab = f"run-{run.pytest()}"  # a lab is named after the PID of its pytest process
     # Check the detector that all these tests use: it must see every kind of resource of a running lab.
     assert {"machines", "networks", "volumes", "directories", "sockets"} <= set(leftovers(lab))
     run.signal(signal.SIGINT)
@@ -88,7 +94,7 @@ def test_signal_during_a_machine_exchange_leaves_nothing(product: Product, signu
 
 def test_a_killed_worker_leaves_nothing(product: Product) -> None:
     """With -n, the controller removes a killed worker's lab before it exits."""
-    run = product.drill(QUICK, "-n", "1", "--max-worker-restart=0")
+    run = product.drill(QUICK_SCENARIOS, "-n", "1", "--max-worker-restart=0")
     run.wait_for("CommandFinished", worker="gw0", command="systemctl start docker")
     worker = run.children()[0]
     lab = f"run-{worker}"
@@ -125,12 +131,12 @@ def shared_memory() -> Iterator[Path]:
 def test_a_build_that_was_killed_leaves_nothing(product: Product, shared_memory: Path, signum: signal.Signals) -> None:
     """No scratch directory, mount or build process remains, and nothing else is removed."""
     # No other test uses this client package, so the image is never cached and must be built.
-    run = product.drill(QUICK, "--client=cowsay")
-    run.wait_until(lambda: any(_mounts_shared_memory(pid) for pid in _builders()), "a build that mounts /dev/shm")
+    run = product.drill(QUICK_SCENARIOS, "--client=cowsay")
+    run.wait_until(lambda: any(_mounts_shared_memory(pid) for pid in _build_pids()), "a build that mounts /dev/shm")
     run.signal(signum)
     assert run.wait() != 0
     status = product.swarmdrill("status")
-    assert _builders() == []
+    assert _build_pids() == []
     assert leftovers(run.lab) == {}
     assert list(sandbox.build_directory().iterdir()) == [], status.stderr
     assert not sandbox.mmdebstrap_directory().exists()
@@ -138,7 +144,7 @@ def test_a_build_that_was_killed_leaves_nothing(product: Product, shared_memory:
     assert shared_memory.exists()
 
 
-def _builders() -> list[int]:
+def _build_pids() -> list[int]:
     """Return the PIDs of processes that build in this checkout's scratch directory."""
     marker = str(sandbox.build_directory()).encode()
     return [int(path.parent.name) for path in Path("/proc").glob("[0-9]*/cmdline") if marker in read(path)]

@@ -31,7 +31,7 @@ EXCESS_BYTES = 300 * MEGABYTE
 on_containers = pytest.mark.skipif(PROVIDER != "docker", reason="virtual machines have clock and disk of their own")
 
 # One command per tool, using it as a backup script would.
-TOOLS = (
+TOOL_COMMANDS = (
     "sudo -n true",
     "bash -c '[[ -n $BASH_VERSION ]]'",
     "tar --create /etc/hostname | gzip | gunzip | tar --list | grep -q etc/hostname",
@@ -62,14 +62,14 @@ def machine() -> Iterator[Machine]:
 
 @pytest.mark.xdist_group("one node")
 def test_node_has_the_tools_and_only_its_labs_key(machine: Machine) -> None:
-    failed = [line for line in TOOLS if machine.run(f"set -o pipefail; {line}", check=False).exit_status]
+    failed = [line for line in TOOL_COMMANDS if machine.run(f"set -o pipefail; {line}", check=False).exit_status]
     assert failed == []
-    keys = machine.run("cat /root/.ssh/authorized_keys").stdout.splitlines()
+    authorized_keys = machine.run("cat /root/.ssh/authorized_keys").stdout.splitlines()
     (identity_file,) = (
         line.split('"')[1] for line in machine.remote.ssh_config.read_text().splitlines() if "IdentityFile" in line
     )
-    public = Path(f"{identity_file}.pub").read_text(encoding="ascii").split()[1]
-    assert [key.split()[1] for key in keys] == [public]
+    lab_public_key = Path(f"{identity_file}.pub").read_text(encoding="ascii").split()[1]
+    assert [key.split()[1] for key in authorized_keys] == [lab_public_key]
     # These checks share the test's node, because booting one takes a while.
     check_harness_does_not_start_the_engine(machine)
     check_external_signal_counts_as_a_restart(machine)
@@ -80,16 +80,16 @@ def test_node_has_the_tools_and_only_its_labs_key(machine: Machine) -> None:
 
 def check_harness_does_not_start_the_engine(machine: Machine) -> None:
     """A request to Debian's docker.socket starts a stopped engine. Requests from the harness must not."""
-    active = "systemctl is-active docker.service docker.socket"
+    show_unit_states = "systemctl is-active docker.service docker.socket"
     machine.stop_docker()
     assert machine.run("docker version", check=False).exit_status != 0
-    assert machine.run(active, check=False).stdout.split() == ["inactive", "inactive"]
+    assert machine.run(show_unit_states, check=False).stdout.split() == ["inactive", "inactive"]
     machine.run("systemctl start docker.socket")
     with pytest.raises(EngineSilent):
         machine.engine.docker("version")
-    assert machine.run(active, check=False).stdout.split() == ["inactive", "active"]
+    assert machine.run(show_unit_states, check=False).stdout.split() == ["inactive", "active"]
     machine.run("docker version")
-    assert machine.run(active).stdout.split() == ["active", "active"]
+    assert machine.run(show_unit_states).stdout.split() == ["active", "active"]
     assert machine.engine.docker("version").or_raise()
 
 
@@ -98,12 +98,12 @@ def check_external_signal_counts_as_a_restart(machine: Machine) -> None:
 
     The engine logs the same lines for both.
     """
-    count = f"{CAT_ENGINE_LOGS} | awk '{COUNT_RESTARTS_AWK}'"
+    count_restarts = f"{CAT_ENGINE_LOGS} | awk '{COUNT_RESTARTS_AWK}'"
     machine.run("systemctl restart docker && systemctl stop docker.socket && systemctl start docker")
-    assert int(machine.run(count).stdout) == 0
+    assert int(machine.run(count_restarts).stdout) == 0
     machine.run("pkill -TERM -x dockerd; until systemctl is-active docker | grep -x inactive; do sleep 0.05; done")
     machine.run("docker version")
-    assert int(machine.run(count).stdout) == 1
+    assert int(machine.run(count_restarts).stdout) == 1
 
 
 def check_journal_shows_the_engine_log(machine: Machine) -> None:
@@ -119,14 +119,15 @@ def check_journal_shows_the_engine_log(machine: Machine) -> None:
 def check_clock_cannot_be_set(machine: Machine) -> None:
     """A container shares the host's clock, so first confirm that systemd and this shell lack CAP_SYS_TIME."""
     for process in ("1", "self"):
-        bounding = machine.run(f"sed -n 's/^CapBnd:\\t//p' /proc/{process}/status").stdout
-        assert not int(bounding, 16) >> CAP_SYS_TIME & 1, "with CAP_SYS_TIME, the next lines would set the host's clock"
-    before = time.time() - time.monotonic()
+        bounding_set = machine.run(f"sed -n 's/^CapBnd:\\t//p' /proc/{process}/status").stdout
+        has_sys_time = int(bounding_set, 16) & (1 << CAP_SYS_TIME)
+        assert not has_sys_time, "with CAP_SYS_TIME, the next lines would set the host's clock"
+    clock_offset_before = time.time() - time.monotonic()
     for line in ("date --set '+1 hour'", "date --set @0", "python3 -c 'import time; time.clock_settime(0, 1)'"):
         done = machine.run(line, check=False)
         assert done.exit_status == 1, line
         assert "Operation not permitted" in done.stderr, line
-    assert abs(time.time() - time.monotonic() - before) < 1, "the host's clock moved"
+    assert abs(time.time() - time.monotonic() - clock_offset_before) < 1, "the host's clock moved"
 
 
 @on_containers
@@ -190,14 +191,18 @@ def test_a_disk_is_mounted_by_one_container_at_a_time() -> None:
         return Done(None)
 
     mount = f"node-disk {privilege_probe.VOLUME} {privilege_probe.PROBE_DISK_BYTES}; exec sleep 600"
-    started = [start(mount)]
+    first = start(mount)
+    started = [first]
     try:
-        wait_until(message("the first one has it"), lambda: is_mounted(started[0]), timeout=60)
+        wait_until(message("the first one has it"), lambda: is_mounted(first), timeout=60)
+        # The first container holds the disk's lock.
         with pytest.raises(ClientFailed):
-            host.docker("exec", started[0], "flock", "--nonblock", f"{privilege_probe.VOLUME}/disk", "true")
-        started.append(start(mount))
-        host.docker("rm", "--force", started.pop(0))
-        wait_until(message("the second one has it"), lambda: is_mounted(started[0]), timeout=60)
+            host.docker("exec", first, "flock", "--nonblock", f"{privilege_probe.VOLUME}/disk", "true")
+        second = start(mount)
+        started.append(second)
+        started.remove(first)
+        host.docker("rm", "--force", first)
+        wait_until(message("the second one has it"), lambda: is_mounted(second), timeout=60)
     finally:
         host.docker("rm", "--force", *started)
         host.docker("volume", "rm", volume)
@@ -208,8 +213,7 @@ def test_box_contains_no_credentials(tmp_path: Path) -> None:
     """The disk has no SSH key or password. A machine gets its lab's key at boot (take-key)."""
     built = box.ensure_box(releases.find_release("26.1.5"))
     disk = tmp_path / "disk.raw"
-    run = check_output
-    run("qemu-img", "convert", "-O", "raw", str(built.part_path("box.img")), str(disk), timeout=300)
-    assert "authorized_keys" not in run("debugfs", "-R", "ls -p /root/.ssh", str(disk))
-    shadow = run("debugfs", "-R", "cat /etc/shadow", str(disk)).splitlines()
+    check_output("qemu-img", "convert", "-O", "raw", str(built.part_path("box.img")), str(disk), timeout=300)
+    assert "authorized_keys" not in check_output("debugfs", "-R", "ls -p /root/.ssh", str(disk))
+    shadow = check_output("debugfs", "-R", "cat /etc/shadow", str(disk)).splitlines()
     assert {line.split(":")[1] for line in shadow} <= {"*", "!", "!*"}

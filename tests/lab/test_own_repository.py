@@ -57,7 +57,8 @@ def test_team_scenarios_run_and_leave_only_results(
     assert done.returncode == 0, done.stdout
     run = read_results(reports)
     assert {each["name"]: each["status"] for each in run["scenarios"]} == dict.fromkeys(SCENARIOS, "passed")
-    assert (run["run"]["parallel"], run["run"]["managers"]) == (parallel, 3)
+    assert run["run"]["parallel"] == parallel
+    assert run["run"]["managers"] == 3
     assert len(list(reports.glob("allure-results/*-result.json"))) == len(SCENARIOS)
     assert len(list(reports.glob("events*.jsonl"))) == max(parallel, 1)
     assert list((team_repository.root / ".swarmdrill").glob("labs/run-*")) == []

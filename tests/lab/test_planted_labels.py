@@ -27,27 +27,29 @@ pytestmark = [
     pytest.mark.skipif(PROVIDER != "docker", reason="what is planted are labels of Docker"),
 ]
 KINDS = ("volume", "network", "container")
+NOBODY_ID = 65534  # the user and group `nobody`
 
 
 @dataclass
-class Planted:
-    """Docker objects called `name` and labelled as belonging to `lab`. `made` has each one's kind and name."""
+class PlantedObjects:
+    """Docker objects called `name` and labelled as belonging to `lab_id`. `created` has each one's kind and name."""
 
     name: str
-    lab: str
-    made: list[tuple[str, str]] = field(default_factory=list)
+    lab_id: str
+    created: list[tuple[str, str]] = field(default_factory=list)
 
     def plant(self, kind: str, directory: str) -> None:
-        labels = [f"--label=swarmdrill.lab={self.lab}", f"--label=swarmdrill.directory={directory}"]
+        """Create a Docker object of this kind, whose label names `directory` as its lab's directory."""
+        labels = [f"--label=swarmdrill.lab={self.lab_id}", f"--label=swarmdrill.directory={directory}"]
         if kind == "container":
-            docker("create", "--name", self.name, *labels, an_image(), "true")
+            docker("create", "--name", self.name, *labels, any_node_image(), "true")
         else:
             docker(kind, "create", *labels, self.name)
-        self.made.append((kind, self.name))
+        self.created.append((kind, self.name))
 
     def existing_kinds(self) -> list[str]:
         """Return the kinds of planted objects that still exist."""
-        return [kind for kind, name in self.made if name in docker(*LIST_COMMANDS[kind]).split()]
+        return [kind for kind, name in self.created if name in docker(*LIST_COMMANDS[kind]).split()]
 
 
 LIST_COMMANDS = {
@@ -61,32 +63,34 @@ def docker(*arguments: str) -> str:
     return subprocess.check_output(["docker", *arguments], text=True)
 
 
-def an_image() -> str:
+def any_node_image() -> str:
     """Return any node image. The container that uses it is never started."""
     return docker("images", "--quiet", "--filter", "label=swarmdrill.image=node").split()[0]
 
 
 @pytest.fixture
-def plant() -> Iterator[Callable[[str], Planted]]:
-    """Return a factory of `Planted` objects with unique names, which are all removed after the test."""
-    all_planted: list[Planted] = []
+def new_planted() -> Iterator[Callable[[str], PlantedObjects]]:
+    """Return a factory of `PlantedObjects` with unique names. Their Docker objects are removed after the test."""
+    all_planted: list[PlantedObjects] = []
 
-    def make(word: str) -> Planted:
-        all_planted.append(Planted(f"planted-{os.getpid()}-{word}", f"xyz-{os.getpid()}-{word}"))
+    def make(word: str) -> PlantedObjects:
+        all_planted.append(PlantedObjects(f"planted-{os.getpid()}-{word}", f"xyz-{os.getpid()}-{word}"))
         return all_planted[-1]
 
     yield make
-    for kind, name in (thing for planted in all_planted for thing in planted.made):
-        subprocess.run(["docker", *(["rm"] if kind == "container" else [kind, "rm"]), name], check=False)
+    for planted in all_planted:
+        for kind, name in planted.created:
+            remove = ["rm"] if kind == "container" else [kind, "rm"]
+            subprocess.run(["docker", *remove, name], check=False)
 
 
 @pytest.fixture
-def planted(plant: Callable[[str], Planted]) -> Planted:
-    return plant("alone")
+def planted(new_planted: Callable[[str], PlantedObjects]) -> PlantedObjects:
+    return new_planted("alone")
 
 
 @pytest.fixture
-def data(tmp_path: Path) -> Path:
+def user_directory(tmp_path: Path) -> Path:
     """A user's directory with a file that must never be deleted."""
     (tmp_path / "data").mkdir()
     (tmp_path / "data" / "thesis.txt").touch()
@@ -103,98 +107,103 @@ def kept_lab(tmp_path: Path) -> Lab:
     return lab
 
 
-def own_state(product: Product) -> dict[str, str]:
+def private_state_environment(product: Product) -> dict[str, str]:
     """Return the environment for a state directory without labs."""
     return {"SWARMDRILL_STATE_DIR": str(product.tmp_path / "state")}
 
 
-def assert_left_alone(product: Product, planted: Iterable[tuple[Planted, str]], *paths: Path) -> None:
+def assert_left_alone(
+    product: Product, planted_with_reasons: Iterable[tuple[PlantedObjects, str]], *paths: Path
+) -> None:
     """Assert that `status` and `clean` keep every planted object and print one line with the reason for each.
+
+    `paths` must survive too.
 
     No test here uses `--everybody`, which would remove the developer's own labs. The state directory is private,
     because other tests' labs would affect the exit status.
     """
-    planted = list(planted)
+    planted_with_reasons = list(planted_with_reasons)
     for arguments in (("status",), ("clean", "--labs")):
-        done = product.swarmdrill(*arguments, **own_state(product))
+        done = product.swarmdrill(*arguments, **private_state_environment(product))
         assert done.returncode == 0, done.stderr
-        for one, reason in planted:
+        for one, reason in planted_with_reasons:
             (line,) = [line for line in done.stderr.splitlines() if one.name in line]
             assert line.startswith("not removed: ")
             assert reason in line
-            assert f"without deleting any directory, run swarmdrill clean --lab={one.lab}." in line
-            assert one.existing_kinds() == [kind for kind, _ in one.made]
-        assert [path.exists() for path in paths] == [True] * len(paths)
+            assert f"without deleting any directory, run swarmdrill clean --lab={one.lab_id}." in line
+            assert one.existing_kinds() == [kind for kind, _ in one.created]
+        assert [path for path in paths if not path.exists()] == []
 
 
 def test_label_naming_a_users_directory_removes_nothing(
-    product: Product, plant: Callable[[str], Planted], data: Path
+    product: Product, new_planted: Callable[[str], PlantedObjects], user_directory: Path
 ) -> None:
-    one_of_each_kind = [plant(kind) for kind in KINDS]
+    one_of_each_kind = [new_planted(kind) for kind in KINDS]
     for kind, planted in zip(KINDS, one_of_each_kind, strict=True):
-        planted.plant(kind, str(data))
-    reason = f"{data.parent} is not a directory where swarmdrill stores labs"
-    assert_left_alone(product, [(planted, reason) for planted in one_of_each_kind], data / "thesis.txt")
-    assert not data.with_name("data.lock").exists()
+        planted.plant(kind, str(user_directory))
+    reason = f"{user_directory.parent} is not a directory where swarmdrill stores labs"
+    assert_left_alone(product, [(planted, reason) for planted in one_of_each_kind], user_directory / "thesis.txt")
+    assert not user_directory.with_name("data.lock").exists()
     for planted in one_of_each_kind:
-        assert product.swarmdrill("clean", f"--lab={planted.lab}", **own_state(product)).returncode == 0
+        cleaned = product.swarmdrill("clean", f"--lab={planted.lab_id}", **private_state_environment(product))
+        assert cleaned.returncode == 0
         assert planted.existing_kinds() == []
-    assert (data / "thesis.txt").exists(), "even an explicit clean deletes no directory"
+    assert (user_directory / "thesis.txt").exists(), "even an explicit clean deletes no directory"
 
 
-def through_dots(data: Path, kept_lab: Lab) -> tuple[str, str]:
+def path_with_dots(user_directory: Path, kept_lab: Lab) -> tuple[str, str]:
     """Return a label path that reaches the user's data through `..`, and the expected reason for keeping it."""
     return f"{kept_lab.directory.parent}/../../../data", "not a normalised absolute path"
 
 
-def through_a_link(data: Path, kept_lab: Lab) -> tuple[str, str]:
+def path_below_a_link(user_directory: Path, kept_lab: Lab) -> tuple[str, str]:
     """Return a label path whose parent is a symbolic link, and the expected reason for keeping the object."""
-    link = data.parent / "link"
+    link = user_directory.parent / "link"
     link.symlink_to(kept_lab.directory.parent)
     return str(link / "default"), f"{link}: is a link"
 
 
-def a_link_to_a_lab(data: Path, kept_lab: Lab) -> tuple[str, str]:
+def link_to_a_lab(user_directory: Path, kept_lab: Lab) -> tuple[str, str]:
     """Return a label path that is a symbolic link to another lab, and the expected reason for keeping the object."""
     link = kept_lab.directory.with_name("linked")
     link.symlink_to(kept_lab.directory)
     return str(link), "that directory belongs to lab"
 
 
-def another_lab(data: Path, kept_lab: Lab) -> tuple[str, str]:
+def path_of_another_lab(user_directory: Path, kept_lab: Lab) -> tuple[str, str]:
     """Return the directory of a different lab as the label path, and the expected reason for keeping it."""
     return str(kept_lab.directory), f"that directory belongs to lab '{kept_lab.id}'"
 
 
-def no_directory(data: Path, kept_lab: Lab) -> tuple[str, str]:
+def missing_path(user_directory: Path, kept_lab: Lab) -> tuple[str, str]:
     """Return a label path that does not exist, and the expected reason for keeping the object."""
-    return str(data / "gone" / "labs" / "default"), f"{data / 'gone'} does not exist on this host"
+    return str(user_directory / "gone" / "labs" / "default"), f"{user_directory / 'gone'} does not exist on this host"
 
 
 def test_label_with_a_misleading_path_removes_nothing(
-    product: Product, plant: Callable[[str], Planted], data: Path, kept_lab: Lab
+    product: Product, new_planted: Callable[[str], PlantedObjects], user_directory: Path, kept_lab: Lab
 ) -> None:
     """All combinations of path and object kind are planted at once, because each command takes seconds."""
     planted = []
-    for make_path in (through_dots, through_a_link, a_link_to_a_lab, another_lab, no_directory):
-        directory, reason = make_path(data, kept_lab)
+    for make_path in (path_with_dots, path_below_a_link, link_to_a_lab, path_of_another_lab, missing_path):
+        directory, reason = make_path(user_directory, kept_lab)
         for kind in KINDS:
-            one = plant(f"{make_path.__name__}-{kind}")
+            one = new_planted(f"{make_path.__name__}-{kind}")
             one.plant(kind, directory)
             planted.append((one, reason))
-    assert_left_alone(product, planted, data / "thesis.txt", kept_lab.plan_file)
+    assert_left_alone(product, planted, user_directory / "thesis.txt", kept_lab.plan_file)
 
 
-def test_lab_of_another_user_is_kept(product: Product, planted: Planted, kept_lab: Lab) -> None:
-    os.chown(kept_lab.directory, 65534, 65534)
-    planted.lab = kept_lab.id
+def test_lab_of_another_user_is_kept(product: Product, planted: PlantedObjects, kept_lab: Lab) -> None:
+    os.chown(kept_lab.directory, NOBODY_ID, NOBODY_ID)
+    planted.lab_id = kept_lab.id
     planted.plant("volume", str(kept_lab.directory))
     assert_left_alone(product, [(planted, f"{kept_lab.directory} belongs to nobody")], kept_lab.plan_file)
 
 
-def test_lab_with_another_labs_plan_is_kept(product: Product, planted: Planted, kept_lab: Lab) -> None:
+def test_lab_with_another_labs_plan_is_kept(product: Product, planted: PlantedObjects, kept_lab: Lab) -> None:
     kept_lab.plan_file.write_text('{"id": "run-1-c0ffee42"}')
-    planted.lab = kept_lab.id
+    planted.lab_id = kept_lab.id
     planted.plant("network", str(kept_lab.directory))
     assert_left_alone(
         product, [(planted, f"the plan in {kept_lab.plan_file} belongs to lab 'run-1-c0ffee42'")], kept_lab.plan_file
@@ -202,26 +211,28 @@ def test_lab_with_another_labs_plan_is_kept(product: Product, planted: Planted, 
 
 
 def test_object_with_a_dead_labs_id_but_another_directory_is_kept(
-    product: Product, planted: Planted, data: Path
+    product: Product, planted: PlantedObjects, user_directory: Path
 ) -> None:
     """The dead lab and its own objects are removed. The other object and its directory remain."""
     dead = Lab(LABS / f"dead-{os.getpid()}")
     with dead.lock():
         dead.directory.mkdir()
     dead.lock_file.touch()  # as left by a process that was killed before it stored a plan
-    own = Planted(f"own-{os.getpid()}", dead.id)
+    own = PlantedObjects(f"own-{os.getpid()}", dead.id)
     own.plant("volume", str(dead.directory))
-    planted.lab = dead.id
-    planted.plant("volume", str(data))
+    planted.lab_id = dead.id
+    planted.plant("volume", str(user_directory))
     done = product.swarmdrill("status")
     assert own.existing_kinds() == [], done.stderr
     assert not dead.directory.exists()
     assert planted.existing_kinds() == ["volume"]
-    assert (data / "thesis.txt").exists()
+    assert (user_directory / "thesis.txt").exists()
 
 
-def test_a_lab_that_another_checkout_keeps_or_uses_stays(product: Product, planted: Planted, kept_lab: Lab) -> None:
-    planted.lab = kept_lab.id
+def test_a_lab_that_another_checkout_keeps_or_uses_stays(
+    product: Product, planted: PlantedObjects, kept_lab: Lab
+) -> None:
+    planted.lab_id = kept_lab.id
     planted.plant("volume", str(kept_lab.directory))
     done = product.swarmdrill("clean", "--labs")
     assert (
@@ -234,9 +245,9 @@ def test_a_lab_that_another_checkout_keeps_or_uses_stays(product: Product, plant
     assert kept_lab.plan_file.exists()
 
 
-def test_dead_lab_of_another_checkout_is_removed(product: Product, planted: Planted, kept_lab: Lab) -> None:
+def test_dead_lab_of_another_checkout_is_removed(product: Product, planted: PlantedObjects, kept_lab: Lab) -> None:
     (kept_lab.directory / "keep").unlink()
-    planted.lab = kept_lab.id
+    planted.lab_id = kept_lab.id
     planted.plant("volume", str(kept_lab.directory))
     product.swarmdrill("status")
     assert planted.existing_kinds() == []
@@ -264,6 +275,6 @@ def test_derived_images_and_images_in_use_are_kept(tmp_path: Path) -> None:
         rows = host.docker("images", "--no-trunc", "--format", "{{.Repository}}:{{.Tag}} {{.ID}}").splitlines()
     assert kept_lines.keys() == {"mine:1", nameless, used}
     assert "is using" in kept_lines[used]
-    names_by_id = dict(row.split()[::-1] for row in rows)
+    names_by_id = {image_id: name for name, image_id in map(str.split, rows)}
     assert sorted(names_by_id.values()) == ["<none>:<none>", "mine:1", used]
     assert names_by_id[nameless] == "<none>:<none>"

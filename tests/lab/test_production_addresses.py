@@ -29,15 +29,16 @@ while True:
 
 
 def test_overlapping_network_neither_breaks_the_lab_nor_is_reached():
-    host, name = this_host(), f"addresses-{secrets.token_hex(3)}"
+    host = this_host()
+    name = f"addresses-{secrets.token_hex(3)}"
     node_image = image.ensure_image(releases.find_release("26.1.5"), host)
     *_, lab_subnet, production_subnet = subnets.free_subnets(host)
     plan = SimpleNamespace(id=name, network=f"{name}-lab", subnet=str(lab_subnet), machine={"image": node_image})
     lab_addresses = {"manager": str(lab_subnet[11]), "worker": str(lab_subnet[21])}
-    identities = {
-        "manager": Identity("manager", str(production_subnet[11])),
-        "worker": Identity("worker", str(production_subnet[21])),
-    }
+    bystander_address = production_subnet[50]
+    manager_address = str(production_subnet[11])
+    worker_address = str(production_subnet[21])
+    identities = {"manager": Identity("manager", manager_address), "worker": Identity("worker", worker_address)}
 
     def start(role, network, address):
         options = (f"--name={name}-{role}", f"--network={name}-{network}", f"--ip={address}", "--cap-add=NET_ADMIN")
@@ -45,6 +46,7 @@ def test_overlapping_network_neither_breaks_the_lab_nor_is_reached():
         cleanup.callback(host.docker, "rm", "--force", f"{name}-{role}")
 
     def source_seen_by(address):
+        """Connect from the worker to `address`, and return the source address that the server saw."""
         ask = f"import socket; print(socket.create_connection(('{address}', 7000), 5).recv(99).decode())"
         return host.docker("exec", f"{name}-worker", "python3", "-c", ask)
 
@@ -53,18 +55,18 @@ def test_overlapping_network_neither_breaks_the_lab_nor_is_reached():
         for network, subnet in (("lab", lab_subnet), ("other", production_subnet)):
             host.docker("network", "create", f"--subnet={subnet}", f"{name}-{network}")
             cleanup.callback(host.docker, "network", "rm", f"{name}-{network}")
-        firewall.start(host, plan, [], [])  # no labels, and no allowed destinations
+        firewall.start(host, plan, labels=[], allowed_destinations=[])
         firewall.allow_foreign_addresses(host, plan)
-        start("bystander", "other", production_subnet[50])
+        start("bystander", "other", bystander_address)
         for role, address in lab_addresses.items():
             start(role, "lab", address)
             script = identity_script(role, identities, lab_addresses)
             # Give the node its production address. `hostname` is stubbed out, since only addresses matter here.
             host.docker("exec", f"{name}-{role}", "bash", "-ec", f"hostname() {{ :; }}\n{script}")
-        assert source_seen_by(production_subnet[11]) == str(production_subnet[21])
+        assert source_seen_by(manager_address) == worker_address
         # Even with a route through the gateway, the firewall must block the bystander.
-        route = (str(production_subnet[50]), "via", str(lab_subnet[1]), "src", str(production_subnet[21]))
+        route = (str(bystander_address), "via", str(lab_subnet[1]), "src", worker_address)
         host.docker("exec", f"{name}-worker", "ip", "route", "add", *route)
         with pytest.raises(ClientFailed):
-            source_seen_by(production_subnet[50])
-        assert [each.target for each in firewall.read_blocked_attempts(host, plan)] == [f"{production_subnet[50]}:7000"]
+            source_seen_by(bystander_address)
+        assert [each.target for each in firewall.read_blocked_attempts(host, plan)] == [f"{bystander_address}:7000"]

@@ -25,11 +25,11 @@ def test_broken_lab_is_reported_and_replaced(product: Product) -> None:
     assert re.search(r"! Cut a machine off +[\d.]+ s  broken", text), text
     assert re.search(r"manager1 cannot reach 10\.", text), text
     assert re.search(r"=+ 1 passed, 3 broken in", text), text
-    statuses = {result["name"]: result["status"] for result in _results(run.reports)}
+    statuses = {result["name"]: result["status"] for result in _allure_results(run.reports)}
     assert statuses == {"Kill a machine": "broken", "The next scenario": "passed", "Cut a machine off": "broken"}
     assert text.count("✓ boot three managers") == 2
     assert leftovers(run.lab) == {}
-    assert leftovers(f"{run.lab}-2") == {}
+    assert leftovers(f"{run.lab}-2") == {}  # the replacement lab
 
 
 @pytest.mark.nightly
@@ -58,13 +58,15 @@ def test_scenario_fails_if_managers_do_not_have_their_backups_state(product: Pro
 def test_parallel_and_serial_runs_give_the_same_results(product: Product) -> None:
     """The report data must be equal except for times and worker names."""
     serial, parallel = (product.drill(str(DRILLS / "test_quick.py"), *options) for options in ([], ["-n", "2"]))
-    assert (serial.wait(), parallel.wait()) == (0, 0), f"{serial.text()}\n{parallel.text()}"
-    results = [sorted(map(_normalize, _results(run.reports))) for run in (serial, parallel)]
-    assert len(results[0]) == 2
-    assert results[0] == results[1]
-    assert {path.name for path in _run_level_files(serial.reports)} == {
-        path.name for path in _run_level_files(parallel.reports)
-    }
+    assert serial.wait() == 0, f"{serial.text()}\n{parallel.text()}"
+    assert parallel.wait() == 0, f"{serial.text()}\n{parallel.text()}"
+    serial_results = sorted(map(_normalize, _allure_results(serial.reports)))
+    parallel_results = sorted(map(_normalize, _allure_results(parallel.reports)))
+    assert len(serial_results) == 2
+    assert serial_results == parallel_results
+    serial_files = {path.name for path in _run_level_files(serial.reports)}
+    parallel_files = {path.name for path in _run_level_files(parallel.reports)}
+    assert serial_files == parallel_files
 
 
 def test_no_secret_is_written(product: Product, tmp_path: Path) -> None:
@@ -74,9 +76,9 @@ def test_no_secret_is_written(product: Product, tmp_path: Path) -> None:
     assert run.wait() == 1
     secrets = json.loads(secrets_file.read_text())
     # The needles are the parts of the secrets to search for.
-    needles = {name: _middle(value) for name, value in secrets.items()}
+    needles = {name: _distinctive_part(value) for name, value in secrets.items()}
     assert len(needles) == 4
-    artefacts = {str(path): _readable(path) for path in run.reports.rglob("*") if path.is_file()}
+    artefacts = {str(path): _searchable_text(path) for path in run.reports.rglob("*") if path.is_file()}
     artefacts["terminal"] = run.text()
     assert any("show every secret" in text.lower() for text in artefacts.values())
     leaks = [
@@ -97,7 +99,8 @@ def test_a_failed_scenario_is_paused_and_exported(product: Product, tmp_path: Pa
     assert len(leftovers(lab)["machines"]) == 3
     names = ["manager1", "manager2", "manager3"]
     commands = "hostname; sudo docker swarm join-token --quiet manager"
-    for name, line in zip(names, re.findall(r"^  (ssh -F .*)$", run.text(), re.MULTILINE), strict=True):
+    printed_ssh_commands = re.findall(r"^  (ssh -F .*)$", run.text(), re.MULTILINE)
+    for name, line in zip(names, printed_ssh_commands, strict=True):
         answer = subprocess.check_output(["sh", "-c", line], input=commands, cwd=tmp_path, text=True, timeout=SECONDS)
         assert answer.split()[-2:] == [name, secrets["manager token"]], "a swarm that was reset has another token"
 
@@ -108,12 +111,14 @@ def test_a_failed_scenario_is_paused_and_exported(product: Product, tmp_path: Pa
     (file,) = run.reports.glob("export/*/*")
     assert str(file) in run.text()
     with zipfile.ZipFile(file) as archive:
-        texts = {Path(each).name: _readable(Path(archive.extract(each, tmp_path))) for each in archive.namelist()}
+        texts = {
+            Path(each).name: _searchable_text(Path(archive.extract(each, tmp_path))) for each in archive.namelist()
+        }
     assert texts.keys() == {"index.html", "transcript.txt", "events.jsonl", "results.json"}
     assert all(name in texts["index.html"] for name in names)
     assert all("SWMTKN-[redacted]" in text for text in texts.values()), "the scenario showed its tokens to each"
     # The middle of a token is the digest of the swarm's certificate; its end is what lets a machine join.
-    needles = [*map(_middle, secrets.values()), secrets["manager token"][-16:], secrets["worker token"][-16:]]
+    needles = [*map(_distinctive_part, secrets.values()), secrets["manager token"][-16:], secrets["worker token"][-16:]]
     assert [(name, needle) for name, text in texts.items() for needle in needles if needle in text] == []
 
 
@@ -121,16 +126,16 @@ def test_secret_search_finds_a_base64_encoded_secret(tmp_path: Path) -> None:
     """The HTML report stores its data in base64."""
     page = tmp_path / "index.html"
     page.write_text(f"<script>d('x','{base64.b64encode(b'before SWMTKN-1-middle-of-it after' * 9).decode()}')</script>")
-    assert "middle-of-it" in _readable(page)
+    assert "middle-of-it" in _searchable_text(page)
 
 
-def _middle(secret: str) -> str:
+def _distinctive_part(secret: str) -> str:
     """Return a distinctive part of the secret: from within one line, and not from a fixed prefix."""
     line = max(secret.splitlines(), key=len)
     return line[len(line) // 2 :][:16]
 
 
-def _readable(path: Path) -> str:
+def _searchable_text(path: Path) -> str:
     """Return the file's text, followed by the decoded form of each long base64 string if it is HTML."""
     text = path.read_text(errors="replace")
     decoded = [
@@ -158,5 +163,5 @@ def _run_level_files(reports: Path) -> list[Path]:
     ]
 
 
-def _results(reports: Path) -> list[dict[str, Any]]:
+def _allure_results(reports: Path) -> list[dict[str, Any]]:
     return [json.loads(path.read_text()) for path in (reports / "allure-results").glob("*-result.json")]

@@ -24,12 +24,12 @@ pytestmark = [
     pytest.mark.skipif(PROVIDER != "docker", reason="only containers are made on an engine"),
     pytest.mark.skipif(os.geteuid() != 0, reason="an engine of its own needs root"),
 ]
-ENGINE = "26.1.5"
-NOWHERE = "unix:///nowhere/docker.sock"
+DOCKER_VERSION = "26.1.5"
+NONEXISTENT_ENGINE = "unix:///nowhere/docker.sock"
 
 
 @dataclass
-class Environment:
+class SecondHost:
     """A second engine, and a state directory for labs on it."""
 
     engine: SecondEngine
@@ -37,11 +37,11 @@ class Environment:
 
     def run(self, *command: str, **environment: str) -> "subprocess.CompletedProcess[str]":
         """Run a command in the second engine's network namespace, without naming the engine."""
-        clean = {k: v for k, v in os.environ.items() if not k.startswith(("SWARMDRILL_", "DOCKER_", "PYTEST_"))}
+        inherited = {k: v for k, v in os.environ.items() if not k.startswith(("SWARMDRILL_", "DOCKER_", "PYTEST_"))}
         return subprocess.run(
             self.engine.inside(str(BIN / command[0]), *command[1:], f"--state-dir={self.state}"),
             cwd=ROOT,
-            env={**clean, **environment},
+            env={**inherited, **environment},
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             text=True,
@@ -79,39 +79,40 @@ def engine(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SecondEngine]:
 
 
 @pytest.fixture
-def second_host(engine: SecondEngine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Environment]:
+def second_host(engine: SecondEngine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[SecondHost]:
     """The second engine with the node image, which is built from here because that engine has no outside network."""
-    environment = Environment(engine, tmp_path / "state")
-    prepare_state_directory(environment.state)
-    (environment.state / "bin").mkdir()
-    (environment.state / "bin" / "docker").symlink_to(this_host().client)
-    monkeypatch.setenv(locations.STATE_VARIABLE, str(environment.state))
-    Containers(environment.host).prepare(find_release(ENGINE))
+    second_host = SecondHost(engine, tmp_path / "state")
+    prepare_state_directory(second_host.state)
+    (second_host.state / "bin").mkdir()
+    (second_host.state / "bin" / "docker").symlink_to(this_host().client)
+    monkeypatch.setenv(locations.STATE_VARIABLE, str(second_host.state))
+    Containers(second_host.host).prepare(find_release(DOCKER_VERSION))
     try:
-        yield environment
+        yield second_host
     finally:
-        environment.run("swarmdrill", "down")
+        second_host.run("swarmdrill", "down")
 
 
 @pytest.mark.nightly
-def test_lab_stays_on_the_engine_that_it_was_created_on(second_host: Environment, tmp_path: Path) -> None:
+def test_lab_stays_on_the_engine_that_it_was_created_on(second_host: SecondHost, tmp_path: Path) -> None:
     second_host.swarmdrill("up", f"--docker-host={second_host.engine.address}")
     assert {kind: len(names) for kind, names in second_host.objects_on_second_engine().items()} == {
-        "ps": 3,
+        "ps": 3,  # containers
         "network": 1,
         "volume": 3,
     }
     assert second_host.objects_on_first_engine() == {}
 
     # From here on, commands name no engine or a wrong one.
-    for environment in ({}, {"DOCKER_HOST": NOWHERE}):
+    for environment in ({}, {"DOCKER_HOST": NONEXISTENT_ENGINE}):
         output = second_host.swarmdrill("status", **environment)
-        assert f"lab default: docker on {second_host.engine.address}, Docker {ENGINE}, " in output
+        assert f"lab default: docker on {second_host.engine.address}, Docker {DOCKER_VERSION}, " in output
         assert all(f"manager{number} reports leader manager" in output for number in (1, 2, 3)), output
 
     second_host.ssh("manager1", "echo of the second engine | docker config create noted -")
-    read = second_host.ssh("manager2", "docker config inspect --format '{{json .Spec.Data}}' noted")
-    assert subprocess.check_output(["base64", "-d"], input=json.loads(read), text=True) == "of the second engine\n"
+    config_data = second_host.ssh("manager2", "docker config inspect --format '{{json .Spec.Data}}' noted")
+    content = subprocess.check_output(["base64", "-d"], input=json.loads(config_data), text=True)
+    assert content == "of the second engine\n"
 
     refused = second_host.run("swarmdrill", "up", "--docker-host=unix:///var/run/docker.sock")
     assert refused.returncode == 2
@@ -127,13 +128,13 @@ def test_lab_stays_on_the_engine_that_it_was_created_on(second_host: Environment
     assert json.loads(result.read_text(encoding="utf-8"))["run"]["docker_host"] == second_host.engine.address
     assert "noted" not in second_host.ssh("manager1", "docker config ls"), "the lab was reset"
 
-    second_host.swarmdrill("down", DOCKER_HOST=NOWHERE)
+    second_host.swarmdrill("down", DOCKER_HOST=NONEXISTENT_ENGINE)
     assert second_host.objects_on_second_engine() == {}
     assert second_host.objects_on_first_engine() == {}
 
 
 @pytest.mark.nightly
-def test_docker_host_selects_the_engine_and_its_leftovers_are_found(second_host: Environment) -> None:
+def test_docker_host_selects_the_engine_and_its_leftovers_are_found(second_host: SecondHost) -> None:
     """The run dies before the lab has a plan, so only its network exists and its directory names no engine."""
     environment = {"DOCKER_HOST": second_host.engine.address}
     second_host.swarmdrill("plan", **environment)

@@ -3,6 +3,7 @@
 import json
 import re
 import shutil
+import stat
 import tarfile
 import zipfile
 from pathlib import Path
@@ -11,10 +12,10 @@ import pytest
 
 from builds import build, commit, metadata, prepare_metadata, run_checked, wheel_files
 
-VERSION = re.compile(r"^Version: (\S+)$", re.MULTILINE)
+VERSION_LINE = re.compile(r"^Version: (\S+)$", re.MULTILINE)
 PROVIDERS = ("containers", "libvirt", "virtualbox")
 # Without a tag: a development version of 0.1, with the commit count and the commit id.
-UNTAGGED = re.compile(r"0\.1\.dev\d+\+g[0-9a-f]{7,}")
+UNTAGGED_VERSION = re.compile(r"0\.1\.dev\d+\+g[0-9a-f]{7,}")
 
 
 def expected_files(source: Path) -> dict[str, bool]:
@@ -24,16 +25,16 @@ def expected_files(source: Path) -> dict[str, bool]:
     """
     source_roots = {"swarmdrill": source / "harness" / "swarmdrill", "swarmdrill/scenarios": source / "scenarios"}
     moves = json.loads((source_roots["swarmdrill"] / "compat" / "moves.json").read_bytes())
-    return {f"swarmdrill/{released}": False for released in moves["files"]} | {
-        f"{name}/{path.relative_to(top)}": bool(path.stat().st_mode & 0o100)
-        for name, top in source_roots.items()
-        for path in top.rglob("*")
-        if path.is_file() and "__pycache__" not in path.parts
-    }
+    expected = {f"swarmdrill/{released}": False for released in moves["files"]}
+    for wheel_directory, root in source_roots.items():
+        for path in root.rglob("*"):
+            if path.is_file() and "__pycache__" not in path.parts:
+                expected[f"{wheel_directory}/{path.relative_to(root)}"] = bool(path.stat().st_mode & stat.S_IXUSR)
+    return expected
 
 
-def version(wheel_metadata: str) -> str:
-    found = VERSION.search(wheel_metadata)
+def version_of(wheel_metadata: str) -> str:
+    found = VERSION_LINE.search(wheel_metadata)
     assert found
     return found.group(1)
 
@@ -47,7 +48,7 @@ def copy_clone(clone: Path, target: Path, *, git: bool) -> Path:
 
 
 def test_wheel_contains_exactly_the_package_and_the_scenarios(clone: Path, wheel: Path) -> None:
-    assert {name: bool(mode & 0o100) for name, mode in wheel_files(wheel).items()} == expected_files(clone)
+    assert {name: bool(mode & stat.S_IXUSR) for name, mode in wheel_files(wheel).items()} == expected_files(clone)
 
 
 def test_wheel_has_each_schema_under_its_released_path_too(wheel: Path) -> None:
@@ -59,7 +60,7 @@ def test_wheel_has_each_schema_under_its_released_path_too(wheel: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("line", "lost"),
+    ("removed_entry", "lost_files"),
     [
         (
             '"*/machines.rb", ',
@@ -67,17 +68,22 @@ def test_wheel_has_each_schema_under_its_released_path_too(wheel: Path) -> None:
         ),
         ('"recorded-docker"', {"swarmdrill/_internal/host/recorded-docker"}),
     ],
+    ids=["pattern", "single file"],
 )
-def test_data_file_missing_from_pyproject_is_detected(clone: Path, tmp_path: Path, line: str, lost: set[str]) -> None:
+def test_data_file_missing_from_pyproject_is_detected(
+    clone: Path, tmp_path: Path, removed_entry: str, lost_files: set[str]
+) -> None:
     source = copy_clone(clone, tmp_path / "source", git=False)
     project = source / "pyproject.toml"
     text = project.read_text(encoding="utf-8")
-    assert line in text
-    project.write_text(text.replace(line, ""), encoding="utf-8")
+    assert removed_entry in text
+    project.write_text(text.replace(removed_entry, ""), encoding="utf-8")
     # A deleted module that an earlier build left behind must not get into the wheel.
     (source / "build" / "lib" / "swarmdrill").mkdir(parents=True)
     (source / "build" / "lib" / "swarmdrill" / "was_here.py").touch()
-    assert expected_files(source).keys() ^ wheel_files(build("wheel", source, tmp_path / "dist")).keys() == lost
+    expected = set(expected_files(source))
+    actual = set(wheel_files(build("wheel", source, tmp_path / "dist")))
+    assert expected.symmetric_difference(actual) == lost_files
 
 
 def test_wheel_metadata_has_readme_license_and_python_version(clone: Path, wheel: Path) -> None:
@@ -101,18 +107,19 @@ def test_the_sdist_builds_the_same_wheel_without_git(clone: Path, wheel: Path, t
 
 
 def test_untagged_version_contains_the_commit(clone: Path, wheel: Path) -> None:
-    assert UNTAGGED.fullmatch(version(metadata(wheel)))
-    assert run_checked("git", "rev-parse", "HEAD", cwd=clone).startswith(version(metadata(wheel)).partition("+g")[2])
+    assert UNTAGGED_VERSION.fullmatch(version_of(metadata(wheel)))
+    _, _, short_commit = version_of(metadata(wheel)).partition("+g")
+    assert run_checked("git", "rev-parse", "HEAD", cwd=clone).startswith(short_commit)
 
 
 def test_version_follows_the_tag_and_later_commits(clone: Path, tmp_path: Path) -> None:
     tagged = copy_clone(clone, tmp_path / "tagged", git=True)
     run_checked("git", "tag", "v0.3", cwd=tagged)
-    assert version(prepare_metadata(tagged, tmp_path / "at")) == "0.3"
+    assert version_of(prepare_metadata(tagged, tmp_path / "at")) == "0.3"
     commit(tagged, "one more")
-    assert re.fullmatch(r"0\.4\.dev1\+g[0-9a-f]{7,}", version(prepare_metadata(tagged, tmp_path / "after")))
+    assert re.fullmatch(r"0\.4\.dev1\+g[0-9a-f]{7,}", version_of(prepare_metadata(tagged, tmp_path / "after")))
     (tagged / "README.md").write_text("changed", encoding="utf-8")
-    assert re.fullmatch(r"0\.4\.dev1\+g[0-9a-f]{7,}\.d\d{8}", version(prepare_metadata(tagged, tmp_path / "dirty")))
+    assert re.fullmatch(r"0\.4\.dev1\+g[0-9a-f]{7,}\.d\d{8}", version_of(prepare_metadata(tagged, tmp_path / "dirty")))
 
 
 def test_git_archive_of_a_tag_gets_its_version(clone: Path, tmp_path: Path) -> None:
@@ -121,9 +128,9 @@ def test_git_archive_of_a_tag_gets_its_version(clone: Path, tmp_path: Path) -> N
     run_checked("git", "archive", "--prefix=archive/", f"--output={tmp_path / 'archive.tar'}", "HEAD", cwd=tagged)
     with tarfile.open(tmp_path / "archive.tar") as file:
         file.extractall(tmp_path, filter="data")
-    assert version(prepare_metadata(tmp_path / "archive", tmp_path / "dist")) == "0.3"
+    assert version_of(prepare_metadata(tmp_path / "archive", tmp_path / "dist")) == "0.3"
 
 
 def test_copy_without_git_gets_the_fallback_version(clone: Path, tmp_path: Path) -> None:
     source = copy_clone(clone, tmp_path / "source", git=False)
-    assert version(prepare_metadata(source, tmp_path / "dist")) == "0.1.dev0"
+    assert version_of(prepare_metadata(source, tmp_path / "dist")) == "0.1.dev0"

@@ -14,9 +14,9 @@ from pathlib import Path
 from builds import Installed, metadata, run, run_checked
 from fakes import ROOT
 
-LOCK = (ROOT / "requirements.lock").read_text(encoding="utf-8")
+LOCK_FILE_TEXT = (ROOT / "requirements.lock").read_text(encoding="utf-8")
 # Imports every module except `__main__` modules, the documentation's plots, and those that need an extra.
-EVERY_MODULE = """
+IMPORT_EVERY_MODULE = """
 import importlib, pkgutil, sys, swarmdrill
 for module in pkgutil.walk_packages(swarmdrill.__path__, "swarmdrill."):
     scenario = module.name.startswith("swarmdrill.scenarios")
@@ -27,11 +27,11 @@ for name in sys.argv[1:]:  # what is imported only when it is needed
     importlib.import_module(name)
 """
 # A user's test that needs no lab. It must pass with swarmdrill's pytest plugin installed.
-PLAIN = "def test_that_asks_for_no_lab(tmp_path):\n    assert tmp_path.is_dir()\n"
-DECLARED = re.compile(r"^Requires-Dist: ([\w.-]+)(?![^\n]*extra ==)[^\n]*$", re.MULTILINE)
+PLAIN_TEST = "def test_that_asks_for_no_lab(tmp_path):\n    assert tmp_path.is_dir()\n"
+REQUIREMENT_WITHOUT_EXTRA = re.compile(r"^Requires-Dist: ([\w.-]+)(?![^\n]*extra ==)[^\n]*$", re.MULTILINE)
 # For the version lookup and the documentation's plots. Only a checkout has them, through the `dev` extra.
-IN_A_CHECKOUT = {"matplotlib", "setuptools_scm"}
-IN_AN_EXTRA = {"opentelemetry", "rattler", "rich", "textual", "textual_serve"}
+DEV_ONLY_PACKAGES = {"matplotlib", "setuptools_scm"}
+OPTIONAL_PACKAGES = {"opentelemetry", "rattler", "rich", "textual", "textual_serve"}
 # Import names for which `packages_distributions` is ambiguous.
 PREFERRED_DISTRIBUTION = {
     "allure": "allure-pytest",
@@ -41,35 +41,36 @@ PREFERRED_DISTRIBUTION = {
 }
 
 
-def install(wheel: Path, place: Path) -> Installed:
+def install(wheel: Path, directory: Path) -> Installed:
     """Install the wheel and its dependencies in a new environment, from this host's package source.
 
     The versions come from the lock file, so that new upstream releases don't affect the test.
     """
-    place.mkdir(parents=True, exist_ok=True)
-    venv.create(place / "venv", with_pip=False)
-    python = place / "venv" / "bin" / "python"
-    pinned = re.findall(r"^([\w.-]+==[^\\\n]+?) *\\?$", LOCK, re.MULTILINE)
-    (place / "lock.txt").write_text("\n".join(pinned), encoding="utf-8")
+    directory.mkdir(parents=True, exist_ok=True)
+    venv.create(directory / "venv", with_pip=False)
+    python = directory / "venv" / "bin" / "python"
+    # Keep only each `name==version`, without the hashes that follow it.
+    pinned = re.findall(r"^([\w.-]+==[^\\\n]+?) *\\?$", LOCK_FILE_TEXT, re.MULTILINE)
+    (directory / "lock.txt").write_text("\n".join(pinned), encoding="utf-8")
     run_checked(
         *(sys.executable, "-m", "pip", "--python", str(python), "install", "--quiet", "--no-compile"),
-        *("--constraint", place / "lock.txt", wheel),
-        cwd=place,
+        *("--constraint", directory / "lock.txt", wheel),
+        cwd=directory,
     )
-    (place / "empty").mkdir()
-    return Installed(python, place / "empty")
+    (directory / "empty").mkdir()
+    return Installed(python, directory / "empty")
 
 
 def import_every_module(wheel: Path, installed: Installed) -> "subprocess.CompletedProcess[str]":
     """Import the wheel's modules, and the packages that they import only when needed."""
-    return run(installed.python, "-c", EVERY_MODULE, *sorted(imported_packages(wheel)), cwd=installed.empty)
+    return run(installed.python, "-c", IMPORT_EVERY_MODULE, *sorted(imported_packages(wheel)), cwd=installed.empty)
 
 
 def find_failures(wheel: Path, installed: Installed) -> list[str]:
     """Run the basic commands and import every module in the installation. Return the failures."""
     user_project = installed.python.parents[2] / "plain"
     user_project.mkdir(exist_ok=True)
-    (user_project / "test_plain.py").write_text(PLAIN, encoding="utf-8")
+    (user_project / "test_plain.py").write_text(PLAIN_TEST, encoding="utf-8")
     # Each entry has the highest acceptable exit status, and the finished process.
     results = {
         "--version": (0, installed.swarmdrill("--version")),
@@ -90,8 +91,8 @@ def find_failures(wheel: Path, installed: Installed) -> list[str]:
 def remove_dependency(wheel: Path, dependency: str, target: Path) -> Path:
     """Return a wheel with only this wheel's metadata, which no longer declares the dependency."""
     target.mkdir()
-    content, times = re.subn(rf"(?m)^Requires-Dist: {dependency}>[^\n;]*\n", "", metadata(wheel))
-    assert times == 1
+    content, removed_count = re.subn(rf"(?m)^Requires-Dist: {dependency}>[^\n;]*\n", "", metadata(wheel))
+    assert removed_count == 1
     with zipfile.ZipFile(target / wheel.name, "w") as new:
         new.writestr("swarmdrill.dist-info/METADATA", content)
     return target / wheel.name
@@ -104,8 +105,8 @@ def imported_packages(wheel: Path) -> set[str]:
     with zipfile.ZipFile(wheel) as file:
         for each in file.namelist():
             if each.endswith(".py"):
-                names |= set(_roots(ast.parse(file.read(each))))
-    return names - sys.stdlib_module_names - IN_A_CHECKOUT - IN_AN_EXTRA - {"swarmdrill", "scenarios"}
+                names |= set(_top_level_imports(ast.parse(file.read(each))))
+    return names - sys.stdlib_module_names - DEV_ONLY_PACKAGES - OPTIONAL_PACKAGES - {"swarmdrill", "scenarios"}
 
 
 @cache
@@ -118,7 +119,7 @@ def imported_distributions(wheel: Path) -> set[str]:
     }
 
 
-def _roots(tree: ast.Module) -> Iterator[str]:
+def _top_level_imports(tree: ast.Module) -> Iterator[str]:
     for node in ast.walk(tree):
         match node:
             case ast.Import():
@@ -129,7 +130,7 @@ def _roots(tree: ast.Module) -> Iterator[str]:
 
 def declared_distributions(wheel: Path) -> set[str]:
     """Return the distributions that the wheel requires, without extras."""
-    return {name.lower() for name in DECLARED.findall(metadata(wheel))}
+    return {name.lower() for name in REQUIREMENT_WITHOUT_EXTRA.findall(metadata(wheel))}
 
 
 def test_wheel_works_with_only_its_declared_dependencies(wheel: Path, tmp_path: Path) -> None:

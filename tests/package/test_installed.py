@@ -1,6 +1,7 @@
 """The installed wheel: its command in an empty directory, and its types in a user's code.
 
 `Installed(python, empty)` runs the commands of the wheel's environment in the directory `empty`.
+`python.parents[1]` is the root of that virtual environment.
 """
 
 import re
@@ -14,7 +15,7 @@ from builds import Installed, run, run_checked
 from fakes import ROOT
 
 # A user's code, for mypy to check.
-USER = """
+USER_CODE = """
 from swarmdrill.api import Cluster, Settings
 
 def leader(cluster: Cluster) -> str:
@@ -44,13 +45,18 @@ def test_command_and_module_print_the_wheels_version(installed: Installed) -> No
     done = installed.swarmdrill("--version")
     assert re.fullmatch(r"swarmdrill 0\.\d+\S*\n", done.stdout)
     assert run_checked(installed.python, "-m", "swarmdrill", "--version", cwd=installed.empty) == done.stdout
-    where = run_checked(installed.python, "-c", "import swarmdrill; print(swarmdrill.__file__)", cwd=installed.empty)
-    assert Path(where.strip()).is_relative_to(installed.python.parents[1]), "it is not the checkout that is tested"
+    package_path = run_checked(
+        installed.python, "-c", "import swarmdrill; print(swarmdrill.__file__)", cwd=installed.empty
+    )
+    assert Path(package_path.strip()).is_relative_to(installed.python.parents[1]), (
+        "it is not the checkout that is tested"
+    )
 
 
 def test_released_imports_work_without_warnings(installed: Installed) -> None:
     done = run(installed.python, "-W", "error", "-c", RELEASED_IMPORTS, cwd=installed.empty)
-    assert (done.returncode, done.stderr) == (0, "")
+    assert done.returncode == 0
+    assert done.stderr == ""
 
 
 def test_doctor_does_not_refer_to_a_checkout(installed: Installed) -> None:
@@ -65,8 +71,10 @@ def test_doctor_does_not_refer_to_a_checkout(installed: Installed) -> None:
 def test_wheel_collects_every_scenario(installed: Installed, tmp_path: Path) -> None:
     empty = Installed(installed.python, tmp_path)
     done = empty.swarmdrill("drill", "--collect-only", "-q")
-    here = run(sys.executable, "-m", "pytest", "scenarios", "--collect-only", "-q", cwd=ROOT)
-    from_wheel, from_checkout = (re.findall(r"^scenarios/\S.*$", each.stdout, re.MULTILINE) for each in (done, here))
+    checkout_run = run(sys.executable, "-m", "pytest", "scenarios", "--collect-only", "-q", cwd=ROOT)
+    from_wheel, from_checkout = (
+        re.findall(r"^scenarios/\S.*$", each.stdout, re.MULTILINE) for each in (done, checkout_run)
+    )
     assert done.returncode == 0, done.stdout + done.stderr
     assert len(from_checkout) > 80
     assert from_wheel == from_checkout
@@ -74,18 +82,18 @@ def test_wheel_collects_every_scenario(installed: Installed, tmp_path: Path) -> 
 
 
 @pytest.mark.parametrize(
-    ("words", "status"), [(("drill", "--collect-only", "-k", "nothing_is_called_so"), 2), (("status",), 0)]
+    ("argv", "status"),
+    [(("drill", "--collect-only", "-k", "nothing_is_called_so"), 2), (("status",), 0)],
+    ids=["no scenario matches", "status"],
 )
 def test_commands_exit_with_the_documented_status(
-    installed: Installed, tmp_path: Path, words: tuple[str, ...], status: int
+    installed: Installed, tmp_path: Path, argv: tuple[str, ...], status: int
 ) -> None:
-    done = Installed(installed.python, tmp_path).swarmdrill(
-        *words, *(["--collect-only"] if words[0] == "drill" else [])
-    )
+    done = Installed(installed.python, tmp_path).swarmdrill(*argv)
     assert done.returncode == status, done.stdout + done.stderr
 
 
-def mypy(installed: Installed, file: Path, text: str, *, cached: bool = True) -> "tuple[int, str]":
+def run_mypy(installed: Installed, file: Path, text: str, *, cached: bool = True) -> "tuple[int, str]":
     """Run mypy on a user's file against the installed wheel. Return the exit status and output."""
     file.write_text(text, encoding="utf-8")
     done = installed.mypy(file, cached=cached)
@@ -93,16 +101,18 @@ def mypy(installed: Installed, file: Path, text: str, *, cached: bool = True) ->
 
 
 def test_mypy_checks_user_code_against_the_wheels_types(installed: Installed, tmp_path: Path) -> None:
-    assert mypy(installed, tmp_path / "right.py", USER) == (0, "Success: no issues found in 1 source file\n")
-    status, output = mypy(installed, tmp_path / "wrong.py", USER.replace("managers: int", "managers: str"))
-    assert (status, 'expression has type "int", variable has type "str"' in output) == (1, True)
+    assert run_mypy(installed, tmp_path / "right.py", USER_CODE) == (0, "Success: no issues found in 1 source file\n")
+    status, output = run_mypy(installed, tmp_path / "wrong.py", USER_CODE.replace("managers: int", "managers: str"))
+    assert status == 1
+    assert 'expression has type "int", variable has type "str"' in output
 
 
 def test_mypy_ignores_the_types_without_py_typed(installed: Installed, tmp_path: Path) -> None:
     marker = next((installed.python.parents[1] / "lib").glob("python*/site-packages/swarmdrill/py.typed"))
     shutil.move(marker, tmp_path / "mark")
     try:
-        status, output = mypy(installed, tmp_path / "user.py", USER, cached=False)
+        status, output = run_mypy(installed, tmp_path / "user.py", USER_CODE, cached=False)
     finally:
         shutil.move(tmp_path / "mark", marker)
-    assert (status, "missing library stubs or py.typed marker" in output) == (1, True)
+    assert status == 1
+    assert "missing library stubs or py.typed marker" in output

@@ -11,7 +11,7 @@ import pytest
 from builds import Installed, run
 from product.repository import first_scenario
 
-INI = '[tool.pytest.ini_options]\nswarmdrill_claims = "drills/claims.toml"\n'
+PYPROJECT = '[tool.pytest.ini_options]\nswarmdrill_claims = "drills/claims.toml"\n'
 CLAIMS = """
 [source.runbook]
 title = "Our runbook"
@@ -22,15 +22,15 @@ source = "runbook"
 text = "After a restore, what came after the backup is gone."
 """
 # A user's test, which checks that the `procedure` fixture has the class named by the ini option `wanted`.
-GIVEN = """
+PROCEDURE_FIXTURE_TEST = """
 def test_what_is_given(procedure, stack, pytestconfig):
     assert type(procedure).__name__ == pytestconfig.getini("wanted")
     assert stack.compose_file.is_file()
 """
 # A conftest.py that declares that option.
-WANTED = "def pytest_addoption(parser):\n    parser.addini('wanted', '')\n"
+CONFTEST = "def pytest_addoption(parser):\n    parser.addini('wanted', '')\n"
 # A user's plugin module, with the procedure that `--procedure=nightly` selects.
-PACKAGE = """
+PLUGIN_MODULE = """
 class Nightly:
     def backup(self, cluster): ...
     def restore(self, cluster, backup, *, only=None): ...
@@ -42,9 +42,9 @@ def user_repository(installed: Installed, tmp_path: Path) -> Installed:
     """The user's repository, with their plugin package installed next to the wheel."""
     drills = tmp_path / "drills"
     drills.mkdir()
-    (tmp_path / "pyproject.toml").write_text(INI, encoding="utf-8")
-    (tmp_path / "conftest.py").write_text(WANTED, encoding="utf-8")
-    (tmp_path / "test_given.py").write_text(GIVEN, encoding="utf-8")
+    (tmp_path / "pyproject.toml").write_text(PYPROJECT, encoding="utf-8")
+    (tmp_path / "conftest.py").write_text(CONFTEST, encoding="utf-8")
+    (tmp_path / "test_given.py").write_text(PROCEDURE_FIXTURE_TEST, encoding="utf-8")
     (drills / "claims.toml").write_text(CLAIMS, encoding="utf-8")
     (drills / "test_later_config.py").write_text(first_scenario(), encoding="utf-8")
     (site,) = (installed.python.parents[1] / "lib").glob("python*/site-packages")
@@ -54,18 +54,19 @@ def user_repository(installed: Installed, tmp_path: Path) -> Installed:
     (dist_info / "entry_points.txt").write_text(
         "[swarmdrill.procedures]\nnightly = our_backups:Nightly\n", encoding="utf-8"
     )
-    (site / "our_backups.py").write_text(PACKAGE, encoding="utf-8")
+    (site / "our_backups.py").write_text(PLUGIN_MODULE, encoding="utf-8")
     return Installed(installed.python, tmp_path)
 
 
-def pytest_(user_repository: Installed, *words: str) -> tuple[int, str]:
-    done = run(user_repository.python, "-m", "pytest", "-p", "no:cacheprovider", *words, cwd=user_repository.empty)
+def run_pytest(user_repository: Installed, *arguments: str) -> tuple[int, str]:
+    done = run(user_repository.python, "-m", "pytest", "-p", "no:cacheprovider", *arguments, cwd=user_repository.empty)
     return done.returncode, done.stdout + done.stderr
 
 
 def test_contributing_scenario_is_collected_and_type_checks(user_repository: Installed) -> None:
-    status, output = pytest_(user_repository, "drills", "--collect-only", "-q")
-    assert (status, "drills/test_later_config.py::test_later_config_is_gone" in output) == (0, True), output
+    status, output = run_pytest(user_repository, "drills", "--collect-only", "-q")
+    assert status == 0, output
+    assert "drills/test_later_config.py::test_later_config_is_gone" in output, output
     typed = user_repository.mypy(user_repository.empty / "drills" / "test_later_config.py")
     assert typed.returncode == 0, typed.stdout
 
@@ -74,12 +75,13 @@ def test_contributing_scenario_is_collected_and_type_checks(user_repository: Ins
 def test_procedure_fixture_provides_the_selected_plugin(
     user_repository: Installed, options: tuple[str, ...], wanted: str
 ) -> None:
-    status, output = pytest_(user_repository, "test_given.py", "-o", f"wanted={wanted}", *options)
-    assert (status, "1 passed" in output) == (0, True), output
+    status, output = run_pytest(user_repository, "test_given.py", "-o", f"wanted={wanted}", *options)
+    assert status == 0, output
+    assert "1 passed" in output, output
 
 
 def test_unknown_procedure_is_a_usage_error(user_repository: Installed) -> None:
-    status, output = pytest_(user_repository, "test_given.py", "--procedure=nigthly")
+    status, output = run_pytest(user_repository, "test_given.py", "--procedure=nigthly")
     assert status == pytest.ExitCode.USAGE_ERROR
     assert "--procedure 'nigthly': choose one of document, from-one, hot, inspected, rolling, nightly" in output
 
@@ -90,12 +92,15 @@ def test_custom_claim_is_found_from_any_directory(user_repository: Installed) ->
     (drills / "test_later_config.py").write_text(
         text.replace('claims=("D1",)', 'claims=("OURS-1", "D1")'), encoding="utf-8"
     )
-    for where in (user_repository, Installed(user_repository.python, drills)):
-        status, output = pytest_(where, "--collect-only", "-q", "-k", "later")
-        assert (status, "test_later_config_is_gone" in output) == (0, True), output
+    for working_directory in (user_repository, Installed(user_repository.python, drills)):
+        status, output = run_pytest(working_directory, "--collect-only", "-q", "-k", "later")
+        assert status == 0, output
+        assert "test_later_config_is_gone" in output, output
+    # A custom claim must not reuse the id of a built-in one.
     (drills / "claims.toml").write_text(CLAIMS.replace("OURS-1", "D1"), encoding="utf-8")
-    status, output = pytest_(user_repository, "drills", "--collect-only")
-    assert (status, "that name is built in" in output) == (pytest.ExitCode.USAGE_ERROR, True), output
+    status, output = run_pytest(user_repository, "drills", "--collect-only")
+    assert status == pytest.ExitCode.USAGE_ERROR, output
+    assert "that name is built in" in output, output
 
 
 def test_claims_command_shows_custom_and_built_in_claims(user_repository: Installed) -> None:

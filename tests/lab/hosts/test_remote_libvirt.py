@@ -11,7 +11,7 @@ pytestmark = [pytest.mark.nightly, pytest.mark.xdist_group("hosts")]
 
 HOST = "alpha"
 # Without KVM, the machines' CPUs are emulated.
-SECONDS = 1500
+TIMEOUT_SECONDS = 1500
 
 
 def test_full_flow_passes_on_remote_virtual_machines(product: Product) -> None:
@@ -19,13 +19,14 @@ def test_full_flow_passes_on_remote_virtual_machines(product: Product) -> None:
 
         def swarmdrill(*argv: str) -> Run:
             run = product.start(*argv, fleet.option(), "--provider=libvirt")
-            run.process.wait(SECONDS)
+            run.process.wait(TIMEOUT_SECONDS)
             return run
 
         # Setup refuses a host without a tun device. `fleet.says` runs a script on the host and returns its output.
         fleet.says(HOST, "rm -f /dev/net/tun")
         refused = swarmdrill("hosts", "setup")
-        assert (refused.wait(), "/dev/net/tun is missing" in refused.text()) == (ExitStatus.LAB_BROKE, True)
+        assert refused.wait() == ExitStatus.LAB_BROKE
+        assert "/dev/net/tun is missing" in refused.text()
         fleet.says(HOST, "mkdir -p /dev/net && mknod -m 666 /dev/net/tun c 10 200")
 
         reports = product.tmp_path / "there"
@@ -33,9 +34,8 @@ def test_full_flow_passes_on_remote_virtual_machines(product: Product) -> None:
             run = swarmdrill(*argv)
             assert run.wait() == ExitStatus.GOOD, run.text()
         (stored,) = map(read_run, reports.glob("results/*.json"))
-        assert [(stored.run.provider, each.host, each.status) for each in stored.scenarios] == [
-            ("libvirt", HOST, "passed")
-        ]
+        assert stored.run.provider == "libvirt"
+        assert [(each.host, each.status) for each in stored.scenarios] == [(HOST, "passed")]
         # The drill removes its machines and networks, and `hosts clean` removes everything else.
         assert "swarmdrill" not in fleet.says(HOST, "virsh list --all; virsh net-list --all")
 

@@ -1,7 +1,10 @@
 """Drills on three remote hosts, each with its own sshd and engine, under host failures. The last test cleans up.
 
 SLOW, PULLED_OUT and FULL name the hosts after the fault that each gets in the three-fault test: a CPU limit, a lost
-network and a full disk. Otherwise they are ordinary hosts. `fleet.says` runs a script on one and returns its output.
+network and a full disk. Otherwise they are ordinary hosts.
+
+`fleet.says` runs a script on one host and returns its output. `fleet.option` returns the `--hosts` option for the named
+hosts, or for all. The controller is the swarmdrill process on this machine.
 """
 
 import re
@@ -36,17 +39,18 @@ SHORT_SCENARIOS = ("certificate-lifetime", "leader-is-demoted")
 
 @pytest.fixture(scope="module")
 def fleet() -> Iterator[Fleet]:
-    with prepared_fleet() as made:
-        yield made
+    with prepared_fleet() as prepared:
+        yield prepared
 
 
-def drill(product: Product, option: str, *scenarios: str) -> Run:
+def start_drill(product: Product, hosts_option: str, *scenarios: str) -> Run:
     """Start `swarmdrill drill` on the scenarios with its own reports directory, and return the run."""
     reports = f"--reports-dir={product.tmp_path}/reports{len(product.runs)}"
-    return product.start("drill", option, reports, *(f"--scenario={each}" for each in scenarios))
+    return product.start("drill", hosts_option, reports, *(f"--scenario={each}" for each in scenarios))
 
 
 def assert_each_passed_once(run: Run, *scenarios: str) -> StoredRun:
+    """Wait for the run, assert that exactly these scenarios ran and passed, and return its stored results."""
     assert run.process.wait(900) == ExitStatus.GOOD, run.text()
     (stored,) = map(read_run, run.reports.glob("results/*.json"))
     assert sorted((each.name, each.status) for each in stored.scenarios) == [(s, "passed") for s in sorted(scenarios)]
@@ -77,10 +81,12 @@ def temporarily(fleet: Fleet, name: str, do: str, undo: str) -> Iterator[None]:
 @contextmanager
 def small_disk(fleet: Fleet) -> Iterator[None]:
     """Mount a 200 MB loop device on the reports directory of host FULL, creating missing device nodes."""
-    device = 'device=$(losetup -f | cut -d" " -f1); [ -e $device ] || mknod $device b 7 ${device#/dev/loop}'
-    control = "[ -e /dev/loop-control ] || mknod /dev/loop-control c 10 237"
+    create_loop_device = 'device=$(losetup -f | cut -d" " -f1); [ -e $device ] || mknod $device b 7 ${device#/dev/loop}'
+    create_loop_control = "[ -e /dev/loop-control ] || mknod /dev/loop-control c 10 237"
     mount = f"mkdir -p {REPORTS} && truncate -s 200M disk && mkfs.ext4 -qF disk && mount -o loop disk {REPORTS}"
-    with temporarily(fleet, FULL, f"{control}; {device}; {mount}", f"umount --lazy {REPORTS}; rm disk"):
+    with temporarily(
+        fleet, FULL, f"{create_loop_control}; {create_loop_device}; {mount}", f"umount --lazy {REPORTS}; rm disk"
+    ):
         yield
 
 
@@ -88,18 +94,19 @@ def test_setup_transfers_the_image_only_once(product: Product, fleet: Fleet) -> 
     local_images = set(this_host().docker("images", "-q").split())
     for name in fleet.machines:
         # Each host has some images, and all of them are copies of this host's.
-        assert set() < set(fleet.says(name, "docker images -q").split()) <= local_images
+        remote_images = set(fleet.says(name, "docker images -q").split())
+        assert remote_images
+        assert remote_images <= local_images
     second_setup = product.swarmdrill("hosts", "setup", fleet.option())
     # A second setup transfers and installs nothing.
-    assert (second_setup.returncode, re.findall("bring|install", second_setup.stdout)) == (0, []), (
-        second_setup.stdout + second_setup.stderr
-    )
+    assert second_setup.returncode == 0, second_setup.stdout + second_setup.stderr
+    assert re.findall("bring|install", second_setup.stdout) == [], second_setup.stdout + second_setup.stderr
     assert product.swarmdrill("hosts", "doctor", fleet.option()).stdout.count(": ready") == 3
 
 
 def test_unusable_host_gives_a_one_line_error(product: Product, fleet: Fleet) -> None:
     def assert_refused(ssh: str, expected: str) -> None:
-        run = drill(product, fleet.option(FULL, ssh=ssh), *SHORT_SCENARIOS)
+        run = start_drill(product, fleet.option(FULL, ssh=ssh), *SHORT_SCENARIOS)
         assert run.wait() in (ExitStatus.BAD_REQUEST, ExitStatus.LAB_BROKE), run.text()
         assert re.match(f"swarmdrill: .*host {FULL}.*{expected}", run.text().splitlines()[-1]), run.text()
         assert not fleet.says(FULL, LIST_LEFTOVERS)
@@ -107,8 +114,8 @@ def test_unusable_host_gives_a_one_line_error(product: Product, fleet: Fleet) ->
     assert_refused("-p 1", "Connection refused")
     assert_refused("-l nobody", "Permission denied")
     assert_refused("-oUserKnownHostsFile=/dev/null", "Host key verification failed")
-    package = "cd swarmdrill-host/venv/lib/*/site-packages/swarmdrill"
-    with temporarily(fleet, FULL, f"{package}; echo > other.py", f"{package}; rm other.py"):
+    cd_to_package = "cd swarmdrill-host/venv/lib/*/site-packages/swarmdrill"
+    with temporarily(fleet, FULL, f"{cd_to_package}; echo > other.py", f"{cd_to_package}; rm other.py"):
         assert_refused("", "does not have this version of swarmdrill")
     with small_disk(fleet):
         fleet.says(FULL, FILL_DISK)
@@ -116,8 +123,8 @@ def test_unusable_host_gives_a_one_line_error(product: Product, fleet: Fleet) ->
 
 
 def test_killed_controller_leaves_nothing_and_does_not_affect_another_run(product: Product, fleet: Fleet) -> None:
-    killed, other = (drill(product, fleet.option(FULL), name) for name in ("full-flow", "remove-and-rejoin"))
-    other.wait_until(lambda: len(fleet.says(FULL, "docker ps -qf name=manager").split()) == 6, "two labs")
+    killed, other = (start_drill(product, fleet.option(FULL), name) for name in ("full-flow", "remove-and-rejoin"))
+    other.wait_until(lambda: len(fleet.says(FULL, "docker ps -qf name=manager").split()) == 2 * 3, "two labs")
     assert "another run is using" in product.swarmdrill("hosts", "clean", fleet.option(FULL)).stderr
     killed.process.send_signal(signal.SIGKILL)
     assert_each_passed_once(other, "remove-and-rejoin")
@@ -125,10 +132,11 @@ def test_killed_controller_leaves_nothing_and_does_not_affect_another_run(produc
 
 
 def test_cancelled_run_cleans_up_and_prints_no_traceback(product: Product, fleet: Fleet) -> None:
-    run = drill(product, fleet.option(SLOW, FULL), *SHORT_SCENARIOS)
+    run = start_drill(product, fleet.option(SLOW, FULL), *SHORT_SCENARIOS)
     wait_for_a_machine(run, fleet, FULL)
     run.process.terminate()
-    assert (run.wait(), "Traceback" in run.text()) == (ExitStatus.INTERRUPTED, False), run.text()
+    assert run.wait() == ExitStatus.INTERRUPTED, run.text()
+    assert "Traceback" not in run.text(), run.text()
     for name in (SLOW, FULL):
         wait_for_cleanup(fleet, name)
 
@@ -149,7 +157,7 @@ def test_engine_logs_of_a_broken_lab_are_exported(product: Product, fleet: Fleet
 
 
 def test_hung_host_is_dropped_and_its_work_rescheduled(product: Product, fleet: Fleet) -> None:
-    run = drill(product, fleet.option(SLOW, FULL), *SHORT_SCENARIOS)
+    run = start_drill(product, fleet.option(SLOW, FULL), *SHORT_SCENARIOS)
     wait_for_a_machine(run, fleet, FULL)
     with temporarily(fleet, FULL, f"kill -STOP {WORKER_PIDS} || true", f"kill -CONT {WORKER_PIDS} || true"):
         assert_each_passed_once(run, *SHORT_SCENARIOS)
@@ -159,15 +167,17 @@ def test_hung_host_is_dropped_and_its_work_rescheduled(product: Product, fleet: 
 
 def test_drill_survives_a_slow_host_a_lost_network_and_a_full_disk(product: Product, fleet: Fleet) -> None:
     """The disconnected host gets no notice that the run is over. It cleans up when its lease expires."""
-    docker, scenarios = this_host().docker, SCENARIOS[:5]
+    docker = this_host().docker
+    scenarios = SCENARIOS[:5]
     network_and_container = (LABEL.replace("=", "-"), fleet.machines[PULLED_OUT].id)  # each host is a container
     docker("update", f"--cpus={SLOW_CPUS}", fleet.machines[SLOW].id)
+    # This module prints a host's capacity as JSON.
     readiness = fleet.says(
         SLOW, "cd swarmdrill-host; venv/bin/python -m swarmdrill._internal.pytestplugin.xdist.ready {}"
     )
     assert '"clusters": 2,' in readiness, "the capacity is five labs per core"
     with small_disk(fleet):
-        run = drill(product, fleet.option(), *scenarios)
+        run = start_drill(product, fleet.option(), *scenarios)
         wait_for_a_machine(run, fleet, FULL)
         fleet.says(FULL, FILL_DISK)
         wait_for_a_machine(run, fleet, PULLED_OUT)

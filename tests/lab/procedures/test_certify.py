@@ -21,13 +21,13 @@ pytestmark = [
     pytest.mark.skipif(PROVIDER != "docker", reason="its stacks publish ports of machines that are containers"),
 ]
 PASSWORD = "sesame-4711"
-SECONDS = 1200
+TIMEOUT_SECONDS = 1200
 
 
 def run_certify(product: Product, drill: Path, *options: str) -> tuple[int, str]:
     """Return the exit status and output, after checking that the lab was removed."""
     run = product.start("certify", str(drill), f"--reports-dir={product.tmp_path / 'reports'}", *options)
-    status = run.process.wait(timeout=SECONDS)
+    status = run.process.wait(timeout=TIMEOUT_SECONDS)
     assert leftovers(run.lab) == {}
     return status, run.text()
 
@@ -36,7 +36,7 @@ def read_certificate(product: Product) -> Any:
     return json.loads((product.tmp_path / "reports" / "certificate.json").read_bytes())
 
 
-def save_sleeper(to: Path) -> str:
+def save_sleep_image(to: Path) -> str:
     """Write an image of this host's `sleep` as `docker save` would; return its id."""
     program = shutil.which("sleep")
     assert program
@@ -58,10 +58,10 @@ def save_sleeper(to: Path) -> str:
 
 def test_drill_with_every_key_passes_and_leaks_no_password(product: Product) -> None:
     directory = Path(shutil.copytree(Path(__file__).with_name("whole-format"), product.tmp_path / "drill"))
-    sleeper_id = save_sleeper(directory / "sleeper.tar")
+    sleeper_id = save_sleep_image(directory / "sleeper.tar")
     reports = product.tmp_path / "reports"
     argv = ("certify", str(directory / "drill.yaml"), "--publish-as-host", f"--reports-dir={reports}")
-    process = product.swarmdrill(*argv, seconds=SECONDS, SHOP_PASSWORD=PASSWORD)
+    process = product.swarmdrill(*argv, seconds=TIMEOUT_SECONDS, SHOP_PASSWORD=PASSWORD)
     assert process.returncode == 0, process.stdout + process.stderr
 
     certificate = read_certificate(product)
@@ -77,16 +77,18 @@ def test_drill_with_every_key_passes_and_leaks_no_password(product: Product) -> 
     assert "--publish-as-host" in certificate["lab"]["ports"]
     # The first nine step runs of the backup show which machines each kind of `on:` selects.
     step_machines = [each["machine"] for each in disaster["steps"] if each["phase"] == "backup"][:9]
-    leader, followers, any_follower, workers, everybody = (
-        step_machines[0],
-        step_machines[1:3],
-        step_machines[3],
-        step_machines[4],
-        step_machines[5:],
-    )
-    assert everybody == ["manager1", "manager2", "manager3", "worker1"]
-    assert (sorted([leader, *followers]), any_follower in followers, workers) == (everybody[:3], True, "worker1")
-    outputs = [(process.stdout + process.stderr).encode(), *(f.read_bytes() for f in reports.rglob("*") if f.is_file())]
+    leader = step_machines[0]
+    followers = step_machines[1:3]
+    any_follower = step_machines[3]
+    worker = step_machines[4]
+    all_machines = step_machines[5:]
+    assert sorted([leader, *followers]) == ["manager1", "manager2", "manager3"]
+    assert any_follower in followers
+    assert worker == "worker1"
+    assert all_machines == ["manager1", "manager2", "manager3", "worker1"]
+    # "hunter2" is a second secret, which the drill's own files contain.
+    outputs = [(process.stdout + process.stderr).encode()]
+    outputs += [file.read_bytes() for file in reports.rglob("*") if file.is_file()]
     assert not [each for each in outputs if PASSWORD.encode() in each or b"hunter2" in each]
 
 
@@ -116,12 +118,13 @@ def test_a_stack_that_never_runs_is_a_bad_request(product: Product) -> None:
 
 
 def test_two_shards_merge_into_two_signed_certificates(product: Product) -> None:
-    names, directory = ("document", "tar"), product.tmp_path
+    names = ("document", "tar")
+    directory = product.tmp_path
     drills = [f"examples/procedures/{name}/drill.yaml" for name in names]
     for number in (1, 2):
         options = (f"--shard={number}/2", f"--reports-dir={directory}/{number}")
         process = product.swarmdrill(
-            "certify", *drills, "--disaster=stack-removed", "--managers=1", *options, seconds=SECONDS
+            "certify", *drills, "--disaster=stack-removed", "--managers=1", *options, seconds=TIMEOUT_SECONDS
         )
         assert process.returncode == 0, process.stdout + process.stderr
     incomplete_merge = product.swarmdrill("merge", f"{directory}/1", f"--reports-dir={directory}/all")

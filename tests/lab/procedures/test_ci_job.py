@@ -12,5 +12,5 @@ pytestmark = [pytest.mark.nightly, pytest.mark.skipif(PROVIDER != "docker", reas
 
 
 def test_the_action_gives_each_job_its_verdict(tmp_path):
-    with run_earlier_steps(tmp_path, None) as job:
+    with run_earlier_steps(tmp_path, debian_image=None) as job:
         assert {name: run_case(name, job) for name in CASES} == {name: [] for name in CASES}

@@ -31,8 +31,8 @@ SEED = {"service": "db", "run": "echo sesame | tee /rows/sesame /logs/sesame; ch
 QUERY = {"service": "db", "exec": "cat /rows/sesame", "volume": "rows"}
 
 
-def report_of(product: Product, drill: Any, file: str, *command: str) -> Any:
-    """Run the command on a drill, and check that no report has the seeded data."""
+def run_and_read_report(product: Product, drill: Any, report_file: str, *command: str) -> Any:
+    """Run the command on a drill, check that no output has the seeded data, and return the JSON in `report_file`."""
     path, reports = product.tmp_path / "drill.yaml", product.tmp_path / "reports"
     path.write_text(yaml.safe_dump(drill), encoding="utf-8")
     options = ("--managers=1", "--workers=1", f"--reports-dir={reports}")
@@ -40,7 +40,7 @@ def report_of(product: Product, drill: Any, file: str, *command: str) -> Any:
     print(process.stdout, process.stderr)
     assert "sesame" not in process.stdout + process.stderr
     assert [each for each in filter(Path.is_file, reports.rglob("*")) if b"sesame" in each.read_bytes()] == []
-    return json.loads((reports / file).read_bytes())
+    return json.loads((reports / report_file).read_bytes())
 
 
 @pytest.mark.parametrize(("disaster", "status"), [("everything-lost", "restored"), ("stack-removed", "not-exercised")])
@@ -50,9 +50,11 @@ def test_init_writes_a_working_volume_backup(product: Product, disaster: str, st
     drill = read_yaml(product.tmp_path / "drill.yaml").data
     drill["data"] |= {"seed": [SEED], "queries": [QUERY]}
     drill["external"] = {"secrets": ["by-hand"]}
-    (result,) = report_of(product, drill, "certificate.json", "certify", f"--disaster={disaster}")["disasters"]
+    certificate = run_and_read_report(product, drill, "certificate.json", "certify", f"--disaster={disaster}")
+    (result,) = certificate["disasters"]
     # `only_in_state` lists the objects that no Compose file describes.
-    assert (result["verdict"], result["only_in_state"]) == ("restores", ["secret/by-hand"])
+    assert result["verdict"] == "restores"
+    assert result["only_in_state"] == ["secret/by-hand"]
     # The rows are the three volumes, and the image.
     assert [each["status"] for each in result["coverage"]] == [status, status, status, "not-exercised"]
 
@@ -62,15 +64,22 @@ def test_a_database_that_an_upgrade_moves_is_a_no_go(product: Product) -> None:
     # The manager is paused during the deployment, so the database starts on the worker. An apt hook keeps the worker's
     # Docker stopped during its upgrade, long enough for Swarm to move the database away from its volume.
     hook = "/etc/apt/apt.conf.d/slow"
-    slow = f"""echo 'DPkg::Pre-Invoke {{"rm -f {hook}; systemctl stop docker.socket docker; sleep 20";}};' > {hook}"""
-    seed = [SEED, {"run": "docker node update --availability=active manager1"}, {"run": slow, "on": "worker1"}]
+    install_slow_hook = (
+        f"""echo 'DPkg::Pre-Invoke {{"rm -f {hook}; systemctl stop docker.socket docker; sleep 20";}};' > {hook}"""
+    )
+    seed = [
+        SEED,
+        {"run": "docker node update --availability=active manager1"},
+        {"run": install_slow_hook, "on": "worker1"},
+    ]
     drill = read_yaml(ROOT / "examples" / "procedures" / "document" / "drill.yaml").data | {
         "stack": "compose.yaml",
         "prepare": [{"run": "docker node update --availability=pause manager1"}],
         "probes": [{"http": "http://{node}:8080/", "status": "baseline"}],
         "data": {"volumes": ["rows", "site"], "seed": seed, "queries": [QUERY]},
     }
-    report = report_of(product, drill, "upgrade.json", "upgrade", "--from=26.1.5", "--to=28.5.2", "--drill")
-    assert (report["verdict"], "data-wrong-node" in report["causes"]) == ("no-go", True)
+    report = run_and_read_report(product, drill, "upgrade.json", "upgrade", "--from=26.1.5", "--to=28.5.2", "--drill")
+    assert report["verdict"] == "no-go"
+    assert "data-wrong-node" in report["causes"]
     assert [each["name"] for each in report["coverage"] if each["status"] == "lost"] == ["app_logs", "app_rows"]
     assert "app_logs" not in str(report["reasons"]), "an unlisted volume is only a warning"

@@ -22,11 +22,14 @@ pytestmark = [
     pytest.mark.nightly,
     pytest.mark.skipif(PROVIDER != "docker", reason="it would build two boxes"),
 ]
-REAL_VERSION, VERSION, SUFFIX, SECONDS = "20.10.24", "29.1.3", "-1~debian.12~bookworm", 1800
+REAL_VERSION = "20.10.24"
+FAKE_VERSION = "29.1.3"  # the version that the repackaged programs report
+VERSION_SUFFIX = "-1~debian.12~bookworm"
+TIMEOUT_SECONDS = 1800
 # Each package's version, programs and units.
-CONTENTS = {
-    "docker-ce": (f"5:{VERSION}", ("dockerd", "docker-proxy", "docker-init"), ("docker.socket", "docker.service")),
-    "docker-ce-cli": (f"5:{VERSION}", ("docker",), ()),
+PACKAGE_CONTENTS = {
+    "docker-ce": (f"5:{FAKE_VERSION}", ("dockerd", "docker-proxy", "docker-init"), ("docker.socket", "docker.service")),
+    "docker-ce-cli": (f"5:{FAKE_VERSION}", ("docker",), ()),
     "containerd.io": ("2.2.1", ("containerd", "containerd-shim-runc-v2", "ctr", "runc"), ("containerd.service",)),
 }
 # The commands that debhelper's scripts run for a unit.
@@ -40,7 +43,7 @@ deb-systemd-invoke start {units} || true
 """
 
 
-def write(file: Path, content: bytes, mode: int = 0o755) -> None:
+def write_file(file: Path, content: bytes, mode: int = 0o755) -> None:
     file.parent.mkdir(parents=True, exist_ok=True)
     file.write_bytes(content)
     file.chmod(mode)
@@ -53,22 +56,21 @@ def mirror(tmp_path_factory):
     for each in packages.download_engine_packages(releases.find_release(REAL_VERSION)):
         run("dpkg-deb", "--extract", each, directory / "debian")
     with serve() as repository, pytest.MonkeyPatch.context() as patch:
-        for name, (version, programs, units) in CONTENTS.items():
+        for name, (version, programs, units) in PACKAGE_CONTENTS.items():
             for program in programs:
                 content = next(directory.glob(f"debian/usr/*bin/{program}")).read_bytes()
-                renamed = content.replace(f"{REAL_VERSION}+dfsg1".encode(), f"{VERSION}+renamed".encode())
-                write(directory / name / "usr/bin" / program, renamed)
+                renamed = content.replace(f"{REAL_VERSION}+dfsg1".encode(), f"{FAKE_VERSION}+renamed".encode())
+                write_file(directory / name / "usr/bin" / program, renamed)
             for unit in units:
                 content = (rootfs.NODES_DIRECTORY / "programs/usr/lib/systemd/system" / unit).read_bytes()
-                write(
-                    directory / name / "lib/systemd/system" / unit, content.replace(b"/usr/sbin/", b"/usr/bin/"), 0o644
-                )
+                content = content.replace(b"/usr/sbin/", b"/usr/bin/")
+                write_file(directory / name / "lib/systemd/system" / unit, content, mode=0o644)
             if units:
-                write(directory / name / "DEBIAN/postinst", POSTINST.format(units=" ".join(units)).encode())
-            repository.add("bookworm", name, version + SUFFIX, directory / name)
+                write_file(directory / name / "DEBIAN/postinst", POSTINST.format(units=" ".join(units)).encode())
+            repository.add("bookworm", name, version + VERSION_SUFFIX, directory / name)
         # Also offer newer, empty packages. A node that installs the newest version by mistake then has no Docker.
         for name in ("docker-ce", "docker-ce-cli"):
-            repository.add("bookworm", name, f"5:29.2.0{SUFFIX}")
+            repository.add("bookworm", name, f"5:29.2.0{VERSION_SUFFIX}")
         repository.publish("bookworm", "stable")
         # As on Ubuntu, apt knows no Debian mirror. The proxy keeps a bug from reaching Docker's real host.
         (directory / "apt.conf").write_text(
@@ -83,48 +85,51 @@ def mirror(tmp_path_factory):
         for name, value in variables.items():
             patch.setenv(name, value)
         yield variables
-        release = releases.find_release(VERSION)
+        # Remove the image and the downloads that the tests cached for the fake version.
+        release = releases.find_release(FAKE_VERSION)
         run("docker", "image", "rm", "--force", image.node_image_tag(release))
         shutil.rmtree(packages.download_engine_packages(release)[0].parent)
-        (releases.engines_directory() / "from-docker" / VERSION).unlink(missing_ok=True)
+        (releases.engines_directory() / "from-docker" / FAKE_VERSION).unlink(missing_ok=True)
 
 
 def test_engine_is_installed_from_the_repository_by_its_version_alone(product: Product, mirror: dict[str, str]) -> None:
     options = (
         "--scenario=full-flow",
         "--managers=1",
-        f"--engine={VERSION}",
+        f"--engine={FAKE_VERSION}",
         f"--reports-dir={product.tmp_path}/reports",
     )
-    process = product.swarmdrill("drill", *options, seconds=SECONDS, **mirror)
+    process = product.swarmdrill("drill", *options, seconds=TIMEOUT_SECONDS, **mirror)
     assert process.returncode == 0, process.stdout + process.stderr
     (file,) = product.tmp_path.glob("reports/results/*.json")
-    assert json.loads(file.read_bytes())["run"]["nodes"][VERSION].startswith("sha256:")
+    assert json.loads(file.read_bytes())["run"]["nodes"][FAKE_VERSION].startswith("sha256:")
 
 
 @pytest.mark.usefixtures("mirror")
 def test_a_base_image_gets_the_repository_and_its_key(tmp_path: Path) -> None:
-    base, keyring = "swarmdrill-test-base:12", f"--keyring={sources.debian_keyring()}"
+    base = "swarmdrill-test-base:12"
+    keyring = f"--keyring={sources.debian_keyring()}"
     run("mmdebstrap", "--quiet", "--variant=apt", keyring, "bookworm", tmp_path / "base.tar", sources.default_mirror())
     run("docker", "import", tmp_path / "base.tar", base)
     try:
         with sandbox.build_lock() as scratch:
-            release = sources.locate_sources(replace(releases.find_release(VERSION), base=base), scratch)
+            release = sources.locate_sources(replace(releases.find_release(FAKE_VERSION), base=base), scratch)
             recipe = rootfs.Recipe((), ("common",)).with_engine(release)
             oci_rootfs.bootstrap(this_host(), release, recipe, tmp_path / "node.tar")
     finally:
         run("docker", "image", "rm", base)
     installed = run("tar", "-xOf", tmp_path / "node.tar", "--wildcards", "*var/lib/dpkg/status")
-    assert installed.count(f"Version: 5:{VERSION}{SUFFIX}") == 2
+    assert installed.count(f"Version: 5:{FAKE_VERSION}{VERSION_SUFFIX}") == 2  # docker-ce and docker-ce-cli
     assert "Package: ca-certificates" in installed
 
 
 def test_debians_packages_are_upgraded_in_place_and_rolled_back(product: Product, mirror: dict[str, str]) -> None:
-    options = (f"--from={REAL_VERSION}", f"--to={VERSION}", f"--reports-dir={product.tmp_path}/reports")
-    process = product.swarmdrill("upgrade", *options, seconds=SECONDS, **mirror)
+    options = (f"--from={REAL_VERSION}", f"--to={FAKE_VERSION}", f"--reports-dir={product.tmp_path}/reports")
+    process = product.swarmdrill("upgrade", *options, seconds=TIMEOUT_SECONDS, **mirror)
     assert process.returncode == 0, process.stdout + process.stderr
     report = json.loads((product.tmp_path / "reports" / "upgrade.json").read_bytes())
-    # `exchanged` says why a node was replaced, and `way_back` lists the tested rollbacks.
+    # `exchanged` says why a node was replaced, and `way_back` lists the tested rollbacks: a downgrade alone
+    # ("engines"), and a downgrade with a restore ("backup").
     assert {step["exchanged"] for step in report["steps"]} == {""}
     assert [(rollback["way"], rollback["works"]) for rollback in report["way_back"]] == [
         ("engines", True),

@@ -15,6 +15,7 @@ def test_procedure_gets_its_expected_verdict(product, name):
     case, reports = load_cases()[name], product.tmp_path / "reports"
     options = (f"--fault={case.fault}", f"--reports-dir={reports}")
     process = product.swarmdrill("certify", str(case.drill_file), *options, seconds=1800)
-    assert process.returncode == int(bool(case.violations)), process.stdout + process.stderr
+    expected_status = 1 if case.violations else 0
+    assert process.returncode == expected_status, process.stdout + process.stderr
     (recording,) = read_fault_recordings((reports / "observations.json").read_bytes())
     assert case.find_mismatch(recording) == ""

@@ -23,14 +23,16 @@ pytestmark = [
     pytest.mark.nightly,
     pytest.mark.skipif(PROVIDER != "docker", reason="each builds a box, which takes minutes more"),
 ]
-VERSION, SUITE, SECONDS = "26.1.5", "trixie", 900
+VERSION = "26.1.5"
+SUITE = "trixie"
+TIMEOUT_SECONDS = 900
 # No Debian suite has this version, so it can only come from the test's files.
 OWN_VERSION = f"{VERSION}+own-1"
-BASE = "swarmdrill-test-base:13"
+BASE_IMAGE = "swarmdrill-test-base:13"
 
 
 def run(*command: str | Path, cwd: Path | None = None) -> str:
-    return subprocess.run(command, cwd=cwd, check=True, capture_output=True, text=True, timeout=SECONDS).stdout
+    return subprocess.run(command, cwd=cwd, check=True, capture_output=True, text=True, timeout=TIMEOUT_SECONDS).stdout
 
 
 @pytest.fixture
@@ -39,7 +41,8 @@ def debs(tmp_path: Path) -> Path:
     directory = tmp_path / "debs"
     directory.mkdir()
     for each in packages.download_engine_packages(releases.find_release(VERSION)):
-        run("dpkg-deb", "--raw-extract", each, root := tmp_path / each.stem)
+        root = tmp_path / each.stem
+        run("dpkg-deb", "--raw-extract", each, root)
         for unit in root.rglob("docker.service"):
             unit.write_text(unit.read_text(encoding="utf-8").replace(" $DOCKER_OPTS", ""), encoding="utf-8")
         if each.name.startswith("docker"):
@@ -55,10 +58,10 @@ def run_full_flow(directory: Path, *options: str) -> "subprocess.CompletedProces
     """Boot one manager, deploy and restore, from a directory that may have an engines.toml."""
     fixed_options = (f"--state-dir={ROOT / '.swarmdrill'}", f"--reports-dir={directory / 'reports'}", "--managers=1")
     command = [BIN / "swarmdrill", "drill", *fixed_options, "--scenario=full-flow", *options]
-    return subprocess.run(command, cwd=directory, capture_output=True, text=True, timeout=SECONDS, check=False)
+    return subprocess.run(command, cwd=directory, capture_output=True, text=True, timeout=TIMEOUT_SECONDS, check=False)
 
 
-def engine_of(directory: Path, *options: str) -> str:
+def drill_and_read_engine(directory: Path, *options: str) -> str:
     """Run a drill that must pass, and return the engine's name from its stored results."""
     process = run_full_flow(directory, *options)
     assert process.returncode == 0, process.stdout + process.stderr
@@ -69,7 +72,7 @@ def engine_of(directory: Path, *options: str) -> str:
 
 
 def test_engine_boots_from_a_directory_of_packages(product: Product, debs: Path) -> None:
-    name = engine_of(product.tmp_path, f"--engine-from={debs}")
+    name = drill_and_read_engine(product.tmp_path, f"--engine-from={debs}")
     (line,) = (each for each in product.swarmdrill("engines").stdout.splitlines() if each.startswith(name))
     assert line.split()[1] == "debs"
     # The listing ends with the engine's range of API versions.
@@ -78,12 +81,13 @@ def test_engine_boots_from_a_directory_of_packages(product: Product, debs: Path)
 
 @pytest.mark.usefixtures("debs")
 def test_engine_boots_from_static_binaries(product: Product) -> None:
+    """The binaries come from the packages that the `debs` fixture has extracted into the test's directory."""
     directory = product.tmp_path
     with tarfile.open(directory / "static.tar", "w") as archive:
         for program in (*directory.glob("*/usr/bin/*"), *directory.glob("*/usr/sbin/*")):
             if not program.is_symlink():
                 archive.add(program, f"docker/{program.name.replace('tini-static', 'docker-init')}")
-    assert engine_of(directory, f"--engine-from={directory / 'static.tar'}").startswith(f"{VERSION}+")
+    assert drill_and_read_engine(directory, f"--engine-from={directory / 'static.tar'}").startswith(f"{VERSION}+")
 
 
 @pytest.fixture
@@ -93,16 +97,14 @@ def repository(debs: Path) -> Iterator[str]:
     def digest_and_size(file: Path) -> tuple[str, int]:
         return hashlib.sha256(file.read_bytes()).hexdigest(), file.stat().st_size
 
-    entries = [
-        "{}Filename: ./{}\nSHA256: {}\nSize: {}\n".format(
-            run("dpkg-deb", "--field", each), each.name, *digest_and_size(each)
-        )
-        for each in debs.glob("*.deb")
-    ]
+    entries = []
+    for package in debs.glob("*.deb"):
+        control_fields = run("dpkg-deb", "--field", package)
+        digest, size = digest_and_size(package)
+        entries.append(f"{control_fields}Filename: ./{package.name}\nSHA256: {digest}\nSize: {size}\n")
     (debs / "Packages").write_text("\n".join(entries), encoding="utf-8")
-    release = "Date: {}\nSHA256:\n {} {} Packages\n".format(
-        formatdate(usegmt=True), *digest_and_size(debs / "Packages")
-    )
+    digest, size = digest_and_size(debs / "Packages")
+    release = f"Date: {formatdate(usegmt=True)}\nSHA256:\n {digest} {size} Packages\n"
     (debs / "Release").write_text(release, encoding="utf-8")
     with ThreadingHTTPServer(("127.0.0.1", 0), partial(SimpleHTTPRequestHandler, directory=debs)) as server:
         threading.Thread(target=server.serve_forever).start()
@@ -111,7 +113,8 @@ def repository(debs: Path) -> Iterator[str]:
 
 
 def test_engine_boots_from_a_repository_once_it_is_signed(product: Product, debs: Path, repository: str) -> None:
-    directory, name = product.tmp_path, f"{VERSION}+own"
+    directory = product.tmp_path
+    name = f"{VERSION}+own"
     # apt reads the key as another user, and the path of gpg's socket has to be short.
     with TemporaryDirectory() as keys:
         Path(keys).chmod(0o755)
@@ -128,9 +131,10 @@ def test_engine_boots_from_a_repository_once_it_is_signed(product: Product, debs
         )
         # The signature, InRelease, is not in the repository yet.
         refused = run_full_flow(directory, f"--engine={name}")
-        assert (refused.returncode, "is not signed" in refused.stdout + refused.stderr) == (2, True)
+        assert refused.returncode == 2
+        assert "is not signed" in refused.stdout + refused.stderr
         (directory / "InRelease").rename(debs / "InRelease")
-        assert engine_of(directory, f"--engine={name}") == name
+        assert drill_and_read_engine(directory, f"--engine={name}") == name
 
 
 def test_engine_boots_on_a_base_image_without_mmdebstrap(product: Product) -> None:
@@ -146,11 +150,11 @@ def test_engine_boots_on_a_base_image_without_mmdebstrap(product: Product) -> No
         directory / "base.tar",
         *sources.configured_debian_mirror(),
     )
-    run("docker", "import", directory / "base.tar", BASE)
+    run("docker", "import", directory / "base.tar", BASE_IMAGE)
     (directory / "mmdebstrap").symlink_to("/bin/false")
     try:
         with pytest.MonkeyPatch.context() as patch:
             patch.setenv("PATH", str(directory), prepend=":")
-            assert engine_of(directory, f"--base={BASE}").startswith(f"{VERSION}+")
+            assert drill_and_read_engine(directory, f"--base={BASE_IMAGE}").startswith(f"{VERSION}+")
     finally:
-        run("docker", "image", "rm", BASE)
+        run("docker", "image", "rm", BASE_IMAGE)

@@ -89,20 +89,22 @@ RESTORE_CHECKS = {
 }
 
 
-def on_client(name, script, **keys):
-    return {"name": name, "run": script, "on": "client", "timeout": "10m", **keys}
+def client_step(name, script, **step_keys):
+    """Return a drill.yaml step that runs `script` on the lab's client machine, which is outside the swarm."""
+    return {"name": name, "run": script, "on": "client", "timeout": "10m", **step_keys}
 
 
-def checks(scripts):
+def check_steps(scripts):
     """Return steps that run only once, and whose failure does not hide the drill's verdict."""
-    once = '[ ! -e "/run/{name}" ] || exit 0; touch "/run/{name}"'
+    skip_if_run_before = '[ ! -e "/run/{name}" ] || exit 0; touch "/run/{name}"'
     return [
-        on_client(name, once.format(name=name) + _PRELUDE + script, allow_failure=True)
+        client_step(name, skip_if_run_before.format(name=name) + _PRELUDE + script, allow_failure=True)
         for name, script in scripts.items()
     ]
 
 
 def test_the_installed_timer_makes_a_backup_that_restores(product):
+    # The manual's first two shell blocks install the procedure and restore a backup.
     install, restore, *_ = re.findall(r"(?s)```sh\n(.*?)```", (ROOT / "docs/production-backup.md").read_text())
     (product.tmp_path / "compose.yaml").write_text(STACK)
     subprocess.run([BIN / "swarmdrill", "init"], cwd=product.tmp_path, check=True)
@@ -114,18 +116,17 @@ def test_the_installed_timer_makes_a_backup_that_restores(product):
         "lab": {"network": "isolated", "workers": 1, "autolock": True},
         "data": {"volumes": ["rows", "queue"], "binds": ["/srv/uploads"], "exclude": ["shard"]},
         "disasters": ["volumes-lost"],
-        "prepare": [on_client("install", f"set -e\n{install}")],
-        "backup": [*checks(BACKUP_CHECKS), on_client("wait for the timer", WAIT_FOR_THE_TIMER)],
-        "restore": [*checks(RESTORE_CHECKS), on_client("restore", restore, stdin="restore\n")],
+        "prepare": [client_step("install", f"set -e\n{install}")],
+        "backup": [*check_steps(BACKUP_CHECKS), client_step("wait for the timer", WAIT_FOR_THE_TIMER)],
+        "restore": [*check_steps(RESTORE_CHECKS), client_step("restore", restore, stdin="restore\n")],
     }
     path.write_text(yaml.safe_dump(drill))
     options = ("--strict", f"--reports-dir={reports}")
     process = product.swarmdrill("certify", str(path), *options, seconds=2400)
     print(process.stdout, process.stderr)
     (result,) = json.loads((reports / "certificate.json").read_bytes())["disasters"]
-    assert (process.returncode, [each["name"] for each in result["steps"] if each["status"] != 0]) == (0, [])
-    assert {each["name"] for each in result["coverage"] if each["status"] == "restored"} >= {
-        "app_rows",
-        "app_queue",
-        "/srv/uploads",
-    }
+    failed_steps = [each["name"] for each in result["steps"] if each["status"] != 0]
+    assert failed_steps == []
+    assert process.returncode == 0
+    restored = {each["name"] for each in result["coverage"] if each["status"] == "restored"}
+    assert restored >= {"app_rows", "app_queue", "/srv/uploads"}

@@ -45,12 +45,12 @@ def certify(product, **keys):
         **keys,
     }
     (product.tmp_path / "stack.yml").write_text(json.dumps({"services": {"web": {"image": IMAGE}}}))
-    (file := product.tmp_path / "drill.yaml").write_text(json.dumps(document))
+    file = product.tmp_path / "drill.yaml"
+    file.write_text(json.dumps(document))
     process = product.swarmdrill("certify", str(file), f"--reports-dir={product.tmp_path / 'reports'}", seconds=900)
     print(process.stdout, process.stderr)
-    return process.returncode, json.loads((product.tmp_path / "reports" / "certificate.json").read_text())["disasters"][
-        0
-    ]
+    certificate = json.loads((product.tmp_path / "reports" / "certificate.json").read_text())
+    return process.returncode, certificate["disasters"][0]
 
 
 def test_a_lost_registry_is_restored_over_ssh(product):
@@ -68,6 +68,6 @@ def test_servers_that_crash_or_hang_make_the_verdict_unknown(product):
     steps = [{"run": faults, "on": "client"}, {"run": "ssh vault.lab.test true"}]
     status, result = certify(product, prepare=steps)
     assert status == 3
-    assert {"The lab's sftp server crashed (signal KILL)", "The lab's s3 server does not answer"} <= {
-        *result["unknown_causes"]
-    }
+    causes = set(result["unknown_causes"])
+    assert "The lab's sftp server crashed (signal KILL)" in causes
+    assert "The lab's s3 server does not answer" in causes

@@ -1,7 +1,8 @@
 """Upgrades on real labs: a good one is a GO, and each planted fault is reported.
 
 In an upgrade's report, `way_back` lists the tested rollbacks. A step's `exchanged` (why its nodes were replaced) and
-`serving` (failed probes and missing tasks) are empty if there is nothing to report.
+`serving` (failed probes and missing tasks) are empty if there is nothing to report. Its `calls` are the Docker
+operations that were tried during the step. `--moves` names the nodes that each step upgrades.
 """
 
 import json
@@ -43,10 +44,10 @@ def run_upgrade(product: Product, *options: str) -> dict[str, Any]:
     return report
 
 
-def drill_with(product: Product, **changed: object) -> str:
-    """Write the example drill with the top-level keys `changed`, and return the `--drill` option for it."""
+def write_drill_option(product: Product, **overrides: object) -> str:
+    """Write the example drill with the top-level keys `overrides`, and return the `--drill` option for it."""
     drill = yaml.safe_load((EXAMPLES / "document" / "drill.yaml").read_bytes())
-    drill |= {"stack": str(EXAMPLES / "stack" / "compose.yaml"), **changed}
+    drill |= {"stack": str(EXAMPLES / "stack" / "compose.yaml"), **overrides}
     shutil.copy(FAULTY_SERVER, product.tmp_path)
     (product.tmp_path / "drill.yaml").write_text(yaml.safe_dump(drill), encoding="utf-8")
     return f"--drill={product.tmp_path / 'drill.yaml'}"
@@ -78,7 +79,7 @@ def test_full_depth_tests_every_rollback_and_repair(product: Product) -> None:
     assert report["verdict"] == "go", report["reasons"]
     # `after` is the number of the upgrade step that was rolled back, and `way` is the rollback method.
     working = [(rollback["after"], rollback["way"]) for rollback in report["way_back"] if rollback["works"]]
-    assert sorted(working) == [(n, rollback) for n in (1, 2) for rollback in ("backup", "engines", "later-backup")]
+    assert sorted(working) == [(step, method) for step in (1, 2) for method in ("backup", "engines", "later-backup")]
     # `left` describes the state that an interrupted upgrade left on the node.
     after_bad_config, after_partial_install, _ = (each["left"] for each in report["interruptions"])
     assert "no-such-key" in after_bad_config
@@ -95,32 +96,38 @@ def test_planted_faults_are_reported(product: Product) -> None:
         {"run": "systemd-run python3 /opt/procedure/planted-pages", "on": "client"},
         after_apt_install("docker config rm planted; docker swarm join-token --rotate worker; curl client:9000/begin"),
     ]
-    one, outage = "http://client:9000/one", "http://client:9000/outage"
-    probes = [{"http": one}, {"http": outage}]
-    drill = drill_with(product, prepare=prepare, probes=probes, carry=[FAULTY_SERVER.name])
+    single_failure_url = "http://client:9000/one"
+    outage_url = "http://client:9000/outage"
+    probes = [{"http": single_failure_url}, {"http": outage_url}]
+    drill = write_drill_option(product, prepare=prepare, probes=probes, carry=[FAULTY_SERVER.name])
     report = run_upgrade(product, drill, "--moves=follower1:mixed")
-    assert (report["verdict"], report["causes"]) == ("no-go", ["changed"]), report["reasons"]
-    token, config = sorted(report["changes"])
-    assert "worker" in token.lower()
-    assert "SWMTKN-1-" not in token
-    assert config == "config/planted is lost"
-    (refused,) = (call for call in report["steps"][0]["calls"] if call["problem"])
-    assert (refused["name"], "AlreadyExists" in refused["problem"]) == ("create a config", True)
-    assert report["requests"]["failures"][one] == 1
-    assert report["requests"]["outages"][outage] == pytest.approx(OUTAGE_SECONDS, abs=0.2)
+    assert report["verdict"] == "no-go", report["reasons"]
+    assert report["causes"] == ["changed"], report["reasons"]
+    token_change, config_change = sorted(report["changes"])
+    assert "worker" in token_change.lower()
+    assert "SWMTKN-1-" not in token_change
+    assert config_change == "config/planted is lost"
+    (refused_call,) = (call for call in report["steps"][0]["calls"] if call["problem"])
+    assert refused_call["name"] == "create a config"
+    assert "AlreadyExists" in refused_call["problem"]
+    assert report["requests"]["failures"][single_failure_url] == 1
+    assert report["requests"]["outages"][outage_url] == pytest.approx(OUTAGE_SECONDS, abs=0.2)
 
 
 def test_node_outside_the_ingress_network_is_reported(product: Product) -> None:
     """No HTTP probe can notice the missing network, because the stack's ports are in host mode."""
-    drill = drill_with(product, prepare=[after_apt_install("echo y | docker network rm ingress")])
+    drill = write_drill_option(product, prepare=[after_apt_install("echo y | docker network rm ingress")])
     report = run_upgrade(product, drill, "--moves=follower1")
-    assert (report["verdict"], report["steps"][0]["serving"]) == ("no-go", "")
+    assert report["verdict"] == "no-go"
+    assert report["steps"][0]["serving"] == ""
     assert "no-ingress" in report["causes"]
 
 
 def test_cluster_volume_is_lost_on_an_engine_without_cluster_volume_support(product: Product) -> None:
     """Both the preflight check and the final comparison report the volume."""
-    drill = drill_with(product, prepare=[{"run": PREPARE_COMMANDS[Variant.CLUSTER_VOLUME][0], "on": "manager1"}])
+    drill = write_drill_option(
+        product, prepare=[{"run": PREPARE_COMMANDS[Variant.CLUSTER_VOLUME][0], "on": "manager1"}]
+    )
     report = run_upgrade(product, drill, "--order=together", "--from=28.5.2", "--to=20.10.24")
     assert "known: Docker 20.10.24 does not support volume/data" in report["reasons"]
     assert "volume/data is lost" in report["changes"]
@@ -132,7 +139,13 @@ def test_failing_random_upgrade_order_is_shrunk_to_one_move(product: Product) ->
         {"run": "echo planted | docker config create planted -", "on": "manager1"},
         after_apt_install("docker config rm planted || true"),
     ]
-    options = (*VERSION_OPTIONS, drill_with(product, prepare=prepare), "--order=random", "--seed=3", "--trials=1")
+    options = (
+        *VERSION_OPTIONS,
+        write_drill_option(product, prepare=prepare),
+        "--order=random",
+        "--seed=3",
+        "--trials=1",
+    )
     process = product.swarmdrill(
         "upgrade", f"--reports-dir={product.tmp_path / 'reports'}", *options, seconds=UPGRADE_SECONDS
     )
@@ -143,9 +156,10 @@ def test_failing_random_upgrade_order_is_shrunk_to_one_move(product: Product) ->
 def test_manager_that_does_not_restart_is_reported(product: Product) -> None:
     """Docker 28 rejects `api-cors-header`. Both the preflight check and the upgrade step report that."""
     (product.tmp_path / "daemon.json").write_text('{"api-cors-header": "*"}', encoding="utf-8")
-    report = run_upgrade(product, drill_with(product), f"--daemon-json={product.tmp_path / 'daemon.json'}")
+    report = run_upgrade(product, write_drill_option(product), f"--daemon-json={product.tmp_path / 'daemon.json'}")
     assert report["verdict"] == "no-go"
-    assert {"check", "not-back"} <= {*report["causes"]}
+    # "check" is the preflight check, and "not-back" is a node that did not come back.
+    assert {"check", "not-back"} <= set(report["causes"])
     (step,) = report["steps"]
     assert "api-cors-header" in step["problem"]
     assert all(rollback["works"] for rollback in report["way_back"])
@@ -157,31 +171,34 @@ def test_stopped_load_generator_is_reported(product: Product) -> None:
         {"run": f"systemd-run python3 /opt/procedure/planted-pages; systemd-run sh -c '{stop}'", "on": "client"},
         after_apt_install("curl client:9000/begin"),
     ]
-    drill = drill_with(product, prepare=prepare, carry=[FAULTY_SERVER.name])
+    drill = write_drill_option(product, prepare=prepare, carry=[FAULTY_SERVER.name])
     report = run_upgrade(product, drill, "--order=together", "--max-failed=0")
-    assert (report["verdict"], report["causes"]) == ("unknown", [])
+    assert report["verdict"] == "unknown"
+    assert report["causes"] == []
     assert report["reasons"] == ["the lab broke: client has stopped sending HTTP probes"]
 
 
 def test_restore_without_effect_is_a_failed_rollback(product: Product) -> None:
-    drill = drill_with(product, restore=[{"run": "systemctl restart docker"}])
+    drill = write_drill_option(product, restore=[{"run": "systemctl restart docker"}])
     report = run_upgrade(product, drill, "--order=together")
-    assert (report["verdict"], report["causes"]) == ("no-go", ["no-way-back"])
+    assert report["verdict"] == "no-go"
+    assert report["causes"] == ["no-way-back"]
     assert "the restore had no effect" in report["reasons"][0]
 
 
 def test_two_shards_merge_into_two_signed_decisions(product: Product) -> None:
     """An upgrade and its downgrade share their engines, which keeps the test short."""
-    directory, names = product.tmp_path, ("26.1.5-to-28.5.2", "28.5.2-to-26.1.5")
-    options = ("--pair=26.1.5,28.5.2", "--pair=28.5.2,26.1.5", drill_with(product), "--order=together")
+    directory = product.tmp_path
+    names = ("26.1.5-to-28.5.2", "28.5.2-to-26.1.5")
+    options = ("--pair=26.1.5,28.5.2", "--pair=28.5.2,26.1.5", write_drill_option(product), "--order=together")
     for number in (1, 2):
         shard_options = (f"--shard={number}/2", f"--reports-dir={directory}/{number}")
         process = product.swarmdrill("upgrade", *options, *shard_options, seconds=UPGRADE_SECONDS)
         assert process.returncode == 0, process.stdout + process.stderr
-    (second,) = directory.glob("2/jobs/*")
+    (second_shards_job,) = directory.glob("2/jobs/*")
     incomplete_merge = product.swarmdrill("merge", f"{directory}/1", f"--reports-dir={directory}/all")
     assert incomplete_merge.returncode == 3, incomplete_merge.stderr
-    assert f"missing: {second.name}, from shard 2/2" in incomplete_merge.stderr
+    assert f"missing: {second_shards_job.name}, from shard 2/2" in incomplete_merge.stderr
     complete_merge = product.swarmdrill("merge", f"{directory}/1", f"{directory}/2", f"--reports-dir={directory}/all")
     assert complete_merge.returncode == 0, complete_merge.stdout + complete_merge.stderr
     assert len(list(directory.glob("all/results/*.json"))) == 2

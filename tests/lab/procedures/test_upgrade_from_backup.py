@@ -10,6 +10,7 @@ from base64 import b64decode, b64encode
 import pytest
 
 from product.checkout import PROVIDER
+from swarmdrill._internal.base.errors import ExitStatus
 
 pytestmark = [pytest.mark.nightly, pytest.mark.skipif(PROVIDER != "docker", reason="too slow on virtual machines")]
 PASSWORD = "planted-password"
@@ -18,7 +19,7 @@ PRELUDE = """set -e
 create() { docker service create --detach --no-resolve-image --reserve-memory 9T --name "$@"; }
 """
 # A locked swarm with the password in every place that could leak it, and with settings that the lab cannot provide.
-SHOP = f"""
+CREATE_SHOP = f"""
 docker network create --driver overlay back
 printf {PASSWORD} | docker secret create password -
 printf {PASSWORD} | docker config create settings -
@@ -32,8 +33,8 @@ docker swarm update --autolock
 """
 
 
-def back_up(product, script, managers, *lab):
-    """Boot a lab with the `up` options `lab`, run `script` on manager1, and take cold backups of `managers`.
+def back_up(product, script, managers, *up_options):
+    """Boot a lab with `up_options`, run `script` on manager1, and take cold backups of `managers`.
 
     Return the `--from-backup` options for those backups, and the script's output.
     """
@@ -44,7 +45,7 @@ def back_up(product, script, managers, *lab):
         return process.stdout
 
     try:
-        up = product.start("up", f"--provider={PROVIDER}", *lab)
+        up = product.start("up", f"--provider={PROVIDER}", *up_options)
         assert up.wait() == 0, up.text()
         output = ssh("manager1", PRELUDE + script + "\nsleep 5")
         stop = "sudo systemctl stop docker.socket docker"
@@ -58,12 +59,13 @@ def back_up(product, script, managers, *lab):
     return [f"--from-backup={product.tmp_path / each}.tgz" for each in managers], output
 
 
-def rehearse(product, status, *options, secrets=()):
+def rehearse_upgrade(product, expected_status, *options, secrets=()):
     """Run `upgrade` and return its report. Check the exit status, that backups are intact and no secret leaks."""
-    reports, backups = product.tmp_path / "reports", {p: p.read_bytes() for p in product.tmp_path.glob("*.tgz")}
+    reports = product.tmp_path / "reports"
+    backups = {path: path.read_bytes() for path in product.tmp_path.glob("*.tgz")}
     process = product.swarmdrill("upgrade", *options, f"--reports-dir={reports}", seconds=1800)
     print(process.stdout, process.stderr)
-    assert process.returncode == status
+    assert process.returncode == expected_status
     assert all(path.read_bytes() == content for path, content in backups.items())
     for secret in secrets:
         assert secret not in process.stdout + process.stderr
@@ -77,11 +79,14 @@ def rehearse(product, status, *options, secrets=()):
 
 
 def test_locked_swarm_with_stand_in_nodes_is_a_go_and_leaks_no_secret(product, whole_checkout):
-    backups, output = back_up(product, SHOP, ("manager2", "manager3"), "--workers=1")
-    key, file = re.search(r"SWMKEY-\S+", output)[0], product.tmp_path / "key"
-    file.write_text(key)
+    backups, output = back_up(product, CREATE_SHOP, ("manager2", "manager3"), "--workers=1")
+    key = re.search(r"SWMKEY-\S+", output)[0]
+    key_file = product.tmp_path / "key"
+    key_file.write_text(key)
     secrets = (key, PASSWORD, b64encode(PASSWORD.encode()).decode())
-    report = rehearse(product, 0, *backups, "--to=28.5.2", f"--unlock-key-file={file}", secrets=secrets)
+    report = rehearse_upgrade(
+        product, ExitStatus.GOOD, *backups, "--to=28.5.2", f"--unlock-key-file={key_file}", secrets=secrets
+    )
     # Each pair is a lab machine and the backed-up node that it represents. Restored managers come first.
     assert report["lab"]["nodes"] == "manager1=manager2, manager2=manager3, manager3=manager1, worker1=worker1"
     assert {("api", "1/1"), ("db", "1/1")} <= {(each["name"], each["after"]) for each in report["services"]}
@@ -94,16 +99,17 @@ def test_a_fixed_ipv6_subnet_breaks_a_service_whose_image_is_missing(product, wh
     create queue --network six --user rabbitmq rabbitmq:4 rabbitmq-server
     """
     backups, _ = back_up(product, script, ("manager1",), "--managers=1")
-    report = rehearse(product, 1, *backups, "--to=28.5.2")
+    report = rehearse_upgrade(product, ExitStatus.FAILED, *backups, "--to=28.5.2")
     assert {"check", "not-serving"} <= {*report["causes"]}
     assert any("queue" in each and "state New" in each for each in report["reasons"])
     assert {"name": "queue", "before": "1/1", "after": "0/1", "ok": False} in report["services"]
 
 
 def test_forced_cluster_whose_machines_are_replaced_is_a_go(product, whole_checkout):
+    """One backup of two managers is no quorum, so the restore has to force a new cluster."""
     script = "docker network create --driver overlay back; create web --network back --mode global nginx"
     backups, _ = back_up(product, script, ("manager2",), "--managers=2", "--even-managers", "--engine=20.10.24")
-    report = rehearse(product, 0, *backups, "--to=26.1.5")
+    report = rehearse_upgrade(product, ExitStatus.GOOD, *backups, "--to=26.1.5")
     # `exchanged` says why a step replaced its node instead of installing packages.
     assert all(step["exchanged"] for step in report["steps"])
     assert {"name": "web", "before": "2/2", "after": "2/2", "ok": True} in report["services"]

@@ -16,7 +16,7 @@ pytestmark = [pytest.mark.nightly, pytest.mark.skipif(PROVIDER != "docker", reas
 EXAMPLES = ROOT / "examples" / "procedures"
 HOOK = "/etc/apt/apt.conf.d/planted"
 # By upgrade method, a command that makes the node lose its daemon.json, and so the containerd store, in the upgrade.
-SWITCH_OFF = {
+DISABLE_CONTAINERD_STORE = {
     "in-place": f"""echo 'DPkg::Post-Invoke {{"rm -f {HOOK} /etc/docker/daemon.json";}};' > {HOOK}""",
     # Without apt the node is replaced, and its boot loads nginx before anything can list the images.
     "replaced": "rm /usr/bin/apt-get; echo '{}' > /var/lib/swarmdrill-engine/daemon.json",
@@ -37,26 +37,27 @@ def write_image(file: Path, name: str) -> None:
             archive.addfile(entry, io.BytesIO(content))
 
 
-@pytest.mark.parametrize("method", SWITCH_OFF)
+@pytest.mark.parametrize("method", DISABLE_CONTAINERD_STORE)
 def test_lost_images_are_reported_and_supplied_again(product: Product, method: str) -> None:
-    directory, drill = product.tmp_path, yaml.safe_load((EXAMPLES / "document/drill.yaml").read_bytes())
+    directory = product.tmp_path
+    drill = yaml.safe_load((EXAMPLES / "document/drill.yaml").read_bytes())
     write_image(directory / "shop.tar", "shop:1")
     drill |= {
         "stack": str(EXAMPLES / "stack/compose.yaml"),
         "lab": {"managers": 1, "network": "isolated"},
         "disasters": ["stack-removed"],
         "images": ["shop.tar"],
-        "prepare": [{"run": SWITCH_OFF[method], "on": "managers"}],
+        "prepare": [{"run": DISABLE_CONTAINERD_STORE[method], "on": "managers"}],
         "restore": [{"run": "docker image inspect shop:1"}, *drill["restore"]],
     }
     (directory / "drill.yaml").write_text(yaml.safe_dump(drill), encoding="utf-8")
     (directory / "daemon.json").write_text('{"features": {"containerd-snapshotter": true}}', encoding="utf-8")
-    files = (
+    path_options = (
         f"--drill={directory}/drill.yaml",
         f"--daemon-json={directory}/daemon.json",
         f"--reports-dir={directory}/reports",
     )
-    process = product.swarmdrill("upgrade", "--from=26.1.5", "--to=28.5.2", *files, seconds=1500)
+    process = product.swarmdrill("upgrade", "--from=26.1.5", "--to=28.5.2", *path_options, seconds=1500)
     assert process.returncode == 0, process.stdout + process.stderr
     report = json.loads((directory / "reports/upgrade.json").read_bytes())
     # `exchanged` says why the node was replaced, and is empty if it was upgraded in place.

@@ -7,7 +7,7 @@ from base64 import b64decode, b64encode
 from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import pytest
 
@@ -20,35 +20,49 @@ pytestmark = [
     pytest.mark.skipif(PROVIDER != "docker", reason="two labs of virtual machines at once are too much for a host"),
 ]
 MANAGERS = ("manager1", "manager2", "manager3")
-CONTENT = "hunter2-of-the-shop"
-DIGEST = "@sha256:" + "0" * 64
-# Each service's options, whether it runs after the restore, and what it lacks in the lab.
+SECRET_TEXT = "hunter2-of-the-shop"
+PINNED_DIGEST = "@sha256:" + "0" * 64
+
+
+class ServiceCase(NamedTuple):
+    """A service of the backed-up swarm, and the result that `verify` must report for it."""
+
+    options: str  # for `docker service create`
+    runs: bool  # after the restore
+    lacks: list[str]  # the kinds of things that the service needs and the lab does not have
+
+
 SERVICES = {
-    "web": (f"--secret password --config page --env WORD={CONTENT} shop{DIGEST}", True, ["image"]),
-    "command": ("shop /opt/shop/serve", False, ["image", "stand-in"]),
-    "given": (f"given:1{DIGEST} /opt/shop/serve", False, ["other"]),
-    "bind": ("--mount type=bind,source=/srv/shop,target=/data nginx", False, ["bind-path"]),
-    "bound": ("--mount type=bind,source=/etc,target=/data,readonly nginx", True, []),
-    "logs": ("--log-driver loki nginx", False, ["log-driver"]),
-    "volume": ("--mount source=data,target=/data,volume-driver=rexray nginx", False, ["volume-plugin"]),
-    "gpu": ("--generic-resource gpu=1 nginx", False, ["generic-resource"]),
-    "nowhere": ("--constraint node.labels.disk==tape nginx", False, ["constraint-in-backup"]),
-    "elsewhere": ("--constraint node.labels.disk==ssd nginx", False, ["constraint-here"]),
+    "web": ServiceCase(
+        f"--secret password --config page --env WORD={SECRET_TEXT} shop{PINNED_DIGEST}", runs=True, lacks=["image"]
+    ),
+    "command": ServiceCase("shop /opt/shop/serve", runs=False, lacks=["image", "stand-in"]),
+    "given": ServiceCase(f"given:1{PINNED_DIGEST} /opt/shop/serve", runs=False, lacks=["other"]),
+    "bind": ServiceCase("--mount type=bind,source=/srv/shop,target=/data nginx", runs=False, lacks=["bind-path"]),
+    "bound": ServiceCase("--mount type=bind,source=/etc,target=/data,readonly nginx", runs=True, lacks=[]),
+    "logs": ServiceCase("--log-driver loki nginx", runs=False, lacks=["log-driver"]),
+    "volume": ServiceCase(
+        "--mount source=data,target=/data,volume-driver=rexray nginx", runs=False, lacks=["volume-plugin"]
+    ),
+    "gpu": ServiceCase("--generic-resource gpu=1 nginx", runs=False, lacks=["generic-resource"]),
+    "nowhere": ServiceCase("--constraint node.labels.disk==tape nginx", runs=False, lacks=["constraint-in-backup"]),
+    "elsewhere": ServiceCase("--constraint node.labels.disk==ssd nginx", runs=False, lacks=["constraint-here"]),
 }
 CREATE_OBJECTS = f"""
-printf {CONTENT} | docker secret create password -
-printf {CONTENT} | docker config create page -
+printf {SECRET_TEXT} | docker secret create password -
+printf {SECRET_TEXT} | docker config create page -
 docker node update --label-add disk=ssd manager3
 """ + "\n".join(
-    f"docker service create --detach --no-resolve-image --name {name} {options}"
-    for name, (options, _, _) in SERVICES.items()
+    f"docker service create --detach --no-resolve-image --name {name} {case.options}" for name, case in SERVICES.items()
 )
 SAVE_IMAGE = "tar -cC /etc hostname | docker import - given:1 >/dev/null && docker save given:1 | base64"
 WRONG_KEY = "SWMKEY-1-" + b64encode(bytes(32)).decode().rstrip("=")
-# A documentation address (RFC 5737): public for Docker, but owned by nobody.
-PUBLIC, ANOTHER_PUBLIC = "203.0.113.10", "198.51.100.20"
+# Documentation addresses (RFC 5737): public for Docker, but owned by nobody.
+PUBLIC_ADDRESS = "203.0.113.10"
+OTHER_PUBLIC_ADDRESS = "198.51.100.20"
 # The gzip magic number, plain and in base64, which is how the state is transferred.
-GZIP_MAGIC = (b"\x1f\x8b\x08", b"H4sI")
+GZIP_MAGIC = b"\x1f\x8b\x08"
+GZIP_MAGIC_BASE64 = b"H4sI"
 
 
 @pytest.fixture
@@ -72,30 +86,31 @@ def run_on(product: Product, machine: str, line: str) -> str:
 def gateway() -> str:
     """Return this host's gateway, or another public address if the host has no gateway."""
     default_routes = json.loads(subprocess.check_output(["ip", "-json", "-4", "route", "show", "default"]))
-    return next((str(each["gateway"]) for each in default_routes if "gateway" in each), ANOTHER_PUBLIC)
+    return next((str(each["gateway"]) for each in default_routes if "gateway" in each), OTHER_PUBLIC_ADDRESS)
 
 
-def reform_swarm(product: Product) -> list[str]:
+def recreate_swarm(product: Product) -> list[str]:
     """Recreate the swarm on a public address, this host's gateway and a lab address. Return these addresses.
 
     Every machine routes the first two to a machine of the lab before any engine hears of them.
     """
     listed = run_on(product, "manager1", "docker node inspect --format '{{.ManagerStatus.Addr}}' " + " ".join(MANAGERS))
     lab_addresses = [each.partition(":")[0] for each in listed.split()]
-    addresses = [PUBLIC, gateway(), lab_addresses[2]]
+    addresses = [PUBLIC_ADDRESS, gateway(), lab_addresses[2]]
     for machine, own_address in zip(MANAGERS, lab_addresses, strict=True):
-        lines = [
-            f"sudo ip address add {new_address}/32 dev lo"
-            if lab_address == own_address
-            else f"sudo ip route add {new_address}/32 via {lab_address}"
-            for lab_address, new_address in zip(lab_addresses, addresses, strict=True)
-            if lab_address != new_address
-        ]
+        lines = []
+        for lab_address, new_address in zip(lab_addresses, addresses, strict=True):
+            if lab_address == new_address:
+                continue
+            if lab_address == own_address:
+                lines.append(f"sudo ip address add {new_address}/32 dev lo")
+            else:
+                lines.append(f"sudo ip route add {new_address}/32 via {lab_address}")
         run_on(product, machine, "\n".join(["set -e", *lines, "docker swarm leave --force"]))
-    init = f"docker swarm init --advertise-addr {PUBLIC} >/dev/null && docker swarm join-token --quiet manager"
+    init = f"docker swarm init --advertise-addr {PUBLIC_ADDRESS} >/dev/null && docker swarm join-token --quiet manager"
     token = run_on(product, MANAGERS[0], init)
     for machine, address in zip(MANAGERS[1:], addresses[1:], strict=True):
-        run_on(product, machine, f"docker swarm join --advertise-addr {address} --token {token} {PUBLIC}:2377")
+        run_on(product, machine, f"docker swarm join --advertise-addr {address} --token {token} {PUBLIC_ADDRESS}:2377")
     return addresses
 
 
@@ -113,7 +128,7 @@ def back_up(product: Product, machines: tuple[str, ...]) -> list[Path]:
     return archives
 
 
-def routes(addresses: Sequence[str]) -> tuple[str, ...]:
+def routes_to(addresses: Sequence[str]) -> tuple[str, ...]:
     """Return this host's route to each address, if any. Nothing is sent."""
     commands = (["ip", "route", "get", address] for address in addresses)
     return tuple(subprocess.run(each, capture_output=True, text=True, check=False).stdout for each in commands)
@@ -125,7 +140,7 @@ def labs_of_children() -> set[str]:
     return {f"run-{pid}" for pid in children if any(LABS.glob(f"run-{pid}-*"))}
 
 
-def private_key(archive: Path) -> bytes:
+def private_key_line(archive: Path) -> bytes:
     """Return one line of the manager's private key, as a marker that every copy of its state contains."""
     with tarfile.open(archive) as packed:
         file = packed.extractfile("swarm/certificates/swarm-node.key")
@@ -134,6 +149,7 @@ def private_key(archive: Path) -> bytes:
 
 
 def check_restored_objects(report: Mapping[str, Any], cluster_id: str) -> None:
+    """Assert that the report lists every object as unchanged, and gives each service's expected result."""
     objects = {(each["kind"], each["name"]): each for each in report["objects"]}
     others = {("secret", "password"), ("config", "page"), ("network", "ingress"), ("cluster", "default")}
     assert objects.keys() == {
@@ -145,7 +161,7 @@ def check_restored_objects(report: Mapping[str, Any], cluster_id: str) -> None:
     assert {objects["cluster", "default"]["id"], *(each["cluster"] for each in report["backups"])} == {cluster_id}
     services = {name: objects["service", name] for name in SERVICES}
     results = {name: (each["runs"], [lack["kind"] for lack in each["lacks"]]) for name, each in services.items()}
-    assert results == {name: (runs, lacks) for name, (_, runs, lacks) in SERVICES.items()}, services
+    assert results == {name: (case.runs, case.lacks) for name, case in SERVICES.items()}, services
     assert services["elsewhere"]["lacks"][0]["what"].endswith("in the backup: manager3")
     assert "/opt/shop/serve" in services["given"]["lacks"][0]["what"]
     assert (
@@ -156,39 +172,45 @@ def check_restored_objects(report: Mapping[str, Any], cluster_id: str) -> None:
     assert "given is tested without its pinned digest: the lab's given:1 may be a different build" in report["notes"]
 
 
-@pytest.mark.parametrize("restored", [1, 2], ids=["one, forced", "two, locked"])
-def test_backup_is_restored_and_no_packet_leaves_the_lab(swarm: Product, restored: int) -> None:
-    addresses, key = reform_swarm(swarm), ""
+@pytest.mark.parametrize("backup_count", [1, 2], ids=["one, forced", "two, locked"])
+def test_backup_is_restored_and_no_packet_leaves_the_lab(swarm: Product, backup_count: int) -> None:
+    """One backup of three managers needs --force-new-cluster. Two are a quorum, and that case also uses autolock."""
+    addresses = recreate_swarm(swarm)
     reports, images, scratch = (swarm.tmp_path / name for name in ("reports", "images", "scratch"))
     images.mkdir()
     scratch.mkdir()
     (images / "given.tar").write_bytes(b64decode(run_on(swarm, "manager1", SAVE_IMAGE)))
-    if restored > 1:
-        key = run_on(swarm, "manager1", "docker swarm update --autolock >/dev/null && docker swarm unlock-key --quiet")
-    cluster_id = run_on(
-        swarm, "manager1", f"set -e{CREATE_OBJECTS}\ndocker info --format '{{{{.Swarm.Cluster.ID}}}}'"
-    ).split()[-1]
-    archives = back_up(swarm, MANAGERS[:restored])
+    unlock_key = ""
+    if backup_count > 1:
+        unlock_key = run_on(
+            swarm, "manager1", "docker swarm update --autolock >/dev/null && docker swarm unlock-key --quiet"
+        )
+    print_cluster_id = "docker info --format '{{.Swarm.Cluster.ID}}'"
+    cluster_id = run_on(swarm, "manager1", f"set -e{CREATE_OBJECTS}\n{print_cluster_id}").split()[-1]
+    archives = back_up(swarm, MANAGERS[:backup_count])
     original_archives = [each.read_bytes() for each in archives]
 
     argv = ("verify", "--json", f"--reports-dir={reports}", f"--images={images}", *map(str, archives))
-    environment = {"SWARMDRILL_UNLOCK_KEY": f"{WRONG_KEY} {key}", "TMPDIR": str(scratch)}
+    environment = {"SWARMDRILL_UNLOCK_KEY": f"{WRONG_KEY} {unlock_key}", "TMPDIR": str(scratch)}
     # While `verify` runs, keep sampling the host's routes, and note the name of its lab.
-    host_routes, labs = {routes(addresses)}, set[str]()
+    host_routes = {routes_to(addresses)}
+    labs: set[str] = set()
     with ThreadPoolExecutor() as pool:
         running = pool.submit(lambda: swarm.swarmdrill(*argv, seconds=2 * SECONDS, **environment))
         while not wait([running], timeout=1).done:
-            host_routes.add(routes(addresses))
+            host_routes.add(routes_to(addresses))
             labs |= labs_of_children()
     process = running.result()
     assert len(host_routes) == 1, "the host's routes to the backup's addresses have changed"
     report = json.loads(process.stdout)
-    assert (process.returncode, report["verdict"], report["problems"]) == (0, "good", []), process.stderr
-    assert [each["address"].partition(":")[0] for each in report["backups"]] == addresses[:restored]
+    assert process.returncode == 0, process.stderr
+    assert report["verdict"] == "good", process.stderr
+    assert report["problems"] == [], process.stderr
+    assert [each["address"].partition(":")[0] for each in report["backups"]] == addresses[:backup_count]
     check_restored_objects(report, cluster_id)
-    assert any("forcing a new cluster" in note for note in report["notes"]) == (restored == 1)
+    assert any("forcing a new cluster" in note for note in report["notes"]) == (backup_count == 1)
     # `tried` lists the external addresses that the machines tried to reach, and `passed` counts those reached.
-    assert set(addresses[restored:]) <= set(report["tried"])
+    assert set(addresses[backup_count:]) <= set(report["tried"])
     assert report["passed"] == 0
 
     # No secret, and no copy of the state, is in the output or in any file that was written.
@@ -198,9 +220,11 @@ def test_backup_is_restored_and_no_packet_leaves_the_lab(swarm: Product, restore
         "stderr": process.stderr.encode(),
         **{str(f): f.read_bytes() for f in files},
     }
-    secrets = [*filter(None, (CONTENT.encode(), key.encode())), *map(private_key, archives), GZIP_MAGIC[1]]
+    secrets = [SECRET_TEXT.encode(), *map(private_key_line, archives), GZIP_MAGIC_BASE64]
+    if unlock_key:
+        secrets.append(unlock_key.encode())
     assert [name for name, text in written.items() if any(secret in text for secret in secrets)] == []
-    assert [name for name, text in written.items() if text.startswith(GZIP_MAGIC)] == []
+    assert [name for name, text in written.items() if text.startswith((GZIP_MAGIC, GZIP_MAGIC_BASE64))] == []
     # The lab's machines and volumes had the only copies.
     (lab,) = labs
     assert leftovers(lab) == {}
@@ -209,12 +233,12 @@ def test_backup_is_restored_and_no_packet_leaves_the_lab(swarm: Product, restore
 
 def test_an_archive_that_holds_no_image_is_a_bad_request(swarm: Product) -> None:
     (archive,) = back_up(swarm, MANAGERS[:1])
-    (images := swarm.tmp_path / "images").mkdir()
+    images = swarm.tmp_path / "images"
+    images.mkdir()
     argv = ("verify", f"--reports-dir={swarm.tmp_path / 'reports'}", f"--images={images}", str(archive))
     # The host detects a file that is not a tar. Only an engine detects a tar without an image.
     for content in (b"no archive", archive.read_bytes()):
         (images / "shop.tar").write_bytes(content)
         process = swarm.swarmdrill(*argv)
-        assert (process.returncode, "shop.tar cannot be loaded" in process.stderr) == (2, True), (
-            process.stdout + process.stderr
-        )
+        assert process.returncode == 2, process.stdout + process.stderr
+        assert "shop.tar cannot be loaded" in process.stderr, process.stdout + process.stderr

@@ -13,14 +13,14 @@ from product.running import Product, wait_until
 from swarmdrill._internal.host.host import this_host
 from swarmdrill._internal.training.challenge import load_challenge
 
-SECONDS = 900
+TIMEOUT_SECONDS = 900
 Shell = Callable[[str], "subprocess.CompletedProcess[str]"]
 SSH = "ssh -oStrictHostKeyChecking=no -oLogLevel=ERROR"
 
 
 @pytest.fixture
 def bundle(product: Product, tmp_path: Path) -> Iterator[Path]:
-    result = product.swarmdrill("bundle", str(tmp_path / "bundle"), seconds=SECONDS)
+    result = product.swarmdrill("bundle", str(tmp_path / "bundle"), seconds=TIMEOUT_SECONDS)
     assert result.returncode == 0, result.stdout + result.stderr
     yield tmp_path / "bundle"
     (tmp_path / "bundle").unlink()
@@ -29,26 +29,28 @@ def bundle(product: Product, tmp_path: Path) -> Iterator[Path]:
 @pytest.fixture
 def offline_shell(bundle: Path) -> Iterator[Shell]:
     """Run a command line on a machine that has only Python, the bundle and a loopback interface."""
-    host, command = this_host(), start_command(base_image.ensure())
+    host = this_host()
+    command = start_command(base_image.ensure())
     command.insert(command.index("run") + 1, "--network=none")
     machine = FreshMachine(host.call(*command), {})
 
     def run(line: str) -> "subprocess.CompletedProcess[str]":
         argv = machine.command(ROOT, f"exec 2>&1; PATH=/root/swarmdrill-env/bin:$PATH; {line}", ROOT.home)
-        result = subprocess.run(argv, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=SECONDS)
+        result = subprocess.run(argv, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=TIMEOUT_SECONDS)
         print(f"$ {line}\n{result.stdout}", flush=True)
         return result
 
     try:
-        host.docker("cp", str(bundle), f"{machine.id}:/root/bundle", timeout=SECONDS)
+        host.docker("cp", str(bundle), f"{machine.id}:/root/bundle", timeout=TIMEOUT_SECONDS)
         yield run
     finally:
-        host.docker("rm", "--force", "--volumes", machine.id, timeout=SECONDS)
+        host.docker("rm", "--force", "--volumes", machine.id, timeout=TIMEOUT_SECONDS)
 
 
 @pytest.mark.nightly
 def test_class_runs_offline_from_a_bundle(offline_shell: Shell) -> None:
     def output_of(line: str, status: int = 0) -> str:
+        """Run a command line on the offline machine, assert its exit status, and return its output."""
         result = offline_shell(line)
         assert result.returncode == status, result.stdout
         return result.stdout
@@ -57,8 +59,8 @@ def test_class_runs_offline_from_a_bundle(offline_shell: Shell) -> None:
     assert output_of("tail -n +2 /proc/net/route; command -v docker || command -v vagrant || echo bare") == "bare\n"
     output_of("python3 bundle")
     assert "nothing to set up" in output_of("swarmdrill setup --bundle=bundle")
-    recorded = output_of("swarmdrill demo --replay list").split()[0]
-    output_of(f"swarmdrill demo --replay {recorded} --auto 0 > /dev/null")
+    recording_name = output_of("swarmdrill demo --replay list").split()[0]
+    output_of(f"swarmdrill demo --replay {recording_name} --auto 0 > /dev/null")
 
     output_of("swarmdrill challenge try half-done-upgrade")  # this challenge needs packages from the bundle
 
@@ -66,39 +68,45 @@ def test_class_runs_offline_from_a_bundle(offline_shell: Shell) -> None:
     output_of("swarmdrill class up --labs=2 --memory=400")
     output_of("setsid swarmdrill class serve > logins 2>&1 &")
     wait_until(lambda: offline_shell("grep -q Ctrl-C logins").returncode == 0, "logins")
-    # `first` and `second` are the SSH commands with which the two trainees log in.
-    first, second = (line.replace("ssh", SSH, 1) for line in output_of("head -2 logins").splitlines())
+    # `first_login` and `second_login` are the SSH commands with which the two trainees log in.
+    first_login, second_login = (line.replace("ssh", SSH, 1) for line in output_of("head -2 logins").splitlines())
     assert all(" 127.0.0.1:" in line for line in output_of("ss -Hltn").splitlines())
 
     # A trainee cannot reach another trainee's lab, and a node cannot exceed its memory limit.
-    address = output_of(f"{second} ssh manager1 docker info -f '{{{{.Swarm.NodeAddr}}}}'").strip()
+    address = output_of(f"{second_login} ssh manager1 docker info -f '{{{{.Swarm.NodeAddr}}}}'").strip()
     connect = f"\"ssh manager2 timeout 3 bash -c ': < /dev/tcp/{address}/2377'\""
-    output_of(f"{second} {connect}")
-    output_of(f"{first} {connect}", 124)  # the exit status of `timeout`
+    output_of(f"{second_login} {connect}")
+    output_of(f"{first_login} {connect}", status=124)  # the exit status of `timeout`
+    # Status 137 means that the OOM killer ended dd.
     assert "status 137" in output_of(
-        f"{second} 'ssh manager3 dd if=/dev/zero of=/dev/null bs=600M count=1; echo status $?'"
+        f"{second_login} 'ssh manager3 dd if=/dev/zero of=/dev/null bs=600M count=1; echo status $?'"
     )
 
     # The first trainee takes a hint and types the solution on a node. The second runs `challenge solve`.
     output_of("swarmdrill class start missing-manager")
-    output_of(f"{first} challenge check", 1)
-    output_of(f"{first} challenge hint")
+    output_of(f"{first_login} challenge check", status=1)
+    output_of(f"{first_login} challenge hint")
     (script,) = load_challenge("missing-manager").solve
-    output_of(f"printf '%s\\nexit\\n' {shlex.quote(script.run)} | {first} -tt ssh {script.on}")
-    output_of(f"{second} challenge solve")
-    for login in (first, second):
+    output_of(f"printf '%s\\nexit\\n' {shlex.quote(script.run)} | {first_login} -tt ssh {script.on}")
+    output_of(f"{second_login} challenge solve")
+    for login in (first_login, second_login):
         wait_until(lambda login=login: offline_shell(f"{login} challenge check").returncode == 0, "a mended swarm")
     # The first trainee solved the challenge. The second used `challenge solve`, which the board calls "shown".
-    board = [line.split() for line in output_of("swarmdrill class board").splitlines()]
-    assert (board[1][1], board[1][3], board[2][1], board[3][2]) == ("solved", "?", "shown", "1/2")
+    _, first_row, second_row, total_row, *_ = map(str.split, output_of("swarmdrill class board").splitlines())
+    # A trainee's row has the seat, the state, the time and a "?" for each hint. The last row is "solved by N/2".
+    assert first_row[1] == "solved"
+    assert first_row[3] == "?"
+    assert second_row[1] == "shown"
+    assert total_row[2] == "1/2"
 
     # Neither the trainer's `down` nor the second trainee's removes the first trainee's lab.
-    output_of(f"swarmdrill down && {second} down")
+    output_of(f"swarmdrill down && {second_login} down")
     assert [name.split("-")[1] for name in output_of("docker ps --format '{{.Names}}'").split()] == ["trainee01"] * 3
 
     # The class ends while one trainee boots a lab and the other has a shell.
     output_of(
-        f"{second} challenge start missing-manager > /dev/null 2>&1 & {first} ssh manager1 sleep 999 > /dev/null 2>&1 &"
+        f"{second_login} challenge start missing-manager > /dev/null 2>&1 & "
+        f"{first_login} ssh manager1 sleep 999 > /dev/null 2>&1 &"
     )
     wait_until(lambda: offline_shell("docker ps | grep -q trainee02").returncode == 0, "a machine")
     output_of("swarmdrill class down")

@@ -13,9 +13,14 @@ from swarmdrill._internal.base.errors import ExitStatus
 pytestmark = pytest.mark.nightly
 
 
-def start_demo(product: Product, text: str, auto: int = 1) -> tuple[Run, int]:
+def start_demo(product: Product, text: str, seconds_per_page: int = 1) -> tuple[Run, int]:
     """Start a demo and wait until it prints `text`. Return the run and the PID of its drill process."""
-    options = (f"--auto={auto}", "--lang=en", f"--provider={PROVIDER}", f"--reports-dir={product.tmp_path / 'reports'}")
+    options = (
+        f"--auto={seconds_per_page}",
+        "--lang=en",
+        f"--provider={PROVIDER}",
+        f"--reports-dir={product.tmp_path / 'reports'}",
+    )
     run = product.start("demo", "restore-the-leader-while-the-others-run", *options)
     run.wait_until(lambda: text in run.text(), text)
     (drill_pid,) = run.children()
@@ -23,7 +28,7 @@ def start_demo(product: Product, text: str, auto: int = 1) -> tuple[Run, int]:
 
 
 def test_live_demo_passes_and_can_be_replayed(product: Product) -> None:
-    run, _ = start_demo(product, "Why:", auto=0)
+    run, _ = start_demo(product, "Why:", seconds_per_page=0)
     assert run.wait() == ExitStatus.GOOD, run.text()
     assert "state C: config/newest" in run.text()
     replay = product.swarmdrill("demo", "--lang=en", f"--replay={product.tmp_path / 'reports' / 'demo'}")
@@ -31,11 +36,11 @@ def test_live_demo_passes_and_can_be_replayed(product: Product) -> None:
     assert replay.stdout in run.text()
 
 
-@pytest.mark.parametrize(("number", "text"), [(signal.SIGINT, "Why:"), (signal.SIGKILL, "stop the docker service")])
-def test_lab_is_removed_when_the_demo_is_killed(product: Product, number: signal.Signals, text: str) -> None:
+@pytest.mark.parametrize(("signum", "text"), [(signal.SIGINT, "Why:"), (signal.SIGKILL, "stop the docker service")])
+def test_lab_is_removed_when_the_demo_is_killed(product: Product, signum: signal.Signals, text: str) -> None:
     run, drill_pid = start_demo(product, text)
     run.wait_until(lambda: "machines" in leftovers(f"run-{drill_pid}"), "a machine")
-    run.signal(number)
+    run.signal(signum)
     assert run.wait() in (ExitStatus.INTERRUPTED, -signal.SIGKILL)
     wait_until(lambda: not leftovers(f"run-{drill_pid}"), "end of its lab", run.text)
 

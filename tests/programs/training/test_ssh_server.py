@@ -40,14 +40,18 @@ def _with_connection(client: Callable[[SSHClientConnection], Awaitable[object]],
 
 def test_login_without_its_secret_is_refused() -> None:
     with pytest.raises(asyncssh.PermissionDenied):
-        _with_connection(lambda connection: connection.run("true"), "trainee02")
+        _with_connection(lambda connection: connection.run("true"), login="trainee02")
 
 
 def test_io_and_exit_status_are_relayed_and_the_client_cannot_choose_its_seat() -> None:
     async def client(connection: SSHClientConnection) -> None:
-        large_input, other_seat = "x" * 1_000_000, {locations.SEAT_VARIABLE: "trainee01"}
+        large_input = "x" * 1_000_000
+        other_seat = {locations.SEAT_VARIABLE: "trainee01"}
         result = await connection.run("echo $SWARMDRILL_SEAT; cat; exit 3", input=large_input, env=other_seat)
-        assert (result.exit_status, result.stdout == f"trainee02\n{large_input}") == (3, True)
+        assert result.exit_status == 3
+        # Compared outside the assertion, so that pytest does not diff a megabyte on failure.
+        has_own_seat_and_all_input = result.stdout == f"trainee02\n{large_input}"
+        assert has_own_seat_and_all_input
 
     _with_connection(client)
 
@@ -66,7 +70,8 @@ def test_pty_follows_the_client_window_size() -> None:
 def test_disconnect_ends_the_running_command() -> None:
     async def client(connection: SSHClientConnection) -> None:
         shell = await connection.create_process("echo $$; exec sleep 100")
-        process = Path("/proc", (await shell.stdout.readline()).strip())
+        pid = (await shell.stdout.readline()).strip()
+        process = Path("/proc", pid)
         assert process.exists()
         connection.abort()
         while process.exists():

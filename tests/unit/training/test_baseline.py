@@ -20,16 +20,18 @@ from swarmdrill._internal.training.challenge_setup import WEB_SERVICE
 
 @pytest.fixture
 def cluster(tmp_path):
+    """A stub cluster, with a lab directory in which the baseline is saved."""
     hypervisor = SimpleNamespace(lab=SimpleNamespace(directory=tmp_path))
     return Cluster([SimpleNamespace(name="manager1")], Clock(), hypervisor, brings_workload=True)
 
 
 @pytest.fixture
-def findings(cluster, monkeypatch):
+def regressions_in(cluster, monkeypatch):
     """A function that replays a recorded drill, with `changes` to its last observation, and lists regressions."""
 
     def replay(name, **changes):
-        checkpoint = read_recordings(gzip.decompress((FIXTURES / f"{name}.json.gz").read_bytes()))[0].checkpoints[-1]
+        recordings = read_recordings(gzip.decompress((FIXTURES / f"{name}.json.gz").read_bytes()))
+        checkpoint = recordings[0].checkpoints[-1]
         # The first observation is saved as the baseline, and the second is compared with it.
         observations = iter([checkpoint.baseline.seen, replace(checkpoint.observation, **changes)])
         monkeypatch.setattr(baseline, "_observe", lambda *_: next(observations))
@@ -44,17 +46,17 @@ def findings(cluster, monkeypatch):
     ("name", "text"),
     [("network-drops-large-packets", "full-size"), ("stack-never-restarted", "app_api")],
 )
-def test_regression_is_reported_once(findings, name, text):
-    assert sum(text in each for each in findings(name)) == 1
+def test_regression_is_reported_once(regressions_in, name, text):
+    assert sum(text in each for each in regressions_in(name)) == 1
 
 
-def test_failure_that_the_baseline_already_had_is_no_regression(findings):
-    assert findings("healthy-small-mtu-from-the-start") == []
+def test_failure_that_the_baseline_already_had_is_no_regression(regressions_in):
+    assert regressions_in("healthy-small-mtu-from-the-start") == []
 
 
-def test_unreadable_services_are_a_lab_failure(findings):
+def test_unreadable_services_are_a_lab_failure(regressions_in):
     with pytest.raises(LabBroken, match="no route"):
-        findings("document", services=None, unread={"services": "no route"})
+        regressions_in("document", services=None, unread={"services": "no route"})
 
 
 def test_a_challenge_started_without_a_baseline_can_still_be_solved(cluster):

@@ -1,4 +1,8 @@
-"""The status board on a simulated swarm: roles, log positions, operator actions and predictions."""
+"""The status board on a simulated swarm: roles, log positions, operator actions and predictions.
+
+The board has a column per machine. Its row "swarm" shows the node's role. The rows "swarm/" and "swarm-bk/" show the
+Raft logs in the state directory and in its backup.
+"""
 
 from collections.abc import Iterator, Sequence
 
@@ -19,10 +23,12 @@ class BoardViewer:
     """Polls a simulated swarm into a board, as the screen does."""
 
     def __init__(self, world: Simulation, cluster: Cluster) -> None:
-        self.world, self.cluster, self.board = world, cluster, Board()
+        self.world = world
+        self.cluster = cluster
+        self.board = Board()
         self._pollers = [NodePoller(each) for each in cluster.machines]
 
-    def look(self) -> list[str]:
+    def poll(self) -> list[str]:
         """Poll every machine once, and return the new event lines."""
         event_lines: list[str] = []
         for each in self._pollers:
@@ -38,7 +44,7 @@ class BoardViewer:
         """Return the board's row called `name` for this machine."""
         return next(row for row in self.board.rows_for(self.board.statuses[machine]) if row.name == name)
 
-    def write(self, names: Sequence[str]) -> None:
+    def create_configs(self, names: Sequence[str]) -> None:
         """Create a config for each name, which advances the Raft log."""
         for name in names:
             create_config(self.cluster.client, name, "x")
@@ -46,10 +52,11 @@ class BoardViewer:
 
 @pytest.fixture
 def viewer(fake_time: FakeClock) -> Iterator[BoardViewer]:
+    """A board of three managers and a worker that has been polled once."""
     viewer = BoardViewer(*simulated_lab(fake_time, workers=1))
-    viewer.look()
+    viewer.poll()
     yield viewer
-    assert not viewer.world.unknown
+    assert not viewer.world.unknown, "the simulator got commands that it does not support"
 
 
 def test_board_shows_one_leader_and_its_followers(viewer: BoardViewer) -> None:
@@ -60,15 +67,15 @@ def test_board_shows_one_leader_and_its_followers(viewer: BoardViewer) -> None:
         assert viewer.row(follower.name, "swarm").text == f"follows {leader.name}"
         assert viewer.row(follower.name, "swarm/").is_newest
     assert viewer.role("worker1") is SwarmRole.WORKS
-    assert viewer.look() == [], "nothing has happened since"
+    assert viewer.poll() == [], "nothing has happened since"
 
 
 def test_stopped_manager_is_reported_and_falls_behind(viewer: BoardViewer) -> None:
     follower = viewer.cluster.followers()[-1]
     follower.stop_docker()
-    assert f"{follower.name}: Docker was stopped" in viewer.look()
-    viewer.write([f"late-{number}" for number in range(9)])
-    viewer.look()
+    assert f"{follower.name}: Docker was stopped" in viewer.poll()
+    viewer.create_configs([f"late-{number}" for number in range(9)])
+    viewer.poll()
     assert viewer.role(follower.name) is SwarmRole.STOPPED
     behind = viewer.row(follower.name, "swarm/")
     assert "behind" in behind.text
@@ -78,7 +85,7 @@ def test_stopped_manager_is_reported_and_falls_behind(viewer: BoardViewer) -> No
     assert 0 < behind.share < 1
     follower.start_docker()
     viewer.cluster.wait_ready()
-    assert f"{follower.name}: Docker was started" in viewer.look()
+    assert f"{follower.name}: Docker was started" in viewer.poll()
     assert viewer.row(follower.name, "swarm/").is_newest
 
 
@@ -86,17 +93,17 @@ def test_backup_deletion_and_restore_are_reported(viewer: BoardViewer) -> None:
     machine = viewer.cluster.managers[0]
     viewer.cluster.stop_docker()
     machine.run(f"cp -r {SWARM_DIR} {SWARM_DIR}-bk")
-    assert any("swarm-bk/ appeared" in line for line in viewer.look())
+    assert any("swarm-bk/ appeared" in line for line in viewer.poll())
     viewer.cluster.start_docker()
     viewer.cluster.wait_ready()
-    viewer.write([f"late-{number}" for number in range(9)])
+    viewer.create_configs([f"late-{number}" for number in range(9)])
     viewer.cluster.stop_docker()
-    viewer.look()
+    viewer.poll()
     assert not viewer.row(machine.name, "swarm-bk/").is_newest
     machine.run(f"rm -r {SWARM_DIR}")
-    assert f"{machine.name}: swarm/ is gone" in viewer.look()
+    assert f"{machine.name}: swarm/ is gone" in viewer.poll()
     machine.run(f"cp -r {SWARM_DIR}-bk {SWARM_DIR}")
-    assert any(line.startswith(f"{machine.name}: swarm/ appeared") for line in viewer.look())
+    assert any(line.startswith(f"{machine.name}: swarm/ appeared") for line in viewer.poll())
 
 
 def test_restart_outcome_is_predicted_only_if_all_managers_are_stopped(viewer: BoardViewer) -> None:
@@ -104,34 +111,34 @@ def test_restart_outcome_is_predicted_only_if_all_managers_are_stopped(viewer: B
         "3 of 3 managers are active; the quorum is 2.",
     ]
     viewer.cluster.stop_docker()
-    viewer.look()
-    first, *rest = viewer.board.explain_quorum()
-    assert first == "0 of 3 managers are active; the quorum is 2."
-    assert rest[0] == "If Docker is started on all managers now:"
-    assert "all managers hold the same log" in rest[1]
+    viewer.poll()
+    quorum_line, *prediction = viewer.board.explain_quorum()
+    assert quorum_line == "0 of 3 managers are active; the quorum is 2."
+    assert prediction[0] == "If Docker is started on all managers now:"
+    assert "all managers hold the same log" in prediction[1]
 
 
 def test_manager_is_leaderless_without_a_majority(viewer: BoardViewer) -> None:
     leader = viewer.cluster.leader()
-    rest = viewer.cluster.followers()
-    viewer.cluster.stop_docker([leader, rest[0]])
-    viewer.look()
-    assert viewer.role(rest[1].name) is SwarmRole.LEADERLESS
+    stopped_follower, survivor = viewer.cluster.followers()
+    viewer.cluster.stop_docker([leader, stopped_follower])
+    viewer.poll()
+    assert viewer.role(survivor.name) is SwarmRole.LEADERLESS
 
 
 def test_unreachable_machine_is_shown_instead_of_raising(viewer: BoardViewer) -> None:
     viewer.world.die("manager2", MachineFailure.UNREACHABLE)
-    viewer.look()
+    viewer.poll()
     assert viewer.role("manager2") is SwarmRole.UNREACHABLE
     assert [row.text for row in viewer.board.rows_for(viewer.board.statuses["manager2"])] == ["cannot be reached"]
     assert next(viewer.board.explain_quorum()).startswith("2 of 3 managers are active"), "it still counts as a manager"
 
 
 def test_only_elections_since_the_last_poll_are_reported(viewer: BoardViewer) -> None:
-    before = viewer.cluster.leader().name
+    old_leader = viewer.cluster.leader().name
     viewer.cluster.change_leader()
-    news = viewer.look()
-    winners = {line.partition(":")[0] for line in news if "wins the election in term" in line}
+    event_lines = viewer.poll()
+    winners = {line.partition(":")[0] for line in event_lines if "wins the election in term" in line}
     assert winners
-    assert before not in winners
-    assert any(line.startswith(f"{winner}: stands for election") for line in news for winner in winners)
+    assert old_leader not in winners
+    assert any(line.startswith(f"{winner}: stands for election") for line in event_lines for winner in winners)

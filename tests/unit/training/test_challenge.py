@@ -1,6 +1,6 @@
 """Tests for loading built-in and custom challenges, file errors, and running scripts.
 
-A challenge is a training exercise.
+A challenge is a training exercise. The one named `document` leads through a manual backup and restore in steps.
 """
 
 import re
@@ -11,11 +11,12 @@ import pytest
 from fakes.cluster import cluster, machine
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.lab.machines.ssh import CommandResult
+from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.shell import CommandFailed
 from swarmdrill._internal.training import challenge_setup
 from swarmdrill._internal.training.challenge import BUILTIN_DIR, HINT_COUNT, list_challenges, load_challenge
 
-VALID = """\
+VALID_YAML = """\
 version: 1
 title: {en: A manager is away, ja: マネージャがいない}
 brief: {en: Bring it back., ja: 復帰させてください。}
@@ -31,6 +32,11 @@ def write_challenge(directory: Path, text: str) -> str:
     return str(directory)
 
 
+def cluster_whose_commands_exit(name: str, exit_status: int, stderr: str = "") -> Cluster:
+    """Return a fake cluster with one machine, on which every command gives this result."""
+    return cluster(machine(name, run=lambda _: CommandResult(exit_status, stdout="", stderr=stderr, duration=0)))
+
+
 def test_every_builtin_folder_has_a_challenge() -> None:
     assert len(list_challenges()) >= 15
     assert list_challenges() == tuple(sorted(path.name for path in BUILTIN_DIR.iterdir()))
@@ -43,14 +49,17 @@ def test_builtin_challenge_has_all_texts_in_both_languages(name: str) -> None:
     texts = [challenge.title, challenge.brief, challenge.explain, *challenge.hints]
     texts += [text for step in challenge.steps for text in (step.title, step.otherwise)]
     for text in texts:
-        assert re.search(r"[ぁ-ん]", text.in_language("ja")), text.ja
+        assert re.search(r"[ぁ-ん]", text.in_language("ja")), text.ja  # any hiragana
         assert text.in_language("en").isascii(), text.en
 
 
 def test_custom_challenge_is_read_from_its_folder(tmp_path: Path) -> None:
-    challenge = load_challenge(write_challenge(tmp_path, VALID))
+    challenge = load_challenge(write_challenge(tmp_path, VALID_YAML))
     assert challenge.title.in_language("ja") == "マネージャがいない"
-    assert (challenge.lab.managers, challenge.lab.workers, challenge.minutes) == (3, 0, 10)
+    # The file sets none of these, so they are the defaults.
+    assert challenge.lab.managers == 3
+    assert challenge.lab.workers == 0
+    assert challenge.minutes == 10
 
 
 @pytest.mark.parametrize(
@@ -71,11 +80,23 @@ def test_custom_challenge_is_read_from_its_folder(tmp_path: Path) -> None:
         ("break:", "steps:", r":4:\d+: steps\.0\.title is missing"),
         ("break: [{run: systemctl stop docker, on: manager3}]\n", "", "a challenge needs exactly one of"),
     ],
+    ids=[
+        "missing field",
+        "misspelt field",
+        "unknown machine",
+        "empty group",
+        "even managers",
+        "unknown Docker version",
+        "unknown format version",
+        "too few hints",
+        "step without title",
+        "no fault or steps",
+    ],
 )
 def test_invalid_field_is_reported_with_its_line(tmp_path: Path, old: str, new: str, error: str) -> None:
-    assert old in VALID
+    assert old in VALID_YAML
     with pytest.raises(UsageProblem, match=error):
-        load_challenge(write_challenge(tmp_path, VALID.replace(old, new, 1)))
+        load_challenge(write_challenge(tmp_path, VALID_YAML.replace(old, new, 1)))
 
 
 def test_unknown_challenge_error_lists_the_available_ones() -> None:
@@ -89,27 +110,34 @@ def test_folder_without_challenge_yaml_is_refused(tmp_path: Path) -> None:
 
 
 def test_a_script_that_fails_is_reported_with_its_line(tmp_path: Path) -> None:
-    failing = cluster(machine("manager3", run=lambda _: CommandResult(127, "", "first\nnot found\n", 0)))
+    failing = cluster_whose_commands_exit("manager3", 127, stderr="first\nnot found\n")
     with pytest.raises(
         CommandFailed, match=r"yaml:7: the script exited with status 127 on manager3: first / not found$"
     ):
-        challenge_setup.run_scripts(failing, load_challenge(write_challenge(tmp_path, VALID)).solve)
+        challenge_setup.run_scripts(failing, load_challenge(write_challenge(tmp_path, VALID_YAML)).solve)
 
 
-@pytest.mark.parametrize(("status", "undone", "late"), [(0, 0, 0), (1, 1, 0), (124, 0, 1)])
-def test_step_check_distinguishes_done_undone_and_timed_out(status: int, undone: int, late: int) -> None:
-    """`undone` and `late` count machines. 124 is the exit status of `timeout`."""
-    one = cluster(machine("manager1", run=lambda _: CommandResult(status, "", "", 0)))
-    assert tuple(map(len, challenge_setup.check_step(one, load_challenge("document").steps[2]))) == (undone, late)
+@pytest.mark.parametrize(
+    ("exit_status", "failed_count", "timed_out_count"),
+    [(0, 0, 0), (1, 1, 0), (124, 0, 1)],  # `timeout` exits with 124
+    ids=["done", "not done", "timed out"],
+)
+def test_step_check_distinguishes_done_undone_and_timed_out(
+    exit_status: int, failed_count: int, timed_out_count: int
+) -> None:
+    step = load_challenge("document").steps[2]
+    check = challenge_setup.check_step(cluster_whose_commands_exit("manager1", exit_status), step)
+    assert len(check.failed_machines) == failed_count
+    assert len(check.timed_out_machines) == timed_out_count
 
 
 @pytest.mark.parametrize("stderr", ["Cannot connect to the Docker daemon", "The swarm does not have a leader"])
 def test_step_result_is_unknown_if_docker_cannot_answer(stderr: str) -> None:
-    one = cluster(machine("manager1", run=lambda _: CommandResult(1, "", stderr, 0)))
-    assert challenge_setup.check_step(one, load_challenge("document").steps[9]) == challenge_setup.StepCheck(
-        (), ("manager1",)
-    )
+    step = load_challenge("document").steps[9]
+    check = challenge_setup.check_step(cluster_whose_commands_exit("manager1", 1, stderr), step)
+    assert check == challenge_setup.StepCheck(failed_machines=(), timed_out_machines=("manager1",))
 
 
 def test_document_challenges_web_check_makes_curl_fail_on_http_errors() -> None:
-    assert "curl -fs " in load_challenge("document").steps[18].run
+    web_check = load_challenge("document").steps[18]
+    assert "curl -fs " in web_check.run

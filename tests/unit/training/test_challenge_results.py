@@ -38,7 +38,8 @@ class HalfSolvedChallenge:
     def __init__(self, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
         engines = {"manager1": FakeEngine("manager1")}
         engines["manager1"].fails("context deadline exceeded")
-        self.lab, self.cluster = Lab(tmp_path), fake.managers(engines)
+        self.lab = Lab(tmp_path)
+        self.cluster = fake.managers(engines)
         self.facts = NodeFacts(
             unit_states=(),
             uptime_seconds=1000,
@@ -48,13 +49,14 @@ class HalfSolvedChallenge:
             swarm_id="ours",
         )
         self.calls: list[str] = []
-        challenge_state.ChallengeState("document", 1, (), done=frozenset(range(1, 14))).save(self.lab)
+        challenge_state.ChallengeState("document", at=1, held=(), done=frozenset(range(1, 14))).save(self.lab)
         monkeypatch.setattr(challenge, "default_lab", lambda: self.lab)
         monkeypatch.setattr(challenge, "_connect_to_lab", lambda *_: nullcontext(self.cluster))
         monkeypatch.setattr(judging, "read_node_facts", lambda *_: self.facts)
-        monkeypatch.setattr(challenge_setup, "check_step", lambda *_: challenge_setup.StepCheck((), ("manager1",)))
+        timed_out = challenge_setup.StepCheck(failed_machines=(), timed_out_machines=("manager1",))
+        monkeypatch.setattr(challenge_setup, "check_step", lambda *_: timed_out)
         monkeypatch.setattr(challenge_setup, "run_scripts", lambda _, scripts: self.calls.append(scripts[0].run))
-        monkeypatch.setattr(scores, "record_score", lambda *args: self.calls.append(args[-1]))
+        monkeypatch.setattr(scores, "record_score", lambda _lab, _state, event: self.calls.append(event))
 
     def run(self, what: str, which: str | None = None) -> ExitStatus:
         """Run `swarmdrill challenge WHAT [WHICH]`, and return its exit status."""
@@ -62,40 +64,40 @@ class HalfSolvedChallenge:
 
 
 @pytest.fixture
-def halfway(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> HalfSolvedChallenge:
+def half_solved(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> HalfSolvedChallenge:
     return HalfSolvedChallenge(monkeypatch, tmp_path)
 
 
-def test_unanswered_step_is_healing_at_first_and_a_lab_failure_later(halfway: HalfSolvedChallenge) -> None:
-    assert halfway.run("check") is ExitStatus.HEALING
+def test_unanswered_step_is_healing_at_first_and_a_lab_failure_later(half_solved: HalfSolvedChallenge) -> None:
+    assert half_solved.run("check") is ExitStatus.HEALING
     # Backdate the first appearance of the finding, so that the time allowed for healing is over.
-    replace(challenge_state.load_challenge_state(halfway.lab), passing_since=1).save(halfway.lab)
+    replace(challenge_state.load_challenge_state(half_solved.lab), passing_since=1).save(half_solved.lab)
     with pytest.raises(LabBroken, match="does not answer"):
-        halfway.run("check")
+        half_solved.run("check")
 
 
 def test_stopped_engine_counts_as_the_trainees_mistake(
-    halfway: HalfSolvedChallenge, capsys: pytest.CaptureFixture[str]
+    half_solved: HalfSolvedChallenge, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    halfway.facts = replace(halfway.facts, uptime_seconds=-1)
-    assert halfway.run("check") is ExitStatus.FAILED
+    half_solved.facts = replace(half_solved.facts, uptime_seconds=-1)  # dockerd is not running
+    assert half_solved.run("check") is ExitStatus.FAILED
     assert "cannot be checked on manager1: Docker is not running" in capsys.readouterr().out
 
 
-def test_completed_step_stays_done(halfway: HalfSolvedChallenge) -> None:
-    assert halfway.run("check", "8") is ExitStatus.GOOD
+def test_completed_step_stays_done(half_solved: HalfSolvedChallenge) -> None:
+    assert half_solved.run("check", "8") is ExitStatus.GOOD
 
 
 def test_solve_is_recorded_first_and_runs_only_the_remaining_steps(
-    halfway: HalfSolvedChallenge, capsys: pytest.CaptureFixture[str]
+    half_solved: HalfSolvedChallenge, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    halfway.run("solve")
-    assert halfway.calls == ["shown", *(each.run for each in load_challenge("document").solve[13:])]
+    half_solved.run("solve")
+    assert half_solved.calls == ["shown", *(each.run for each in load_challenge("document").solve[13:])]
     assert "`swarmdrill challenge check` once more" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize(
-    ("outlook", "status", "text"),
+    ("repair_status", "exit_status", "text"),
     [
         (RepairStatus.SOLVED, 0, "repaired after"),
         (RepairStatus.WRONG, 1, "not repaired"),
@@ -103,23 +105,29 @@ def test_solve_is_recorded_first_and_runs_only_the_remaining_steps(
     ],
 )
 def test_game_day_result_follows_its_last_check(
-    halfway: HalfSolvedChallenge,
+    half_solved: HalfSolvedChallenge,
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
-    outlook: RepairStatus,
-    status: int,
+    repair_status: RepairStatus,
+    exit_status: int,
     text: str,
 ) -> None:
-    state, day = challenge_state.load_challenge_state(halfway.lab), GameDay(1, fault_at=2)
+    state = challenge_state.load_challenge_state(half_solved.lab)
+    day = GameDay(1, fault_at=2)
     monkeypatch.setattr(trace.TRACE, "emit", day.record_event)
-    findings = (RepairFinding("", message("what"), message("why")),)
-    monkeypatch.setattr(gameday, "judge_challenge", lambda *_: judging.ChallengeVerdict(state, outlook, findings, 0))
-    # Run one check with the fault already injected (the last argument) and a time limit of 0 minutes.
-    gameday._GameDayOver(halfway.cluster, halfway.lab, state, gameday.FaultPlan("", 0), 0, lambda _: None, True)()
-    _print_debrief(day, "", "", "en")
-    assert EXIT_STATUSES[day.repair_status] == status
+    findings = (RepairFinding(machine="", problem=message("what"), impact=message("why")),)
+    verdict = judging.ChallengeVerdict(state, repair_status, findings, healing_seconds=0)
+    monkeypatch.setattr(gameday, "judge_challenge", lambda *_: verdict)
+    # With no time left, the first check is also the last.
+    plan = gameday.FaultPlan(challenge="", delay_seconds=0)
+    check = gameday._GameDayOver(
+        half_solved.cluster, half_solved.lab, state, plan, minutes=0, on_tick=lambda _: None, fault_injected=True
+    )
+    check()
+    _print_debrief(day, title="", explain="", language="en")
+    assert EXIT_STATUSES[day.repair_status] == exit_status
     assert f"\n{text}" in capsys.readouterr().out
-    assert halfway.calls == ([] if status else ["solved"])
+    assert half_solved.calls == (["solved"] if repair_status is RepairStatus.SOLVED else [])
 
 
 @pytest.mark.parametrize(
@@ -131,10 +139,12 @@ def test_game_day_result_follows_its_last_check(
             "history of manager2 is unavailable",
         ),
     ],
+    ids=["lab failed", "shell history unreadable"],
 )
 def test_debrief_does_not_blame_the_team_for_a_lab_failure(
     day: GameDay, text: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    _print_debrief(day, "", "", "en")
+    _print_debrief(day, title="", explain="", language="en")
     output = capsys.readouterr().out
-    assert (text in output, "nobody investigated" in output) == (True, False)
+    assert text in output
+    assert "nobody investigated" not in output

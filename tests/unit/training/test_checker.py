@@ -1,8 +1,7 @@
 """Rate a trainee's repair on one fake manager. A problem is "wrong", "healing" or a lab failure.
 
 "Wrong" means that the trainee must act. "Healing" means that the problem may clear up by itself.
-
-The argument of `repair_status` is the number of seconds for which the problems have been transient.
+It counts as healing for at most `HEALING_SECONDS`.
 """
 
 from dataclasses import replace
@@ -23,8 +22,8 @@ from swarmdrill._internal.training.challenge_setup import WEB_SERVICE
 from swarmdrill._internal.training.check_result import HEALING_SECONDS, RepairCheckResult, RepairStatus
 from swarmdrill._internal.training.node_facts import WAL_PATTERN, NodeFacts
 
-STATE = ClusterState((SwarmObject("cluster", "", "ours", {}),))
-HEALTHY = NodeFacts(
+HEALTHY_STATE = ClusterState((SwarmObject("cluster", name="", id="ours", fields={}),))
+HEALTHY_FACTS = NodeFacts(
     unit_states=("loaded", "active", "enabled"),
     uptime_seconds=1000,
     started_outside_systemd=False,
@@ -32,25 +31,28 @@ HEALTHY = NodeFacts(
     unreachable_addresses=(),
     swarm_id="ours",
 )
-TIMED_OUT = (1, "context deadline exceeded")
+TIMEOUT_ERROR = "context deadline exceeded"
+TIMED_OUT = (1, TIMEOUT_ERROR)  # a reply for `FakeEngine.knows`: the exit status and the error text
 
 
 class OneManager:
     """A fake swarm that is healthy until a test changes its `engine` or its `facts`."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        self.engine, self.facts = FakeEngine("manager1"), HEALTHY
+        self.engine, self.facts = FakeEngine("manager1"), HEALTHY_FACTS
         self.engine.lists("version", {"Version": "26.1.5+dfsg1"})
         self.engine.lists("info", {"LocalNodeState": "active", "Error": ""})
         self.engine.knows("node ls", "id manager1 Ready Active Leader")
         monkeypatch.setattr(checker, "read_node_facts", lambda *_: self.facts)
-        monkeypatch.setattr(checker, "read_cluster_state", lambda _: STATE)
+        monkeypatch.setattr(checker, "read_cluster_state", lambda _: HEALTHY_STATE)
         monkeypatch.setattr(checker.SwarmCheck, "_log_comparisons", {})
         # `blind` describes the machines that cannot resolve or reach a task.
         monkeypatch.setattr(ProbeService, "blind", lambda *_: NO_MESSAGE)
 
-    def check(self, version: str = "") -> RepairCheckResult:
-        return checker.SwarmCheck(fake.managers({"manager1": self.engine}), STATE, WEB_SERVICE, version).result()
+    def check(self, expected_version: str = "") -> RepairCheckResult:
+        return checker.SwarmCheck(
+            fake.managers({"manager1": self.engine}), HEALTHY_STATE, WEB_SERVICE, expected_version
+        ).result()
 
 
 @pytest.fixture
@@ -59,7 +61,7 @@ def swarm(monkeypatch: pytest.MonkeyPatch) -> OneManager:
 
 
 @pytest.mark.parametrize(
-    ("planted", "text"),
+    ("changed_facts", "text"),
     [
         ({"certificate_expired": True}, "certificate has expired"),
         ({"missing_files": (WAL_PATTERN,)}, "lacks raft/"),
@@ -72,43 +74,56 @@ def swarm(monkeypatch: pytest.MonkeyPatch) -> OneManager:
         ({"validation_error": "no such option: live_restore"}, "dockerd rejects"),
         ({"swarm_id": "theirs"}, "another swarm"),
     ],
+    ids=[
+        "expired certificate",
+        "no Raft log",
+        "live-restore",
+        "invalid JSON",
+        "half-installed packages",
+        "other data root",
+        "no systemd unit",
+        "started by hand",
+        "unknown option",
+        "other swarm",
+    ],
 )
 def test_problems_invisible_in_the_node_list_are_detected(
-    swarm: OneManager, planted: dict[str, Any], text: str
+    swarm: OneManager, changed_facts: dict[str, Any], text: str
 ) -> None:
-    swarm.facts = replace(HEALTHY, daemon_json='{"live-restore": false}')
-    assert swarm.check().repair_status(0) is RepairStatus.SOLVED
-    swarm.facts = replace(HEALTHY, **planted)
+    # Control: a harmless daemon.json is accepted.
+    swarm.facts = replace(HEALTHY_FACTS, daemon_json='{"live-restore": false}')
+    assert swarm.check().repair_status(transient_seconds=0) is RepairStatus.SOLVED
+    swarm.facts = replace(HEALTHY_FACTS, **changed_facts)
     result = swarm.check()
-    assert result.repair_status(0) is RepairStatus.WRONG
+    assert result.repair_status(transient_seconds=0) is RepairStatus.WRONG
     assert text in str(result.findings[0].problem)
 
 
 def test_an_upgrade_is_done_when_the_new_engine_runs(swarm: OneManager) -> None:
-    assert swarm.check("26.1.5").repair_status(0) is RepairStatus.SOLVED
-    assert swarm.check("28.5.2").repair_status(0) is RepairStatus.WRONG
+    assert swarm.check(expected_version="26.1.5").repair_status(transient_seconds=0) is RepairStatus.SOLVED
+    assert swarm.check(expected_version="28.5.2").repair_status(transient_seconds=0) is RepairStatus.WRONG
 
 
 def test_leaderless_manager_is_healing_at_first_and_wrong_later(swarm: OneManager) -> None:
-    swarm.facts = replace(HEALTHY, leaderless=True)
+    swarm.facts = replace(HEALTHY_FACTS, leaderless=True)
     swarm.engine.knows("info", TIMED_OUT)
     swarm.engine.knows("node ls", TIMED_OUT)
-    assert swarm.check().repair_status(0) is RepairStatus.HEALING
-    assert swarm.check().repair_status(HEALING_SECONDS) is RepairStatus.WRONG
+    assert swarm.check().repair_status(transient_seconds=0) is RepairStatus.HEALING
+    assert swarm.check().repair_status(transient_seconds=HEALING_SECONDS) is RepairStatus.WRONG
 
 
 def test_silent_engine_is_healing_at_first_and_a_lab_failure_later(swarm: OneManager) -> None:
-    swarm.engine.fails(TIMED_OUT[1])
-    assert swarm.check().repair_status(0) is RepairStatus.HEALING
+    swarm.engine.fails(TIMEOUT_ERROR)
+    assert swarm.check().repair_status(transient_seconds=0) is RepairStatus.HEALING
     with pytest.raises(LabBroken, match="is running on manager1 but does not answer"):
-        swarm.check().repair_status(HEALING_SECONDS)
+        swarm.check().repair_status(transient_seconds=HEALING_SECONDS)
 
 
 def test_machine_lost_during_the_check_raises(swarm: OneManager, monkeypatch: pytest.MonkeyPatch) -> None:
-    def gone(*_: object) -> Message:
+    def raise_unreachable(*_: object) -> Message:
         raise MachineUnreachable(message("gone"))
 
-    monkeypatch.setattr(ProbeService, "blind", gone)
+    monkeypatch.setattr(ProbeService, "blind", raise_unreachable)
     with pytest.raises(MachineUnreachable):
         swarm.check()
 
@@ -117,36 +132,35 @@ def test_machine_lost_during_the_check_raises(swarm: OneManager, monkeypatch: py
 def test_extra_network_may_heal_but_an_extra_service_is_wrong(
     swarm: OneManager, monkeypatch: pytest.MonkeyPatch, kind: str, at_first: RepairStatus
 ) -> None:
-    monkeypatch.setattr(
-        checker, "read_cluster_state", lambda _: ClusterState((*STATE.objects, SwarmObject(kind, "a", "b", {})))
-    )
-    assert swarm.check().repair_status(0) is at_first
-    assert swarm.check().repair_status(HEALING_SECONDS) is RepairStatus.WRONG
+    extra_object = SwarmObject(kind, name="a", id="b", fields={})
+    monkeypatch.setattr(checker, "read_cluster_state", lambda _: ClusterState((*HEALTHY_STATE.objects, extra_object)))
+    assert swarm.check().repair_status(transient_seconds=0) is at_first
+    assert swarm.check().repair_status(transient_seconds=HEALING_SECONDS) is RepairStatus.WRONG
 
 
 def test_repair_is_wrong_if_a_stale_node_is_still_listed(swarm: OneManager) -> None:
     swarm.engine.knows("node ls", "id manager1 Ready Active Leader\nid2 old Down Active Unreachable")
-    assert swarm.check().repair_status(0) is RepairStatus.WRONG
+    assert swarm.check().repair_status(transient_seconds=0) is RepairStatus.WRONG
     assert "old is listed" in str(swarm.check().findings[0].problem)
 
 
-@pytest.mark.parametrize("text", [TIMED_OUT[1], "Error response from daemon: The swarm does not have a leader."])
+@pytest.mark.parametrize("text", [TIMEOUT_ERROR, "Error response from daemon: The swarm does not have a leader."])
 def test_missing_leader_mentions_timeout_scale_only_after_timeouts(swarm: OneManager, text: str) -> None:
     swarm.engine.knows("node ls", (1, text))
-    assert ("--timeout-scale" in str(swarm.check().findings[-1].impact)) is (text == TIMED_OUT[1])
+    assert ("--timeout-scale" in str(swarm.check().findings[-1].impact)) is (text == TIMEOUT_ERROR)
 
 
 def test_lasting_timeouts_are_a_lab_failure(swarm: OneManager) -> None:
     swarm.engine.knows("node ls", TIMED_OUT)
     with pytest.raises(LabBroken, match="does not answer"):
-        swarm.check().repair_status(HEALING_SECONDS)
+        swarm.check().repair_status(transient_seconds=HEALING_SECONDS)
 
 
 def test_lasting_probe_timeouts_are_a_lab_failure(swarm: OneManager, monkeypatch: pytest.MonkeyPatch) -> None:
-    def late(*_: object) -> Message:
+    def raise_timeout(*_: object) -> Message:
         raise ProbeTimeout("manager1")
 
-    monkeypatch.setattr(ProbeService, "blind", late)
+    monkeypatch.setattr(ProbeService, "blind", raise_timeout)
     swarm.engine.knows("service ps", TIMED_OUT)
     with pytest.raises(LabBroken, match="does not answer"):
-        swarm.check().repair_status(HEALING_SECONDS)
+        swarm.check().repair_status(transient_seconds=HEALING_SECONDS)

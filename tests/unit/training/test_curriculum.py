@@ -18,6 +18,7 @@ from swarmdrill._internal.training.classroom import scores
 
 @pytest.fixture
 def lab(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Lab:
+    """The default lab, as an empty directory in a private state directory."""
     monkeypatch.setenv(locations.STATE_VARIABLE, str(tmp_path / locations.STATE_DIRECTORY_NAME))
     default_lab().directory.mkdir(parents=True)
     return default_lab()
@@ -36,24 +37,28 @@ def test_only_an_existing_number_is_resolved(target: str, name: str) -> None:
 
 
 def test_list_shows_the_best_result_of_each_challenge(lab: Lab, capsys: pytest.CaptureFixture[str]) -> None:
+    # Each attempt has its state and its score events. "shown" means that the trainee used `challenge solve`.
     attempts = [
-        (ChallengeState("missing-manager", 1, ()), ["solved"]),
-        (ChallengeState("missing-manager", 2, ()), []),
-        (ChallengeState("drained-nodes", 3, ()), ["shown", "solved"]),
-        (ChallengeState("live-restore", 4, ()), ["hint"]),
+        (ChallengeState("missing-manager", at=1, held=()), ["solved"]),
+        (ChallengeState("missing-manager", at=2, held=()), []),
+        (ChallengeState("drained-nodes", at=3, held=()), ["shown", "solved"]),
+        (ChallengeState("live-restore", at=4, held=()), ["hint"]),
         # A hidden challenge is a game day's fault, and must leave no trace in the list.
-        (ChallengeState("demoted-managers", 5, (), hidden=True), ["solved"]),
-        (ChallengeState("failed-update", 6, ()), []),
+        (ChallengeState("demoted-managers", at=5, held=(), hidden=True), ["solved"]),
+        (ChallengeState("failed-update", at=6, held=()), []),
     ]
     for state, events in attempts:
         for event in ("started", *events):
             scores.record_score(lab, state, event)
-    state.save(lab)  # the last attempt is still in progress
+    attempt_in_progress, _ = attempts[-1]
+    attempt_in_progress.save(lab)
     assert main(["challenge", "list"]) == ExitStatus.GOOD
     output = capsys.readouterr()
     rows = output.out.splitlines()
     assert rows[0].split()[:3] == ["missing-manager", "1", "easy"]
-    progress = [row.partition(" min  ")[2][: len("solution seen")].strip() for row in rows[:5]]
+    # The progress column follows the duration, and is as wide as its longest value.
+    after_duration = [row.partition(" min  ")[2] for row in rows[:5]]
+    progress = [text[: len("solution seen")].strip() for text in after_duration]
     assert progress == ["solved", "solution seen", "tried", "in progress", ""]
     assert output.err.endswith("solved 1 of 20. First unsolved: swarmdrill challenge start 2\n")
 
@@ -68,10 +73,17 @@ def test_list_on_a_terminal_hides_the_names_that_would_reveal_the_fault(
     assert "live-restore" not in output
 
 
-def test_brief_repeats_the_task_and_the_next_step(lab: Lab, capsys: pytest.CaptureFixture[str]) -> None:
+def test_brief_without_a_started_challenge_is_refused(lab: Lab) -> None:
     assert main(["challenge", "--brief"]) == ExitStatus.BAD_REQUEST
-    ChallengeState("document", 1, (), done=frozenset({1, 2})).save(lab)
+
+
+def test_brief_with_a_subcommand_is_refused(lab: Lab) -> None:
+    ChallengeState("document", at=1, held=(), done=frozenset({1, 2})).save(lab)
     assert main(["challenge", "reset", "--brief"]) == ExitStatus.BAD_REQUEST
+
+
+def test_brief_repeats_the_task_and_the_next_step(lab: Lab, capsys: pytest.CaptureFixture[str]) -> None:
+    ChallengeState("document", at=1, held=(), done=frozenset({1, 2})).save(lab)
     assert main(["challenge", "--brief"]) == ExitStatus.GOOD
     output = capsys.readouterr().out
     assert output.startswith("Back up and restore by hand, in 20 steps (easy, about 30 min)\n\nBack up and restore a")
@@ -85,7 +97,7 @@ def test_brief_of_a_game_day_is_the_same_before_and_after_the_fault(
     (lab.directory / "history-manager1").touch()
     assert main(["challenge", "--brief"]) == ExitStatus.GOOD
     before = capsys.readouterr().out
-    ChallengeState("lost-key", 1, (), hidden=True).save(lab)
+    ChallengeState("lost-key", at=1, held=(), hidden=True).save(lab)
     assert main(["challenge", "--brief"]) == ExitStatus.GOOD
     assert capsys.readouterr().out == before
     assert before.startswith("Game day: you are on call")

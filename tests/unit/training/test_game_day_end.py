@@ -1,4 +1,4 @@
-"""What `challenge check` reports if a game day ends during or before the check. A game day is a timed repair exercise.
+"""The result of `challenge check` when a game day (a timed repair exercise) ends during or before the check.
 
 The check reports how the game day ended, even if the lab is already gone.
 """
@@ -22,11 +22,12 @@ from swarmdrill._internal.training.check_result import RepairStatus
 from swarmdrill._internal.training.classroom import scores
 from swarmdrill._internal.training.judging import ChallengeVerdict
 
-STATE = ChallengeState("missing-manager", 1, (), hidden=True)
+GAME_DAY_STATE = ChallengeState("missing-manager", at=1, held=(), hidden=True)  # `hidden` marks a game day's fault
 
 
 @pytest.fixture
 def lab(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Lab:
+    """The default lab, without machines, in a private state directory."""
     monkeypatch.setenv(locations.STATE_VARIABLE, str(tmp_path / locations.STATE_DIRECTORY_NAME))
     monkeypatch.setattr(challenge, "_connect_to_lab", lambda *_: nullcontext(SimpleNamespace(machines=())))
     default_lab().directory.mkdir(parents=True)
@@ -57,30 +58,31 @@ def test_check_reports_the_game_days_result_if_it_ends_during_the_check(
 ) -> None:
     def judge(*_: object) -> ChallengeVerdict:
         if ending:
-            scores.record_score(lab, STATE, ending)
+            scores.record_score(lab, GAME_DAY_STATE, ending)
         if is_unreachable:
             raise LabBroken(message("gone"))
-        return ChallengeVerdict(STATE, RepairStatus.WRONG, (), 0)
+        return ChallengeVerdict(GAME_DAY_STATE, RepairStatus.WRONG, findings=(), healing_seconds=0)
 
-    STATE.save(lab)
+    GAME_DAY_STATE.save(lab)
     monkeypatch.setattr(challenge, "judge_challenge", judge)
     assert main(["challenge", "check"]) == status
     assert text in "".join(capsys.readouterr())
 
 
 def test_check_reports_a_successful_game_day_until_a_new_lab_starts(lab: Lab) -> None:
-    scores.record_score(lab, STATE, "repaired")
+    scores.record_score(lab, GAME_DAY_STATE, "repaired")
     assert main(["challenge", "check"]) == ExitStatus.GOOD
     assert main(["challenge", "hint"]) == ExitStatus.BAD_REQUEST
     # A newer plan file means that another lab has been started since.
     lab.plan_file.touch()
-    os.utime(lab.plan_file, (time.time() + 1,) * 2)
+    later = time.time() + 1
+    os.utime(lab.plan_file, (later, later))
     assert main(["challenge", "check"]) == ExitStatus.BAD_REQUEST
 
 
 def test_check_stops_reporting_a_successful_game_day_after_a_time_limit(
     lab: Lab, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    scores.record_score(lab, STATE, "repaired")
+    scores.record_score(lab, GAME_DAY_STATE, "repaired")
     monkeypatch.setattr(challenge, "GAME_DAY_AFTERMATH_SECONDS", -1)
     assert main(["challenge", "check"]) == ExitStatus.BAD_REQUEST

@@ -27,15 +27,19 @@ systemctl status docker |
 
 
 def test_a_seed_gives_the_same_fault_at_the_same_moment() -> None:
-    assert choose_fault(7, 30) == choose_fault(7, 30)
-    chosen = {choose_fault(seed, 30).challenge for seed in range(100)}
-    assert chosen == set(list_challenges()) - {"document", "half-done-upgrade"}, (
-        "exactly the challenges that inject a fault are chosen"
-    )
-    assert all(
-        EARLIEST_FAULT_FRACTION * 1800 <= choose_fault(seed, 30).delay_seconds <= LATEST_FAULT_FRACTION * 1800
-        for seed in range(20)
-    )
+    assert choose_fault(seed=7, minutes=30) == choose_fault(seed=7, minutes=30)
+
+
+def test_exactly_the_challenges_that_inject_a_fault_are_chosen() -> None:
+    chosen = {choose_fault(seed, minutes=30).challenge for seed in range(100)}
+    assert chosen == set(list_challenges()) - {"document", "half-done-upgrade"}
+
+
+def test_fault_occurs_within_the_allowed_part_of_the_day() -> None:
+    day_seconds = 30 * 60
+    for seed in range(20):
+        delay_seconds = choose_fault(seed, minutes=30).delay_seconds
+        assert EARLIEST_FAULT_FRACTION * day_seconds <= delay_seconds <= LATEST_FAULT_FRACTION * day_seconds
 
 
 def test_history_lines_get_their_timestamps() -> None:
@@ -49,7 +53,7 @@ def test_history_lines_get_their_timestamps() -> None:
 
 def requests_failing_at(failing: Container[int]) -> list[UserRequest]:
     """Return one request per second from 100 to 152, which fail at the given seconds."""
-    return [UserRequest(at, at not in failing) for at in range(100, 153)]
+    return [UserRequest(at, succeeded=at not in failing) for at in range(100, 153)]
 
 
 @pytest.fixture
@@ -71,6 +75,7 @@ def day() -> GameDay:
 
 
 def test_commands_before_the_fault_do_not_count_as_noticing_it(day: GameDay) -> None:
+    # The command at 125 does not count either, because `rm` is not a diagnostic command.
     assert day.first_diagnosis == TypedCommand(128, "manager3", "docker ps")
     assert GameDay(100, typed_commands=day.typed_commands).first_diagnosis is None
 
@@ -115,12 +120,13 @@ def test_fault_without_failed_requests_is_reported_as_such(day: GameDay) -> None
 
 def test_intermittent_failures_are_merged_into_one_outage() -> None:
     users = LoadLog({"manager1": requests_failing_at((110, 112, 115, 140))})
-    assert [each[:2] for each in users.merged_outages] == [(110, 116), (140, 141)]
+    assert [(outage.since, outage.until) for outage in users.merged_outages] == [(110, 116), (140, 141)]
     assert users.outage_seconds == 4
 
 
 def test_requests_are_ordered_by_when_they_were_sent() -> None:
-    assert parse_requests("2.00 good\n1.50 bad\n2.25 go") == [(1.5, False), (2, True)]
+    log = "2.00 good\n1.50 bad\n2.25 go"  # the last line is incomplete
+    assert parse_requests(log) == [UserRequest(1.5, succeeded=False), UserRequest(2, succeeded=True)]
 
 
 def test_debrief_is_chronological(day: GameDay) -> None:
@@ -153,10 +159,10 @@ def test_game_day_is_reloaded_from_its_events_without_secrets(tmp_path: Path) ->
             load_game_day(tmp_path)
         GameDayEvent.ENDED.emit("missing-manager", at=150)
     day = load_game_day(tmp_path)
-    assert (day.first_diagnosis, day.user_requests.failed_count, day.user_requests.sent_count) == (
-        TypedCommand(125, "manager2", "docker ps"),
-        1,
-        2,
-    )
-    assert (day.fault, day.lab_failure.key) == ("missing-manager", "{machine} is gone")
+    assert day.first_diagnosis == TypedCommand(125, "manager2", "docker ps")
+    # The request at 99 came before the game day began, so it is not counted.
+    assert day.user_requests.sent_count == 2
+    assert day.user_requests.failed_count == 1
+    assert day.fault == "missing-manager"
+    assert day.lab_failure.key == "{machine} is gone"
     assert not any(token in file.read_text(encoding="utf-8") for file in tmp_path.glob("*.*"))

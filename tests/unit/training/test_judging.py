@@ -13,7 +13,7 @@ from swarmdrill._internal.observe.state import ClusterState, SwarmObject
 from swarmdrill._internal.training.challenge_state import ChallengeState, has_challenge, load_challenge_state
 from swarmdrill._internal.training.check_result import HEALING_SECONDS, RepairCheckResult, RepairFinding, RepairStatus
 
-LONG = HEALING_SECONDS + 1
+TOO_LONG = HEALING_SECONDS + 1
 TRANSIENT = RepairFinding(
     "manager1", message("the leader gets no heartbeat from it"), message("it gets no task"), is_transient=True
 )
@@ -21,31 +21,37 @@ PERMANENT = RepairFinding("manager1", message("Docker is not running"), message(
 
 
 @pytest.mark.parametrize(
-    ("findings", "youngest", "passing", "outlook"),
+    ("findings", "min_uptime_seconds", "transient_seconds", "expected"),
     [
         ((), 0, 0, RepairStatus.SOLVED),
-        ((TRANSIENT,), 5, LONG, RepairStatus.HEALING),
-        ((TRANSIENT,), LONG, 5, RepairStatus.HEALING),
-        ((TRANSIENT,), LONG, LONG, RepairStatus.WRONG),
+        ((TRANSIENT,), 5, TOO_LONG, RepairStatus.HEALING),
+        ((TRANSIENT,), TOO_LONG, 5, RepairStatus.HEALING),
+        ((TRANSIENT,), TOO_LONG, TOO_LONG, RepairStatus.WRONG),
         ((PERMANENT,), 5, 5, RepairStatus.WRONG),
         ((TRANSIENT, PERMANENT), 5, 5, RepairStatus.WRONG),
     ],
-    ids=["nothing", "engine just started", "finding just appeared", "finding lasts", "certain", "both"],
+    ids=[
+        "no findings",
+        "engine just started",
+        "finding just appeared",
+        "finding lasts",
+        "permanent",
+        "transient and permanent",
+    ],
 )
 def test_only_transient_findings_count_as_healing_and_only_for_a_while(
-    findings: tuple[RepairFinding, ...], youngest: int, passing: float, outlook: RepairStatus
+    findings: tuple[RepairFinding, ...], min_uptime_seconds: int, transient_seconds: float, expected: RepairStatus
 ) -> None:
-    """`youngest` is the shortest dockerd uptime, and `passing` is how long the findings have lasted, in seconds."""
-    assert RepairCheckResult(findings, youngest).repair_status(passing) is outlook
+    assert RepairCheckResult(findings, min_uptime_seconds).repair_status(transient_seconds) is expected
 
 
 def test_challenge_state_is_saved_and_reloaded(tmp_path: Path) -> None:
     lab = Lab(tmp_path)
     with pytest.raises(UsageProblem, match="no challenge has been started"):
         load_challenge_state(lab)
-    state = ClusterState((SwarmObject("service", "web", "abc", {"Spec": {"Name": "web"}}),))
+    swarm_state = ClusterState((SwarmObject("service", "web", "abc", {"Spec": {"Name": "web"}}),))
     challenge_state = (
-        ChallengeState.create("missing-manager", 100.0, state)
+        ChallengeState.create("missing-manager", 100.0, swarm_state)
         .with_one_more_hint()
         .with_step_done(3)
         .after_check(120.0, ("it heals",))
@@ -53,7 +59,7 @@ def test_challenge_state_is_saved_and_reloaded(tmp_path: Path) -> None:
     challenge_state.save(lab)
     assert has_challenge(lab)
     assert load_challenge_state(lab) == challenge_state
-    assert load_challenge_state(lab).healthy_state == state
+    assert load_challenge_state(lab).healthy_state == swarm_state
 
 
 def test_healing_timer_restarts_when_the_findings_change() -> None:
@@ -74,7 +80,8 @@ def test_invalid_state_file_is_named_in_the_error(tmp_path: Path) -> None:
 
 
 def test_state_file_is_replaced_atomically(tmp_path: Path) -> None:
-    ChallengeState("old", 1, ()).save(Lab(tmp_path))
+    ChallengeState("old", at=1, held=()).save(Lab(tmp_path))
     with (tmp_path / "challenge.json").open("rb") as reader:
-        ChallengeState("new", 1, ()).save(Lab(tmp_path))
+        ChallengeState("new", at=1, held=()).save(Lab(tmp_path))
+        # A reader that opened the file earlier still gets the complete old version.
         assert b'"old"' in reader.read()

@@ -21,10 +21,10 @@ class Terminal(io.StringIO):
 
 
 def test_log_gets_a_line_per_change_and_a_single_timeout_is_no_alert() -> None:
-    view = UserView(output := io.StringIO(), "en", ends_at=600)
+    output = io.StringIO()
+    view = UserView(output, "en", ends_at=600)
     for now, failed in enumerate((0, 1, 2, 20, 0)):
-        # `NodeTraffic` holds the numbers of sent and of failed requests.
-        view.show({"manager1": NodeTraffic(20, 0), "manager2": NodeTraffic(20, failed)}, now)
+        view.show({"manager1": NodeTraffic(sent=20, failed=0), "manager2": NodeTraffic(sent=20, failed=failed)}, now)
     assert output.getvalue().splitlines() == [
         "10:00 left  Users are served on every node.",
         " 9:58 left  ALERT: users' requests fail on manager2.",
@@ -33,7 +33,8 @@ def test_log_gets_a_line_per_change_and_a_single_timeout_is_no_alert() -> None:
 
 
 def test_terminal_rings_and_shows_each_nodes_error_rate() -> None:
-    UserView(output := Terminal(), "en", ends_at=0).show({"a": NodeTraffic(20, 5), "b": NodeTraffic()}, now=9)
+    output = Terminal()
+    UserView(output, "en", ends_at=0).show({"a": NodeTraffic(sent=20, failed=5), "b": NodeTraffic()}, now=9)
     assert output.getvalue().endswith("no data from b.\n\a 0:00 left  failing requests: a 25%  b ?")
 
 
@@ -52,9 +53,10 @@ def test_view_counts_only_recent_requests_by_the_nodes_clock(log: str | None, li
         if log is None:
             raise LabBroken(message("gone"))
         # The first line is the node's current time.
-        return CommandResult(0, f"100\n{log}", "", 0)
+        return CommandResult(0, f"100\n{log}", stderr="", duration=0)
 
-    with watching_users([machine("manager1", run=run)], UserView(output := io.StringIO(), "en", 0)):
+    output = io.StringIO()
+    with watching_users([machine("manager1", run=run)], UserView(output, "en", ends_at=0)):
         while not output.getvalue():
             time.sleep(0.01)
     assert output.getvalue() == f" 0:00 left  {line}\n"

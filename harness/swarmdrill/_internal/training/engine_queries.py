@@ -17,7 +17,7 @@ from swarmdrill._internal.lab.swarm.views import ManagerView, read_manager_view
 from swarmdrill._internal.observe.engine_state import SwarmState
 
 T = TypeVar("T")
-# In seconds, before --timeout-scale. It applies to each query: a busy host could not finish all of them in that time.
+# Multiplied by --timeout-scale. It applies to each query: a busy host could not finish all of them in that time.
 QUERY_TIMEOUT_SECONDS = 2
 
 
@@ -51,7 +51,6 @@ class ShortTimeoutEngine(Engine):
 
 
 def with_short_timeouts(cluster: Cluster) -> Cluster:
-    """Return a copy of the cluster whose engines are `ShortTimeoutEngine`s."""
     return cluster.of_machines([replace(each, engine=ShortTimeoutEngine(each.engine)) for each in cluster.machines])
 
 
@@ -62,10 +61,9 @@ def submit_traced(pool: Executor, query: Callable[[], T]) -> Future[T]:
 
 
 class _SingleResource(ListEndpoint):
-    """An API endpoint that returns a single object instead of a list."""
+    """An API endpoint that returns a single object, which `of` wraps in a list."""
 
     def of(self, answer: Any) -> list[Document]:
-        """Return the object in the API's answer as a list of one."""
         return [answer[self.list_key] if self.list_key else answer]
 
 
@@ -99,7 +97,8 @@ def query_engine(machine: Machine) -> EngineStatus:
         version = submit_traced(pool, lambda: _get_or_empty(engine, _VERSION, message("read the Docker version")))
         swarm = _get_or_empty(engine, _SWARM, message("read the node's swarm status"))
     state = SwarmState(machine.name, swarm.get("LocalNodeState", ""), swarm.get("Error", ""))
-    return EngineStatus(version.result().get("Version", "").partition("+")[0], state, view.result())
+    version_number, _, _ = version.result().get("Version", "").partition("+")  # drops a suffix such as +dfsg1
+    return EngineStatus(version_number, state, view.result())
 
 
 def _get_or_empty(engine: Engine, endpoint: ListEndpoint, why: Message) -> Document:

@@ -38,9 +38,8 @@ class FaultPlan:
 @cache
 def list_fault_challenges() -> tuple[str, ...]:
     """Return the challenges that suit a game day: those that inject a fault and need no instructions."""
-    return tuple(
-        name for name in list_challenges() if (challenge := load_challenge(name)).breaks and not challenge.lab.upgrade
-    )
+    challenges = {name: load_challenge(name) for name in list_challenges()}
+    return tuple(name for name, challenge in challenges.items() if challenge.breaks and not challenge.lab.upgrade)
 
 
 def choose_fault(seed: int, minutes: float) -> FaultPlan:
@@ -60,7 +59,7 @@ def prepare_game_day(cluster: Cluster, lab: Lab, plan: FaultPlan) -> ChallengeSt
     cluster.on_each(partial(command_history.start_recording, lab), cluster.machines)
     cluster.on_each(partial(load.start_user_traffic, challenge_setup.WEB_SERVICE.name), cluster.machines)
     try:
-        _wait_for_requests(cluster, 0, lambda request: request.succeeded)
+        _wait_for_requests(cluster, since=0, predicate=lambda request: request.succeeded)
     except ConditionNotMet as problem:
         raise LabBroken(message("the challenge cannot be set up: {problem}", problem=problem)) from problem
     return replace(ChallengeState.create(plan.challenge, time.time(), swarm_state), hidden=True)
@@ -89,17 +88,17 @@ def run_game_day(
         GameDayEvent.LAB_BROKE.emit(summarize_error(problem))
     except KeyboardInterrupt:  # a team that gives up gets its debrief
         GameDayEvent.GIVEN_UP.emit()
-    ended = time.time()
+    ended_at = time.time()
     # Record this before the lab is removed, so that a concurrent `challenge check` can tell why it is gone.
     scores.record_score(lab, state, "repaired" if day_over.is_repaired else "stopped")
-    _collect_logs(cluster, lab, ended)
-    GameDayEvent.ENDED.emit(plan.challenge, at=ended)
+    _collect_logs(cluster, lab, ended_at)
+    GameDayEvent.ENDED.emit(plan.challenge, at=ended_at)
 
 
 def _collect_logs(cluster: Cluster, lab: Lab, ended_at: float) -> None:
     """Collect the user requests and the team's commands from every machine that is still reachable."""
     with suppress(ConditionNotMet, LabBroken):  # the debrief reports gaps in the measurement
-        _wait_for_requests(cluster, ended_at + load.RESPONSE_TIMEOUT_SECONDS)
+        _wait_for_requests(cluster, since=ended_at + load.RESPONSE_TIMEOUT_SECONDS)
     for machine in cluster.machines:
         requests = ""
         try:
@@ -143,14 +142,17 @@ class _GameDayOver:
         if self.fault_injected:
             is_over = self._check_repair()
         else:
-            if time.time() - self.state.at >= self.plan.delay_seconds:
-                self.fault_injected = True
-                began = time.time()
-                challenge_setup.run_scripts(self.cluster, self.state.challenge.breaks)
-                GameDayEvent.BROKE.emit(at=began)
-                self.state.save(self.lab)
+            self._inject_fault_if_due()
             is_over = self._seconds_left() <= 0
         return Done(None) if is_over else NotYet(message("the swarm is not repaired"))
+
+    def _inject_fault_if_due(self) -> None:
+        if time.time() - self.state.at >= self.plan.delay_seconds:  # `state.at` is the start of the game day
+            self.fault_injected = True
+            injected_at = time.time()
+            challenge_setup.run_scripts(self.cluster, self.state.challenge.breaks)
+            GameDayEvent.BROKE.emit(at=injected_at)
+            self.state.save(self.lab)
 
     def _seconds_left(self) -> float:
         return self.state.at + self.minutes * 60 - time.time()

@@ -40,17 +40,19 @@ def judge_challenge(cluster: Cluster, state: ChallengeState) -> ChallengeVerdict
     # Before blaming the trainee for a broken machine, rule out a failure of the host.
     if any(each.machine and not each.is_transient for each in result.findings):
         _require_working_host(cluster)
-    return _make_verdict(state, replace(result, findings=result.findings or find_regressions(cluster, WEB_SERVICE)))
+    if not result.findings:
+        result = replace(result, findings=find_regressions(cluster, WEB_SERVICE))
+    return _make_verdict(state, result)
 
 
 def _require_working_host(cluster: Cluster) -> None:
     """Raise LabBroken for failures that no challenge or trainee causes, such as the host running out of memory."""
     machines = read_health(cluster, frozenset(MachineFault)).machines
     # Ignore the exit of an engine that was restarted since, so that the trainee can carry on in the same lab.
-    health = (replace(each, exits=tuple(one for one in each.exits if not one.restarted)) for each in machines)
+    health = (replace(each, exits=tuple(exit_ for exit_ in each.exits if not exit_.restarted)) for each in machines)
     # `find_culprit` gets no failures of the swarm to explain, so anything that it reports is a failure of the lab.
-    if why := find_culprit((), LabHealth(tuple(health))).explanation:
-        raise LabBroken(join_messages(why))
+    if lab_failures := find_culprit((), LabHealth(tuple(health))).explanation:
+        raise LabBroken(join_messages(lab_failures))
 
 
 def judge_timed_out_check(
@@ -62,16 +64,16 @@ def judge_timed_out_check(
     running Docker daemon still does not respond after the time allowed for healing.
     """
     facts = cluster.on_each(partial(read_node_facts, cluster.machines), cluster.machines)
-    what = message("step {number} cannot be checked on {machines}", number=step_number, machines=timed_out_machines)
+    problem = message("step {number} cannot be checked on {machines}", number=step_number, machines=timed_out_machines)
     if stopped := [name for name, each in facts.items() if not each.is_running]:
         why = message("Docker is not running on {machines}", machines=stopped)
-        # The finding concerns the whole swarm (no machine), and a stopped engine has an uptime of 0.
-        return _make_verdict(state, RepairCheckResult((RepairFinding("", what, why),), 0))
+        finding = RepairFinding(machine="", problem=problem, impact=why)
+        return _make_verdict(state, RepairCheckResult((finding,), min_uptime_seconds=0))
     engines = cluster.on_each(query_engine, with_short_timeouts(cluster).managers).values()
     is_leaderless = any(each.reports_no_leader for each in engines) or any(each.leaderless for each in facts.values())
     why = message("no manager reports a leader") if is_leaderless else message("Docker does not answer yet")
     min_uptime_seconds = min(each.uptime_seconds for each in facts.values())
-    findings = (RepairFinding("", what, why, is_transient=True),)
+    findings = (RepairFinding(machine="", problem=problem, impact=why, is_transient=True),)
     # Without a leader, timeouts are expected, so those machines do not count as unresponsive.
     unresponsive = () if is_leaderless else timed_out_machines
     return _make_verdict(state, RepairCheckResult(findings, min_uptime_seconds, unresponsive))
@@ -80,8 +82,8 @@ def judge_timed_out_check(
 def _make_verdict(state: ChallengeState, result: RepairCheckResult) -> ChallengeVerdict:
     """Record the transient findings, and decide the status from how long they have stayed the same."""
     now = time.time()
-    transient = () if result.has_permanent_finding else tuple(str(each.problem) for each in result.findings)
-    state = state.after_check(now, transient)
+    transient_problems = () if result.has_permanent_finding else tuple(str(each.problem) for each in result.findings)
+    state = state.after_check(now, transient_problems)
     unchanged_seconds = now - state.passing_since  # since the transient findings last changed
     status = result.repair_status(unchanged_seconds)
     return ChallengeVerdict(state, status, result.findings, round(min(unchanged_seconds, result.min_uptime_seconds)))

@@ -15,8 +15,7 @@ from swarmdrill._internal.pipeline.monitoring.monitor import Sample, find_outage
 
 REQUESTS_PER_SECOND = 4
 RESPONSE_TIMEOUT_SECONDS = 2
-# A longer gap between requests counts as not measured.
-GAP_SECONDS = 5
+GAP_SECONDS = 5  # a longer gap between requests counts as not measured
 TRAFFIC_PROGRAM = "gameday-users"
 REQUEST_LOG = f"/var/log/{TRAFFIC_PROGRAM}"
 # Installs the traffic program from standard input, and starts it as a systemd unit. `%s` takes the service's name.
@@ -67,7 +66,6 @@ class LoadLog:
 
     @property
     def all_outages(self) -> Sequence[MachineOutage]:
-        """The outages of all machines, earliest first."""
         return sorted(outage for name, requests in self.requests.items() for outage in _find_outages(name, requests))
 
     @property
@@ -77,8 +75,10 @@ class LoadLog:
         for name, requests in self.requests.items():
             for outage in _find_outages(name, requests):
                 last = merged[-1] if merged else None
-                continues_last = last and last.machine == name and outage.since - last.until <= GAP_SECONDS
-                merged.append(outage._replace(since=merged.pop().since) if continues_last else outage)
+                if last and last.machine == name and outage.since - last.until <= GAP_SECONDS:
+                    merged[-1] = outage._replace(since=last.since)
+                else:
+                    merged.append(outage)
         return sorted(merged)
 
     @property
@@ -98,8 +98,9 @@ class LoadLog:
 
 def _find_outages(machine: str, requests: Sequence[UserRequest]) -> Iterator[MachineOutage]:
     samples = [Sample(each.at, "" if each.succeeded else "failed") for each in requests]
-    for began, end in find_outages(samples, samples[0].at, samples[-1].at) if samples else ():
-        yield MachineOutage(began, end, machine, end < samples[-1].at or samples[-1].passed)
+    if samples:
+        for began, end in find_outages(samples, samples[0].at, samples[-1].at):
+            yield MachineOutage(began, end, machine, has_ended=end < samples[-1].at or samples[-1].passed)
 
 
 def start_user_traffic(service: str, machine: Machine) -> None:
@@ -115,7 +116,7 @@ def read_request_log(machine: Machine) -> str:
 
 def read_recent_requests(machine: Machine, seconds: int) -> Sequence[UserRequest]:
     """Return the finished requests that a machine sent in the last `seconds`, by its own clock. Raises LabBroken."""
-    lines = 2 * seconds * REQUESTS_PER_SECOND
+    lines = 2 * seconds * REQUESTS_PER_SECOND  # twice the expected number, as a margin
     now, _, log = machine.shell.quietly(f"date +%s; tail -n {lines} {REQUEST_LOG} 2>/dev/null || true").partition("\n")
     return [each for each in parse_requests(log) if each.at >= int(now) - seconds]
 

@@ -92,7 +92,8 @@ class NodeFacts:
     def changes_data_root(self) -> bool:
         """Whether daemon.json, which must be a JSON object, sets a non-default `data-root`."""
         default = PurePosixPath(SWARM_DIR).parent
-        return PurePosixPath(str(json.loads(self.daemon_json.strip() or "{}").get("data-root", default))) != default
+        config = json.loads(self.daemon_json.strip() or "{}")
+        return PurePosixPath(str(config.get("data-root", default))) != default
 
     @property
     def is_running(self) -> bool:
@@ -121,17 +122,16 @@ def read_node_facts(machines: Sequence[Machine], machine: Machine) -> NodeFacts:
     except identity.PARSE_ERRORS:
         swarm_id, expired = "", False
     return NodeFacts(
-        tuple(unit.split()),
-        int(uptime),
-        started_by == "hand",
-        listens == "listens",
-        tuple(unreachable.split()),
-        swarm_id,
-        expired,
-        tuple(missing.split()),
-        tuple(half_installed.split()),
-        daemon_json,
-        validation_error,
-        # etcd's Raft library logs newRaft at startup, before it knows a leader.
-        last_raft_event in ("newRaft", "lost leader"),
+        unit_states=tuple(unit.split()),
+        uptime_seconds=int(uptime),
+        started_outside_systemd=started_by == "hand",
+        listens_for_gossip=listens == "listens",
+        unreachable_addresses=tuple(unreachable.split()),
+        swarm_id=swarm_id,
+        certificate_expired=expired,
+        missing_files=tuple(missing.split()),
+        half_installed_packages=tuple(half_installed.split()),
+        daemon_json=daemon_json,
+        validation_error=validation_error,
+        leaderless=last_raft_event in ("newRaft", "lost leader"),  # etcd logs newRaft at startup, without a leader yet
     )

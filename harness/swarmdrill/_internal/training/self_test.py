@@ -1,6 +1,4 @@
-"""Test a challenge's checker, which judges a trainee's repair of a broken swarm. The checker must detect the fault,
-accept the solution and reject wrong repairs.
-"""
+"""Test that a challenge's checker (which judges repairs) detects the fault and accepts only a correct repair."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -21,18 +19,16 @@ from swarmdrill._internal.training.check_result import RepairStatus
 from swarmdrill._internal.training.judging import ChallengeVerdict, judge_challenge
 
 SETTLE_TIMEOUT_SECONDS = 240
-_STATE = f"{SWARM_DIR}/{SETTINGS_FILE}"
+_SETTINGS_PATH = f"{SWARM_DIR}/{SETTINGS_FILE}"
 # Damage that a running engine does not notice: the command, its undo, and the text that the checker must report.
 LATENT_DAMAGES = (
     ("systemctl mask docker.service", "systemctl unmask docker.service", "masked"),
-    (f"mv {_STATE} {_STATE}.aside", f"mv {_STATE}.aside {_STATE}", SETTINGS_FILE),
+    (f"mv {_SETTINGS_PATH} {_SETTINGS_PATH}.aside", f"mv {_SETTINGS_PATH}.aside {_SETTINGS_PATH}", SETTINGS_FILE),
 )
 
 
 @dataclass(frozen=True)
 class SelfTestResult:
-    """One attempt of the self-test: what was tried, whether the checker was right, and what it reported."""
-
     attempt: Message
     checker_was_right: bool
     checker_output: Message
@@ -44,59 +40,57 @@ def run_self_test(cluster: Cluster, state: ChallengeState) -> Iterator[SelfTestR
     if challenge.steps:
         yield from _try_steps(cluster, challenge)
     else:
-        yield _expect(cluster, state, message("the fault is detected"), RepairStatus.WRONG)
+        yield _expect_status(cluster, state, message("the fault is detected"), RepairStatus.WRONG)
         for script in challenge.not_enough:  # tempting but insufficient fixes
             challenge_setup.run_scripts(cluster, [script])
-            what = message("a partial repair is rejected: {deed}", deed=script.run.strip())
-            yield _expect(cluster, state, what, RepairStatus.WRONG)
+            attempt = message("a partial repair is rejected: {deed}", deed=script.run.strip())
+            yield _expect_status(cluster, state, attempt, RepairStatus.WRONG)
         challenge_setup.run_scripts(cluster, challenge.solve)
     challenge_setup.repair_stuck_networks(cluster)
-    yield _expect(cluster, state, message("the solution repairs the swarm"), RepairStatus.SOLVED)
+    yield _expect_status(cluster, state, message("the solution repairs the swarm"), RepairStatus.SOLVED)
     yield from _try_wrong_solutions(cluster, state)
 
 
 def _try_wrong_solutions(cluster: Cluster, state: ChallengeState) -> Iterator[SelfTestResult]:
     """Damage a repaired swarm in ways that `docker node ls` does not show. Each must be rejected for its own reason."""
 
-    def expect_rejected(what: Message, reason: str) -> SelfTestResult:
+    def expect_rejected(attempt: Message, reason: str) -> SelfTestResult:
         cluster.wait_ready()
-        return _expect(cluster, state, what, RepairStatus.WRONG, reason)
+        return _expect_status(cluster, state, attempt, RepairStatus.WRONG, reason)
 
-    first, why = cluster.managers[0], message("apply a repair that would not survive a reboot")
+    manager = cluster.managers[0]
+    why = message("apply a repair that would not survive a reboot")
     for damage, undo, reason in LATENT_DAMAGES:
-        first.run(damage, why=why)
+        manager.run(damage, why=why)
         yield expect_rejected(message("a repair that would not survive a reboot"), reason)
-        first.run(undo, why=why)
+        manager.run(undo, why=why)
     service = challenge_setup.WEB_SERVICE.name
-    services.remove(first, service)
+    services.remove(manager, service)
     yield expect_rejected(message("healthy nodes, but a missing service"), f"service/{service}")
     cluster.on_each(membership.leave, cluster.machines)
     ensure_swarm_formed(cluster)
     yield expect_rejected(message("a new, empty swarm"), "another swarm")
 
 
-def _expect(
-    cluster: Cluster, state: ChallengeState, what: Message, expected: RepairStatus, reason: str = ""
+def _expect_status(
+    cluster: Cluster, state: ChallengeState, attempt: Message, expected: RepairStatus, reason: str = ""
 ) -> SelfTestResult:
-    """Run the checker until the swarm stops healing.
-
-    The checker is right if its status is `expected` and its untranslated output contains `reason`.
-    """
+    """Poll until the swarm stops healing. Require the status `expected`, and `reason` in the untranslated output."""
 
     def poll_settled() -> Answer[ChallengeVerdict]:
         nonlocal state
         verdict = judge_challenge(cluster, state)
         state = verdict.updated_state
-        return NotYet(_describe(verdict)) if verdict.status is RepairStatus.HEALING else Done(verdict)
+        return NotYet(_describe_problems(verdict)) if verdict.status is RepairStatus.HEALING else Done(verdict)
 
     verdict = cluster.wait(message("the checker reaches a verdict"), poll_settled, seconds=SETTLE_TIMEOUT_SECONDS)
-    description = _describe(verdict)
-    right = verdict.status is expected and reason in str(description)
-    details = join_messages([each.describe() for each in verdict.findings], if_empty=description)
-    return SelfTestResult(what, right, description if right else details)
+    summary = _describe_problems(verdict)
+    is_right = verdict.status is expected and reason in str(summary)
+    details = join_messages([each.describe() for each in verdict.findings], if_empty=summary)
+    return SelfTestResult(attempt, is_right, summary if is_right else details)
 
 
-def _describe(verdict: ChallengeVerdict) -> Message:
+def _describe_problems(verdict: ChallengeVerdict) -> Message:
     problems = [each.problem for each in verdict.findings]
     return join_messages(problems, if_empty=message("the original state is restored"))
 
@@ -106,12 +100,12 @@ def _try_steps(cluster: Cluster, challenge: Challenge) -> Iterator[SelfTestResul
 
     To prove that a check can fail, it must also fail at the start or after some step.
     """
-    failed_steps: set[int] = set()
+    steps_seen_failing: set[int] = set()
 
     def note_failing_steps() -> None:
         for number, step in enumerate(challenge.steps, 1):
-            if number not in failed_steps and challenge_setup.check_step(cluster, step).failed_machines:
-                failed_steps.add(number)
+            if number not in steps_seen_failing and challenge_setup.check_step(cluster, step).failed_machines:
+                steps_seen_failing.add(number)
 
     note_failing_steps()
     for number, (step, script) in enumerate(zip(challenge.steps, challenge.solve, strict=True), 1):
@@ -122,7 +116,7 @@ def _try_steps(cluster: Cluster, challenge: Challenge) -> Iterator[SelfTestResul
         outcome = message("not done on {machines}", machines=failing_machines) if failing_machines else message("done")
         yield SelfTestResult(message("step {number} passes its check", number=number), not failing_machines, outcome)
     for number in range(1, len(challenge.steps) + 1):
-        has_failed = number in failed_steps
+        has_failed = number in steps_seen_failing
         outcome = message("it failed at least once") if has_failed else message("never")
         yield SelfTestResult(message("the check of step {number} can fail", number=number), has_failed, outcome)
 

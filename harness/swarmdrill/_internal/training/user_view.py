@@ -19,12 +19,9 @@ from swarmdrill._internal.training import load
 from swarmdrill._internal.training.load import UserRequest
 
 REFRESH_SECONDS = 1
-# The view covers the requests that were sent in this many seconds.
-WINDOW_SECONDS = 6
-# A node that has not been read for this long has no data.
-STALE_SECONDS = 15
-# A single timeout on a busy host is not an alert.
-ALERT_FAILURES = 2
+WINDOW_SECONDS = 6  # the view covers the requests that were sent this recently
+STALE_SECONDS = 15  # a node that has not been read for this long has no data
+ALERT_FAILURES = 2  # a single timeout on a busy host is not an alert
 _ERASE_LINE, _BELL = "\r\x1b[K", "\a"
 
 
@@ -48,10 +45,12 @@ class UserView:
 
     def show(self, traffic: Mapping[str, NodeTraffic], now: float) -> None:
         """Update the view from each node's traffic. `now` is in seconds since the epoch."""
-        seconds_left, is_terminal = int(max(self._ends_at - now, 0)), self._output.isatty()
-        time_left = self._translate(message("{time} left", time=f"{seconds_left // 60:2}:{seconds_left % 60:02}"))
+        is_terminal = self._output.isatty()
+        minutes, seconds = divmod(int(max(self._ends_at - now, 0)), 60)
+        time_left = self._translate(message("{time} left", time=f"{minutes:2}:{seconds:02}"))
         alerts = list(_alerts(traffic))
-        summary, text = alerts or [message("Users are served on every node.")], _ERASE_LINE if is_terminal else ""
+        summary = alerts or [message("Users are served on every node.")]
+        text = _ERASE_LINE if is_terminal else ""
         if summary != self._last_summary:
             self._last_summary = summary
             text += "".join(f"{time_left}  {self._translate(each)}\n" for each in summary)
@@ -63,7 +62,6 @@ class UserView:
         print(text, end="", file=self._output, flush=True)
 
     def close(self) -> None:
-        """Erase the status line."""
         if self._output.isatty():
             print(_ERASE_LINE, end="", file=self._output, flush=True)
 
@@ -86,10 +84,10 @@ def _error_rate(traffic: NodeTraffic) -> str:
 def watching_users(machines: Sequence[Machine], view: UserView) -> Iterator[None]:
     """Keep the view current for the duration of the block.
 
-    The view has its own thread, because a clock that paused while the fault is injected would give it away. So has
-    each node, because one that hangs must not hide the others.
+    The view has its own thread, because a clock that paused while the fault is injected would give it away. Each
+    node is polled in its own thread, because a node that hangs must not hide the others.
     """
-    readings = {each.name: (time.monotonic(), _read_traffic(each)) for each in machines}
+    readings = {each.name: (time.monotonic(), _read_traffic(each)) for each in machines}  # (time read, traffic)
     stop = Event()
 
     def poll(machine: Machine) -> None:
@@ -99,12 +97,13 @@ def watching_users(machines: Sequence[Machine], view: UserView) -> Iterator[None
 
     def refresh() -> None:
         while not stop.is_set():
-            oldest = time.monotonic() - STALE_SECONDS
-            current = {name: traffic if at > oldest else NodeTraffic() for name, (at, traffic) in readings.items()}
+            cutoff = time.monotonic() - STALE_SECONDS
+            current = {name: traffic if at > cutoff else NodeTraffic() for name, (at, traffic) in readings.items()}
             view.show(current, time.time())
             stop.wait(REFRESH_SECONDS)
 
-    threads = [Thread(target=refresh, daemon=True), *(Thread(target=poll, args=(m,), daemon=True) for m in machines)]
+    threads = [Thread(target=refresh, daemon=True)]
+    threads += [Thread(target=poll, args=(machine,), daemon=True) for machine in machines]
     for thread in threads:
         thread.start()
     try:

@@ -11,9 +11,21 @@ from swarmdrill._internal.training.classroom.roster import SWARMDRILL_COMMAND, C
 
 @pytest.fixture
 def lab(class_roster: ClassRoster) -> Lab:
+    """The first trainee's lab, which appears to be running with one machine, manager1."""
     lab = class_roster.seats[0].lab
     lab.keep()
-    lab.store(Plan("id", "docker", "26.1.5", "net", "", False, 1.0, {}, (Node("manager1", "manager", "10.0.0.1"),)))
+    plan = Plan(
+        id="id",
+        provider="docker",
+        engine="26.1.5",
+        network="net",
+        subnet="",
+        registry=False,
+        pace=1.0,
+        machine={},
+        nodes=(Node("manager1", "manager", "10.0.0.1"),),
+    )
+    lab.store(plan)
     lab.ssh_config.touch()
     return lab
 
@@ -28,21 +40,26 @@ def lab(class_roster: ClassRoster) -> Lab:
 )
 def test_command_outside_the_allowlist_is_refused(lab: Lab, line: str) -> None:
     with pytest.raises(UsageProblem):
-        host_commands_for(line, lab, {})
+        host_commands_for(line, lab, custom_challenges={})
 
 
 def test_ssh_arguments_after_the_machine_become_the_remote_command(lab: Lab) -> None:
-    (command,) = host_commands_for(strip_program_name("swarmdrill ssh manager1 -- -oProxyCommand=id 'a  b'"), lab, {})
+    line = strip_program_name("swarmdrill ssh manager1 -- -oProxyCommand=id 'a  b'")
+    (command,) = host_commands_for(line, lab, custom_challenges={})
     assert command[-5:] == ("-e", "none", "--", "manager1", "-oProxyCommand=id 'a  b'")
 
 
 def test_initial_swarm_is_removed_before_a_trainers_challenge_starts(lab: Lab) -> None:
-    commands = host_commands_for("challenge start mine", lab, {"mine": "/course/mine"})
+    commands = host_commands_for("challenge start mine", lab, custom_challenges={"mine": "/course/mine"})
     assert commands == [(*SWARMDRILL_COMMAND, "down"), (*SWARMDRILL_COMMAND, "challenge", "start", "/course/mine")]
 
 
-def test_group_command_and_challenge_number_reach_the_host_as_plain_arguments(lab: Lab) -> None:
-    assert host_commands_for("ssh all --state-dir=/", lab, {}) == [
+def test_option_in_a_command_for_all_machines_is_passed_after_a_double_dash(lab: Lab) -> None:
+    assert host_commands_for("ssh all --state-dir=/", lab, custom_challenges={}) == [
         (*SWARMDRILL_COMMAND, "ssh", "all", "--", "--state-dir=/")
     ]
-    assert host_commands_for("challenge start 1", lab, {})[-1][-1] == "missing-manager"
+
+
+def test_challenge_number_is_replaced_by_its_name(lab: Lab) -> None:
+    *_, start_command = host_commands_for("challenge start 1", lab, custom_challenges={})
+    assert start_command[-1] == "missing-manager"

@@ -1,7 +1,7 @@
 """`class start` sends notices to the trainees' shells: a warning before their labs are replaced, and then the
 description of the new challenge.
 
-A seat is one trainee's place in a class. The brief is the challenge's description.
+A seat is one trainee's place in a class. Its latest notice is "starting", "ready" or "failed".
 """
 
 from queue import SimpleQueue
@@ -28,18 +28,23 @@ def test_all_trainees_are_warned_before_any_lab_is_replaced(
 ) -> None:
     calls = []
 
-    def start(_roster: ClassRoster, seat: object, *argv: str) -> ProgramResult:
+    def fail_for_second_seat(_roster: ClassRoster, seat: object, *argv: str) -> ProgramResult:
         calls.append(argv[-1])
-        # Exit with status 1 for the second seat only.
-        return ProgramResult(int(seat == class_roster.seats[1]), "", "", 0)
+        exit_status = 1 if seat == class_roster.seats[1] else 0
+        return ProgramResult(exit_status, stdout="", stderr="", seconds=0)
 
-    monkeypatch.setattr(all_seats, "_run_for", start)
-    monkeypatch.setattr(
-        "time.sleep", lambda seconds: calls.append((seconds, scoreboard.render_board(class_roster, "en", 80)))
-    )
+    def record_sleep_and_board(seconds: float) -> None:
+        calls.append((seconds, scoreboard.render_board(class_roster, "en", width=80)))
+
+    monkeypatch.setattr(all_seats, "_run_for", fail_for_second_seat)
+    monkeypatch.setattr("time.sleep", record_sleep_and_board)
     assert main(["class", "start", "3"]) == ExitStatus.LAB_BROKE
     # One wait of 15 s, during which the board announces the start, and only then one start for each seat.
-    assert calls == [(15, "a challenge is starting for trainee01 and trainee02"), *["challenge start 3"] * 2]
+    assert calls == [
+        (15, "a challenge is starting for trainee01 and trainee02"),
+        "challenge start 3",
+        "challenge start 3",
+    ]
     assert notice_kinds(class_roster) == ["ready", "failed"]
 
 
@@ -54,7 +59,7 @@ def test_warning_is_withdrawn_if_the_trainer_interrupts(
     assert notice_kinds(class_roster) == ["failed", "failed"]
 
 
-@pytest.mark.parametrize("argv", [["99"], ["1", "--notice=-1"]])
+@pytest.mark.parametrize("argv", [["99"], ["1", "--notice=-1"]], ids=["unknown challenge", "negative notice period"])
 def test_invalid_arguments_send_no_notice(class_roster: ClassRoster, argv: list[str]) -> None:
     assert main(["class", "start", *argv]) == ExitStatus.BAD_REQUEST
     assert notices.read_notice("trainee01") is None
@@ -68,7 +73,7 @@ def test_shell_gets_only_new_notices_for_its_own_trainee(
     received = SimpleQueue[Notice]()
     with notices.watching_notices("trainee01", received.put):
         notices.post_notice("trainee02", "ready")
-        notices.post_notice("trainee01", "starting", 5)
+        notices.post_notice("trainee01", "starting", delay_seconds=5)
         assert received.get(timeout=10).kind == "starting"
     assert received.empty()
 
@@ -77,8 +82,10 @@ def test_ready_notice_describes_the_challenge_in_the_shells_language(
     class_roster: ClassRoster, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setenv(locations.SEAT_VARIABLE, "trainee01")
-    lab, state = class_roster.seats[0].lab, ChallengeState("missing-manager", 1, ())
+    lab = class_roster.seats[0].lab
+    state = ChallengeState("missing-manager", at=1, held=())
     lab.keep()
     state.save(lab)
-    TraineeShell("ja").show_notice(Notice("ready", 0))
-    assert state.challenge.brief.in_language("ja").replace("\n", "\r\n") in capsys.readouterr().out
+    TraineeShell("ja").show_notice(Notice("ready", posted_at=0))
+    description = state.challenge.brief.in_language("ja")
+    assert description.replace("\n", "\r\n") in capsys.readouterr().out

@@ -14,33 +14,33 @@ from swarmdrill._internal.training.classroom.roster import ClassRoster
 from swarmdrill._internal.training.classroom.scores import ScoreEntry, TraineeAttempt
 
 
-def _attempts(*starts: str) -> list[TraineeAttempt]:
-    """Return one trainee's attempts. Each argument lists the events of one attempt, separated by spaces.
+def _attempts(*events_per_attempt: str) -> list[TraineeAttempt]:
+    """Return one trainee's attempts at the challenge "lost". Each argument has one attempt's space-separated events.
 
     Attempts start every 1000 s, take 20 s to set up, and then log an event per minute. Now is 5000.
     """
-    journal = [
-        # The arguments are: challenge, the attempt's start time, event, and the event's time.
-        ScoreEntry("lost", 1000 * number, what, 1000 * number + 20 + 60 * minute)
-        for number, start in enumerate(starts)
-        for minute, what in enumerate(["started", *start.split()])
-    ]
-    return scores.group_attempts("trainee01", journal, 5000)
+    journal = []
+    for number, events in enumerate(events_per_attempt):
+        started_at = 1000 * number
+        for minute, event in enumerate(["started", *events.split()]):
+            journal.append(ScoreEntry("lost", attempt=started_at, what=event, at=started_at + 20 + 60 * minute))
+    return scores.group_attempts("trainee01", journal, now=5000)
 
 
 @pytest.mark.parametrize(
-    ("starts", "cell", "solved"),
+    ("events_per_attempt", "cell", "solved_count"),
     [
-        (["hint solved hint solved"], "solved 2:00 ?", 1),
-        (["shown solved"], "shown 1:00", 0),
-        (["hint hint hint hint"], "working 83:00 ???", 0),
-        (["hint", "solved", "shown"], "solved 1:00", 1),
+        pytest.param(["hint solved hint solved"], "solved 2:00 ?", 1, id="events after the first success are ignored"),
+        pytest.param(["shown solved"], "shown 1:00", 0, id="a shown solution does not count"),
+        pytest.param(["hint hint hint hint"], "working 83:00 ???", 0, id="at most three hints"),
+        pytest.param(["hint", "solved", "shown"], "solved 1:00", 1, id="best of three attempts"),
     ],
 )
-def test_cell_shows_state_time_and_hints(starts: list[str], cell: str, solved: int) -> None:
+def test_cell_shows_state_time_and_hints(events_per_attempt: list[str], cell: str, solved_count: int) -> None:
     """Each "?" is one hint. "shown" means that the trainee used `challenge solve`."""
-    lines = scoreboard.render_table(["trainee01", "trainee02"], _attempts(*starts), "en", 100).splitlines()
-    assert lines[1:4] == [f"trainee01    {cell}", "trainee02    -", f"solved by    {solved}/2"]
+    attempts = _attempts(*events_per_attempt)
+    lines = scoreboard.render_table(["trainee01", "trainee02"], attempts, "en", width=100).splitlines()
+    assert lines[1:4] == [f"trainee01    {cell}", "trainee02    -", f"solved by    {solved_count}/2"]
 
 
 def test_the_csv_has_every_attempt() -> None:
@@ -51,8 +51,11 @@ def test_the_csv_has_every_attempt() -> None:
 
 
 def test_japanese_board_wraps_many_challenges_to_the_width() -> None:
-    attempts = [TraineeAttempt("trainee01", f"challenge-{each}", 0, "solved", 61, 3) for each in range(15)]
-    board = scoreboard.render_table(["trainee01"], attempts, "ja", 80)
+    attempts = [
+        TraineeAttempt("trainee01", f"challenge-{each}", started=0, state="solved", seconds=61, hints=3)
+        for each in range(15)
+    ]
+    board = scoreboard.render_table(["trainee01"], attempts, "ja", width=80)
     assert board.count("1:01 ???") == 15
     assert max(map(display_width, board.splitlines())) <= 80
     # Class "A" is ambiguous: terminals draw such characters one or two columns wide.
@@ -60,18 +63,24 @@ def test_japanese_board_wraps_many_challenges_to_the_width() -> None:
 
 
 def test_attempts_are_read_from_the_journal_without_a_running_lab(class_roster: ClassRoster) -> None:
+    # The default lab is the trainer's, whose attempts are not on the board.
     for lab in (class_roster.seats[1].lab, default_lab()):
-        scores.record_score(lab, ChallengeState("/course/mine", 1, ()), "started")
+        scores.record_score(lab, ChallengeState("/course/mine", at=1, held=()), "started")
     (journal,) = locations.classroom_directory().glob("*.jsonl")
-    journal.write_text(journal.read_text() + '{"chall')
+    journal.write_text(journal.read_text() + '{"chall')  # an incomplete last line is ignored
     assert [(each.seat, each.challenge, each.state) for each in scoreboard.class_attempts(class_roster)] == [
         ("trainee02", "mine", "left")
     ]
+
+
+def test_invalid_journal_is_named_in_the_error(class_roster: ClassRoster) -> None:
+    scores.record_score(class_roster.seats[1].lab, ChallengeState("/course/mine", at=1, held=()), "started")
+    (journal,) = locations.classroom_directory().glob("*.jsonl")
     journal.write_text("{}\n")
     with pytest.raises(UsageProblem, match=r"trainee02\.jsonl"):
         scoreboard.class_attempts(class_roster)
 
 
 def test_the_fault_of_a_game_day_is_not_revealed(class_roster: ClassRoster) -> None:
-    scores.record_score(class_roster.seats[0].lab, ChallengeState("lost-key", 1, (), hidden=True), "hint")
+    scores.record_score(class_roster.seats[0].lab, ChallengeState("lost-key", at=1, held=(), hidden=True), "hint")
     assert [each.challenge for each in scoreboard.class_attempts(class_roster)] == ["gameday"]

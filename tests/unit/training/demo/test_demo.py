@@ -29,55 +29,58 @@ from swarmdrill._internal.reports.transcript import Transcript
 from swarmdrill._internal.training.demo import player, recordings
 from swarmdrill._internal.training.demo.pages import Page, PageKind
 from swarmdrill._internal.training.demo.player import PageCursor
+from swarmdrill._internal.training.demo.recordings import load_recording
 
-PO = LOCALE_DIRECTORY / "ja" / "LC_MESSAGES" / f"{GETTEXT_DOMAIN}.po"
-NAMES = recordings.list_recordings()
+JAPANESE_PO_FILE = LOCALE_DIRECTORY / "ja" / "LC_MESSAGES" / f"{GETTEXT_DOMAIN}.po"
+RECORDING_NAMES = recordings.list_recordings()
 
 
 @pytest.fixture(scope="module")
-def japanese() -> Any:
-    with PO.open("rb") as file:
+def japanese_catalogue() -> Any:
+    """The Japanese translations. Each entry has an English `id` and a Japanese `string`; the header's id is empty."""
+    with JAPANESE_PO_FILE.open("rb") as file:
         return read_po(file, locale="ja")
-
-
-def load_recording(name: str) -> recordings.RecordedRun:
-    return recordings.load_recording(name)
 
 
 def messages_in(value: Any) -> Iterator[Message]:
     """Yield every Message in an event or an argument, outermost first."""
     if isinstance(value, Message):
         yield value
-        yield from (each for argument in value.args.values() for each in messages_in(argument))
+        yield from messages_in(tuple(value.args.values()))
     elif isinstance(value, Timed):
-        yield from (each for span in value.spans for each in messages_in(span.what))
+        for span in value.spans:
+            yield from messages_in(span.what)
         yield from messages_in(value.title)
     elif isinstance(value, Event):
-        parts = [getattr(value, field.name) for field in dataclasses.fields(value) if field.name != "why"]
-        yield from (each for part in parts for each in messages_in(part))
+        for field in dataclasses.fields(value):
+            if field.name != "why":
+                yield from messages_in(getattr(value, field.name))
     elif isinstance(value, dict):
-        yield from (each for item in value.items() for part in item for each in messages_in(part))
+        yield from messages_in(tuple(value.items()))
     elif isinstance(value, tuple):
-        yield from (each for part in value for each in messages_in(part))
+        for part in value:
+            yield from messages_in(part)
 
 
-@pytest.mark.parametrize("name", NAMES)
-def test_every_sentence_of_a_recorded_run_is_translated(japanese: Any, name: str) -> None:
+@pytest.mark.parametrize("name", RECORDING_NAMES)
+def test_every_sentence_of_a_recorded_run_is_translated(japanese_catalogue: Any, name: str) -> None:
     recording = load_recording(name)
-    keys = {each.key for part in (recording.title, *recording.events) for each in messages_in(part) if each}
-    keys |= {all_claims()[id_].text for event in recording.events for id_ in getattr(event, "claims", ())}
-    assert sorted(keys - {str(each.id) for each in japanese}) == []
+    keys = {each.key for each in messages_in((recording.title, *recording.events)) if each}
+    # An event may cite claims (statements that scenarios test), whose texts are shown too.
+    keys |= {all_claims()[claim_id].text for event in recording.events for claim_id in getattr(event, "claims", ())}
+    assert sorted(keys - {str(each.id) for each in japanese_catalogue}) == []
 
 
-def test_translations_have_the_placeholders_of_their_keys(japanese: Any) -> None:
-    wrong = [each.id for each in japanese if each.id and placeholders(each.id) != placeholders(each.string)]
+def test_translations_have_the_placeholders_of_their_keys(japanese_catalogue: Any) -> None:
+    wrong = [each.id for each in japanese_catalogue if each.id and placeholders(each.id) != placeholders(each.string)]
     assert wrong == []
 
 
-def test_translations_have_no_ambiguous_width_characters(japanese: Any) -> None:
+def test_translations_have_no_ambiguous_width_characters(japanese_catalogue: Any) -> None:
+    """Terminals disagree on whether characters of width class "A" take one column or two."""
     ambiguous = {
         character
-        for each in japanese
+        for each in japanese_catalogue
         if each.id
         for character in each.string
         if unicodedata.east_asian_width(character) == "A"
@@ -85,19 +88,21 @@ def test_translations_have_no_ambiguous_width_characters(japanese: Any) -> None:
     assert ambiguous == set()
 
 
-def test_compiled_catalogue_matches_the_po_file(japanese: Any, tmp_path: Path) -> None:
+def test_compiled_catalogue_matches_the_po_file(japanese_catalogue: Any, tmp_path: Path) -> None:
     with (tmp_path / "new.mo").open("wb") as file:
-        write_mo(file, japanese)
-    assert (tmp_path / "new.mo").read_bytes() == PO.with_suffix(".mo").read_bytes(), "run: make translations"
+        write_mo(file, japanese_catalogue)
+    assert (tmp_path / "new.mo").read_bytes() == JAPANESE_PO_FILE.with_suffix(".mo").read_bytes(), (
+        "run: make translations"
+    )
 
 
 def test_bundled_recordings_are_numerous_and_include_a_panic() -> None:
-    assert len(NAMES) >= 8
-    assert any("panic" in str(event.message) for name in NAMES for event in load_recording(name).events)
+    assert len(RECORDING_NAMES) >= 8
+    assert any("panic" in str(event.message) for name in RECORDING_NAMES for event in load_recording(name).events)
 
 
 @pytest.mark.parametrize("language", LANGUAGES)
-@pytest.mark.parametrize("name", NAMES)
+@pytest.mark.parametrize("name", RECORDING_NAMES)
 def test_every_recording_replays_to_the_end(name: str, language: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert main.main(["demo", "--replay", name, "--auto=0", f"--lang={language}"]) == ExitStatus.GOOD
     text = capsys.readouterr().out
@@ -109,7 +114,7 @@ def test_every_recording_replays_to_the_end(name: str, language: str, capsys: py
 
 def test_replay_list_starts_each_line_with_the_name(capsys: pytest.CaptureFixture[str]) -> None:
     assert main.main(["demo", "--replay", "list"]) == ExitStatus.GOOD
-    assert [line.split()[0] for line in capsys.readouterr().out.splitlines()] == NAMES
+    assert [line.split()[0] for line in capsys.readouterr().out.splitlines()] == RECORDING_NAMES
 
 
 def test_without_a_name_every_scenario_is_listed(capsys: pytest.CaptureFixture[str]) -> None:
@@ -124,7 +129,7 @@ def test_without_a_name_every_scenario_is_listed(capsys: pytest.CaptureFixture[s
         (["--replay=nothing"], "recording nothing not found"),
         (["nothing"], "there is no scenario nothing"),
         (["full-flow", "--auto=1e300"], "expected 0 to 3600 seconds"),
-        (["--from=99", f"--replay={NAMES[0]}"], "that run has"),
+        (["--from=99", f"--replay={RECORDING_NAMES[0]}"], "that run has"),
         (["full-flow", "--serve=70000"], "expected a port from"),
         (["nothing", "--replay=full-flow-back-up-delete-restore"], "specify one of its scenarios: full-flow"),
         (["--replay=list", "--lang=fr"], "--lang fr: choose en, ja"),
@@ -137,19 +142,23 @@ def test_invalid_request_is_explained(capsys: pytest.CaptureFixture[str], argv: 
 
 def test_invalid_recording_file_is_named_in_the_error(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     for content in (b"", b"no gzip"):
-        (file := tmp_path / f"it{recordings.RECORDING_SUFFIX}").write_bytes(content)
+        file = tmp_path / f"it{recordings.RECORDING_SUFFIX}"
+        file.write_bytes(content)
         assert main.main(["demo", "--replay", str(file)]) == ExitStatus.BAD_REQUEST
         assert f"{file} is not a valid recording" in capsys.readouterr().err
 
 
 def test_a_newer_format_is_refused(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    (file := tmp_path / f"it{recordings.RECORDING_SUFFIX}").write_bytes(gzip.compress(b'{"format": 99}'))
+    file = tmp_path / f"it{recordings.RECORDING_SUFFIX}"
+    file.write_bytes(gzip.compress(b'{"format": 99}'))
     assert main.main(["demo", "--replay", str(file)]) == ExitStatus.BAD_REQUEST
     assert "requires a newer version of swarmdrill" in capsys.readouterr().err
 
 
 PAGES = [
-    *(Page(PageKind.RESULT, lines=(letter,), step=step) for step, letter in enumerate("abc", 1)),
+    Page(PageKind.RESULT, lines=("a",), step=1),
+    Page(PageKind.RESULT, lines=("b",), step=2),
+    Page(PageKind.RESULT, lines=("c",), step=3),
     Page(PageKind.QUESTION, choices=("x", "y"), step=3),
     Page(PageKind.ANSWER, lines=("z",), correct_choice=2, step=3),
 ]
@@ -165,13 +174,14 @@ PAGES = [
         ("s3,,2,", "a c 1) x 2) y z You chose 2, which is correct."),
         ("s3,,7,1,", "a c 1) x 2) y z You chose 1; in this run it was 2."),
     ],
+    ids=["forward", "back and quit", "seek", "seek past the end", "right answer", "invalid, then wrong answer"],
 )
 def test_viewer_can_go_back_seek_and_answer(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], keys: str, expected: str
 ) -> None:
     """In `keys`, a comma is Enter, "b" goes back, "s3" seeks step 3, a number answers, and "q" quits."""
     monkeypatch.setattr("sys.stdin", io.StringIO(keys.replace(",", "\n")))
-    player.play(PageCursor(iter(PAGES)), None)
+    player.play(PageCursor(iter(PAGES)), seconds_per_page=None)
     assert capsys.readouterr().out.replace(player.KEY_HELP, "").split() == expected.split()
 
 
@@ -187,6 +197,7 @@ def test_default_language_follows_the_locale(monkeypatch: pytest.MonkeyPatch, va
     # The recording has one run of the same scenario for each final status in `endings`.
     ("endings", "problem"),
     [(["failed", "passed"], "more than once"), (["novel"], "requires a newer"), ([], "no scenario")],
+    ids=["repeated", "unknown status", "missing"],
 )
 def test_recording_with_a_repeated_unsupported_or_missing_scenario_is_refused(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], endings: list[str], problem: str

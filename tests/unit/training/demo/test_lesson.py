@@ -2,6 +2,7 @@
 
 import re
 from html.parser import HTMLParser
+from itertools import pairwise
 from pathlib import Path
 
 import pytest
@@ -13,69 +14,76 @@ from swarmdrill._internal.training.demo import lesson, recordings
 from swarmdrill._internal.training.demo.page_builder import build_pages
 from swarmdrill._internal.training.demo.pages import PageKind
 
-NAMES = recordings.list_recordings()
+RECORDING_NAMES = recordings.list_recordings()
 
 
 class ParsedPage(HTMLParser):
     """A page's tags, its heading levels in order, and the text that is visible without opening a <details>."""
 
-    def __init__(self, page: str) -> None:
+    def __init__(self, html: str) -> None:
         super().__init__()
-        self.open: list[str] = []
+        self.open_tags: list[str] = []
         self.tags: set[str] = set()
-        self.headings: list[int] = []
+        self.heading_levels: list[int] = []
         self.visible_text: list[str] = []
-        self.feed(page)
+        self.feed(html)
 
     def handle_starttag(self, tag: str, attrs: object) -> None:
         self.tags.add(tag)
-        self.open.append(tag)
+        self.open_tags.append(tag)
         if re.fullmatch("h[1-6]", tag):
-            self.headings.append(int(tag[1]))
+            self.heading_levels.append(int(tag[1]))
 
     def handle_endtag(self, tag: str) -> None:
-        while self.open and self.open.pop() != tag:
+        # Also close any unclosed tags inside it, such as <br>.
+        while self.open_tags and self.open_tags.pop() != tag:
             pass
 
     def handle_data(self, data: str) -> None:
-        if self.open.count("details") == self.open.count("summary"):
+        # In a closed <details>, only the <summary> is visible.
+        if self.open_tags.count("details") == self.open_tags.count("summary"):
             self.visible_text.append(data)
 
 
 @pytest.mark.parametrize("language", LANGUAGES)
-@pytest.mark.parametrize("name", NAMES)
+@pytest.mark.parametrize("name", RECORDING_NAMES)
 def test_every_recording_renders_as_a_self_contained_lesson(tmp_path: Path, name: str, language: str) -> None:
     file = tmp_path / "new" / "lesson.html"
     argv = ["demo", "--replay", name, f"--lang={language}", "--lesson", str(file)]
     assert main.main(argv) == ExitStatus.GOOD
-    page = file.read_text(encoding="utf-8")
-    parsed = ParsedPage(page)
-    assert f'<html lang="{language}">' in page
+    html = file.read_text(encoding="utf-8")
+    parsed = ParsedPage(html)
+    assert f'<html lang="{language}">' in html
+    # The page loads nothing from elsewhere.
     assert not parsed.tags & {"iframe", "link", "img"}
-    assert " src=" not in page
-    assert "://" not in page.replace('xmlns="http://www.w3.org/2000/svg"', "")
-    assert len(page.encode()) < 2_000_000
-    assert all(later <= earlier + 1 for earlier, later in zip(parsed.headings, parsed.headings[1:], strict=False))
+    assert " src=" not in html
+    assert "://" not in html.replace('xmlns="http://www.w3.org/2000/svg"', "")
+    assert len(html.encode()) < 2_000_000
+    # No heading level is skipped.
+    assert all(later <= earlier + 1 for earlier, later in pairwise(parsed.heading_levels))
     # The first question is visible, and everything that could answer it is hidden.
     visible = "".join(parsed.visible_text)
     assert translated(lesson.message("Predict each result, then check it"), language) in visible
     assert translated(lesson.message("observed: {observed}", observed=""), language).strip() not in visible
-    pages = list(build_pages(recordings.load_recording(name).events, {}, language))
-    first = next(at for at, each in enumerate(pages) if each.kind is PageKind.QUESTION)
-    assert pages[0].prose[0] in visible
-    assert pages[first].heading in visible
-    assert f'id="step-{pages[-1].step}"' in page.partition('<details class="gate">')[2]
-    assert pages[-1].heading not in visible
-    assert page.count("<details") == page.count("</details>")
+    demo_pages = list(build_pages(recordings.load_recording(name).events, claims={}, language=language))
+    introduction, ending = demo_pages[0], demo_pages[-1]
+    first_question = next(each for each in demo_pages if each.kind is PageKind.QUESTION)
+    assert introduction.prose[0] in visible
+    assert first_question.heading in visible
+    # A "gate" is the <details> that hides the rest of the lesson after a question.
+    _, _, after_first_gate = html.partition('<details class="gate">')
+    assert f'id="step-{ending.step}"' in after_first_gate
+    assert ending.heading not in visible
+    assert html.count("<details") == html.count("</details>")
     # A second run overwrites the page with identical content.
     assert main.main(argv) == ExitStatus.GOOD
-    assert file.read_text(encoding="utf-8") == page
+    assert file.read_text(encoding="utf-8") == html
 
 
 def test_lesson_refuses_a_foreign_file_or_a_wrong_extension(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (tmp_path / "mine.html").write_text("<title>mine</title>")
     for name, problem in (("mine.html", "was not written by swarmdrill"), ("lesson", "must end with .html")):
-        argv = ["demo", "--replay", NAMES[0], "--lang=en", "--lesson", str(tmp_path / name)]
+        argv = ["demo", "--replay", RECORDING_NAMES[0], "--lang=en", "--lesson", str(tmp_path / name)]
         assert main.main(argv) == ExitStatus.BAD_REQUEST
         assert problem in capsys.readouterr().err
     assert (tmp_path / "mine.html").read_text() == "<title>mine</title>"

@@ -1,10 +1,11 @@
 """The pages of a demo: commentary on steps, questions and answers, outcome frequencies, and the ending.
 
-A claim is a statement about Docker that scenarios test. Claims have ids such as D6 and R2.
+A claim is a statement about Docker that scenarios test. Claims have ids such as D6 and R2. A narration is the
+commentary on one phase (a main step) of a scenario.
 """
 
 import ast
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
 import pytest
@@ -34,16 +35,16 @@ def pages_of_kind(events: Iterable[Event], *kinds: PageKind) -> list[Page]:
 
 
 def recording_with_changed_events(kind: type[Event], **fields: object) -> list[Event]:
+    """Return `RESTORE_ONE_EVENTS`, with `fields` replaced in every event of type `kind`."""
     return [replace(each, **fields) if isinstance(each, kind) else each for each in RESTORE_ONE_EVENTS]
 
 
 def test_every_phase_of_every_scenario_has_a_narration() -> None:
     nodes = [node for file in (ROOT / "scenarios").rglob("*.py") for node in ast.walk(ast.parse(file.read_bytes()))]
-    keys = {
-        n.args[0].value for n in nodes if isinstance(n, ast.Call) and ast.unparse(n.func) in ("phase", "trace.phase")
-    }
-    assert len(keys) > 50
-    assert sorted(key for key in keys if narration.find_narration_by_key(key) is None) == []
+    calls = [node for node in nodes if isinstance(node, ast.Call)]
+    phase_titles = {call.args[0].value for call in calls if ast.unparse(call.func) in ("phase", "trace.phase")}
+    assert len(phase_titles) > 50
+    assert sorted(key for key in phase_titles if narration.find_narration_by_key(key) is None) == []
 
 
 @pytest.mark.parametrize("name", recordings.list_recordings())
@@ -52,18 +53,20 @@ def test_every_step_is_narrated(name: str) -> None:
 
 
 @pytest.mark.parametrize(
-    # `wins` is an object that only the winning state contains.
-    ("name", "wins"),
+    # Only the winning state contains `winning_object`.
+    ("name", "winning_object"),
     [
         ("restore-only-one-manager-leader", "config/newest"),
         ("restore-one-manager-and-another-was-stopped-before-it", "config/backed-up"),
     ],
 )
-def test_election_question_marks_the_winning_state_as_correct(name: str, wins: str) -> None:
+def test_election_question_marks_the_winning_state_as_correct(name: str, winning_object: str) -> None:
     pages = pages_of_kind(recordings.load_recording(name).events, PageKind.QUESTION, PageKind.ANSWER)
-    at = next(at for at, page in enumerate(pages) if page.heading.startswith("Which state"))
-    question, answer = pages[at], pages[at + 1]
-    assert [wins in each for each in question.choices] == [answer.correct_choice == number for number in (1, 2, 3)]
+    index = next(index for index, page in enumerate(pages) if page.heading.startswith("Which state"))
+    question, answer = pages[index], pages[index + 1]
+    assert len(question.choices) == 3
+    for number, choice in enumerate(question.choices, 1):
+        assert (winning_object in choice) == (number == answer.correct_choice)
 
 
 def test_a_claim_that_varies_is_not_presented_as_a_rule() -> None:
@@ -76,7 +79,8 @@ def test_answer_is_unknown_after_a_broken_step() -> None:
         recording_with_changed_events(StepFinished, status=StepStatus.BROKEN, error=quoted("no route")), PageKind.ANSWER
     )
     (answer,) = (page for page in answers if any(line.startswith("[broken]") for line in page.lines))
-    assert (answer.heading, answer.feedback_for(1)) == ("The result is unknown.", None)
+    assert answer.heading == "The result is unknown."
+    assert answer.feedback_for(1) is None
     assert any(line.endswith(" s: no route") for line in answer.lines)
 
 
@@ -103,7 +107,7 @@ def test_claim_is_summarised_once_from_all_its_verdicts() -> None:
 
 
 @pytest.mark.parametrize(
-    ("key", "why"),
+    ("key", "purpose_start"),
     [
         ("create objects with many settings", "This creates the objects"),
         ("reboot {stuck:,}", "A restart reloads"),
@@ -111,23 +115,27 @@ def test_claim_is_summarised_once_from_all_its_verdicts() -> None:
         ("extra step: remove the volume", "Volume data"),
     ],
 )
-def test_narration_is_not_chosen_by_an_incidental_word(key: str, why: str) -> None:
-    assert narration.find_narration_by_key(key).purpose.startswith(why)
+def test_narration_is_not_chosen_by_an_incidental_word(key: str, purpose_start: str) -> None:
+    assert narration.find_narration_by_key(key).purpose.startswith(purpose_start)
 
 
 def test_each_final_status_has_its_own_ending() -> None:
-    runs = [
-        *(
-            recording_with_changed_events(ScenarioFinished, status=each)
-            for each in ("passed", "failed", "broken", "skipped")
-        ),
-        RESTORE_ONE_EVENTS[:-9],  # an interrupted run
-    ]
-    assert len({page.heading for run in runs for page in pages_of_kind(run, PageKind.ENDING)}) == len(runs)
+    statuses = ("passed", "failed", "broken", "skipped")
+    finished_runs = [recording_with_changed_events(ScenarioFinished, status=status) for status in statuses]
+    interrupted_run = RESTORE_ONE_EVENTS[:-9]
+    runs = [*finished_runs, interrupted_run]
+    headings = {page.heading for run in runs for page in pages_of_kind(run, PageKind.ENDING)}
+    assert len(headings) == len(runs)
 
 
 def test_step_page_is_shown_before_later_events_are_consumed() -> None:
     """This is what makes a live drill wait for the viewer."""
     consumed: list[Event] = []
-    PageCursor(build_pages((consumed.append(each) or each for each in RESTORE_ONE_EVENTS), {}, "en")).seek(3)
+
+    def tracked_events() -> Iterator[Event]:
+        for event in RESTORE_ONE_EVENTS:
+            consumed.append(event)
+            yield event
+
+    PageCursor(build_pages(tracked_events(), claims={}, language="en")).seek(step=3)
     assert isinstance(consumed[-1], StepStarted)

@@ -18,14 +18,12 @@ from swarmdrill._internal.training.demo.screen import DemoScreen
 
 @pytest.mark.parametrize("language", ["en", "ja"])
 def test_keys_answer_a_question_explain_it_and_go_back(language: str) -> None:
-    pages = [
-        *build_pages(
-            recordings.load_recording("restore-one-manager-and-another-was-stopped-before-it").events, {}, language
-        )
-    ]
-    # Start at the first step that has a question with three choices.
-    screen = DemoScreen(PageCursor(iter(pages)), None, next(page.step for page in pages if len(page.choices) == 3))
-    correct_feedback, term = message("You chose {choice}, which is correct.", choice=1), message("term")
+    recording = recordings.load_recording("restore-one-manager-and-another-was-stopped-before-it")
+    pages = list(build_pages(recording.events, claims={}, language=language))
+    step_with_three_choices = next(page.step for page in pages if len(page.choices) == 3)
+    screen = DemoScreen(PageCursor(iter(pages)), seconds_per_page=None, first_step=step_with_three_choices)
+    correct_feedback = message("You chose {choice}, which is correct.", choice=1)
+    raft_term_label = message("term")  # a row of the machine table
 
     async def screen_after(pilot: Pilot[None], *keys: str) -> str:
         """Press the keys, wait until the demo has moved, and return the screen's text."""
@@ -39,13 +37,16 @@ def test_keys_answer_a_question_explain_it_and_go_back(language: str) -> None:
 
     async def show() -> None:
         async with screen.run_test(size=(100, 30)) as pilot:
-            assert localized(term) in await screen_after(pilot)
+            assert localized(raft_term_label) in await screen_after(pilot)
             assert "3) " in await screen_after(pilot)
             await screen_after(pilot, "space")
             assert "Q2: " in await screen_after(pilot, "space")
-            assert localized(correct_feedback) in (answered := await screen_after(pilot, "1"))
+            answer_screen = await screen_after(pilot, "1")
+            assert localized(correct_feedback) in answer_screen
             # Japanese output has no characters of ambiguous width, which terminals draw one or two columns wide.
-            assert language == "en" or not [each for each in answered if unicodedata.east_asian_width(each) == "A"]
+            if language == "ja":
+                assert not [each for each in answer_screen if unicodedata.east_asian_width(each) == "A"]
+            # `e` explains the managers' states, and `b` goes back to before the answer.
             assert localized(message("an empty swarm")) in await screen_after(pilot, "e")
             assert localized(correct_feedback) not in await screen_after(pilot, "b")
 

@@ -21,7 +21,7 @@ from swarmdrill._internal.training.demo.pages import Page, PageKind
 from swarmdrill._internal.training.demo.player import PageCursor
 from swarmdrill._internal.training.demo.story import STORIES_DIR, load_story
 
-RESTORE_ONE = recordings.load_recording("restore-only-one-manager-leader").events
+RESTORE_ONE_EVENTS = recordings.load_recording("restore-only-one-manager-leader").events
 STORY_IDS = [file.stem for file in STORIES_DIR.iterdir()]
 
 
@@ -37,32 +37,34 @@ def answer_to(number: int, pages: list[Page]) -> Page:
 @pytest.mark.parametrize("name", recordings.list_recordings())
 def test_replay_opens_with_its_story_and_answers_every_question_after_a_later_step(name: str) -> None:
     events = recordings.load_recording(name).events
-    story, pages = load_story(events[0].name), pages_of(events)
+    story = load_story(events[0].name)  # the first event names the scenario
+    pages = pages_of(events)
     assert story, f"write its story in {STORIES_DIR}"
     assert story.questions
     assert pages[0].prose == (story.story.en,)
     assert pages[1].kind is PageKind.TERMS
     for question in story.questions:
-        (asked_at,) = (at for at, page in enumerate(pages) if page.heading == question.ask.en)
+        (asked_at,) = (index for index, page in enumerate(pages) if page.heading == question.ask.en)
         answer = answer_to(pages[asked_at].question_number, pages)
         assert answer.correct_choice
         assert PageKind.STEP in [page.kind for page in pages[asked_at : pages.index(answer)]]
 
 
 def test_glossary_explains_every_column_of_the_table() -> None:
-    pages = pages_of(RESTORE_ONE)
-    columns = next(page.table[0][1:] for page in pages if page.table)
-    assert [column for column in columns if column not in " ".join(pages[1].prose)] == []
+    pages = pages_of(RESTORE_ONE_EVENTS)
+    header_row = next(page.table[0] for page in pages if page.table)
+    glossary = " ".join(pages[1].prose)
+    assert [column for column in header_row[1:] if column not in glossary] == []
 
 
 @pytest.mark.nightly
 def test_every_question_names_an_expectation_that_still_exists() -> None:
-    keys = set(
-        map(current_wording, keys_of(file for each in ("scenarios", "harness") for file in (ROOT / each).rglob("*.py")))
-    )
-    runs = [recordings.load_recording(name).events[0].name for name in recordings.list_recordings()]
-    verdicts = {current_wording(each.verdict) for name in runs for each in load_story(name).questions}
-    assert verdicts - keys == set()
+    source_files = [*(ROOT / "scenarios").rglob("*.py"), *(ROOT / "harness").rglob("*.py")]
+    message_keys = {current_wording(key) for key in keys_of(source_files)}
+    scenarios = [recordings.load_recording(name).events[0].name for name in recordings.list_recordings()]
+    # A question's `verdict` is the message key of the expectation that decides it.
+    cited_keys = {current_wording(question.verdict) for name in scenarios for question in load_story(name).questions}
+    assert cited_keys - message_keys == set()
 
 
 def test_right_answers_are_spread_over_the_choice_numbers() -> None:
@@ -79,9 +81,11 @@ def test_right_answers_are_spread_over_the_choice_numbers() -> None:
     ],
 )
 def test_answer_comes_from_the_runs_verdict(outcome: Outcome, heading: str, solution: int) -> None:
-    events = [replace(each, outcome=outcome) if isinstance(each, VerdictGiven) else each for each in RESTORE_ONE]
+    events = [replace(each, outcome=outcome) if isinstance(each, VerdictGiven) else each for each in RESTORE_ONE_EVENTS]
     answer = answer_to(1, pages_of(events))
-    assert (answer.heading, answer.correct_choice) == (heading, solution)
+    assert answer.heading == heading
+    assert answer.correct_choice == solution
+    # The explanation is shown only with a right choice.
     assert ("wins the election" in " ".join(answer.prose)) is bool(solution)
 
 
@@ -95,24 +99,27 @@ def test_varying_answer_follows_the_run_and_shows_its_frequency(case: str, solut
 def test_question_of_an_interrupted_run_has_no_answer() -> None:
     # Cut the run off before the verdict on claim D6, which answers question 1.
     decided_at = next(
-        at for at, each in enumerate(RESTORE_ONE) if isinstance(each, VerdictGiven) and "D6" in each.claims
+        index for index, each in enumerate(RESTORE_ONE_EVENTS) if isinstance(each, VerdictGiven) and "D6" in each.claims
     )
-    assert answer_to(1, pages_of(RESTORE_ONE[:decided_at])).heading == "The result is unknown."
+    assert answer_to(1, pages_of(RESTORE_ONE_EVENTS[:decided_at])).heading == "The result is unknown."
 
 
 def test_each_of_two_open_questions_gets_feedback_on_its_own_choice() -> None:
-    cursor = PageCursor(iter(pages_of(RESTORE_ONE)))
+    cursor = PageCursor(iter(pages_of(RESTORE_ONE_EVENTS)))
+    viewers_choices = {1: 3, 2: 1}  # by question number; the other questions stay unanswered
     feedback = {}
     while cursor.advance():
-        # Choose 3 for question 1 and 1 for question 2, and leave the others unanswered.
-        cursor.choose({1: 3, 2: 1}.get(cursor.page.question_number, 0))
+        cursor.choose(viewers_choices.get(cursor.page.question_number, 0))
         if cursor.page.kind is PageKind.ANSWER:
-            feedback[cursor.page.question_number] = cursor.text(cursor.position, 100)[-1].strip()
-    assert (feedback[1], feedback[2]) == ("You chose 3, which is correct.", "You chose 1; in this run it was 2.")
+            feedback[cursor.page.question_number] = cursor.text(cursor.position, width=100)[-1].strip()
+    assert feedback[1] == "You chose 3, which is correct."
+    assert feedback[2] == "You chose 1; in this run it was 2."
     assert "You chose" not in feedback[3]
 
 
 def test_scenario_without_a_story_shows_its_verdicts_as_checks() -> None:
-    pages = pages_of(replace(each, name="mine") if isinstance(each, ScenarioStarted) else each for each in RESTORE_ONE)
+    pages = pages_of(
+        replace(each, name="mine") if isinstance(each, ScenarioStarted) else each for each in RESTORE_ONE_EVENTS
+    )
     assert [page.heading for page in pages if page.choices] == ["Which state will the leader hold after this step?"]
     assert "Checked, and true: all managers hold the same log" in [line for page in pages for line in page.prose]

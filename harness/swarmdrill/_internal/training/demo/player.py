@@ -30,7 +30,7 @@ class PageCursor:
     def __init__(self, pages: Iterator[Page]) -> None:
         self._upcoming = pages
         self.pages: list[Page] = []
-        self.position = -1
+        self.position = -1  # the index of the current page; -1 before the first
         # The viewer's choice for each question, by page index.
         self._answers: dict[int, int] = {}
 
@@ -42,13 +42,14 @@ class PageCursor:
         """Advance to the next page, which may take as long as a drill step. Return False at the end."""
         if self.position + 1 == len(self.pages):
             self.pages += islice(self._upcoming, 1)
-        if has_next := self.position + 1 < len(self.pages):
+        has_next = self.position + 1 < len(self.pages)
+        if has_next:
             self.position += 1
         return has_next
 
     def go_back(self) -> None:
-        # Stop at the first page, or stay at -1 if no page has been shown yet.
-        self.position = max(self.position - 1, min(self.position, 0))
+        if self.position > 0:
+            self.position -= 1
 
     def seek(self, step: int) -> bool:
         """Go to the first page of `step`, or to the last page if there is no such step. Return False without pages."""
@@ -59,20 +60,21 @@ class PageCursor:
 
     def choose(self, number: int) -> bool:
         """Record an answer to the current question. Return False if it has no such option."""
-        if is_option := self.position >= 0 and 0 < number <= len(self.page.choices):
+        is_option = self.position >= 0 and 0 < number <= len(self.page.choices)
+        if is_option:
             self._answers[self.position] = number
         return is_option
 
     def text(self, place: int, width: int) -> list[str]:
         """Return the lines of the page at index `place`. An answer page also says whether the viewer was right."""
         page = self.pages[place]
-        asked_at = [
-            at
-            for at, each in enumerate(self.pages[:place])
-            if each.kind is PageKind.QUESTION and each.question_number == page.question_number
-        ]
-        feedback = page.feedback_for(self._answers.get(asked_at[-1], 0)) if asked_at else None
-        return [*page.text(width), *([INDENT + localized(feedback)] if feedback else [])]
+        choice = None
+        for earlier_index, earlier in enumerate(self.pages[:place]):
+            if earlier.kind is PageKind.QUESTION and earlier.question_number == page.question_number:
+                choice = self._answers.get(earlier_index, 0)  # 0 if the viewer skipped the question
+        feedback = None if choice is None else page.feedback_for(choice)
+        feedback_lines = [INDENT + localized(feedback)] if feedback else []
+        return [*page.text(width), *feedback_lines]
 
 
 def play(cursor: PageCursor, seconds_per_page: float | None, first_step: int = 0) -> None:
@@ -81,7 +83,8 @@ def play(cursor: PageCursor, seconds_per_page: float | None, first_step: int = 0
         print(localized(KEY_HELP), flush=True)
     has_page = cursor.seek(first_step)
     while has_page:
-        print(*cursor.text(cursor.position, shutil.get_terminal_size((110, 30)).columns), sep="\n", flush=True)
+        width = shutil.get_terminal_size(fallback=(110, 30)).columns
+        print(*cursor.text(cursor.position, width), sep="\n", flush=True)
         if seconds_per_page is None:
             has_page = _handle_input(cursor)
         else:

@@ -1,4 +1,4 @@
-"""Ask the audience a demo's questions as the run reaches their steps, and answer them from the scenario's checks."""
+"""Ask a demo's questions as the run reaches their steps. Answer them from verdicts: the results of its checks."""
 
 from collections.abc import Iterator, Sequence
 from functools import partial
@@ -19,14 +19,15 @@ class Quiz:
     """The questions of one run of a scenario. Several can await their answers at the same time."""
 
     def __init__(self, scenario: str, questions: Sequence[Question], language: str) -> None:
-        self._scenario, self._questions, self._language = scenario, questions, language
+        self._scenario = scenario
+        self._questions = questions
+        self._language = language
         self._translate = partial(translated, language=language)
         self._numbers = count(1)
         self._step_titles: list[str] = []
-        self._unanswered: dict[int, Question] = {}
+        self._unanswered: dict[int, Question] = {}  # by question number
 
     def next_number(self) -> int:
-        """Reserve the next question number."""
         return next(self._numbers)
 
     def ask_before(self, step_title: Message) -> Iterator[Page]:
@@ -37,25 +38,27 @@ class Quiz:
                 number = self.next_number()
                 self._unanswered[number] = question
                 choices = tuple(each.in_language(self._language) for each in question.choices)
-                yield Page(PageKind.QUESTION, self._text(question), choices=choices, question_number=number)
+                yield Page(PageKind.QUESTION, self._question_text(question), choices=choices, question_number=number)
 
     def answer_from(self, verdict: VerdictGiven) -> Page | None:
         """Return the answer to the open question that this verdict decides; None if there is no such question."""
-        key = current_wording(verdict.expected.key)
-        number = next((number for number, each in self._unanswered.items() if current_wording(each.verdict) == key), 0)
-        if not number:
+        key = current_wording(verdict.expected.key)  # old recordings may word an expectation differently
+        decided = (number for number, each in self._unanswered.items() if current_wording(each.verdict) == key)
+        number = next(decided, None)
+        if number is None:
             return None
         question = self._unanswered.pop(number)
         prose = [self._translate(message("observed: {observed}", observed=verdict.observed))]
-        if solution := question.solution(verdict.outcome):
-            heading = f"{solution}) {question.choices[solution - 1].in_language(self._language)}"
+        correct_choice = question.solution(verdict.outcome)
+        if correct_choice:
+            heading = f"{correct_choice}) {question.choices[correct_choice - 1].in_language(self._language)}"
             prose = [question.why.in_language(self._language), *prose, *self._describe_frequency(verdict)]
         elif verdict.outcome is Outcome.REFUTED:
             heading = self._translate(message("The run did not go as this question expects."))
         else:
             heading = self._translate(UNKNOWN_RESULT)
         prose.insert(0, self._reminder(question))
-        return Page(PageKind.ANSWER, heading, tuple(prose), correct_choice=solution, question_number=number)
+        return Page(PageKind.ANSWER, heading, tuple(prose), correct_choice=correct_choice, question_number=number)
 
     def close(self) -> Iterator[Page]:
         """Yield an answer for each question that the run ended without deciding."""
@@ -64,16 +67,16 @@ class Quiz:
             yield Page(PageKind.ANSWER, heading, (self._reminder(question),), question_number=number)
         self._unanswered = {}
 
-    def _text(self, question: Question) -> str:
+    def _question_text(self, question: Question) -> str:
         return question.ask.in_language(self._language)
 
     def _reminder(self, question: Question) -> str:
-        return self._translate(message("The question was: {question}", question=self._text(question)))
+        return self._translate(message("The question was: {question}", question=self._question_text(question)))
 
     def _describe_frequency(self, verdict: VerdictGiven) -> Iterator[str]:
         if frequency := frequency_of(self._scenario, verdict.expected):
-            held, runs = frequency
-            same = held if verdict.outcome is Outcome.HELD else runs - held
+            held_runs, runs = frequency
+            same = held_runs if verdict.outcome is Outcome.HELD else runs - held_runs
             yield self._translate(
                 message("This varies: it was the answer in {same} of {runs} stored runs.", same=same, runs=runs)
             )

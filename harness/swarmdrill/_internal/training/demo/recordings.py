@@ -1,4 +1,7 @@
-"""Read and write recordings: runs reduced to the events that a demo needs. Some ship with the package."""
+"""Read and write recordings: runs reduced to the events that a demo needs. Some ship with the package.
+
+A recording is gzipped JSON Lines: a header, then one event per line. A phase is a main step of a scenario.
+"""
 
 import gzip
 import json
@@ -46,7 +49,7 @@ _KEPT_EVENTS = (
     "LooksBegan",
     "Looked",
 )
-_UNREADABLE = (OSError, EOFError, ValueError, LookupError, TypeError, AttributeError, zlib.error)
+_READ_ERRORS = (OSError, EOFError, ValueError, LookupError, TypeError, AttributeError, zlib.error)
 
 
 @dataclass(frozen=True)
@@ -63,12 +66,10 @@ class RecordedRun:
 
     @property
     def seconds(self) -> float:
-        """The time from the run's first event to its last, in seconds."""
         return self.events[-1].at - self.events[0].at
 
 
 def list_recordings() -> list[str]:
-    """Return the names of the bundled recordings, sorted."""
     return sorted(path.name.removesuffix(RECORDING_SUFFIX) for path in RECORDINGS_DIR.glob(f"*{RECORDING_SUFFIX}"))
 
 
@@ -83,48 +84,47 @@ def load_recording(name: str, scenario: str | None = None) -> RecordedRun:
     files = [path] if path.is_file() else sorted(path.glob("events*.jsonl"))
     if not files:
         raise UsageProblem(message("recording {name} not found; use `--replay list` to see the recordings", name=name))
-    runs = [each for file in files for each in _read(file)]
+    runs = [each for file in files for each in _read_runs(file)]
     if not runs:
         raise UsageProblem(message("{name} has no scenario", name=name))
-    chosen = [(label, run) for label, run in runs if scenario in (None, label, scenario_id_of(label))]
-    # All matches have the same label, so `scenario` cannot select one of them.
-    if len(chosen) > 1 and len(dict(chosen)) == 1:
+    matches = [(label, run) for label, run in runs if scenario in (None, label, scenario_id_of(label))]
+    if len(matches) == 1:
+        _, run = matches[0]
+        return run
+    if len({label for label, _ in matches}) == 1:
         raise UsageProblem(message("{name} contains that scenario more than once; specify one events file", name=name))
-    if len(chosen) != 1:
-        raise UsageProblem(
-            message("{name}: specify one of its scenarios: {there:;}", name=name, there=sorted(dict(runs)))
-        )
-    return chosen[0][1]
+    all_labels = sorted({label for label, _ in runs})
+    raise UsageProblem(message("{name}: specify one of its scenarios: {there:;}", name=name, there=all_labels))
 
 
-def _read(file: Path) -> Iterator[tuple[str, RecordedRun]]:
+def _read_runs(file: Path) -> Iterator[tuple[str, RecordedRun]]:
     """Yield each scenario in a recording or an events file, with its label."""
     try:
         if file.name.endswith(RECORDING_SUFFIX):
             description, events = _read_recording(file)
         else:
             description, events = NO_MESSAGE, list(read_events(file))
-    except _UNREADABLE as problem:
+    except _READ_ERRORS as problem:
         raise UsageProblem(message("{file} is not a valid recording: {problem}", file=file, problem=problem)) from None
     if any(isinstance(each, ScenarioFinished) and each.status not in get_args(ScenarioStatus) for each in events):
         raise UsageProblem(message("{file} requires a newer version of swarmdrill", file=file))
     starts = {index: event for index, event in enumerate(events) if isinstance(event, ScenarioStarted)}
-    for index, end in pairwise([*starts, len(events)]):
+    for index, end in pairwise([*starts, len(events)]):  # a scenario ends where the next one starts
         start = starts[index]
         yield trial_label(start.name, start.trial), RecordedRun(start.title, tuple(events[index:end]), description)
 
 
 def _read_recording(file: Path) -> tuple[Message, list[Event]]:
     with gzip.open(file, "rt", encoding="utf-8") as lines:
-        head, *records = map(json.loads, lines)
-    if head["format"] > FORMAT:
+        header, *records = map(json.loads, lines)
+    if header["format"] > FORMAT:
         raise UsageProblem(message("{file} requires a newer version of swarmdrill", file=file))
-    about = message("Drilled with Docker {engine}, {day}.", engine=head["engine"], day=head["recorded"])
-    return about, [event for record in records if (event := parse_event(record))]
+    description = message("Drilled with Docker {engine}, {day}.", engine=header["engine"], day=header["recorded"])
+    return description, [event for record in records if (event := parse_event(record))]
 
 
 def write_recording(file: Path, about: Mapping[str, Any], records: Iterable[Mapping[str, Any]]) -> None:
-    """Write a recording. `records` are a transcript's events, which are already redacted."""
+    """Write a recording with `about` in its header. `records` are a transcript's events, which are already redacted."""
     lines = [json.dumps({"format": FORMAT, **about}, ensure_ascii=False)]
     lines += [json.dumps(record, ensure_ascii=False) for record in select_demo_records(list(records))]
     with gzip.GzipFile(file, "wb", mtime=0) as packed:
@@ -132,7 +132,7 @@ def write_recording(file: Path, about: Mapping[str, Any], records: Iterable[Mapp
 
 
 def is_command_shown(command: str, *, in_phase: bool) -> bool:
-    """Whether a demo shows the command. `in_phase` is true if it ran directly in a phase, which is a demo's step.
+    """Whether a demo shows the command. `in_phase` is true if it ran directly in a phase.
 
     Of the commands in waits and other nested steps, only those that change state are shown.
     """
@@ -144,12 +144,12 @@ def select_demo_records(records: Sequence[Mapping[str, Any]]) -> Iterator[Mappin
 
     Paths of temporary files are shortened to their base names.
     """
-    phases = {each["id"] for each in records if each["event"] == "StepStarted" and each["phase"]}
+    phase_ids = {each["id"] for each in records if each["event"] == "StepStarted" and each["phase"]}
     for each in records:
         kind = each["event"]
         if kind in _KEPT_EVENTS or (kind in ("StepStarted", "StepFinished") and each["phase"]):
             yield each
-        elif kind == "CommandFinished" and is_command_shown(each["command"], in_phase=each["step"] in phases):
+        elif kind == "CommandFinished" and is_command_shown(each["command"], in_phase=each["step"] in phase_ids):
             output = {
                 name: "".join(each[name].splitlines(keepends=True)[:MAX_OUTPUT_LINES]) for name in ("stdout", "stderr")
             }

@@ -20,7 +20,9 @@ from swarmdrill._internal.reports.timeline.scenes import EngineRole, Machines, M
 from swarmdrill._internal.training.demo.pages import TABLE_PREFIX, PageKind, status_cells
 from swarmdrill._internal.training.demo.player import LiveLab, PageCursor
 
-TICK_SECONDS, PAGE_SECONDS, SHOWN_PAGES = 0.1, 4.0, 12
+TICK_SECONDS = 0.1
+PAGE_SECONDS = 4.0
+SHOWN_PAGES = 12
 _ALERT_STYLE = "bold #ffffff on #b84a00"
 _ROLE_STYLES = {EngineRole.LEADER: "bold reverse", EngineRole.CRASHED: _ALERT_STYLE}
 _KEY_HELP = message("space: step   b: back   1-9: answer   p: play or pause   e: explain   q: quit")
@@ -40,12 +42,15 @@ class DemoScreen(App[None]):
         self, cursor: PageCursor, seconds_per_page: float | None, first_step: int = 0, lab: LiveLab | None = None
     ) -> None:
         super().__init__()
-        self.cursor, self._lab, self._first_step = cursor, lab, first_step
+        self.cursor = cursor
+        self._lab = lab
+        self._first_step = first_step
         self._seconds_per_page = PAGE_SECONDS if seconds_per_page is None else seconds_per_page
-        self._playing = seconds_per_page is not None
-        self._explaining = self._wants_shell = False
+        self._is_playing = seconds_per_page is not None
+        self._shows_explanation = self._wants_shell = False
         self._pending_move: Future[bool] | None = None
-        self._shown_since, self._note = monotonic(), NO_MESSAGE
+        self._page_shown_at = monotonic()
+        self._shell_notice = NO_MESSAGE
         self._drawn_machines: Machines | None = None
 
     @property
@@ -63,28 +68,26 @@ class DemoScreen(App[None]):
         self.set_interval(TICK_SECONDS, self._tick)
 
     def on_key(self, event: Key) -> None:
-        """Handle a key press. The up and down keys are left to scroll the text."""
         key = event.key
-        # After `s`, only the very next key chooses a machine.
-        wants_shell, self._wants_shell = self._wants_shell, False
-        if key in ("up", "down", "pageup", "pagedown"):
+        wants_shell, self._wants_shell = self._wants_shell, False  # after `s`, only the very next key chooses a machine
+        if key in ("up", "down", "pageup", "pagedown"):  # Textual scrolls the text with these
             return
         if key == "q":
             self.exit()
         elif key == "p":
-            self._playing = not self._playing
+            self._is_playing = not self._is_playing
         elif key == "s" and self._lab and self._lab.open_shell:
-            self._wants_shell, self._playing = True, False
+            self._wants_shell, self._is_playing = True, False
         elif wants_shell:
             self._open_shell_on_machine(key)
         elif not self.is_waiting:
-            self._move(key)
-        self._explaining = key == "e" and not self._explaining
+            self._navigate(key)
+        self._shows_explanation = key == "e" and not self._shows_explanation
         self._draw()
 
-    def _move(self, key: str) -> None:
+    def _navigate(self, key: str) -> None:
         if key in ("b", "left"):
-            self._playing = False
+            self._is_playing = False
             self.cursor.go_back()
         elif key in ("space", "enter", "right") or (key.isdecimal() and self.cursor.choose(int(key))):
             self._move_in_background(self.cursor.advance)
@@ -93,7 +96,7 @@ class DemoScreen(App[None]):
         names = {str(number): name for number, name in enumerate(self._machines_to_show(), 1)}
         if self._lab and self._lab.open_shell and key in names:
             with self.suspend():
-                self._note = self._lab.open_shell(names[key])
+                self._shell_notice = self._lab.open_shell(names[key])
 
     def _move_in_background(self, move: Callable[[], bool]) -> None:
         """Run `move` in a daemon thread: a drill step takes a while, and `q` must work meanwhile."""
@@ -110,20 +113,20 @@ class DemoScreen(App[None]):
     def _tick(self) -> None:
         if self._pending_move and self._pending_move.done():
             has_page = self._pending_move.result()
-            self._playing = self._playing and has_page
-            self._pending_move, self._shown_since = None, monotonic()
+            self._is_playing = self._is_playing and has_page
+            self._pending_move = None
+            self._page_shown_at = monotonic()
             if not self.cursor.pages:
                 self.exit()
             self._draw()
-        elif (
-            self._playing
-            and not (self._pending_move or self._explaining)
-            and monotonic() - self._shown_since >= self._seconds_per_page
-        ):
-            self._move_in_background(self.cursor.advance)
-        if (machines := self._machines_to_show()) != self._drawn_machines:
+        elif self._is_playing and not self._pending_move and not self._shows_explanation:
+            seconds_shown = monotonic() - self._page_shown_at
+            if seconds_shown >= self._seconds_per_page:
+                self._move_in_background(self.cursor.advance)
+        machines = self._machines_to_show()
+        if machines != self._drawn_machines:
             self._drawn_machines = machines
-            self.query_one("#machines", Static).update(_table(machines) if machines else "")
+            self.query_one("#machines", Static).update(_machine_table(machines) if machines else "")
 
     def _machines_to_show(self) -> Machines:
         """Return the machine states to show: current ones on a live demo's latest page, recorded ones elsewhere."""
@@ -138,16 +141,17 @@ class DemoScreen(App[None]):
             # The machine table has its own widget.
             lines = [line for line in cursor.text(index, self.size.width) if not line.startswith(TABLE_PREFIX)]
             story.append("".join(f"{line}\n" for line in lines), style if index == cursor.position else "")
-        story.append(localized(self._note), _ALERT_STYLE)
-        explained = Text("\n".join(map(localized, self._explanation())))
-        self.query_one("#story", Static).update(explained if self._explaining else story)
+        story.append(localized(self._shell_notice), _ALERT_STYLE)
+        explanation = Text("\n".join(map(localized, self._explanation())))
+        self.query_one("#story", Static).update(explanation if self._shows_explanation else story)
         self.query_one("#below", VerticalScroll).scroll_end(animate=False)
-        keys = [_KEY_HELP, *([message("s: shell")] if self._lab and self._lab.open_shell else [])]
+        keys = [_KEY_HELP, message("s: shell")] if self._lab and self._lab.open_shell else [_KEY_HELP]
         if self._wants_shell:
             keys = [message("Press a node's column number to open a shell on it.")]
         self.query_one("#keys", Static).update(Text("   ".join(map(localized, keys))))
 
     def _explanation(self) -> list[Message]:
+        """Explain the states (sets of swarm objects, named by letters), and how Raft elects a leader."""
         states = self.cursor.page.state_descriptions if self.cursor.position >= 0 else {}
         log_ends = {name: last_log_position(each.log) for name, each in self._machines_to_show().items() if each.log}
         newest = [name for name, end in log_ends.items() if end == max(log_ends.values())]
@@ -163,23 +167,23 @@ class DemoScreen(App[None]):
         ]
 
 
-def _table(machines: Machines) -> Table:
+def _machine_table(machines: Machines) -> Table:
     table = Table(box=box.ASCII if current_language() == "ja" else box.SQUARE, expand=True)
     table.add_column(no_wrap=True)
     for name in machines:
         table.add_column(name, ratio=1)
-    for label in status_cells(MachineState()):
-        cells = [Text(f" {localized(status_cells(each)[label])} ", _style(label, each)) for each in machines.values()]
+    for label in status_cells(MachineState()):  # every machine has the same row labels
+        cells = [Text(f" {localized(status_cells(m)[label])} ", _cell_style(label, m)) for m in machines.values()]
         table.add_row(localized(label), *cells)
     return table
 
 
-def _style(label: Message, machine: MachineState) -> str:
+def _cell_style(label: Message, machine: MachineState) -> str:
     """Return a cell's style. Colour never carries information that the text lacks."""
-    good, total = machine.sample.probes if machine.sample else (0, 0)
+    passed_probes, total_probes = machine.sample.probes if machine.sample else (0, 0)
     styles = {
         "engine": _ROLE_STYLES.get(machine.role, ""),
         "state": f"bold #000000 on {state_colour(machine.state_letter)}" if machine.state_letter else "",
-        "probes": _ALERT_STYLE if good < total else "",
+        "probes": _ALERT_STYLE if passed_probes < total_probes else "",
     }
     return styles.get(label.key, "")
