@@ -7,9 +7,10 @@ import pytest
 
 from fakes import ROOT
 
-NIGHTS, RUNS = PLACES = ("docs/nightly", "docs/results")
-# Two commits deleted these before the rule existed, replacing them with newer runs. All have since been restored. They
-# are listed by commit, so that deleting them again is detected.
+RUNS = "docs/results"
+RECORD_DIRECTORIES = ("docs/nightly", RUNS)
+# Two commits deleted these records before they were declared permanent, replacing them with newer runs.
+# All have since been restored. They are listed by commit, so that deleting them again is detected.
 REMOVED_BEFORE_THE_RULE = {
     "1a127df334b86883af795b8949438f069691c5a8": {
         f"{RUNS}/20261124T104719Z-docker-26.1.5-227432.json",
@@ -24,10 +25,10 @@ REMOVED_BEFORE_THE_RULE = {
 }
 
 
-def git(repository: Path, *words: str) -> str:
+def git(repository: Path, *arguments: str) -> str:
     identity = ("-c", "user.name=x", "-c", "user.email=x@localhost", "-c", "commit.gpgsign=false")
-    done = subprocess.run(["git", *identity, *words], cwd=repository, capture_output=True, text=True, check=True)
-    return done.stdout
+    process = subprocess.run(["git", *identity, *arguments], cwd=repository, capture_output=True, text=True, check=True)
+    return process.stdout
 
 
 def deleted_by_commit(repository: Path) -> dict[str, set[str]]:
@@ -45,7 +46,9 @@ def deleted_by_commit(repository: Path) -> dict[str, set[str]]:
     )
     deleted: dict[str, set[str]] = {}
     commit = ""
-    for line in git(repository, *log_arguments, *(f"{place}/*.json" for place in PLACES)).splitlines():
+    for line in git(
+        repository, *log_arguments, *(f"{directory}/*.json" for directory in RECORD_DIRECTORIES)
+    ).splitlines():
         if line.startswith("commit "):
             commit = line.removeprefix("commit ")
         elif line:
@@ -53,9 +56,9 @@ def deleted_by_commit(repository: Path) -> dict[str, set[str]]:
     return deleted
 
 
-def names(found: dict[str, set[str]]) -> list[str]:
-    """Return the sorted record names from a result of `deleted_by_commit`."""
-    return sorted({name for of_commit in found.values() for name in of_commit})
+def deleted_paths(paths_by_commit: dict[str, set[str]]) -> list[str]:
+    """Return the sorted paths from a result of `deleted_by_commit`."""
+    return sorted({path for paths in paths_by_commit.values() for path in paths})
 
 
 def test_history_deletes_no_record_except_the_listed_ones() -> None:
@@ -67,7 +70,7 @@ def test_history_deletes_no_record_except_the_listed_ones() -> None:
 
 
 def test_listed_records_have_been_restored() -> None:
-    assert [name for name in names(REMOVED_BEFORE_THE_RULE) if not (ROOT / name).is_file()] == []
+    assert [name for name in deleted_paths(REMOVED_BEFORE_THE_RULE) if not (ROOT / name).is_file()] == []
 
 
 def init_repository(repository: Path) -> None:
@@ -75,9 +78,9 @@ def init_repository(repository: Path) -> None:
     git(repository, "commit", "--quiet", "--allow-empty", "--message", "begin")
 
 
-def commit_record(repository: Path, place: str) -> Path:
+def commit_record(repository: Path, directory: str) -> Path:
     """Commit a record and return its path."""
-    path = repository / place / "20261125T090000Z-abcdef0.json"
+    path = repository / directory / "20261125T090000Z-abcdef0.json"
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_text('{"steps": [{"status": "red"}]}\n', encoding="utf-8")
     git(repository, "add", ".")
@@ -85,37 +88,37 @@ def commit_record(repository: Path, place: str) -> Path:
     return path
 
 
-@pytest.mark.parametrize("place", PLACES)
+@pytest.mark.parametrize("directory", RECORD_DIRECTORIES)
 @pytest.mark.parametrize("moved", [False, True])
-def test_deleted_or_moved_record_is_detected(tmp_path: Path, place: str, moved: bool) -> None:
+def test_deleted_or_moved_record_is_detected(tmp_path: Path, directory: str, moved: bool) -> None:
     init_repository(tmp_path)
-    path = commit_record(tmp_path, place)
+    path = commit_record(tmp_path, directory)
     assert deleted_by_commit(tmp_path) == {}
     if moved:
         git(tmp_path, "mv", str(path), "elsewhere.json")
     else:
         git(tmp_path, "rm", "--quiet", str(path))
     git(tmp_path, "commit", "--quiet", "--message", "gone")
-    assert names(deleted_by_commit(tmp_path)) == [f"{place}/{path.name}"]
+    assert deleted_paths(deleted_by_commit(tmp_path)) == [f"{directory}/{path.name}"]
 
 
-@pytest.mark.parametrize("place", PLACES)
-def test_second_deletion_is_attributed_to_its_own_commit(tmp_path: Path, place: str) -> None:
+@pytest.mark.parametrize("directory", RECORD_DIRECTORIES)
+def test_second_deletion_is_attributed_to_its_own_commit(tmp_path: Path, directory: str) -> None:
     init_repository(tmp_path)
     for _ in range(2):
-        git(tmp_path, "rm", "--quiet", str(commit_record(tmp_path, place)))
+        git(tmp_path, "rm", "--quiet", str(commit_record(tmp_path, directory)))
         git(tmp_path, "commit", "--quiet", "--message", "gone")
     assert len(deleted_by_commit(tmp_path)) == 2
 
 
-@pytest.mark.parametrize("place", PLACES)
-def test_record_added_and_deleted_on_a_merged_branch_is_detected(tmp_path: Path, place: str) -> None:
+@pytest.mark.parametrize("directory", RECORD_DIRECTORIES)
+def test_record_added_and_deleted_on_a_merged_branch_is_detected(tmp_path: Path, directory: str) -> None:
     init_repository(tmp_path)
     git(tmp_path, "checkout", "--quiet", "-b", "side")
-    path = commit_record(tmp_path, place)
+    path = commit_record(tmp_path, directory)
     git(tmp_path, "rm", "--quiet", str(path))
     git(tmp_path, "commit", "--quiet", "--message", "gone")
     git(tmp_path, "checkout", "--quiet", "main")
     git(tmp_path, "commit", "--quiet", "--allow-empty", "--message", "meanwhile")
     git(tmp_path, "merge", "--quiet", "--no-ff", "--no-edit", "side")
-    assert names(deleted_by_commit(tmp_path)) == [f"{place}/{path.name}"]
+    assert deleted_paths(deleted_by_commit(tmp_path)) == [f"{directory}/{path.name}"]

@@ -50,12 +50,14 @@ def test_interrupted(interrupted):
     expect(("D6",), message("the newest state wins"), holds=False, observed=message("it did not"))
 """
 
-KILLED = """
+# Makes the session store a checkpoint after every scenario, instead of every five minutes.
+CHECKPOINT_ALWAYS = "run_file.CHECKPOINT_SECONDS = 0"
+KILLED_IN_THIRD_SCENARIO = f"""
 import os, signal
 from swarmdrill._internal.pytestplugin.markers import scenario
 from swarmdrill._internal.pytestplugin import run_file
 
-run_file.CHECKPOINT_SECONDS = 0
+{CHECKPOINT_ALWAYS}
 
 @scenario(id="first", title="It ends")
 def test_first():
@@ -73,11 +75,12 @@ def test_killed():
 
 @pytest.fixture(scope="module")
 def serial_session(tmp_path_factory: pytest.TempPathFactory) -> Session:
+    """One run of all sample scenarios, without workers."""
     return drill(tmp_path_factory.mktemp("once"))
 
 
 @pytest.fixture(scope="module")
-def trials(tmp_path_factory: pytest.TempPathFactory) -> Session:
+def repeated_session(tmp_path_factory: pytest.TempPathFactory) -> Session:
     """Three trials of the first two scenarios, on two workers."""
     directory = tmp_path_factory.mktemp("trials")
     page = directory / "page.md"
@@ -95,13 +98,20 @@ def test_trials_are_tests_whose_ids_end_in_their_number(tmp_path: Path) -> None:
     assert collected(session) == expected
 
 
-def test_serial_session_stores_the_run_and_its_scenarios(serial_session: Session) -> None:
+def test_serial_session_stores_its_settings_and_host(serial_session: Session) -> None:
     assert serial_session.status == 1, serial_session.text
     (document,) = serial_session.stored()
     run = document["run"]
-    assert (run["parallel"], run["repeat"], run["provider"], run["managers"]) == (0, 1, "docker", 3)
+    assert run["parallel"] == 0
+    assert run["repeat"] == 1
+    assert run["provider"] == "docker"
+    assert run["managers"] == 3
     assert run["host"]["cores"] >= 1
     assert run["load"] >= 0
+
+
+def test_passed_scenario_is_stored_with_its_metadata(serial_session: Session) -> None:
+    """D5 and D6 are ids of claims: statements about Docker that a scenario tests."""
     scenarios = serial_session.scenarios()
     leader = scenarios["some[leader]", None]
     assert (leader["title"], leader["status"], leader["reason"]) == ("Restore some: leader", "passed", "")
@@ -111,6 +121,11 @@ def test_serial_session_stores_the_run_and_its_scenarios(serial_session: Session
     assert leader["revision"] == 3
     assert leader["engine"] == ""
     assert scenarios["some[follower]", None]["claims"] == ["D6"]
+
+
+def test_verdicts_trial_outcome_and_timings_are_stored_redacted(serial_session: Session) -> None:
+    leader = serial_session.scenarios()["some[leader]", None]
+    assert leader["times"] == [{"title": "recovery", "parts": {"stop": 2.5}}]
     assert leader["verdicts"] == [
         {
             "claim": "D6",
@@ -125,11 +140,15 @@ def test_serial_session_stores_the_run_and_its_scenarios(serial_session: Session
         "factors": {"restored": "leader", "secret": "SWMTKN-[redacted]"},
         "details": "a\nSWMTKN-[redacted]",
     }
+
+
+def test_skipped_and_broken_scenarios_are_stored_with_their_reasons(serial_session: Session) -> None:
+    scenarios = serial_session.scenarios()
     skipped, broken = scenarios["left-out", None], scenarios["broken", None]
     assert (skipped["status"], skipped["reason"]) == ("skipped", "no snapshots here")
     assert (broken["status"], broken["reason"]) == ("broken", "no route to manager2 SWMTKN-[redacted]")
-    assert leader["times"] == [{"title": "recovery", "parts": {"stop": 2.5}}]
-    assert (broken["trial_outcome"], broken["times"]) == (None, [])
+    assert broken["trial_outcome"] is None
+    assert broken["times"] == []
 
 
 def test_wait_time_excludes_setup_and_is_less_than_the_duration(serial_session: Session) -> None:
@@ -150,7 +169,9 @@ def test_no_output_contains_a_secret(serial_session: Session) -> None:
 def test_results_are_kept_from_run_to_run(serial_session: Session, tmp_path: Path) -> None:
     shutil.copytree(serial_session.reports, tmp_path / "reports")
     session = drill(tmp_path, "-k", "follower")
-    assert [len(document["scenarios"]) for document in session.stored()] == [5, 1]
+    earlier_run, new_run = session.stored()
+    assert len(earlier_run["scenarios"]) == 5
+    assert len(new_run["scenarios"]) == 1
     assert "results: " in session.text
 
 
@@ -159,41 +180,52 @@ def test_collecting_stores_nothing(tmp_path: Path) -> None:
 
 
 @pytest.mark.nightly
-def test_trials_are_spread_over_workers_and_stored_separately(trials: Session) -> None:
-    assert trials.status == 0, trials.text
-    (document,) = trials.stored()
+def test_trials_are_spread_over_workers_and_stored_separately(repeated_session: Session) -> None:
+    assert repeated_session.status == 0, repeated_session.text
+    (document,) = repeated_session.stored()
     assert (document["run"]["parallel"], document["run"]["repeat"]) == (2, 3)
     names = ["some[leader]", "some[follower]"]
-    assert sorted(trials.scenarios()) == sorted((name, number) for name in names for number in (1, 2, 3))
-    assert {each["title"] for each in trials.scenarios().values()} == {"Restore some: leader", "Restore some: follower"}
-    assert trials.scenarios()["some[leader]", 2]["trial_outcome"]["outcome"] == "old state"
-    streams = [path.read_text() for path in trials.reports.glob("events-gw*.jsonl")]
+    assert sorted(repeated_session.scenarios()) == sorted((name, number) for name in names for number in (1, 2, 3))
+    assert {each["title"] for each in repeated_session.scenarios().values()} == {
+        "Restore some: leader",
+        "Restore some: follower",
+    }
+    assert repeated_session.scenarios()["some[leader]", 2]["trial_outcome"]["outcome"] == "old state"
+    streams = [path.read_text() for path in repeated_session.reports.glob("events-gw*.jsonl")]
     assert len(streams) == 2
     assert all('"TrialObserved"' in text for text in streams)
 
 
-def test_trials_are_summed_up_in_one_block(trials: Session) -> None:
-    summary = trials.text.split("swarmdrill\n")[-1]
+def test_trials_are_summed_up_in_one_block(repeated_session: Session) -> None:
+    """Each line appears twice: once for the leader's case and once for the follower's."""
+    summary = repeated_session.text.split("swarmdrill\n")[-1]
     assert (
         len(re.findall(r"^  ✓ Restore some: (leader|follower) +3 trials, [\d.]+ s each$", summary, re.MULTILINE)) == 2
     )
     assert summary.count("newest state 2 of 3 (67 %, 21-94 %), old state 1 of 3 (33 %, 6-79 %)") == 2
     assert summary.count("restored: always") == 2
     assert summary.count("D6 held in 3 of 3: newest state SWMTKN-[redacted]") == 2
-    page = (trials.reports.parent / "page.md").read_text()
+    page = (repeated_session.reports.parent / "page.md").read_text()
     assert page.count("3 trials,") == 2
 
 
-def test_trials_are_separate_results_in_allure(trials: Session) -> None:
-    results = trials.allure()
+def test_trials_are_separate_results_in_allure(repeated_session: Session) -> None:
+    results = repeated_session.allure()
     assert len({result["historyId"] for result in results}) == len(results) == 6
-    numbers = sorted(p["value"] for result in results for p in result["parameters"] if p["name"] == "trial")
+    numbers = sorted(
+        parameter["value"] for result in results for parameter in result["parameters"] if parameter["name"] == "trial"
+    )
     assert numbers == ["1", "1", "2", "2", "3", "3"]
     assert "Restore some: leader, trial 2" in {result["name"] for result in results}
 
 
 def test_without_trials_allure_has_no_parameter_for_them(serial_session: Session) -> None:
-    assert not [p for result in serial_session.allure() for p in result["parameters"] if p["name"] == "trial"]
+    assert not [
+        parameter
+        for result in serial_session.allure()
+        for parameter in result["parameters"]
+        if parameter["name"] == "trial"
+    ]
 
 
 def test_a_worker_that_dies_leaves_a_broken_trial(tmp_path: Path) -> None:
@@ -231,7 +263,7 @@ def test_outcome_is_stored_if_the_teardown_is_interrupted(tmp_path: Path) -> Non
 
 
 def test_killed_session_leaves_a_checkpoint_that_cannot_be_merged(tmp_path: Path) -> None:
-    (tmp_path / "test_killed.py").write_text(KILLED)
+    (tmp_path / "test_killed.py").write_text(KILLED_IN_THIRD_SCENARIO)
     session = drill(tmp_path, "test_killed.py", "--deselect=test_it.py")
     assert session.status == -signal.SIGKILL, session.text
     (checkpoint,) = (session.reports / "results" / records.CHECKPOINTS_DIR).iterdir()
@@ -242,7 +274,7 @@ def test_killed_session_leaves_a_checkpoint_that_cannot_be_merged(tmp_path: Path
 
 def test_first_failure_is_stored_at_once_and_survives_a_kill_in_teardown(tmp_path: Path) -> None:
     # Keep the normal checkpoint interval, and make the first scenario fail and then kill pytest in its teardown.
-    failing = KILLED.replace("run_file.CHECKPOINT_SECONDS = 0", "").replace("test_first()", "test_first(request)")
+    failing = KILLED_IN_THIRD_SCENARIO.replace(CHECKPOINT_ALWAYS, "").replace("test_first()", "test_first(request)")
     failing = failing.replace("pass", "request.addfinalizer(test_killed); assert False", 1)
     (tmp_path / "test_killed.py").write_text(failing)
     session = drill(tmp_path, "test_killed.py", "--deselect=test_it.py")
@@ -257,7 +289,7 @@ def test_first_failure_is_stored_at_once_and_survives_a_kill_in_teardown(tmp_pat
     ids=["an interrupt while the session ends", "an internal error"],
 )
 def test_a_session_without_a_summary_leaves_a_checkpoint(tmp_path: Path, hook: str) -> None:
-    (tmp_path / "test_short.py").write_text(KILLED.replace("run_file.CHECKPOINT_SECONDS = 0", ""))
+    (tmp_path / "test_short.py").write_text(KILLED_IN_THIRD_SCENARIO.replace(CHECKPOINT_ALWAYS, ""))
     (tmp_path / "trouble.py").write_text(hook)
     session = drill(tmp_path, "test_short.py::test_first", "--deselect=test_it.py", "-p", "trouble")
     (checkpoint,) = (session.reports / "results" / records.CHECKPOINTS_DIR).iterdir()
@@ -266,6 +298,6 @@ def test_a_session_without_a_summary_leaves_a_checkpoint(tmp_path: Path, hook: s
 
 
 def test_a_session_that_ends_removes_its_checkpoint(tmp_path: Path) -> None:
-    (tmp_path / "test_killed.py").write_text(KILLED)
+    (tmp_path / "test_killed.py").write_text(KILLED_IN_THIRD_SCENARIO)
     session = drill(tmp_path, "test_killed.py::test_first", "--deselect=test_it.py")
     assert [each.suffix for each in (session.reports / "results").iterdir()] == [".json"]

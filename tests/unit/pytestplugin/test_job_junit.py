@@ -39,6 +39,7 @@ def test_outcome(disaster, pytestconfig, monkeypatch):
     monkeypatch.setattr(certify, "_timeline", lambda _: None)
     certify.test_disaster(MagicMock(), disaster, pytestconfig, MagicMock())
 """
+# Starts the job as `swarmdrill certify` does. Its argument is the number of xdist workers.
 COMMAND = """
 import argparse, pathlib, sys
 import fakes.drilled.hooks
@@ -62,13 +63,15 @@ def test_failure_has_reasons_and_advice_and_an_unknown_verdict_is_not_called_bro
     write_drill(tmp_path)
     (tmp_path / "installed").mkdir()
     (tmp_path / "installed" / "certify.py").write_text(SCENARIO, encoding="utf-8")
-    command, environment = [sys.executable, "-c", COMMAND, workers], {**os.environ, "PYTHONPATH": str(ROOT / "tests")}
+    command = [sys.executable, "-c", COMMAND, workers]
+    environment = {**os.environ, "PYTHONPATH": str(ROOT / "tests")}
     result = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=True)
 
     failed, unknown = ElementTree.parse(tmp_path / "reports" / "junit" / "scenarios.xml").iter("testcase")
     assert failed.get("classname") == unknown.get("classname") == "swarmdrill.certify"
-    assert failed[0].get("message") == "restores-with-losses: data-empty: uploads is empty"
-    assert (failed[0].text or "").splitlines()[1:] == [
+    failure, unknown_failure = failed[0], unknown[0]  # the <failure> element of each test case
+    assert failure.get("message") == "restores-with-losses: data-empty: uploads is empty"
+    assert (failure.text or "").splitlines()[1:] == [
         "data-empty: uploads is empty",
         "possible cause: the backup step `./backup.sh` printed these errors on manager1:",
         "  | tar: uploads: Cannot stat",
@@ -76,6 +79,7 @@ def test_failure_has_reasons_and_advice_and_an_unknown_verdict_is_not_called_bro
         f"every command and its output: {transcript}",
     ]
     assert (tmp_path / "reports" / transcript).exists()
-    assert unknown[0].get("message") == "Strict mode requires evidence"
+    assert unknown_failure.get("message") == "Strict mode requires evidence"
     assert " s  unknown\n" in result.stdout
-    assert [each for each in ("broken", "results:") if each in result.stdout] == []
+    assert "broken" not in result.stdout
+    assert "results:" not in result.stdout

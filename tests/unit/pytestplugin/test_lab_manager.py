@@ -15,9 +15,12 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.lab.machines.lab import Lab
 from swarmdrill._internal.lab.swarm.logs import LogMark
 
+LOG_START = LogMark({})  # where diagnostics would start reading the engines' logs; the stubs ignore it
+
 
 @pytest.fixture
 def log(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> KeeperLog:
+    """The record of lab operations, which are all replaced by stubs."""
     return install_recording_stubs(tmp_path, monkeypatch)
 
 
@@ -38,9 +41,9 @@ class TestOneLab:
         manager = keeper()
         assert log.happened == [], "nothing is booted before it is needed"
         first = manager.cluster()
-        manager.take_back(failed=False, last=False, since=LogMark({}))
+        manager.take_back(failed=False, last=False, since=LOG_START)
         assert manager.cluster() is first
-        manager.take_back(failed=False, last=True, since=LogMark({}))
+        manager.take_back(failed=False, last=True, since=LOG_START)
         manager.close()
         assert log.happened == [
             "boot run-42-c0ffee",
@@ -54,17 +57,17 @@ class TestOneLab:
     def test_after_the_last_scenario_nothing_is_reset(self, log: KeeperLog) -> None:
         manager = keeper()
         manager.cluster()
-        manager.take_back(failed=True, last=True, since=LogMark({}))
+        manager.take_back(failed=True, last=True, since=LOG_START)
         assert log.happened == ["boot run-42-c0ffee", "check cluster1"]
 
     def test_each_worker_has_a_lab_of_its_own(self, log: KeeperLog) -> None:
-        keeper("gw1").cluster()
+        keeper(worker="gw1").cluster()
         assert log.labs[0].directory.name == "run-42-c0ffee-gw1"
 
     def test_closing_without_a_lab_does_nothing(self, log: KeeperLog) -> None:
         manager = keeper()
         manager.close()
-        manager.take_back(failed=False, last=True, since=LogMark({}))
+        manager.take_back(failed=False, last=True, since=LOG_START)
         assert log.happened == []
 
     def test_closing_twice_takes_down_once(self, log: KeeperLog) -> None:
@@ -79,7 +82,7 @@ class TestKeep:
     def test_keep_failed_keeps_a_failed_lab_without_a_reset(self, log: KeeperLog) -> None:
         manager = keeper(keep="failed")
         manager.cluster()
-        manager.take_back(failed=True, last=False, since=LogMark({}))
+        manager.take_back(failed=True, last=False, since=LOG_START)
         assert log.happened == ["boot run-42-c0ffee", "close cluster1"]
         assert log.labs[0].kept
         assert not log.labs[0].in_use()
@@ -91,7 +94,7 @@ class TestKeep:
     def test_keep_failed_removes_a_passed_lab(self, log: KeeperLog) -> None:
         manager = keeper(keep="failed")
         manager.cluster()
-        manager.take_back(failed=False, last=True, since=LogMark({}))
+        manager.take_back(failed=False, last=True, since=LOG_START)
         manager.close()
         assert log.happened[-1] == "take down run-42-c0ffee"
         assert not log.labs[0].kept
@@ -99,14 +102,14 @@ class TestKeep:
     def test_failed_lab_is_removed_if_keep_is_never(self, log: KeeperLog) -> None:
         manager = keeper()
         manager.cluster()
-        manager.take_back(failed=True, last=False, since=LogMark({}))
+        manager.take_back(failed=True, last=False, since=LOG_START)
         manager.close()
         assert log.happened == ["boot run-42-c0ffee", "reset cluster1", "close cluster1", "take down run-42-c0ffee"]
 
     def test_keep_always_keeps_the_last_lab(self, log: KeeperLog) -> None:
         manager = keeper(keep="always")
         manager.cluster()
-        manager.take_back(failed=False, last=True, since=LogMark({}))
+        manager.take_back(failed=False, last=True, since=LOG_START)
         manager.close()
         assert log.happened == ["boot run-42-c0ffee", "check cluster1", "close cluster1"]
         assert log.labs[0].kept
@@ -116,7 +119,7 @@ class TestKeep:
         manager.cluster()
         log.wrong["reset"] = LabBroken(message("gone"))
         with pytest.raises(LabBroken):
-            manager.take_back(failed=False, last=False, since=LogMark({}))
+            manager.take_back(failed=False, last=False, since=LOG_START)
         assert log.happened[-1] == "take down run-42-c0ffee"
 
 
@@ -130,9 +133,9 @@ class TestReuse:
         manager = keeper(reuse=True, keep=keep)
         manager.cluster()
         assert log.happened == ["use default", "reset cluster1"]
-        manager.take_back(failed=failed, last=True, since=LogMark({}))
+        manager.take_back(failed=failed, last=True, since=LOG_START)
         manager.close()
-        assert not [what for what in log.happened if what.startswith(("take down", "boot"))]
+        assert not [call for call in log.happened if call.startswith(("take down", "boot"))]
         assert log.labs[0].kept
         assert not log.labs[0].in_use()
 
@@ -142,8 +145,8 @@ class TestReuse:
         manager.cluster()
         log.wrong["reset"] = LabBroken(message("gone"))
         with pytest.raises(LabBroken):
-            manager.take_back(failed=False, last=False, since=LogMark({}))
-        assert not [what for what in log.happened if what.startswith("take down")]
+            manager.take_back(failed=False, last=False, since=LOG_START)
+        assert not [call for call in log.happened if call.startswith("take down")]
 
     def test_lab_held_by_another_process_is_rejected_and_untouched(self, log: KeeperLog, tmp_path: Path) -> None:
         lab = create_kept_lab(tmp_path)

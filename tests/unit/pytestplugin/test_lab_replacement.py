@@ -2,9 +2,9 @@
 
 `keeper()` builds the manager, and `take_back` returns the lab to it after a scenario. `log.happened` lists the calls;
 `log.wrong[verb]` makes one raise. "check" tests that the machines are reachable, and "question" collects diagnostics.
+A lab's name holds the process id (42) and a random token (c0ffee). Its shape is the settings that it was booted with.
 """
 
-from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path
 
@@ -16,10 +16,30 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.lab.machines.plan import Node, Plan
 from swarmdrill._internal.lab.swarm.logs import LogMark
 
+LOG_START = LogMark({})  # where diagnostics would start reading the engines' logs; the stubs ignore it
+SAME_SHAPE = keeper_settings()
+OTHER_SHAPE = replace(SAME_SHAPE, managers=5)
+
 
 @pytest.fixture
 def log(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> KeeperLog:
+    """The record of lab operations, which are all replaced by stubs."""
     return install_recording_stubs(tmp_path, monkeypatch)
+
+
+def create_plan(nodes: tuple[Node, ...]) -> Plan:
+    """Return the plan of a lab whose nodes all run Docker 26.1.5."""
+    return Plan(
+        id="x",
+        provider="docker",
+        engine="26.1.5",
+        network="n",
+        subnet="10.213.7.0/24",
+        registry=False,
+        pace=1.0,
+        machine={},
+        nodes=nodes,
+    )
 
 
 class TestBrokenLab:
@@ -37,7 +57,7 @@ class TestBrokenLab:
         manager.cluster()
         log.wrong["reset"] = problem
         with pytest.raises(LabBroken) as broken:
-            manager.take_back(failed=False, last=False, since=LogMark({}))
+            manager.take_back(failed=False, last=False, since=LOG_START)
         assert str(broken.value) == f"the lab could not be reset and was replaced: {problem}"
         assert broken.value.__cause__ is problem
         assert log.happened == [
@@ -52,28 +72,34 @@ class TestBrokenLab:
         log.wrong.clear()
         manager.cluster()
         assert log.happened[5:] == ["boot run-42-c0ffee-2"]
-        manager.take_back(failed=False, last=False, since=LogMark({}))
+        manager.take_back(failed=False, last=False, since=LOG_START)
         assert log.happened[6:] == ["reset cluster2"]
 
-    @pytest.mark.parametrize("is_unreachable", [False, True])
-    def test_lab_of_the_wrong_shape_for_the_next_scenario_is_checked_and_removed(
-        self, log: KeeperLog, is_unreachable: bool
-    ) -> None:
-        """`following` has the settings of the next scenario's lab: first the same ones, then with five managers."""
+    def test_lab_of_the_wrong_shape_for_the_next_scenario_is_checked_and_removed(self, log: KeeperLog) -> None:
         manager = keeper()
         manager.cluster()
-        manager.take_back(failed=False, last=False, since=LogMark({}), following=keeper_settings())
-        if is_unreachable:
-            log.wrong["check"] = LabBroken(message("manager2 cannot be reached"))
-        with pytest.raises(LabBroken, match="manager2 cannot be reached") if is_unreachable else nullcontext():
-            manager.take_back(
-                failed=False, last=False, since=LogMark({}), following=replace(keeper_settings(), managers=5)
-            )
+        manager.take_back(failed=False, last=False, since=LOG_START, following=SAME_SHAPE)
+        manager.take_back(failed=False, last=False, since=LOG_START, following=OTHER_SHAPE)
         assert log.happened == [
             "boot run-42-c0ffee",
             "reset cluster1",
             "check cluster1",
-            *(["question cluster1"] if is_unreachable else []),
+            "close cluster1",
+            "take down run-42-c0ffee",
+        ]
+
+    def test_unreachable_machine_is_reported_even_if_the_lab_has_the_wrong_shape(self, log: KeeperLog) -> None:
+        manager = keeper()
+        manager.cluster()
+        manager.take_back(failed=False, last=False, since=LOG_START, following=SAME_SHAPE)
+        log.wrong["check"] = LabBroken(message("manager2 cannot be reached"))
+        with pytest.raises(LabBroken, match="manager2 cannot be reached"):
+            manager.take_back(failed=False, last=False, since=LOG_START, following=OTHER_SHAPE)
+        assert log.happened == [
+            "boot run-42-c0ffee",
+            "reset cluster1",
+            "check cluster1",
+            "question cluster1",
             "close cluster1",
             "take down run-42-c0ffee",
         ]
@@ -83,11 +109,11 @@ class TestBrokenLab:
         manager.cluster()
         log.wrong["check"] = LabBroken(message("manager2 cannot be reached"))
         with pytest.raises(LabBroken, match="manager2 cannot be reached"):
-            manager.take_back(failed=False, last=True, since=LogMark({}))
+            manager.take_back(failed=False, last=True, since=LOG_START)
         assert log.happened[-1] == "take down run-42-c0ffee"
 
     def test_lab_that_fails_to_boot_is_removed_and_replaced(self, log: KeeperLog) -> None:
-        manager = keeper("gw0")
+        manager = keeper(worker="gw0")
         log.wrong["boot"] = LabBroken(message("vagrant up failed"))
         with pytest.raises(LabBroken, match="vagrant up failed"):
             manager.cluster()
@@ -119,16 +145,14 @@ class TestChangedEngines:
     def change_engine(self, log: KeeperLog) -> None:
         """Record in the lab's plan that manager2 went from Docker 26.1.5 to 28.5.2."""
         nodes = (Node("manager1", "manager", "10.213.7.11"), Node("manager2", "manager", "10.213.7.12"))
-        # The arguments are: id, provider, engine, network, subnet, registry, timeout factor, provider options, nodes.
-        plan = Plan("x", "docker", "26.1.5", "n", "10.213.7.0/24", False, 1.0, {}, nodes)
-        log.labs[0].store(plan)
+        log.labs[0].store(create_plan(nodes))
         log.labs[0].plan_engine(["manager2"], "28.5.2", "node:28.5.2")
 
     def test_changed_lab_is_replaced_instead_of_reset(self, log: KeeperLog) -> None:
         manager = keeper()
         manager.cluster()
         self.change_engine(log)
-        manager.take_back(failed=False, last=False, since=LogMark({}))
+        manager.take_back(failed=False, last=False, since=LOG_START)
         manager.cluster()
         assert log.happened == [
             "boot run-42-c0ffee",
@@ -141,15 +165,15 @@ class TestChangedEngines:
     def test_unchanged_lab_is_reset(self, log: KeeperLog) -> None:
         manager = keeper()
         manager.cluster()
-        log.labs[0].store(Plan("x", "docker", "26.1.5", "n", "s", False, 1.0, {}, (Node("m", "manager", "a"),)))
-        manager.take_back(failed=False, last=False, since=LogMark({}))
+        log.labs[0].store(create_plan(nodes=(Node("manager1", "manager", "10.213.7.11"),)))
+        manager.take_back(failed=False, last=False, since=LOG_START)
         assert log.happened == ["boot run-42-c0ffee", "reset cluster1"]
 
     def test_changed_lab_is_removed_normally_after_the_last_scenario(self, log: KeeperLog) -> None:
         manager = keeper()
         manager.cluster()
         self.change_engine(log)
-        manager.take_back(failed=False, last=True, since=LogMark({}))
+        manager.take_back(failed=False, last=True, since=LOG_START)
         manager.close()
         assert log.happened == ["boot run-42-c0ffee", "check cluster1", "close cluster1", "take down run-42-c0ffee"]
 
@@ -157,6 +181,6 @@ class TestChangedEngines:
         manager = keeper(keep="failed")
         manager.cluster()
         self.change_engine(log)
-        manager.take_back(failed=True, last=False, since=LogMark({}))
+        manager.take_back(failed=True, last=False, since=LOG_START)
         assert log.happened == ["boot run-42-c0ffee", "close cluster1"]
         assert log.labs[0].kept

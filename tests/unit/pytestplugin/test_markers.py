@@ -12,11 +12,21 @@ from fakes import QUICK_SESSION, ROOT
 from swarmdrill._internal.pytestplugin.markers import Shape, case, scenario, scenario_info_of_function
 
 # Dependencies of the lab, the reports and the random searches, which importing the markers must not load.
-HEAVY = ("allure", "asyncssh", "cryptography", "hypothesis", "python_on_whales", "vagrant", "jinja2", "pydantic")
+HEAVY_MODULES = (
+    "allure",
+    "asyncssh",
+    "cryptography",
+    "hypothesis",
+    "python_on_whales",
+    "vagrant",
+    "jinja2",
+    "pydantic",
+)
 IMPORTS = "import pytest\nfrom swarmdrill._internal.pytestplugin.markers import Shape, case, scenario\n\n"
 
 
 def collect_in(directory: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
+    """Run `pytest --collect-only` with swarmdrill's plugin in a subprocess."""
     command = [sys.executable, "-m", "pytest", "-c", "/dev/null", "--rootdir", str(directory), "-p", "no:cacheprovider"]
     return subprocess.run(
         [
@@ -107,6 +117,7 @@ def test_pytest_shows_the_error_in_one_line(tmp_path: Path) -> None:
             "test_it.py::test_a: use @scenario from swarmdrill.api",
         ),
     ],
+    ids=["duplicate id", "undeclared claim", "raw marker"],
 )
 def test_duplicate_id_undeclared_claim_and_raw_marker_fail_collection(tmp_path: Path, text: str, problem: str) -> None:
     (tmp_path / "test_it.py").write_text(IMPORTS + text)
@@ -132,7 +143,10 @@ def test_valid_arguments_are_stored() -> None:
 
     info = scenario_info_of_function(function)
     assert info
-    assert (info.id, info.claims, info.shape.given(), info.restarts) == ("restore-one", ("D6",), {"managers": 5}, 3)
+    assert info.id == "restore-one"
+    assert info.claims == ("D6",)
+    assert info.shape.given() == {"managers": 5}
+    assert info.restarts == 3
     assert re.search(r"test_markers\.py:\d+$", info.location)
 
 
@@ -145,11 +159,15 @@ def test_decorating_a_class_is_rejected() -> None:
 
 def test_case_returns_a_parameter_set() -> None:
     parameter_set = case(1, 2, id="both", claims=("D1",))
-    assert (parameter_set.values, parameter_set.id) == ((1, 2), "both")
+    assert parameter_set.values == (1, 2)
+    assert parameter_set.id == "both"
 
 
 def test_importing_the_markers_loads_no_heavy_module() -> None:
-    text = f"import sys, swarmdrill._internal.pytestplugin.markers; print([m for m in {HEAVY!r} if m in sys.modules])"
+    text = (
+        "import sys, swarmdrill._internal.pytestplugin.markers; "
+        f"print([m for m in {HEAVY_MODULES!r} if m in sys.modules])"
+    )
     result = subprocess.run([sys.executable, "-c", text], capture_output=True, text=True, cwd=ROOT, timeout=60)
     assert result.stdout.strip() == "[]", result.stderr
 

@@ -94,15 +94,16 @@ def test_breaks(cluster, faults, name):
 @pytest.fixture
 def site(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """A directory with the third-party packages installed."""
-    points = "nightly = theirs:Nightly\nhalf = theirs:Half\nkept = theirs:kept"
+    entry_points = "nightly = theirs:Nightly\nhalf = theirs:Half\nkept = theirs:kept"
     site = tmp_path / "site"
-    install(site, monkeypatch, group=plugins.PROCEDURES, points=points, code=PROCEDURES)
-    points = "clock-stopped = broken:Clock\nmeteor = broken:Meteor"
-    install(site, monkeypatch, group=plugins.FAULTS, points=points, code=FAULTS, package="broken")
+    install(site, monkeypatch, group=plugins.PROCEDURES, points=entry_points, code=PROCEDURES)
+    entry_points = "clock-stopped = broken:Clock\nmeteor = broken:Meteor"
+    install(site, monkeypatch, group=plugins.FAULTS, points=entry_points, code=FAULTS, package="broken")
     return site
 
 
 def run_drill_with_plugins(site: Path, text: str, *arguments: str) -> Session:
+    """Run only the scenarios in the source `text`, with the packages in `site` installed."""
     work = site.parent / "work"
     work.mkdir()
     (work / "test_theirs.py").write_text(text, encoding="utf-8")
@@ -119,6 +120,12 @@ def read_allure_environment(session: Session) -> str:
     return (session.reports / "allure-results" / "environment.properties").read_text(encoding="utf-8")
 
 
+def allure_procedure_parameters(session: Session) -> list[str]:
+    """Return the value of every `procedure` parameter in the session's Allure results."""
+    parameters = [parameter for result in session.allure() for parameter in result["parameters"]]
+    return [parameter["value"] for parameter in parameters if parameter["name"] == "procedure"]
+
+
 def test_default_procedure_is_document(site: Path) -> None:
     session = run_drill_with_plugins(site, SCENARIOS)
     assert "drilled: DocumentProcedure" in session.text
@@ -128,14 +135,15 @@ def test_default_procedure_is_document(site: Path) -> None:
         "none": ("passed", ""),
     }
     assert "procedure=document" in read_allure_environment(session).replace(" ", "")
-    assert not [each for result in session.allure() for each in result["parameters"] if each["name"] == "procedure"]
+    assert allure_procedure_parameters(session) == []
 
 
-@pytest.mark.parametrize("workers", [(), ("-n1",)])
+@pytest.mark.parametrize("workers", [(), ("-n1",)], ids=["serial", "workers"])
 def test_third_party_procedure_is_used_and_recorded(site: Path, workers: tuple[str, ...]) -> None:
     session = run_drill_with_plugins(site, SCENARIOS, "--procedure=nightly", *workers)
     assert session.status == 0, session.text
-    assert workers or "drilled: Nightly" in session.text
+    if not workers:  # xdist does not show what its workers print
+        assert "drilled: Nightly" in session.text
     assert stored_outcomes(session) == {
         "any": ("passed", "nightly"),
         "steps": ("skipped", "nightly"),
@@ -144,10 +152,8 @@ def test_third_party_procedure_is_used_and_recorded(site: Path, workers: tuple[s
     reason = "needs the steps of the cold backup, which the procedure nightly lacks"
     assert session.scenarios()["steps", None]["reason"].endswith(reason)
     assert "procedure=nightly" in read_allure_environment(session).replace(" ", "")
-    named = [
-        each["value"] for result in session.allure() for each in result["parameters"] if each["name"] == "procedure"
-    ]
-    assert "'nightly'" in named or "nightly" in named
+    values = allure_procedure_parameters(session)
+    assert "'nightly'" in values or "nightly" in values  # Allure may store the value's repr
 
 
 def test_third_party_document_procedure_skips_no_scenario(site: Path) -> None:
@@ -161,7 +167,7 @@ def test_users_fixture_overrides_the_option_and_is_recorded_by_location(site: Pa
     assert "procedure=test_theirs:procedure" in read_allure_environment(session)
 
 
-@pytest.mark.parametrize("workers", [(), ("-n1",)])
+@pytest.mark.parametrize("workers", [(), ("-n1",)], ids=["serial", "workers"])
 @pytest.mark.parametrize(
     ("name", "error"),
     [
@@ -180,10 +186,17 @@ def test_unknown_or_incomplete_procedure_is_a_usage_error(
 
 def test_faults_fixture_looks_up_faults_by_name(site: Path) -> None:
     session = run_drill_with_plugins(site, USES_FAULTS)
-    outcomes = {name: (each["status"], each["reason"]) for (name, _), each in session.scenarios().items()}
+    records = {name: record for (name, _trial), record in session.scenarios().items()}
+
+    supported = records["breaks[clock-stopped]"]
+    assert supported["status"] == "passed"
+    assert supported["reason"] == ""
     assert "stopped on a cluster ['manager1']" in session.text
-    assert outcomes["breaks[clock-stopped]"] == ("passed", "")
-    assert outcomes["breaks[meteor]"][0] == "skipped"
-    assert outcomes["breaks[meteor]"][1].endswith("fault meteor: these machines have a roof")
-    assert outcomes["breaks[metoer]"][0] == "broken"
-    assert "metoer not found; available: clock-stopped, disk-full, engines-killed" in outcomes["breaks[metoer]"][1]
+
+    unsupported = records["breaks[meteor]"]
+    assert unsupported["status"] == "skipped"
+    assert unsupported["reason"].endswith("fault meteor: these machines have a roof")
+
+    misspelled = records["breaks[metoer]"]
+    assert misspelled["status"] == "broken"
+    assert "metoer not found; available: clock-stopped, disk-full, engines-killed" in misspelled["reason"]

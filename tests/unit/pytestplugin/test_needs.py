@@ -17,44 +17,56 @@ SETTINGS = Settings.read(OPTIONS, lambda key: None)
 
 
 @dataclass
-class Scenario:
+class FakeItem:
     """A fake pytest item that records the reasons of its skip markers."""
 
     needs: tuple[str, ...] = ()
     shape: Shape = field(default_factory=Shape)
-    skipped: list[str] = field(default_factory=list)
+    skip_reasons: list[str] = field(default_factory=list)
 
     def get_closest_marker(self, name: str) -> pytest.Mark | None:
-        # The arguments are: id, title, claims, needs, shape, severity, restarts and location.
-        info = ScenarioInfo("x", "X", (), self.needs, self.shape, "normal", 0, "test_x.py:1")
+        info = ScenarioInfo(
+            id="x",
+            title="X",
+            claims=(),
+            needs=self.needs,
+            shape=self.shape,
+            severity="normal",
+            restarts=0,
+            location="test_x.py:1",
+        )
         return getattr(pytest.mark, MARKER).with_args(info).mark if name == MARKER else None
 
     def add_marker(self, marker: pytest.MarkDecorator) -> None:
-        self.skipped.append(marker.kwargs["reason"])
+        self.skip_reasons.append(marker.kwargs["reason"])
 
 
-def skipped(scenario: Scenario, settings: Settings) -> list[str]:
+def skip_reasons_for(scenario: FakeItem, settings: Settings) -> list[str]:
     """Apply the skip hook to the scenario, and return the reasons for skipping it."""
     hooks._skip_if_lab_unsuitable(cast(pytest.Item, scenario), settings)
-    return scenario.skipped
+    return scenario.skip_reasons
 
 
 class TestShape:
     def test_default_shape_is_the_runs_settings(self) -> None:
-        assert items.settings_for(cast(pytest.Item, Scenario()), SETTINGS) == SETTINGS
+        assert items.settings_for(cast(pytest.Item, FakeItem()), SETTINGS) == SETTINGS
 
     def test_engine_can_be_derived_from_the_runs_engine(self) -> None:
-        scenario = Scenario(shape=Shape(managers=5, engine=lambda run: upgrade.downgrade_from_newest(run).before))
+        scenario = FakeItem(
+            shape=Shape(managers=5, engine=lambda run_engine: upgrade.downgrade_from_newest(run_engine).before)
+        )
         actual = items.settings_for(cast(pytest.Item, scenario), SETTINGS)
         assert actual == replace(SETTINGS, managers=5, engine=upgrade.downgrade_from_newest(SETTINGS.engine).before)
         assert items.describe_shape(cast(pytest.Item, scenario), SETTINGS) == f"engine={actual.engine} managers=5"
 
     def test_scenario_that_switches_engines_is_labelled_with_both(self) -> None:
-        default, pinned = Scenario(), Scenario(shape=Shape(engine="20.10.5"))
-        upgrading = Scenario(
+        """`upgrade_to_newest` returns the versions `before` and `after` an upgrade that suits the run's engine."""
+        default = FakeItem()
+        pinned = FakeItem(shape=Shape(engine="20.10.5"))
+        upgrading = FakeItem(
             shape=Shape(
-                engine=lambda run: upgrade.upgrade_to_newest(run).before,
-                engine_after=lambda run: upgrade.upgrade_to_newest(run).after,
+                engine=lambda run_engine: upgrade.upgrade_to_newest(run_engine).before,
+                engine_after=lambda run_engine: upgrade.upgrade_to_newest(run_engine).after,
             )
         )
         actual = [items.engine_label_of(cast(pytest.Item, each), SETTINGS) for each in (default, pinned, upgrading)]
@@ -67,25 +79,25 @@ class TestShape:
         assert items.settings_for(cast(pytest.Item, upgrading), SETTINGS) == SETTINGS
 
     def test_unknown_engine_is_rejected(self) -> None:
-        scenario = Scenario(shape=Shape(engine=lambda run: upgrade.upgrade_to_newest(run).before))
+        scenario = FakeItem(shape=Shape(engine=lambda run_engine: upgrade.upgrade_to_newest(run_engine).before))
         with pytest.raises(UsageProblem, match=r"'0\.1' is not in the catalogue"):
             items.settings_for(cast(pytest.Item, scenario), replace(SETTINGS, engine="0.1"))
 
 
 class TestSkipped:
     def test_containers_support_an_engine_change(self) -> None:
-        assert skipped(Scenario(needs=(ENGINE_CHANGE,)), SETTINGS) == []
+        assert skip_reasons_for(FakeItem(needs=(ENGINE_CHANGE,)), SETTINGS) == []
 
     def test_virtual_machines_skip_an_engine_change_and_suggest_docker(self) -> None:
-        (reason,) = skipped(Scenario(needs=(ENGINE_CHANGE,)), replace(SETTINGS, provider="libvirt"))
+        (reason,) = skip_reasons_for(FakeItem(needs=(ENGINE_CHANGE,)), replace(SETTINGS, provider="libvirt"))
         assert reason.startswith("provider libvirt has no change of engine: ")
         assert reason.endswith("; run it with --provider=docker")
 
     def test_reused_lab_skips_an_engine_change(self) -> None:
-        (reason,) = skipped(Scenario(needs=(ENGINE_CHANGE,)), replace(SETTINGS, reuse=True))
+        (reason,) = skip_reasons_for(FakeItem(needs=(ENGINE_CHANGE,)), replace(SETTINGS, reuse=True))
         assert reason == "changes the Docker version, so it cannot run in a reused lab"
 
     def test_reused_lab_skips_a_scenario_that_needs_another_engine(self) -> None:
-        (reason,) = skipped(Scenario(shape=Shape(engine="20.10.5")), replace(SETTINGS, reuse=True))
+        (reason,) = skip_reasons_for(FakeItem(shape=Shape(engine="20.10.5")), replace(SETTINGS, reuse=True))
         assert reason == "needs 3 managers and 0 workers with engine 20.10.5, which the reused lab lacks"
-        assert skipped(Scenario(), replace(SETTINGS, reuse=True)) == []
+        assert skip_reasons_for(FakeItem(), replace(SETTINGS, reuse=True)) == []

@@ -9,7 +9,7 @@ from fakes.pytest_runs import drill
 pytestmark = pytest.mark.session
 
 # Another plugin's `--even-managers` and `--scenario`.
-FOREIGN = """
+OTHER_PLUGIN = """
 def pytest_addoption(parser):
     parser.addoption("--even-managers")
     parser.addoption("--scenario")
@@ -40,6 +40,6 @@ def test_error_names_the_option_as_it_was_given(
 
 
 def test_error_suggests_the_prefixed_option_if_another_plugin_has_the_unprefixed_one(tmp_path: Path) -> None:
-    (tmp_path / "foreign.py").write_text(FOREIGN)
+    (tmp_path / "foreign.py").write_text(OTHER_PLUGIN)
     assert "or set --even-managers\n" in drill(tmp_path, "--managers=2").text
     assert "or set --swarmdrill-even-managers\n" in drill(tmp_path, "-p", "foreign", "--managers=2").text

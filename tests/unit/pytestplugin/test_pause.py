@@ -11,24 +11,24 @@ import pytest
 from swarmdrill._internal.pytestplugin import drill
 
 
-class Terminal:
-    """A fake of pytest's capture and terminal plugins that records their calls in order."""
+class FakePluginManager:
+    """A plugin manager that also acts as pytest's capture and terminal plugins, and records their calls in order."""
 
     def __init__(self) -> None:
         self.calls: list[str] = []
 
-    def getplugin(self, _: str) -> "Terminal":
+    def getplugin(self, _: str) -> "FakePluginManager":
         return self
 
     def suspend(self, *, in_: bool) -> None:
         assert in_
-        self.calls.append("capture ends")
+        self.calls.append("suspend capture")
 
     def resume(self) -> None:
-        self.calls.append("capture begins")
+        self.calls.append("resume capture")
 
     def ensure_newline(self) -> None:
-        """Nothing was written."""
+        """Do nothing, because there is no unfinished line."""
 
     def write_line(self, line: str) -> None:
         self.calls.append(line)
@@ -45,45 +45,54 @@ def test_enter_ends_the_pause(monkeypatch: pytest.MonkeyPatch) -> None:
     read_fd, write_fd = os.pipe()
     os.write(write_fd, b"\n")
     os.close(write_fd)
-    terminal: Any = Terminal()
-    with os.fdopen(read_fd) as typed:
-        monkeypatch.setattr(sys, "stdin", typed)
-        monkeypatch.setattr(typed, "isatty", lambda: True, raising=False)
-        drill.wait_for_user(SimpleNamespace(pluginmanager=terminal), LAB, 30)
-    first, notice, ssh_line, *_ = terminal.calls
-    assert (first, ssh_line, terminal.calls[-1]) == ("capture ends", SSH_COMMAND, "capture begins")
+    plugins: Any = FakePluginManager()
+    with os.fdopen(read_fd) as stdin:
+        monkeypatch.setattr(sys, "stdin", stdin)
+        monkeypatch.setattr(stdin, "isatty", lambda: True, raising=False)
+        drill.wait_for_user(SimpleNamespace(pluginmanager=plugins), LAB, minutes=30)
+    first_call, notice, ssh_line, *_, last_call = plugins.calls
+    assert first_call == "suspend capture"
+    assert last_call == "resume capture"
+    assert ssh_line == SSH_COMMAND
     assert "for up to 30 minutes" in notice
 
 
 def test_pause_times_out_without_input(monkeypatch: pytest.MonkeyPatch) -> None:
     timeouts: list[float] = []
+
+    def select_without_input(_read: Any, _write: Any, _error: Any, timeout: float) -> tuple[list[Any], ...]:
+        timeouts.append(timeout)
+        return [], [], []
+
     monkeypatch.setattr(
         sys, "stdin", SimpleNamespace(isatty=lambda: True, readline=lambda: pytest.fail("stdin was read without input"))
     )
-    monkeypatch.setattr(select, "select", lambda *arguments: timeouts.append(arguments[3]) or ([], [], []))
-    drill.wait_for_user(SimpleNamespace(pluginmanager=Terminal()), LAB, 5)
-    assert timeouts == [300]
+    monkeypatch.setattr(select, "select", select_without_input)
+    drill.wait_for_user(SimpleNamespace(pluginmanager=FakePluginManager()), LAB, minutes=5)
+    assert timeouts == [5 * 60]
 
 
 def test_pause_sleeps_without_a_terminal(monkeypatch: pytest.MonkeyPatch) -> None:
     slept: list[float] = []
     monkeypatch.setattr(sys, "stdin", SimpleNamespace(isatty=lambda: False))
     monkeypatch.setattr(drill, "time", SimpleNamespace(sleep=slept.append))
-    drill.wait_for_user(SimpleNamespace(pluginmanager=Terminal()), LAB, 5)
-    assert slept == [300]
+    drill.wait_for_user(SimpleNamespace(pluginmanager=FakePluginManager()), LAB, minutes=5)
+    assert slept == [5 * 60]
 
 
 def test_ssh_command_quotes_a_path_with_a_space(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "stdin", SimpleNamespace(isatty=lambda: False))
-    terminal, lab = Terminal(), SimpleNamespace(ssh_config="/my lab/ssh-config", plan=LAB.plan)
-    drill.wait_for_user(SimpleNamespace(pluginmanager=terminal), lab, 0)
-    assert "  ssh -F '/my lab/ssh-config' manager1" in terminal.calls
+    plugins = FakePluginManager()
+    lab = SimpleNamespace(ssh_config="/my lab/ssh-config", plan=LAB.plan)
+    drill.wait_for_user(SimpleNamespace(pluginmanager=plugins), lab, minutes=0)
+    assert "  ssh -F '/my lab/ssh-config' manager1" in plugins.calls
 
 
 def test_huge_timeout_does_not_overflow(monkeypatch: pytest.MonkeyPatch) -> None:
     keyboard_fd, terminal_fd = os.openpty()
-    with os.fdopen(keyboard_fd, "wb", buffering=0) as keys, os.fdopen(terminal_fd) as typed:
-        keys.write(b"\n")
-        monkeypatch.setattr(sys, "stdin", typed)
-        drill.wait_for_user(SimpleNamespace(pluginmanager=Terminal()), LAB, 999_999_999)
-        assert not select.select([typed], [], [], 0)[0]
+    with os.fdopen(keyboard_fd, "wb", buffering=0) as keyboard, os.fdopen(terminal_fd) as stdin:
+        keyboard.write(b"\n")
+        monkeypatch.setattr(sys, "stdin", stdin)
+        drill.wait_for_user(SimpleNamespace(pluginmanager=FakePluginManager()), LAB, minutes=999_999_999)
+        unread_input, _, _ = select.select([stdin], [], [], 0)
+        assert not unread_input

@@ -13,6 +13,9 @@ from swarmdrill._internal.pytestplugin.drill import _converting_pytest_fail
 def test_failure_in_a_scenario_is_an_unmet_condition() -> None:
     with pytest.raises(ConditionNotMet, match="the stack is not back"), _converting_pytest_fail():
         pytest.fail("the stack is not back\nsecond line")
+
+
+def test_pytest_raises_without_an_exception_is_an_unmet_condition() -> None:
     with pytest.raises(ConditionNotMet, match="DID NOT RAISE"), _converting_pytest_fail(), pytest.raises(RuntimeError):
         pass
 
@@ -22,12 +25,12 @@ def test_failure_in_a_library_is_a_harness_error(tmp_path: Path, monkeypatch: py
     library = tmp_path / "timeouts.py"
     library.write_text("import pytest\ndef end():\n    pytest.fail('Timeout >1.0s')\n")
     monkeypatch.setattr(errors, "_LIBRARY_DIRECTORIES", (tmp_path,))
-    end = runpy.run_path(str(library))["end"]
+    fail_in_library = runpy.run_path(str(library))["end"]
     with (
         pytest.raises(HarnessError, match=r"outside the scenario: Timeout >1\.0s .*timeouts\.py"),
         _converting_pytest_fail(),
     ):
-        end()
+        fail_in_library()
 
 
 def test_xfail_passes_through() -> None:

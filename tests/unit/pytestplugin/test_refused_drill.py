@@ -2,7 +2,8 @@
 a user's own file.
 
 `drill` runs the sample scenarios of fakes/drilled. There, REFUSE=1 makes the host check reject the run, BREAK=1 makes
-it find a broken engine, and DIE=1 makes the scenario `dies` kill its worker.
+it find a broken engine, and DIE=1 makes the scenario `dies` kill its worker. `-k some` selects two passing
+scenarios, and `-k follower` one of them.
 """
 
 import json
@@ -18,9 +19,10 @@ from fakes.pytest_runs import Session, drill, drill_with_launcher
 
 pytestmark = pytest.mark.session
 
-WORKERS = pytest.mark.parametrize(
+SERIAL_AND_PARALLEL = pytest.mark.parametrize(
     "workers", [(), pytest.param(("-n2",), marks=pytest.mark.nightly)], ids=["serial", "workers"]
 )
+# Takes the target directory and pytest's arguments for workers, if any. Returns the copied session.
 CopyRun = Callable[..., Session]
 
 
@@ -91,7 +93,9 @@ def test_new_run_replaces_the_last_one_and_keeps_user_files(copy_finished_run: C
         (last_run.reports / name).write_text(f"SWMTKN-1-{'3f' * 25}-{'9k2' * 8}z of mine\n")
     session = drill(tmp_path, "-k", "follower")
     assert session.status == 0, session.text
-    assert {(last_run.reports / name).read_text().endswith("of mine\n") for name in user_files} == {True}
+    for name in user_files:
+        assert (last_run.reports / name).read_text().endswith("of mine\n"), name
+    # The join token in a user's file is not redacted either.
     assert "SWMTKN-1" in (last_run.reports / "transcript-interview.txt").read_text()
     assert len(session.allure()) == 1
     assert sorted(path.name for path in last_run.reports.glob("events*")) == [
@@ -119,8 +123,8 @@ def test_foreign_file_with_a_report_name_is_not_replaced(tmp_path: Path, name: s
     user_file.write_text('[{"name": "mine", "messageRegex": "mine"}]')
     session = drill(tmp_path, "-k", "follower", *workers)
     assert session.status == pytest.ExitCode.USAGE_ERROR, session.text
-    shown = user_file.parent if user_file.parent.name == "allure-results" else user_file
-    assert f"\nERROR: {shown} was not written by swarmdrill" in f"\n{session.text}"
+    path_in_error = user_file.parent if user_file.parent.name == "allure-results" else user_file
+    assert f"\nERROR: {path_in_error} was not written by swarmdrill" in f"\n{session.text}"
     assert read_all_files(tmp_path / "reports") == {name: b'[{"name": "mine", "messageRegex": "mine"}]'}
 
 
@@ -134,11 +138,11 @@ def test_symlink_is_not_followed(tmp_path: Path) -> None:
 
 
 def test_users_alluredir_is_not_emptied(tmp_path: Path) -> None:
-    chosen = tmp_path / "chosen"
-    chosen.mkdir()
-    (chosen / "mine-result.json").write_text("{}")
-    assert drill(tmp_path, "-k", "follower", f"--alluredir={chosen}").status == 0
-    assert (chosen / "mine-result.json").exists()
+    allure_dir = tmp_path / "chosen"
+    allure_dir.mkdir()
+    (allure_dir / "mine-result.json").write_text("{}")
+    assert drill(tmp_path, "-k", "follower", f"--alluredir={allure_dir}").status == 0
+    assert (allure_dir / "mine-result.json").exists()
 
 
 @pytest.mark.nightly
@@ -148,8 +152,8 @@ def test_crashed_run_has_already_marked_its_results_directory(tmp_path: Path) ->
     (tmp_path / "test_more.py").write_text("import os\ndef test_it(): os._exit(4)\n")
     assert drill(tmp_path, "test_more.py", "-k", "follower or test_more").status == 4
     results = tmp_path / "reports" / "allure-results"
-    assert (results / "categories.json").exists()
-    assert not (results / "executor.json").exists()
+    assert (results / "categories.json").exists()  # marks the directory as swarmdrill's
+    assert not (results / "executor.json").exists()  # written only at the end of a session
     assert drill(tmp_path, "-k", "follower").status == 0
 
 
@@ -166,7 +170,7 @@ def test_late_worker_keeps_the_results_of_others(tmp_path: Path) -> None:
     assert {result["name"] for result in session.allure()} >= {"Restore some: leader", "Restore some: follower"}
 
 
-@WORKERS
+@SERIAL_AND_PARALLEL
 @pytest.mark.parametrize(
     ("selection", "status"),
     [("-kabsent", pytest.ExitCode.NO_TESTS_COLLECTED), ("--scenario=absent", pytest.ExitCode.USAGE_ERROR)],
@@ -187,12 +191,13 @@ def test_collecting_leaves_the_last_run(copy_finished_run: CopyRun, tmp_path: Pa
     last_run = copy_finished_run(tmp_path)
     before = read_all_files(last_run.reports)
     junit = f"--junitxml={last_run.reports / 'junit' / 'it.xml'}"
-    for arguments, environment in (("--collect-only",), {}), (("-n1", "-k", "some"), {"REFUSE": "1"}):
-        drill(tmp_path, junit, *arguments, **environment)
-        assert read_all_files(last_run.reports) == before, arguments
+    drill(tmp_path, junit, "--collect-only")
+    assert read_all_files(last_run.reports) == before
+    drill(tmp_path, junit, "-n1", "-k", "some", REFUSE="1")
+    assert read_all_files(last_run.reports) == before
 
 
-@WORKERS
+@SERIAL_AND_PARALLEL
 def test_session_with_other_tests_writes_junit_as_usual(tmp_path: Path, workers: tuple[str, ...]) -> None:
     """This holds both if nothing is selected, and if only an ordinary test is."""
     (tmp_path / "test_plain.py").write_text("def test_plain(): pass\n")
@@ -204,11 +209,11 @@ def test_session_with_other_tests_writes_junit_as_usual(tmp_path: Path, workers:
 
 
 def test_second_session_in_one_process_does_not_write_to_the_first(tmp_path: Path) -> None:
-    twice = "import sys, pytest; sys.exit(pytest.main() or pytest.main([*sys.argv[1:], '--reports-dir=second']))"
-    both = drill_with_launcher(("-c", twice), tmp_path, "-k", "some")
-    assert both.status == 0, both.text
-    first, second = (
-        (reports / "events.jsonl").read_text(encoding="utf-8").count("ScenarioStarted")
-        for reports in (both.reports, tmp_path / "second")
+    run_pytest_twice = (
+        "import sys, pytest; sys.exit(pytest.main() or pytest.main([*sys.argv[1:], '--reports-dir=second']))"
     )
-    assert first == second > 0
+    session = drill_with_launcher(("-c", run_pytest_twice), tmp_path, "-k", "some")
+    assert session.status == 0, session.text
+    first_events = (session.reports / "events.jsonl").read_text(encoding="utf-8")
+    second_events = (tmp_path / "second" / "events.jsonl").read_text(encoding="utf-8")
+    assert first_events.count("ScenarioStarted") == second_events.count("ScenarioStarted") > 0

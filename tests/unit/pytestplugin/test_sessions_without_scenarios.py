@@ -15,7 +15,7 @@ from swarmdrill._internal.base.settings import OPTIONS
 pytestmark = pytest.mark.session
 
 # Modules of the lab, the reports and the searches. allure-pytest and hypothesis load parts of themselves anyway.
-HEAVY = (
+HEAVY_MODULES = (
     "asyncssh",
     "python_on_whales",
     "pydantic",
@@ -29,8 +29,8 @@ HEAVY = (
     "swarmdrill._internal.reports.results",
 )
 # A checkout that is not installed has no entry point, so name the plugin. That is harmless if it has one.
-PLUGIN = ("-p", "swarmdrill._internal.pytestplugin.hooks")
-PLAIN = """
+LOAD_PLUGIN = ("-p", "swarmdrill._internal.pytestplugin.hooks")
+TESTS_WITH_OWN_FIXTURES = """
 import sys
 import pytest
 
@@ -56,17 +56,18 @@ def test_plain(cluster, settings, engine, procedure, stack):
     assert procedure.startswith("a procedure")
     assert stack == ["a stack of this project's own"]
 """
-# A plugin that prints which HEAVY modules the session has loaded.
-SPY = f"""
+# A plugin that prints which of the HEAVY_MODULES the session has loaded.
+MODULE_SPY_PLUGIN = f"""
 import sys
 
 def pytest_sessionfinish(session):
-    print("loaded:", [name for name in {HEAVY!r} if name in sys.modules])
+    print("loaded:", [name for name in {HEAVY_MODULES!r} if name in sys.modules])
 """
 CONFTEST_WITH_PLUGIN = 'pytest_plugins = ("swarmdrill._internal.pytestplugin.hooks",)\n'
 
 
 def run_pytest(directory: Path, *arguments: str, **environment: str) -> subprocess.CompletedProcess[str]:
+    """Run pytest in a subprocess. The directory must have a `spy.py`, which is loaded as a plugin."""
     command = [sys.executable, "-m", "pytest", "-c", os.devnull, "--rootdir", str(directory), "-p", "no:cacheprovider"]
     inherited = {k: v for k, v in os.environ.items() if not k.startswith(("PYTEST_", "SWARMDRILL_"))}
     return subprocess.run(
@@ -75,7 +76,8 @@ def run_pytest(directory: Path, *arguments: str, **environment: str) -> subproce
         env={
             **inherited,
             **QUICK_SESSION,
-            **{"PYTHONPATH": f"{directory}:{STARTUP}", "PYTHONDONTWRITEBYTECODE": "1"},
+            "PYTHONPATH": f"{directory}:{STARTUP}",
+            "PYTHONDONTWRITEBYTECODE": "1",
             **environment,
         },
         capture_output=True,
@@ -87,31 +89,35 @@ def run_pytest(directory: Path, *arguments: str, **environment: str) -> subproce
 @pytest.fixture
 def project(tmp_path: Path) -> Path:
     """The repository of a user who has swarmdrill installed but has no scenarios."""
-    (tmp_path / "test_plain.py").write_text(PLAIN)
-    (tmp_path / "spy.py").write_text(SPY)
+    (tmp_path / "test_plain.py").write_text(TESTS_WITH_OWN_FIXTURES)
+    (tmp_path / "spy.py").write_text(MODULE_SPY_PLUGIN)
     return tmp_path
 
 
 def without_timings(text: str) -> str:
+    """Remove the durations and the list of plugins from pytest's output."""
     return re.sub(r"\d+\.\d+s|^plugins: .*$", "", text, flags=re.MULTILINE)
 
 
 def test_session_without_scenarios_is_unchanged_by_the_plugin(project: Path) -> None:
+    """The invalid SWARMDRILL_MANAGERS shows that the plugin does not even read its settings."""
     before = sorted(project.rglob("*"))
     (project / "conftest.py").write_text(CONFTEST_WITH_PLUGIN)
-    result = run_pytest(project, *PLUGIN, "-v", "-s", SWARMDRILL_MANAGERS="2")
+    result = run_pytest(project, *LOAD_PLUGIN, "-v", "-s", SWARMDRILL_MANAGERS="2")
     (project / "conftest.py").unlink()
-    without = run_pytest(project, "-p", "no:swarmdrill", "-v", "-s")
-    assert result.returncode == without.returncode == 0, result.stdout + result.stderr
+    without_plugin = run_pytest(project, "-p", "no:swarmdrill", "-v", "-s")
+    assert result.returncode == without_plugin.returncode == 0, result.stdout + result.stderr
     assert "loaded: []" in result.stdout
-    assert without_timings(result.stdout) == without_timings(without.stdout)
-    assert result.stderr == without.stderr
+    assert without_timings(result.stdout) == without_timings(without_plugin.stdout)
+    assert result.stderr == without_plugin.stderr
     assert sorted(project.rglob("*")) == before
 
 
 def test_parallel_session_without_scenarios_is_left_to_xdist(project: Path) -> None:
     for workers in ("-n1", "-nauto"):
-        result = run_pytest(project, *PLUGIN, workers, "-s", PYTEST_XDIST_AUTO_NUM_WORKERS="1", SWARMDRILL_MANAGERS="2")
+        result = run_pytest(
+            project, *LOAD_PLUGIN, workers, "-s", PYTEST_XDIST_AUTO_NUM_WORKERS="1", SWARMDRILL_MANAGERS="2"
+        )
         assert result.returncode == 0, result.stdout + result.stderr
         assert "loaded: []" in result.stdout
     assert not (project / "reports").exists()
@@ -126,35 +132,38 @@ def test_deselected_scenario_starts_no_drill(tmp_path: Path) -> None:
     assert not (result.reports / "allure-results").exists()
 
 
-FIXTURES = ("cluster", "drill_settings", "faults", "procedure", "stack", "trial")
-RIVAL = "import pytest\n" + "".join(
-    f"\n@pytest.fixture\ndef {name}():\n    return 'a {name} of another plugin'\n" for name in FIXTURES
+FIXTURE_NAMES = ("cluster", "drill_settings", "faults", "procedure", "stack", "trial")
+PLUGIN_WITH_SAME_FIXTURES = "import pytest\n" + "".join(
+    f"\n@pytest.fixture\ndef {name}():\n    return 'a {name} of another plugin'\n" for name in FIXTURE_NAMES
 )
 
 
-@pytest.mark.parametrize("order", [1, -1])
-def test_another_plugins_fixture_of_the_same_name_wins(tmp_path: Path, order: int) -> None:
-    (tmp_path / "rival.py").write_text(RIVAL)
-    (tmp_path / "spy.py").write_text(SPY)
-    source = "".join(f"    assert {name} == 'a {name} of another plugin'\n" for name in FIXTURES)
-    (tmp_path / "test_it.py").write_text(f"def test_it({', '.join(FIXTURES)}):\n{source}")
-    plugins = [("-p", "rival"), PLUGIN][::order]
-    result = run_pytest(tmp_path, *(word for plugin in plugins for word in plugin), "-s")
+@pytest.mark.parametrize(
+    "plugin_arguments",
+    [("-p", "rival", *LOAD_PLUGIN), (*LOAD_PLUGIN, "-p", "rival")],
+    ids=["other plugin first", "swarmdrill first"],
+)
+def test_another_plugins_fixture_of_the_same_name_wins(tmp_path: Path, plugin_arguments: tuple[str, ...]) -> None:
+    (tmp_path / "rival.py").write_text(PLUGIN_WITH_SAME_FIXTURES)
+    (tmp_path / "spy.py").write_text(MODULE_SPY_PLUGIN)
+    source = "".join(f"    assert {name} == 'a {name} of another plugin'\n" for name in FIXTURE_NAMES)
+    (tmp_path / "test_it.py").write_text(f"def test_it({', '.join(FIXTURE_NAMES)}):\n{source}")
+    result = run_pytest(tmp_path, *plugin_arguments, "-s")
     assert result.returncode == 0, result.stdout + result.stderr
     assert "loaded: []" in result.stdout
 
 
-@pytest.mark.parametrize("question", ["--fixtures", "--fixtures-per-test", "--setup-plan", "--collect-only"])
-def test_informational_options_start_no_lab(tmp_path: Path, question: str) -> None:
+@pytest.mark.parametrize("option", ["--fixtures", "--fixtures-per-test", "--setup-plan", "--collect-only"])
+def test_informational_options_start_no_lab(tmp_path: Path, option: str) -> None:
     (tmp_path / "test_it.py").write_text("def test_it(cluster):\n    pass\n")
-    (tmp_path / "spy.py").write_text(SPY)
-    result = run_pytest(tmp_path, *PLUGIN, question)
+    (tmp_path / "spy.py").write_text(MODULE_SPY_PLUGIN)
+    result = run_pytest(tmp_path, *LOAD_PLUGIN, option)
     assert result.returncode == 0, result.stdout + result.stderr
     assert not (tmp_path / "reports").exists()
 
 
 def test_invalid_option_is_rejected_in_any_session(project: Path) -> None:
-    result = run_pytest(project, *PLUGIN, "--managers=2")
+    result = run_pytest(project, *LOAD_PLUGIN, "--managers=2")
     assert result.returncode == pytest.ExitCode.USAGE_ERROR
     assert result.stderr.startswith(
         "ERROR: --managers '2': an even number of managers is no more fault-tolerant than 1"
@@ -172,10 +181,10 @@ def test_invalid_variable_is_rejected_if_there_is_a_scenario(tmp_path: Path) -> 
 
 
 # swarmdrill's options by their names without the `--swarmdrill-` prefix.
-SHORT = {option.flag: option for option in OPTIONS} | {"--scenario": None}
+UNPREFIXED_NAMES = [*(option.flag for option in OPTIONS), "--scenario"]
 # A project that defines every short name itself, as a flag even if swarmdrill's option takes a value.
-FOREIGN = f"""
-NAMES = {list(SHORT)!r}
+PLUGIN_WITH_SAME_OPTIONS = f"""
+NAMES = {UNPREFIXED_NAMES!r}
 
 def pytest_addoption(parser):
     for name in NAMES:
@@ -188,20 +197,20 @@ def pytest_sessionfinish(session):
 
 @pytest.mark.nightly
 @pytest.mark.parametrize("workers", [(), ("-n1",)], ids=["serial", "workers"])
-@pytest.mark.parametrize("where", ["conftest.py", "tests/conftest.py", "foreign.py"])
+@pytest.mark.parametrize("plugin_file", ["conftest.py", "tests/conftest.py", "foreign.py"])
 def test_unprefixed_options_are_left_to_other_plugins_that_define_them(
-    project: Path, where: str, workers: tuple[str, ...]
+    project: Path, plugin_file: str, workers: tuple[str, ...]
 ) -> None:
     """Pytest would abort if both defined them. The `--swarmdrill-` names still reach swarmdrill."""
     (project / "tests").mkdir()
     (project / "test_plain.py").rename(project / "tests" / "test_plain.py")
-    (project / where).write_text(FOREIGN)
-    others = ("-p", "foreign") if where == "foreign.py" else ()
-    result = run_pytest(project, *PLUGIN, *others, *workers, "-s", *SHORT, "tests")
+    (project / plugin_file).write_text(PLUGIN_WITH_SAME_OPTIONS)
+    load_other_plugin = ("-p", "foreign") if plugin_file == "foreign.py" else ()
+    result = run_pytest(project, *LOAD_PLUGIN, *load_other_plugin, *workers, "-s", *UNPREFIXED_NAMES, "tests")
     assert result.returncode == 0, result.stdout + result.stderr
-    assert f"foreign: {[True] * len(SHORT)}" in result.stdout
+    assert f"foreign: {[True] * len(UNPREFIXED_NAMES)}" in result.stdout
     assert "loaded: []" in result.stdout
-    refused = run_pytest(project, *PLUGIN, *others, *workers, "--swarmdrill-managers=2", "tests")
+    refused = run_pytest(project, *LOAD_PLUGIN, *load_other_plugin, *workers, "--swarmdrill-managers=2", "tests")
     assert refused.returncode == pytest.ExitCode.USAGE_ERROR
     assert "ERROR: --swarmdrill-managers '2': an even number" in refused.stderr
 
@@ -210,36 +219,39 @@ def test_a_conftest_that_is_loaded_late_keeps_its_options_too(project: Path) -> 
     deep = project / "package" / "tests"
     deep.mkdir(parents=True)
     (project / "test_plain.py").rename(deep / "test_plain.py")
-    (deep / "conftest.py").write_text(FOREIGN)
-    result = run_pytest(project, *PLUGIN, "-s")
+    (deep / "conftest.py").write_text(PLUGIN_WITH_SAME_OPTIONS)
+    result = run_pytest(project, *LOAD_PLUGIN, "-s")
     assert result.returncode == 0, result.stdout + result.stderr
-    assert f"foreign: {[False] * len(SHORT)}" in result.stdout
+    assert f"foreign: {[False] * len(UNPREFIXED_NAMES)}" in result.stdout
 
 
-@pytest.mark.parametrize("name", ["flag", "prefixed_flag"])
-def test_prefixed_and_unprefixed_names_are_the_same_option(project: Path, name: str) -> None:
-    defaults = {option: True if option.is_flag else option.default for option in OPTIONS}
-    argv = [
-        word for option in OPTIONS for word in (getattr(option, name), *(() if option.is_flag else (defaults[option],)))
-    ]
+@pytest.mark.parametrize("is_prefixed", [False, True], ids=["unprefixed", "prefixed"])
+def test_prefixed_and_unprefixed_names_are_the_same_option(project: Path, is_prefixed: bool) -> None:
+    """Pass every option with its default value, and let a plugin print the values that pytest parsed."""
+    arguments: list[str] = []
+    expected_values: list[object] = []
+    for option in OPTIONS:
+        name = option.prefixed_flag if is_prefixed else option.flag
+        arguments += [name] if option.is_flag else [name, str(option.default)]
+        expected_values.append(True if option.is_flag else option.default)
     source = f"[config.getoption(each) for each in {[option.dest for option in OPTIONS]!r}]"
     (project / "ask.py").write_text(f"def pytest_configure(config): print('got', {source})\n")
-    result = run_pytest(project, *PLUGIN, "-p", "ask", "--collect-only", *map(str, argv))
-    assert f"got {list(defaults.values())}\n" in result.stdout, result.stdout + result.stderr
+    result = run_pytest(project, *LOAD_PLUGIN, "-p", "ask", "--collect-only", *arguments)
+    assert f"got {expected_values}\n" in result.stdout, result.stdout + result.stderr
 
 
-@pytest.mark.parametrize("value", ["26.1.5", "there"])
+@pytest.mark.parametrize("value", ["26.1.5", "there"], ids=["no such path", "existing directory"])
 def test_option_value_as_a_separate_argument_is_not_a_path(project: Path, value: str) -> None:
     """Pytest looks for conftest files before it knows the option, and must do so as if no path were given."""
     (project / "tests").mkdir()
     (project / "there").mkdir()
     (project / "tests" / "conftest.py").write_text("def pytest_addoption(parser): parser.addoption('--mine')\n")
-    result = run_pytest(project, *PLUGIN, "--reports-dir", value, "--mine=1")
+    result = run_pytest(project, *LOAD_PLUGIN, "--reports-dir", value, "--mine=1")
     assert result.returncode == 0, result.stdout + result.stderr
 
 
 def test_cluster_without_scenario_is_rejected_in_a_parallel_session(tmp_path: Path) -> None:
     (tmp_path / "test_bare.py").write_text("def test_bare(cluster):\n    pass\n")
     (tmp_path / "spy.py").touch()
-    text = run_pytest(tmp_path, *PLUGIN, "-n1").stdout
+    text = run_pytest(tmp_path, *LOAD_PLUGIN, "-n1").stdout
     assert re.search("^E .*: in a parallel session, only a @scenario can use a cluster", text, re.MULTILINE), text

@@ -1,4 +1,7 @@
-"""A user's own scenarios can use or override the plugin's fixtures, and add their own claims."""
+"""A user's own scenarios can use or override the plugin's fixtures, and add their own claims.
+
+A claim is a statement that a scenario tests. D5 is a built-in one, and swarmkit#2959 is a known Docker issue.
+"""
 
 from pathlib import Path
 
@@ -21,7 +24,7 @@ def test_has_both(procedure, stack):
     assert (stack.name, stack.compose_file.read_text()) == ("test", COMPOSE)
     assert (stack.compose_file.parent / "index.html").read_text() == INDEX
 """
-OVERRIDES = """
+OVERRIDES_FIXTURES = """
 import pytest
 from swarmdrill._internal.pytestplugin.markers import scenario
 
@@ -49,14 +52,14 @@ def run_scenarios(directory: Path, text: str, *arguments: str, **environment: st
     return drill(directory, "test_ours.py", "--deselect=test_it.py", *arguments, **environment)
 
 
-@pytest.mark.parametrize("text", [USES_FIXTURES, OVERRIDES])
+@pytest.mark.parametrize("text", [USES_FIXTURES, OVERRIDES_FIXTURES], ids=["used", "overridden"])
 def test_fixtures_are_available_and_can_be_overridden(tmp_path: Path, text: str) -> None:
     session = run_scenarios(tmp_path, text)
     assert session.status == 0, session.text
     assert [each["status"] for each in session.scenarios().values()] == ["passed"]
 
 
-CLAIMS = """
+CLAIMS_TOML = """
 [source.runbook]
 title = "Our runbook"
 url = "https://runbook.example/backup"
@@ -65,7 +68,7 @@ url = "https://runbook.example/backup"
 source = "runbook"
 text = "A restore takes less than ten minutes."
 """
-CHECKS = """
+CHECKS_CLAIMS = """
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.observe.assertions import expect
 from swarmdrill._internal.pytestplugin.markers import scenario
@@ -78,35 +81,35 @@ def test_checks_both():
 
 
 @pytest.fixture
-def claims(tmp_path: Path) -> Path:
+def claims_file(tmp_path: Path) -> Path:
     """A claims file outside the working directory, to show that an ini file's path is relative to that file."""
     file = tmp_path / "claims.toml"
-    file.write_text(CLAIMS, encoding="utf-8")
+    file.write_text(CLAIMS_TOML, encoding="utf-8")
     return file
 
 
-def claims_setting(claims: Path, source: str) -> tuple[tuple[str, ...], dict[str, str]]:
+def claims_setting(claims_file: Path, source: str) -> tuple[tuple[str, ...], dict[str, str]]:
     """Return the arguments and variables that pass the claims file to a session from the given source."""
-    (claims.parent / "ours.ini").write_text("[pytest]\nswarmdrill_claims = claims.toml\n", encoding="utf-8")
+    (claims_file.parent / "ours.ini").write_text("[pytest]\nswarmdrill_claims = claims.toml\n", encoding="utf-8")
     sources: dict[str, tuple[tuple[str, ...], dict[str, str]]] = {
-        "option": ((f"--claims={claims}",), {}),
-        "variable": ((), {"SWARMDRILL_CLAIMS": str(claims)}),
-        "ini file": (("-c", str(claims.parent / "ours.ini")), {}),
-        "workers": (("-c", str(claims.parent / "ours.ini"), "-n1"), {}),
+        "option": ((f"--claims={claims_file}",), {}),
+        "variable": ((), {"SWARMDRILL_CLAIMS": str(claims_file)}),
+        "ini file": (("-c", str(claims_file.parent / "ours.ini")), {}),
+        "workers": (("-c", str(claims_file.parent / "ours.ini"), "-n1"), {}),
     }
     return sources[source]
 
 
 @pytest.mark.parametrize("source", ["option", "variable", "ini file", "workers"])
-def test_user_claims_are_checked_along_with_builtin_ones(tmp_path: Path, claims: Path, source: str) -> None:
+def test_user_claims_are_checked_along_with_builtin_ones(tmp_path: Path, claims_file: Path, source: str) -> None:
     (tmp_path / "work").mkdir()
-    arguments, variables = claims_setting(claims, source)
-    session = run_scenarios(tmp_path / "work", CHECKS, *arguments, **variables)
+    arguments, variables = claims_setting(claims_file, source)
+    session = run_scenarios(tmp_path / "work", CHECKS_CLAIMS, *arguments, **variables)
     assert session.status == 0, session.text
     (record,) = session.scenarios().values()
     assert {each["claim"]: each["outcome"] for each in record["verdicts"]} == {"OURS-1": "held", "D5": "held"}
     (result,) = session.allure()
-    assert {"OURS-1: Our runbook"} <= {link["name"] for link in result["links"]}
+    assert "OURS-1: Our runbook" in {link["name"] for link in result["links"]}
     assert "**OURS-1** A restore takes less than ten minutes. (Our runbook)" in result["description"]
 
 
@@ -118,29 +121,30 @@ def test_user_claims_are_checked_along_with_builtin_ones(tmp_path: Path, claims:
         ("title = ", "title ", "{file}: invalid TOML: Expected '=' after a key in a key/value pair (at line 3,"),
         ("OURS-1", "D5", "claim D5 in {file}: that name is built in; choose another"),
     ],
+    ids=["missing field", "invalid TOML", "built-in name"],
 )
 def test_a_bad_file_of_claims_is_a_usage_error(
-    tmp_path: Path, claims: Path, source: str, old: str, new: str, error: str
+    tmp_path: Path, claims_file: Path, source: str, old: str, new: str, error: str
 ) -> None:
     (tmp_path / "work").mkdir()
-    claims.write_text(CLAIMS.replace(old, new, 1), encoding="utf-8")
-    arguments, variables = claims_setting(claims, source)
-    session = run_scenarios(tmp_path / "work", CHECKS, *arguments, **variables)
+    claims_file.write_text(CLAIMS_TOML.replace(old, new, 1), encoding="utf-8")
+    arguments, variables = claims_setting(claims_file, source)
+    session = run_scenarios(tmp_path / "work", CHECKS_CLAIMS, *arguments, **variables)
     assert session.status == pytest.ExitCode.USAGE_ERROR, session.text
-    assert f"ERROR: {error.format(file=claims)}" in session.text
+    assert f"ERROR: {error.format(file=claims_file)}" in session.text
     assert "Traceback" not in session.text
 
 
 def test_missing_claims_file_is_a_usage_error(tmp_path: Path) -> None:
-    session = run_scenarios(tmp_path, CHECKS, "--claims=gone.toml")
+    session = run_scenarios(tmp_path, CHECKS_CLAIMS, "--claims=gone.toml")
     assert session.status == pytest.ExitCode.USAGE_ERROR, session.text
     assert session.text.strip() == "ERROR: --claims 'gone.toml': there is no such file"
 
 
-def test_undefined_claim_is_rejected(tmp_path: Path, claims: Path) -> None:
-    session = run_scenarios(tmp_path, CHECKS.replace("OURS-1", "OURS-9"), f"--claims={claims}")
+def test_undefined_claim_is_rejected(tmp_path: Path, claims_file: Path) -> None:
+    session = run_scenarios(tmp_path, CHECKS_CLAIMS.replace("OURS-1", "OURS-9"), f"--claims={claims_file}")
     assert session.status == pytest.ExitCode.INTERRUPTED, session.text
-    assert f"claim OURS-9 is neither in reports/results/claims.toml nor in {claims}" in session.text
+    assert f"claim OURS-9 is neither in reports/results/claims.toml nor in {claims_file}" in session.text
 
 
 HITS_KNOWN_ISSUE = """
@@ -155,6 +159,7 @@ def test_meets_it():
 
 
 def test_unexpected_known_issue_fails_as_reproduced(tmp_path: Path) -> None:
+    """The issue is not expected on Docker 20.10.24, so reproducing it there fails the scenario."""
     session = run_scenarios(tmp_path, HITS_KNOWN_ISSUE, "--engine=20.10.24")
     assert session.status == 1, session.text
     (trial,) = session.scenarios().values()

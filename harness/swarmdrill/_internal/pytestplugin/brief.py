@@ -33,20 +33,20 @@ class BriefOutput:
     def __init__(self, config: pytest.Config, stream: TextIO) -> None:
         self._config = config
         self._stream = stream
-        self._total = 0
+        self._test_count = 0
         self._display: ProgressDisplay | None = None
         config.option.no_header = True
 
     @pytest.hookimpl(optionalhook=True)
     def pytest_xdist_node_collection_finished(self, ids: Sequence[str]) -> None:
-        self._total = len(ids)
+        self._test_count = len(ids)
 
     def pytest_runtest_logstart(self, nodeid: str) -> None:
         if self._display is None:
             seconds = {name: each.seconds for name, each in estimate_scenarios(self._config).items()}
             self._config.get_terminal_writer().flush()
             progress = Progress(
-                self._total, seconds, worker_count(self._config), status_words=status_words(self._config)
+                self._test_count, seconds, worker_count(self._config), status_words=status_words(self._config)
             )
             self._display = ProgressDisplay(progress, self._stream, process_environment())
         with self._display.paused() as progress:
@@ -73,11 +73,11 @@ class BriefOutput:
     def pytest_sessionfinish(self) -> None:
         """Leave tracebacks to the reports, unless `--tb` was given or something other than a scenario failed.
 
-        Set `--tb=no` only now: workers would inherit it, and drop the tracebacks from the reports too.
+        Only scenarios have a `collected_name`. Set `--tb=no` this late, or workers would drop the reports' tracebacks.
         """
         reporter: Any = self._config.pluginmanager.getplugin("terminalreporter")
         failures = [report for kind in ("failed", "broken", "error") for report in reporter.stats.get(kind, ())]
         option = self._config.option
         if option.tbstyle == "auto" and all(collected_name(self._config, report.nodeid) for report in failures):
             option.tbstyle = "no"
-            reporter.reportchars = reporter.reportchars.replace("f", "")
+            reporter.reportchars = reporter.reportchars.replace("f", "")  # omit failures from the short summary too

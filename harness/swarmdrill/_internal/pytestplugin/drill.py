@@ -39,9 +39,7 @@ from swarmdrill._internal.pytestplugin.xdist.admission import Admission
 from swarmdrill._internal.reports.results import source_digests
 from swarmdrill._internal.reports.results.claims import all_claims
 
-# The longest `--pause`: 68 years. `select` and `sleep` raise OverflowError for much more.
-MAX_PAUSE_SECONDS = 2**31 - 1
-# The name of the fixture that provides the `LabManager`.
+MAX_PAUSE_SECONDS = 2**31 - 1  # 68 years; `select` and `sleep` raise OverflowError for a much longer `--pause`
 LAB_MANAGER_FIXTURE = "_swarmdrill_keeper"
 
 
@@ -78,7 +76,6 @@ def begin_drill(config: pytest.Config) -> None:
 
 
 def _reject_serial_only_settings(settings: Settings) -> None:
-    """Raise UsageProblem for settings that do not work with parallel workers."""
     if settings.reuse:
         origin = settings.origin["reuse"]
         raise UsageProblem(message("{origin} uses a single lab, so it cannot be used with -n", origin=origin))
@@ -156,7 +153,8 @@ def wait_for_user(config: pytest.Config, lab: Lab, minutes: float) -> None:
             time.sleep(seconds)
             return
         terminal.write_line(localized(message("press Enter to continue")))
-        if select.select([sys.stdin], [], [], seconds)[0]:
+        readable, _, _ = select.select([sys.stdin], [], [], seconds)
+        if readable:
             sys.stdin.readline()
     finally:
         capture.resume()
@@ -188,7 +186,10 @@ class ScenarioWrapper:
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_call(self, item: pytest.Item) -> Generator[None, None, None]:
-        """Judge the scenario. If it fails, collect diagnostics from every machine before anything is cleaned up."""
+        """Run the scenario under a `Judgement`, which compares its verdicts on claims with the expected ones.
+
+        If the scenario fails, collect diagnostics from every machine before anything is cleaned up.
+        """
         cluster = getattr(item, "funcargs", {}).get("cluster")
         judgement = Judgement(self._settings.engine)
         if info := scenario_info_of(item):

@@ -58,7 +58,7 @@ def cluster(
         raise
     yield cluster
     stash = request.node.stash
-    next_item = stash.get(NEXT_ITEM, request.node)
+    next_item = stash.get(NEXT_ITEM, request.node)  # if unknown, assume that another scenario like this one follows
     manager.take_back(
         failed=stash.get(FAILED, False),
         last=next_item is None,

@@ -54,9 +54,8 @@ def pytest_configure(config: pytest.Config) -> None:
     # Do this before importing any test file, which may refer to the user's claims.
     if (user_claims := claims_file(config)) != locations.user_claims_file():
         locations.set_user_claims_file(user_claims)
-    # Reading the settings validates them.
     if any(config.getoption(option.dest) is not None for option in OPTIONS):
-        settings_of(config)
+        settings_of(config)  # raises if the settings are invalid
     project_conftest.load(config)
     if is_xdist_controller(config) and precollection.will_run_scenarios(config):
         from swarmdrill._internal.pytestplugin import drill  # noqa: PLC0415  (it loads the lab, and every report)
@@ -65,10 +64,8 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 def _record_shard_attempt(config: pytest.Config) -> None:
-    """Record the start of a `--shard` run, so that `merge` does not use an older run's results if this one fails.
-
-    Only the command line counts: CI also sets the environment variable for unrelated tests.
-    """
+    """Record the start of a `--shard` run, so that `merge` does not use an older run's results if this one fails."""
+    # Only the command line counts, because CI also sets the shard's environment variable for unrelated tests.
     reports = shard_reports_dir(config)
     if reports is None or worker_id(config) or _is_dry_run(config) or config.option.help:
         return
@@ -107,7 +104,7 @@ def pytest_collection_finish(session: pytest.Session) -> None:
         last_junit.preserve_if_drill_requested(config)
     if not any(needs_cluster(item) for item in session.items):
         return
-    settings_of(config)
+    settings_of(config)  # raises if the settings are invalid
     # If this worker's controller did not predict the drill, the `cluster` fixture reports that.
     if _is_dry_run(config) or (worker_id(config) and not is_drill_worker(config)):
         return

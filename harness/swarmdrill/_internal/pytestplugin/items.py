@@ -1,4 +1,7 @@
-"""Read a scenario's metadata from its pytest item: title, stored name, fixtures, lab and estimated duration."""
+"""Read a scenario's metadata from its pytest item: title, stored name, fixtures, lab and estimated duration.
+
+A trial is one repetition under `--repeat`, a case is one parameter set, and a shape overrides the run's lab settings.
+"""
 
 import dataclasses
 import re
@@ -8,8 +11,9 @@ import pytest
 
 from swarmdrill._internal.base.messages import Message, message, quoted
 from swarmdrill._internal.base.settings import Settings
-from swarmdrill._internal.pytestplugin.markers import CASE_MARKER, MARKER, CaseInfo, ScenarioInfo
+from swarmdrill._internal.pytestplugin.markers import CASE_MARKER, MARKER, CaseInfo, ScenarioInfo, Shape
 
+# Fixture names.
 TRIAL = "trial"
 CLUSTER = "cluster"
 PROCEDURE = "procedure"
@@ -37,7 +41,7 @@ def title_of(item: pytest.Item) -> Message:
 def case_of(item: pytest.Item) -> str:
     """Return the id of the item's parameters, without the trial; empty if it has none."""
     callspec: Any = getattr(item, "callspec", None)
-    return without_trial(f"[{callspec.id}]", trial_of(item))[1:-1] if callspec else ""
+    return without_trial(f"[{callspec.id}]", trial_of(item))[1:-1] if callspec else ""  # [1:-1] drops the brackets
 
 
 def trial_of(item: pytest.Item) -> int | None:
@@ -73,14 +77,13 @@ def without_trial(nodeid: str, trial: int | None) -> str:
 
 def claims_of(item: pytest.Item) -> tuple[str, ...]:
     """Return the claims that the item checks: its case's if that lists any, else its scenario's."""
-    info, case_info = scenario_info_of(item), _case_metadata(item)
+    info, case_info = scenario_info_of(item), _case_info_of(item)
     if case_info and case_info.claims is not None:
         return case_info.claims
     return info.claims if info else ()
 
 
 def required_capabilities(item: pytest.Item) -> tuple[str, ...]:
-    """Return the lab capabilities that the scenario requires; empty if the item is not a scenario."""
     info = scenario_info_of(item)
     return info.needs if info else ()
 
@@ -96,7 +99,7 @@ def procedure_of(item: pytest.Item, selected: str) -> str:
     That is `selected`, unless a user overrides the fixture. Then it is the fixture's location, `conftest:procedure`, so
     that its results do not count as evidence for another procedure.
     """
-    fixture = _fixture(item, PROCEDURE)
+    fixture = _find_fixture(item, PROCEDURE)
     if fixture is None:
         return ""
     return selected if _is_ours(fixture) else f"{fixture.func.__module__}:{fixture.func.__name__}"
@@ -109,8 +112,8 @@ def uses_chosen_procedure(item: pytest.Item) -> bool:
 
 def needs_document_procedure(item: pytest.Item) -> bool:
     """Whether the item needs the documented procedure's steps, as shown by a `DocumentProcedure` annotation."""
-    type_ = getattr(getattr(item, "function", None), "__annotations__", {}).get(PROCEDURE)
-    return getattr(type_, "__name__", type_) == "DocumentProcedure"
+    annotation = getattr(getattr(item, "function", None), "__annotations__", {}).get(PROCEDURE)
+    return getattr(annotation, "__name__", annotation) == "DocumentProcedure"  # a class or a string
 
 
 def prefer_other_plugins_fixtures(item: pytest.Item) -> None:
@@ -118,18 +121,16 @@ def prefer_other_plugins_fixtures(item: pytest.Item) -> None:
 
     The fixtures that only this plugin's versions depend on are dropped too.
     """
-    info: Any = getattr(item, "_fixtureinfo", None)
-    definitions = getattr(info, "name2fixturedefs", {})
+    fixture_info: Any = getattr(item, "_fixtureinfo", None)
+    definitions = getattr(fixture_info, "name2fixturedefs", {})
     clashing = [name for name, fixtures in definitions.items() if len(fixtures) > 1 and _is_ours(fixtures[-1])]
     if not clashing:
         return
     for name in clashing:
-        definitions[name] = sorted(definitions[name], key=_is_ours, reverse=True)
-    info.names_closure[:] = [
-        name
-        for name in info.names_closure
-        if name in info.initialnames or name not in definitions or not _is_ours(definitions[name][-1])
-    ]
+        definitions[name] = sorted(definitions[name], key=_is_ours, reverse=True)  # ours first
+    still_ours = {name for name, fixtures in definitions.items() if fixtures and _is_ours(fixtures[-1])}
+    our_dependencies = still_ours - set(fixture_info.initialnames)  # `initialnames` are those that the test requests
+    fixture_info.names_closure[:] = [name for name in fixture_info.names_closure if name not in our_dependencies]
 
 
 def _is_ours(fixture: Any) -> bool:
@@ -137,11 +138,11 @@ def _is_ours(fixture: Any) -> bool:
 
 
 def _uses_our_fixture(item: pytest.Item, name: str) -> bool:
-    fixture = _fixture(item, name)
+    fixture = _find_fixture(item, name)
     return fixture is not None and _is_ours(fixture)
 
 
-def _fixture(item: pytest.Item, name: str) -> Any:
+def _find_fixture(item: pytest.Item, name: str) -> Any:
     """Return the item's fixture of that name, from any source; None if it is not requested or does not exist."""
     if name not in getattr(item, "fixturenames", ()):
         return None
@@ -151,23 +152,25 @@ def _fixture(item: pytest.Item, name: str) -> Any:
 
 def settings_for(item: pytest.Item, settings: Settings) -> Settings:
     """Return the run's settings with the scenario's lab overrides. Raises UsageProblem for an unknown engine."""
-    info, case_info = scenario_info_of(item), _case_metadata(item)
-    shapes = [each.shape.given() for each in (info, case_info) if each and each.shape]  # the fields that are set
-    overrides = {name: value for shape in shapes for name, value in shape.items()}
+    overrides: dict[str, Any] = {}
+    for shape in _shapes_of(item):
+        overrides |= shape.given()  # the fields that are set; a callable derives its value from the run's engine
     values = {name: value(settings.engine) if callable(value) else value for name, value in overrides.items()}
     return dataclasses.replace(settings, **values)
 
 
 def engines_of(item: pytest.Item, settings: Settings) -> tuple[str, ...]:
-    """Return the scenario's initial Docker version, followed by the one that it switches to, if any.
-
-    Raises UsageProblem if the run's engine is unknown.
-    """
+    """Return the initial Docker version, then any that the scenario switches to. Raises UsageProblem if unknown."""
     initial = settings_for(item, settings).engine
-    info, case_info = scenario_info_of(item), _case_metadata(item)
-    shapes = [each.shape for each in (case_info, info) if each and each.shape]
-    later_engines = [shape.engine_after for shape in shapes if shape.engine_after]
-    return (initial, *(after(settings.engine) if callable(after) else after for after in later_engines[:1]))
+    for shape in reversed(_shapes_of(item)):
+        if after := shape.engine_after:
+            return (initial, after(settings.engine) if callable(after) else after)
+    return (initial,)
+
+
+def _shapes_of(item: pytest.Item) -> list[Shape]:
+    """Return the scenario's shape and then its case's, which takes precedence. Missing ones are left out."""
+    return [info.shape for info in (scenario_info_of(item), _case_info_of(item)) if info and info.shape]
 
 
 def engine_label_of(item: pytest.Item, settings: Settings) -> str:
@@ -175,7 +178,7 @@ def engine_label_of(item: pytest.Item, settings: Settings) -> str:
     return " to ".join(engines_of(item, settings))
 
 
-def _case_metadata(item: pytest.Item) -> CaseInfo | None:
+def _case_info_of(item: pytest.Item) -> CaseInfo | None:
     marker = item.get_closest_marker(CASE_MARKER)
     return marker.args[0] if marker else None
 

@@ -43,7 +43,7 @@ class LabManager:
         """
         lab_settings = shape or self._settings
         if self._lease is not None and lab_settings != self._lease.shape:
-            self.close(broken=True)  # here and below, `broken` only overrides `--keep=always`
+            self.close(broken=True)
         if self._lease is None:
             if self._settings.reuse:
                 self._lease = lease.borrow(default_lab(), lab_settings, self._clock)
@@ -70,29 +70,29 @@ class LabManager:
             since: the position in the logs from which diagnostics are collected.
             following: the shape that the next scenario needs, if it is known.
         """
-        current = self._lease
-        if current is None:
+        current_lease = self._lease
+        if current_lease is None:
             return
         if failed and self._settings.keep == "failed":
             self._lease = None
-            current.leave_running()
+            current_lease.leave_running()
             return
-        if current.lab.used_up:  # the scenario marked the lab as not reusable
+        if current_lease.lab.used_up:
             self.close(broken=self._settings.keep != "always")
             return
-        if not last and current.lab.other_engines:
-            machines = message("{machines:,}", machines=current.lab.other_engines)
+        if not last and current_lease.lab.other_engines:
+            machines = message("{machines:,}", machines=current_lease.lab.other_engines)
             trace.observe(message("replacing the lab because its Docker version was changed"), machines)
             self.close(broken=True)
             return
-        needs_other_shape = following not in (None, current.shape)
+        needs_other_shape = following is not None and following != current_lease.shape
         try:
             if last or needs_other_shape:
-                current.cluster.on_each(_check_reachable, current.cluster.machines)
+                current_lease.cluster.on_each(_check_reachable, current_lease.cluster.machines)
             else:
-                current.reset()
+                current_lease.reset()
         except Exception as problem:
-            diagnostics.collect_diagnostics(current.cluster, since)
+            diagnostics.collect_diagnostics(current_lease.cluster, since)
             self.close(broken=True)
             raise LabBroken(
                 message("the lab could not be reset and was replaced: {problem}", problem=problem)
@@ -101,14 +101,14 @@ class LabManager:
             self.close(broken=True)
 
     def close(self, *, broken: bool = False) -> None:
-        """Remove the lab, unless it was reused (`--reuse`), or `--keep=always` is set and it is not `broken`."""
-        current, self._lease = self._lease, None
-        if current is None:
+        """Remove the lab, unless it is borrowed (`--reuse`) or `--keep=always` is set. `broken` overrides `--keep`."""
+        current_lease, self._lease = self._lease, None
+        if current_lease is None:
             return
-        if self._settings.keep == "always" and not current.is_borrowed and not broken:
-            current.leave_running()
+        if self._settings.keep == "always" and not current_lease.is_borrowed and not broken:
+            current_lease.leave_running()
         else:
-            current.release()
+            current_lease.release()
 
 
 def _check_reachable(machine: Machine) -> None:

@@ -18,15 +18,12 @@ from swarmdrill._internal.observe import diagnostics
 
 @dataclass(frozen=True)
 class Lease:
-    """A lab that this process holds until it calls `release` or `leave_running`.
-
-    `shape` has the settings that it was booted with. A borrowed lab existed before, and is never removed.
-    """
+    """A lab that this process holds until it calls `release` or `leave_running`."""
 
     lab: Lab
-    shape: Settings
+    shape: Settings  # the settings that the lab was booted with
     cluster: Cluster
-    is_borrowed: bool
+    is_borrowed: bool  # the lab existed before (`--reuse`), and is never removed
     _clock: Clock
     _lock: ExitStack
 

@@ -1,5 +1,6 @@
 """Define the `@scenario` decorator, and `case` for its parameter sets. Both validate their arguments at import.
 
+A validator returns an error message, or the empty (false) `NO_MESSAGE`, so `a() or b()` yields the first error.
 This module imports no lab code, so it does not slow down test files without scenarios.
 """
 
@@ -176,11 +177,12 @@ def case(
     Raises:
         pytest.Collector.CollectError: if a claim is unknown or the shape is invalid.
     """
+    location = _caller_location()
     if problem := _wrong_type_error(Iterable, claims=claims or ()) or _wrong_type_error(Shape, shape=shape or Shape()):
-        raise collection_error(_caller_location(), problem)
-    info = CaseInfo(None if claims is None else _as_tuple(claims), shape, _caller_location())
-    if problem := _unknown_claims_error(info.claims or ()) or (shape.problem() if shape else NO_MESSAGE):
-        raise collection_error(info.location, problem)
+        raise collection_error(location, problem)
+    info = CaseInfo(claims=None if claims is None else _as_tuple(claims), shape=shape, location=location)
+    if problem := _unknown_claims_error(info.claims or ()) or (shape or Shape()).problem():
+        raise collection_error(location, problem)
     return pytest.param(*values, id=id, marks=getattr(pytest.mark, CASE_MARKER).with_args(info))
 
 
@@ -269,6 +271,6 @@ def _as_tuple(value: Sequence[str]) -> tuple[str, ...]:
 
 def _caller_location() -> str:
     """Return `path:line` of the call to `scenario` or `case`, relative if it is below the working directory."""
-    frame = sys._getframe(2)
+    frame = sys._getframe(2)  # 0 is this function, 1 is `scenario` or `case`
     path = os.path.relpath(frame.f_code.co_filename)
     return f"{frame.f_code.co_filename if path.startswith('..') else path}:{frame.f_lineno}"

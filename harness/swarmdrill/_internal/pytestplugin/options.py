@@ -21,32 +21,28 @@ from swarmdrill._internal.pytestplugin.collecting import project_conftest
 
 SCENARIO_DEST = "swarmdrill_scenario"
 # The ini key by which `swarmdrill drill` says where the user set each option: `swarmdrill_keep=SWARMDRILL_KEEP`.
-_ORIGINS = "swarmdrill_origins"
+_ORIGINS_INI_KEY = "swarmdrill_origins"
 # The ini keys by which `swarmdrill certify` configures the scenario for a user's procedure.
 DRILL_FILE, AS_HOST = "swarmdrill_drill_file", "swarmdrill_publish_as_host"
 CERTIFY_INI_KEYS = {DRILL_FILE: "the user's drill", AS_HOST: "publish ports only on the node that runs the task"}
 SCENARIO_FLAGS = ("--scenario", "--swarmdrill-scenario")
 _UNPREFIXED_NAMES = {SCENARIO_DEST: SCENARIO_FLAGS[0], **{each.dest: each.flag for each in OPTIONS}}
-# The options whose value may follow as a separate argument.
-_OPTIONS_WITH_VALUE = frozenset(
-    (*SCENARIO_FLAGS, *(name for each in OPTIONS if not each.is_flag for name in (each.flag, each.prefixed_flag)))
-)
+# Both names of each option whose value may follow as a separate argument.
+_OPTIONS_WITH_VALUE = {name for each in OPTIONS if not each.is_flag for name in (each.flag, each.prefixed_flag)}
+_OPTIONS_WITH_VALUE.update(SCENARIO_FLAGS)
 
 
 def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginManager) -> None:
-    """Add the ini keys, and also the options if a conftest.py loads this plugin.
-
-    In that case pytest does not call `pytest_load_initial_conftests`.
-    """
+    """Add the ini keys, and also the options if a conftest.py loads this plugin."""
     for option in OPTIONS:
         parser.addini(option.ini_key, help=localized(option.help), default=None)
     for name, meaning in CERTIFY_INI_KEYS.items():
         parser.addini(name, help=f"for `swarmdrill certify`: {meaning}", default="")
     parser.addini(project_conftest.CONFTEST, help="for `swarmdrill drill`: the project's conftest.py", default="")
     parser.addini("swarmdrill_command", help="for `swarmdrill export`: the command that repeats the run", default="")
-    parser.addini(_ORIGINS, help="for `swarmdrill drill`: option names to use in error messages", type="args")
+    parser.addini(_ORIGINS_INI_KEY, help="for `swarmdrill drill`: option names to use in error messages", type="args")
     if any(name.endswith("conftest.py") for name, _ in pluginmanager.list_name_plugin()):
-        _add_options(parser, unused_names=set())
+        _add_options(parser, unused_names=set())  # pytest will not call `pytest_load_initial_conftests` below
 
 
 @pytest.hookimpl(wrapper=True)
@@ -115,15 +111,15 @@ def option_origins(config: pytest.Config) -> dict[str, str]:
 
     Error messages use that name, which can be an environment variable such as `SWARMDRILL_KEEP`.
     """
-    return dict(each.split("=", 1) for each in config.getini(_ORIGINS))
+    return dict(each.split("=", 1) for each in config.getini(_ORIGINS_INI_KEY))
 
 
 def option_display_name(config: pytest.Config, dest: str) -> str:
     """Return an option's name for messages: as the user set it, else unprefixed if swarmdrill owns that name."""
-    short = _UNPREFIXED_NAMES[dest]
-    name = short if _registered_names(config._parser).get(short, dest) == dest else f"--{dest.replace('_', '-')}"
-    typed: str | None = getattr(config.option, _spelling_attribute(dest), None)
-    return option_origins(config).get(dest) or typed or name
+    unprefixed, prefixed = _UNPREFIXED_NAMES[dest], f"--{dest.replace('_', '-')}"
+    owns_unprefixed = _registered_names(config._parser).get(unprefixed, dest) == dest  # also if nobody registered it
+    typed_name: str | None = getattr(config.option, _spelling_attribute(dest), None)
+    return option_origins(config).get(dest) or typed_name or (unprefixed if owns_unprefixed else prefixed)
 
 
 def _registered_names(parser: pytest.Parser) -> dict[str, str]:
@@ -141,13 +137,14 @@ def _exclude_option_values_from_paths(config: pytest.Config, args: Sequence[str]
     values = [value for name, value in pairwise(args) if name in _OPTIONS_WITH_VALUE and not value.startswith("-")]
     if not values:
         return
-    paths = config.known_args_namespace.file_or_dir
-    real_paths = list(paths)
+    guessed_paths = config.known_args_namespace.file_or_dir
+    test_paths = list(guessed_paths)
     for value in values:
-        if value in real_paths:
-            real_paths.remove(value)
-    existing = [value for value in values if value in paths and Path(config.invocation_params.dir, value).exists()]
-    if existing and not real_paths:
+        if value in test_paths:
+            test_paths.remove(value)
+    directory = config.invocation_params.dir
+    values_on_disk = [value for value in values if value in guessed_paths and Path(directory, value).exists()]
+    if values_on_disk and not test_paths:
         # The user may have named no path at all, so also search where pytest does by default.
-        real_paths = config.getini("testpaths") or [str(config.invocation_params.dir)]
-    paths[:] = [*real_paths, *existing]
+        test_paths = config.getini("testpaths") or [str(directory)]
+    guessed_paths[:] = [*test_paths, *values_on_disk]

@@ -52,14 +52,14 @@ class Reporting:
     def __init__(self, config: pytest.Config, settings: Settings) -> None:
         self._config = config
         self._settings = settings
-        self._worker = worker_id(config)
+        self._worker_id = worker_id(config)
         self._controls_workers = is_xdist_controller(config)
         self._profile = read_profile(settings.profile) if settings.profile else None
         self._run_file = RunFile(config, settings, self._profile)
         self._has_summary = self._has_started = False
         self.notes = ResultCollector()  # collects each scenario's results from its events
         # The reports of running scenarios, by phase. The key includes the worker, since two may run the same node id.
-        self._phases: dict[tuple[Any, str], dict[str, Any]] = defaultdict(dict)
+        self._pending_reports: dict[tuple[Any, str], dict[str, Any]] = defaultdict(dict)
         self.records: list[ScenarioRecord] = []
         # A command may end the summary with questions and their answers.
         self.conclusions: Callable[[Sequence[ScenarioRecord]], Sequence[tuple[Message, Message]]] = lambda _: ()
@@ -70,14 +70,13 @@ class Reporting:
         self._dead_workers: set[object] = set()
         self._buffered_events: list[Event] = []
         self._stop_buffering: Callable[[], None] = lambda: None
-        # The Allure results that were in the directory before this session.
-        self._foreign_results: frozenset[Path] = frozenset()
+        self._earlier_results: frozenset[Path] = frozenset()  # the Allure results from before this session
         # The Allure directory that this process manages; None if the user or the controller has already chosen one.
-        self._results = None if config.option.allure_report_dir else results_dir(settings)
-        if not self._worker:
-            owned_files.require_no_foreign_files(settings.reports_dir, self._results)
-        if self._results is not None:
-            config.option.allure_report_dir = str(self._results)
+        self._own_results_dir = None if config.option.allure_report_dir else results_dir(settings)
+        if not self._worker_id:
+            owned_files.require_no_foreign_files(settings.reports_dir, self._own_results_dir)
+        if self._own_results_dir is not None:
+            config.option.allure_report_dir = str(self._own_results_dir)
             # Otherwise allure-pytest empties it before the host check, and again when a worker joins late.
             config.option.clean_alluredir = False
 
@@ -89,15 +88,15 @@ class Reporting:
         reporter: Any = self._config.pluginmanager.getplugin("terminalreporter")
         if reporter is not None:
             reporter.showfspath = False  # pytest's own file names would break into the progress lines
-        if presenter := self._config.pluginmanager.get_plugin(REPORTER_PLUGIN):
+        if presenter := self._config.pluginmanager.get_plugin(REPORTER_PLUGIN):  # a command's own live output
             self._subscribe(presenter)
             return
-        if self._worker and is_brief(self._config):
+        if self._worker_id and is_brief(self._config):
             return
         # Duplicate the descriptor: pytest captures both streams, and execnet discards a worker's stdout.
-        stream = os.fdopen(os.dup(2 if self._worker else 1), "w", encoding="utf-8", buffering=1)
+        stream = os.fdopen(os.dup(2 if self._worker_id else 1), "w", encoding="utf-8", buffering=1)
         host = worker_input_of(self._config).get(HOST)
-        worker_label = f"{self._worker}@{host}" if host else self._worker
+        worker_label = f"{self._worker_id}@{host}" if host else self._worker_id
         self._subscribe(Console(stream, prefix=f"{worker_label} " if worker_label else ""))
         if is_brief(self._config):
             self._brief_output = BriefOutput(self._config, stream)
@@ -111,20 +110,17 @@ class Reporting:
         return subscription.close
 
     def open_files(self) -> None:
-        """Replace the last run's files, now that the host check has passed.
-
-        An xdist controller only removes them. Its workers start afterwards and write their own.
-        """
-        if not self._worker:
-            owned_files.remove_last_run(self._settings.reports_dir, self._results)
-            if self._results is not None:
-                session.mark_results_dir(self._results)
-            self._foreign_results = owned_files.existing_results(Path(self._config.option.allure_report_dir))
+        """Replace the last run's files, now that the host check has passed."""
+        if not self._worker_id:
+            owned_files.remove_last_run(self._settings.reports_dir, self._own_results_dir)
+            if self._own_results_dir is not None:
+                session.mark_results_dir(self._own_results_dir)
+            self._earlier_results = owned_files.existing_results(Path(self._config.option.allure_report_dir))
         if self._controls_workers:
-            return
+            return  # the workers start afterwards and write their own files
         enable_allure(self._config)
         self._stop_buffering()
-        transcript = Transcript(self._settings.reports_dir, worker=self._worker)
+        transcript = Transcript(self._settings.reports_dir, worker=self._worker_id)
         listeners: list[Subscriber] = [transcript]
         if (exporter := create_trace_exporter()) is not None:
             listeners.append(exporter)
@@ -159,36 +155,40 @@ class Reporting:
         return report
 
     def pytest_report_teststatus(self, report: Any) -> tuple[str, str, str] | None:
-        """Count a broken lab as its own category in pytest's output."""
+        """Return the report's category, letter and word for pytest's output. A broken lab has its own category."""
         if is_broken_report(report):
             return "broken", "", "BROKEN"
-        return (report.outcome if report.failed or report.when == "call" or report.skipped else "", "", "")
+        is_counted = report.failed or report.when == "call" or report.skipped
+        return (report.outcome if is_counted else "", "", "")
 
     def pytest_runtest_logreport(self, report: Any) -> None:
         """Combine a scenario's three phases into one record, and print it as one line."""
         key = getattr(report, "node", None), report.nodeid
-        self._phases[key][report.when] = report
+        self._pending_reports[key][report.when] = report
         # The last report is that of the teardown, or the one without a phase that xdist creates for a dead worker.
         if report.when not in ("setup", "call"):
-            record = self._record_scenario(self._phases.pop(key))
-            if not self._worker:
+            record = self._record_scenario(self._pending_reports.pop(key))
+            if not self._worker_id:
                 reporter: Any = self._config.pluginmanager.getplugin("terminalreporter")
                 brief = self._brief_output
                 with brief.reporting_result(report.nodeid, record.status) if brief else nullcontext():
                     reporter.write_line(summary.scenario_line(record, status_words(self._config)))
                     reporter.flush()
-        if not self._worker:
-            # After the first setup, because a boot leaves no processor idle.
+        if not self._worker_id:
+            # Preload after the first setup, not before, because a lab's boot leaves no processor idle.
             if not self._generator and (generator := allure_page.preload_generator()):
                 self._generator = generator
                 self._config.add_cleanup(generator.close)
-            # Checkpoint a failure before its teardown ends, because the process could be killed meanwhile.
-            failing = (phases for phases in self._phases.values() if any(each.failed for each in phases.values()))
-            name_of = partial(collected_name, self._config)
-            records_so_far = [*self.records, *(build_scenario_record(each, name_of) for each in failing)]
-            if self._run_file.checkpoint_is_due(records_so_far):
-                # A write error does not stop the drill. The summary reports it if it persists.
-                self._run_file.save_checkpoint(records_so_far)
+            self._save_checkpoint_if_due()
+
+    def _save_checkpoint_if_due(self) -> None:
+        """Include failed scenarios whose teardown is still running, because the process could be killed meanwhile."""
+        records = list(self.records)
+        for phases in self._pending_reports.values():
+            if any(report.failed for report in phases.values()):
+                records.append(build_scenario_record(phases, partial(collected_name, self._config)))
+        if self._run_file.checkpoint_is_due(records):
+            self._run_file.save_checkpoint(records)  # ignore a write error; the summary reports it if it persists
 
     def _record_scenario(self, phases: Mapping[str, Any]) -> ScenarioRecord:
         record = build_scenario_record(phases, partial(collected_name, self._config))
@@ -204,7 +204,7 @@ class Reporting:
     def pytest_runtest_logstart(self, nodeid: str) -> None:
         self._has_started = True
         reporter: Any = self._config.pluginmanager.getplugin("terminalreporter")
-        if reporter is None or self._worker or is_quiet_job(self._config):
+        if reporter is None or self._worker_id or is_quiet_job(self._config):
             return
         if not self._controls_workers:
             reporter.write_line(f"\n{nodeid}")
@@ -220,12 +220,12 @@ class Reporting:
 
     def forget(self, node: object, nodeid: str) -> None:
         """Discard the reports of a scenario that will be restarted because its host was lost."""
-        self._phases.pop((node, nodeid), None)
+        self._pending_reports.pop((node, nodeid), None)
         last_junit.drop_test_case(self._config, node, nodeid)
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
         """Fail a run that ran nothing, or less than its profile (a list of scenarios) requires, even if none failed."""
-        if self._worker:
+        if self._worker_id:
             return
         self._record_interrupted_scenarios()
         if session.exitstatus == pytest.ExitCode.OK and self._describe_shortfalls():
@@ -244,11 +244,12 @@ class Reporting:
 
     def pytest_terminal_summary(self, terminalreporter: Any) -> None:
         """Show what broke, build the report, and print the summary."""
-        if self._worker:
+        if self._worker_id:
             return
         quiet = is_quiet_job(self._config)
         without_tracebacks = (self._brief_output or quiet) and self._config.option.tbstyle == "no"
-        for report in [] if without_tracebacks else terminalreporter.stats.get("broken", []):
+        broken_reports = [] if without_tracebacks else terminalreporter.stats.get("broken", [])
+        for report in broken_reports:
             title = message("broken in {when}: {nodeid}", when=report.when, nodeid=report.nodeid)
             terminalreporter.write_sep("_", localized(title), red=True)
             terminalreporter.write_line(redaction.redact(report.longreprtext))
@@ -257,19 +258,20 @@ class Reporting:
         stored = self._run_file.build_stored_run(self.records)
         results_line = self._run_file.save_final(stored)
         self._has_summary = True
-        report = self._build_report()
+        html_report = self._build_report()
         if not quiet:
             terminalreporter.write_line("")
-        if self._brief_output and not quiet:
-            terminalreporter.write(summary.as_brief_text(self.records, self._config.get_terminal_writer().fullwidth))
-        elif not quiet:
-            terminalreporter.write(summary.as_text(self.records, None))
+            if self._brief_output:
+                width = self._config.get_terminal_writer().fullwidth
+                terminalreporter.write(summary.as_brief_text(self.records, width))
+            else:
+                terminalreporter.write(summary.as_text(self.records, None))
         # The command prints its own result, so the stored run needs a line only if it could not be written.
         if not (quiet and self._run_file.is_saved):
             terminalreporter.write_line(f"  {localized(results_line)}")
         for problem in self._describe_shortfalls():
             terminalreporter.write_line(f"  {localized(problem)}", red=True)
-        summary.write_job_summary(self.records, report, self._describe_shortfalls())
+        summary.write_job_summary(self.records, html_report, self._describe_shortfalls())
         if self._settings.export != "never":
             from swarmdrill._internal.reports.export import archives  # noqa: PLC0415  (most sessions write none)
 
@@ -278,7 +280,7 @@ class Reporting:
             out = archives.archive_directory(reports / "export", stored)
             for archive in archives.export(stored, reports, out, statuses):
                 terminalreporter.write_line(f"  {archive}")
-        for line in (*summary.conclusion_lines(self.conclusions(self.records)), *summary.report_lines(report)):
+        for line in (*summary.conclusion_lines(self.conclusions(self.records)), *summary.report_lines(html_report)):
             terminalreporter.write_line(line)
 
     def pytest_unconfigure(self) -> None:
@@ -286,7 +288,7 @@ class Reporting:
 
         pytest leaves the summary out after an internal error, and after an interrupt while it ends the workers.
         """
-        if self._worker or self._has_summary:
+        if self._worker_id or self._has_summary:
             return
         self._record_interrupted_scenarios()
         if self.records:
@@ -294,19 +296,20 @@ class Reporting:
 
     def _record_interrupted_scenarios(self) -> None:
         """Record the scenarios whose outcome is known, but whose teardown was interrupted."""
-        for key, phases in list(self._phases.items()):
+        for key, phases in list(self._pending_reports.items()):
             if "call" in phases or not all(report.passed for report in phases.values()):
-                self._record_scenario(self._phases.pop(key))
+                self._record_scenario(self._pending_reports.pop(key))
 
     def _build_report(self) -> Path | str:
+        """Build the HTML report. Return its path, or the reason why it could not be built."""
         results = Path(self._config.option.allure_report_dir)
         session.write_session(results, allure_environment(self._settings, self.records))
         if self.concluding_scenarios:
             texts = [(localized(question), localized(answer)) for question, answer in self.conclusions(self.records)]
-            own_files = {*results.iterdir()} - self._foreign_results
+            own_files = {*results.iterdir()} - self._earlier_results
             allure_conclusions.add_to_results(own_files, dict(zip(self.concluding_scenarios, texts, strict=True)))
         settings = self._settings
-        redact_session_files(results, settings.reports_dir, self._config.option.xmlpath, self._foreign_results)
+        redact_session_files(results, settings.reports_dir, self._config.option.xmlpath, self._earlier_results)
         try:
             return allure_page.generate(
                 results, settings.reports_dir / "html", settings.report_trends, preloaded=self._generator

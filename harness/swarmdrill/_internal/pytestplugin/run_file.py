@@ -33,8 +33,7 @@ from swarmdrill._internal.reports.results.records import (
 )
 from swarmdrill._internal.reports.results.run_plan import ProfileRecord
 
-# Each write asks the host for its versions and images, which takes a second or two.
-CHECKPOINT_SECONDS = 300
+CHECKPOINT_SECONDS = 300  # each write asks the host for its versions and images, which takes a second or two
 
 
 class RunFile:
@@ -58,13 +57,12 @@ class RunFile:
         return has_unsaved_failure or (bool(records) and time.monotonic() - self._last_write >= CHECKPOINT_SECONDS)
 
     def save_checkpoint(self, records: Sequence[ScenarioRecord]) -> str:
-        """Store the finished scenarios, and return a line for the terminal with the path or the error.
-
-        Checkpoints have their own directory, so that none is mistaken for a complete run with redacted reports.
-        """
-        self._last_write, self._has_saved_failure = time.monotonic(), _any_failed(records)
+        """Store the finished scenarios, and return a line for the terminal with the path or the error."""
+        self._last_write = time.monotonic()
+        self._has_saved_failure = _any_failed(records)
         try:
             stored = StoredRun(self._describe_run(), tuple(records))
+            # Use a separate directory, so that no checkpoint is mistaken for a complete run with redacted reports.
             self._checkpoint_path = _write(stored, self._settings.stored_runs / CHECKPOINTS_DIR)
         except OSError as problem:
             return message("cannot store the results: {problem}", problem=problem)

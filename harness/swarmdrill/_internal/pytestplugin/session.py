@@ -19,17 +19,14 @@ from swarmdrill._internal.pytestplugin.options import option_display_name, optio
 if TYPE_CHECKING:
     from swarmdrill._internal.lab.swarm.logs import LogMark
 
-# In the config's stash: whether the session is a drill, and whether the host was checked.
+# Keys in the config's stash.
 IS_DRILL = pytest.StashKey[bool]()
 HOST_CHECKED = pytest.StashKey[bool]()
-# In an item's stash: whether the scenario failed.
+# Keys in an item's stash.
 FAILED = pytest.StashKey[bool]()
-# The item that follows, None after the last one.
-NEXT_ITEM = pytest.StashKey[pytest.Item | None]()
-# Whether the scenario ran to its end, and so gave all its verdicts.
-RAN_TO_END = pytest.StashKey[bool]()
-# The position of the engines' logs when the scenario started.
-LOG_MARK: "pytest.StashKey[LogMark]" = pytest.StashKey()
+NEXT_ITEM = pytest.StashKey[pytest.Item | None]()  # None after the last item
+RAN_TO_END = pytest.StashKey[bool]()  # the scenario returned, and so gave all its verdicts
+LOG_MARK: "pytest.StashKey[LogMark]" = pytest.StashKey()  # the position in the engines' logs at the scenario's start
 # The `workerinput` key by which a controller tells its workers that the session is a drill.
 IS_DRILL_KEY = "swarmdrill_drills"
 _SETTINGS = pytest.StashKey[Settings]()
@@ -111,7 +108,6 @@ def _command_line_values(config: pytest.Config) -> Mapping[str, Any]:
 
 
 def _ini_reader(config: pytest.Config) -> Callable[[str], str | None]:
-
     return lambda key: resolve_ini_path(config.inipath, key, config.getini(key))
 
 
@@ -135,8 +131,8 @@ def worker_count(config: pytest.Config) -> int:
     if not is_xdist_controller(config):
         return 0
     # With -n, xdist fills in `tx` itself. One entry can stand for several workers: `4*popen`.
-    numbers = (str(each).partition("*")[0] for each in config.option.tx)
-    return sum(int(number) if number.isdigit() else 1 for number in numbers)
+    multipliers = (str(spec).partition("*")[0] for spec in config.option.tx)
+    return sum(int(multiplier) if multiplier.isdigit() else 1 for multiplier in multipliers)
 
 
 def worker_id(config: pytest.Config) -> str:

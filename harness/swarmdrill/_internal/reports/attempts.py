@@ -1,5 +1,4 @@
-"""Record which command last wrote to a reports directory: when it started, the runs that it stored, and its exit
-status.
+"""Record the last command that wrote to a reports directory: its start time, stored runs and exit status.
 
 A command that fails early stores no run. Without this record, `merge` would mistake the previous run for its result.
 """
@@ -63,9 +62,11 @@ def read_last_attempt(reports: Path) -> CommandAttempt | None:
         attempt = _ADAPTER.validate_json((reports / FILE).read_bytes())
     except ValidationError:
         # Treat a damaged record as an unfinished command that began after every stored run, so that none counts.
-        return CommandAttempt("", math.inf, stored_run_ids(reports))
-    is_superseded = attempt.status is not None and set(stored_run_ids(reports)) - {*attempt.earlier, *attempt.runs}
-    return None if is_superseded else attempt
+        return CommandAttempt(command="", began=math.inf, earlier=stored_run_ids(reports))
+    if attempt.status is None:  # the command has not ended
+        return attempt
+    later_runs = set(stored_run_ids(reports)) - {*attempt.earlier, *attempt.runs}
+    return None if later_runs else attempt
 
 
 def remove_junit(reports: Path) -> None:

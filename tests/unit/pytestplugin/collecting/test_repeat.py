@@ -4,19 +4,20 @@ import pytest
 
 from swarmdrill._internal.pytestplugin.collecting.repeat import trial_node_ids
 
-CASE = "scenarios/test_a.py::test_a[2 of 3, not the leader]"
+TEST = "scenarios/test_a.py::test_a"
+CASE = "2 of 3, not the leader"
 
 
 @pytest.mark.parametrize(
     ("argument", "repeat", "expected"),
     [
-        (CASE, 2, [f"{CASE[:-1]}-trial1]", f"{CASE[:-1]}-trial2]"]),
-        (CASE, 1, [CASE]),
-        (f"{CASE[:-1]}-trial7]", 2, [f"{CASE[:-1]}-trial7]"]),
-        ("scenarios/test_a.py::test_a[trial3]", 2, ["scenarios/test_a.py::test_a[trial3]"]),
-        ("scenarios/test_a.py::test_a", 2, ["scenarios/test_a.py::test_a"]),
-        ("scenarios", 2, ["scenarios"]),
+        pytest.param(f"{TEST}[{CASE}]", 2, [f"{TEST}[{CASE}-trial1]", f"{TEST}[{CASE}-trial2]"], id="case"),
+        pytest.param(f"{TEST}[{CASE}]", 1, [f"{TEST}[{CASE}]"], id="case without repetition"),
+        pytest.param(f"{TEST}[{CASE}-trial7]", 2, [f"{TEST}[{CASE}-trial7]"], id="one trial of a case"),
+        pytest.param(f"{TEST}[trial3]", 2, [f"{TEST}[trial3]"], id="one trial of a test"),
+        pytest.param(TEST, 2, [TEST], id="whole test"),
+        pytest.param("scenarios", 2, ["scenarios"], id="directory"),
     ],
 )
-def test_case_expands_to_all_its_trials(argument: str, repeat: int, expected: list[str]) -> None:
+def test_only_a_case_without_a_trial_number_is_expanded(argument: str, repeat: int, expected: list[str]) -> None:
     assert trial_node_ids(argument, repeat) == expected

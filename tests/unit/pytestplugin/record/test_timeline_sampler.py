@@ -17,15 +17,22 @@ from swarmdrill._internal.training.board.node_status import NodePoller
 
 @pytest.fixture
 def events() -> Iterator[list[Event]]:
+    """The events that are emitted during the test."""
     received: list[Event] = []
     unsubscribe = trace.TRACE.subscribe(received.append)
     yield received
     unsubscribe()
 
 
+def create_sampler(clock: FakeClock) -> TimelineSampler:
+    """Return a sampler for a simulated lab of three managers."""
+    _, cluster = simulated_lab(clock)
+    return TimelineSampler(cluster.machines, title=quoted("it"))
+
+
 def test_only_changed_samples_are_emitted(fake_time: FakeClock, events: list[Event]) -> None:
     """Each of the three machines is sampled twice, but emits one `Looked` event because nothing has changed."""
-    sampler = TimelineSampler(simulated_lab(fake_time)[1].machines, quoted("it"))
+    sampler = create_sampler(fake_time)
     events.clear()
     with sampler.sampling_at_end():
         sampler.sample_all()
@@ -35,16 +42,17 @@ def test_only_changed_samples_are_emitted(fake_time: FakeClock, events: list[Eve
 def test_sampling_error_is_reported_and_replaces_no_verdict(
     fake_time: FakeClock, events: list[Event], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(NodePoller, "poll", lambda _: 1 / 0)
+    monkeypatch.setattr(NodePoller, "poll", lambda _: 1 / 0)  # makes every sample raise
     with (
         pytest.raises(ClaimRefuted),
-        TimelineSampler(simulated_lab(fake_time)[1].machines, quoted("it")).sampling_at_end(),
+        create_sampler(fake_time).sampling_at_end(),
     ):
         raise ClaimRefuted(quoted("no"))
     assert events[-1].message.startswith("the timeline is not complete")
 
 
 def test_phase_hooks_do_not_count_towards_the_duration(events: list[Event], monkeypatch: pytest.MonkeyPatch) -> None:
+    """Sampling runs in such hooks. The fake time is the sum of `elapsed`: each hook takes 60 s, the phase 2 s."""
     elapsed: list[int] = []
     monkeypatch.setattr("time.time", lambda: float(sum(elapsed)))
     with ExitStack() as stack:

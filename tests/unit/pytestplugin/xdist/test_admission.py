@@ -24,7 +24,7 @@ with admission.wait_for_admission(Path(sys.argv[1])):
 
 @pytest.fixture
 def pressures(monkeypatch: pytest.MonkeyPatch) -> list[float]:
-    """The successive load measurements of a fake host with two cores."""
+    """The CPU pressures that a fake host with two cores will report. Each measurement removes the first one."""
     measurements: list[float] = []
     monkeypatch.setattr(admission.os, "sched_getaffinity", lambda _: {0, 1})
     monkeypatch.setattr(admission.resources, "measure_cpu_pressure", lambda _: measurements.pop(0))
@@ -48,6 +48,7 @@ def other_workers(tmp_path: Path) -> "Iterator[list[subprocess.Popen[str]]]":
 
 
 def test_one_scenario_per_core_starts_without_measuring(pressures: list[float], tmp_path: Path) -> None:
+    """`pressures` is empty, so any measurement would raise IndexError."""
     with admission.wait_for_admission(tmp_path):
         assert [path.suffix for path in tmp_path.iterdir()] == [".lock"]
     assert not [*tmp_path.iterdir()]
@@ -83,10 +84,11 @@ def test_worker_keeps_its_slot_until_the_host_is_too_busy(
     slot_times = []
     for _ in range(3):
         hook = plugin.pytest_runtest_protocol(None)  # type: ignore[arg-type]
-        next(hook)
+        next(hook)  # run the wrapper up to the point where the scenario would start
         slot_times += [path.stat().st_ctime_ns for path in tmp_path.iterdir()]
         with pytest.raises(StopIteration):
             hook.send(None)
-    assert (len(slot_times), len(set(slot_times))) == (3, 2)
+    assert len(slot_times) == 3, "each scenario holds one slot"
+    assert len(set(slot_times)) == 2, "the slot was replaced once"
     plugin.pytest_sessionfinish()
     assert not [*tmp_path.iterdir()]

@@ -3,6 +3,7 @@ process collects beforehand (pre-collection).
 """
 
 import math
+from collections.abc import Sequence
 from pathlib import Path
 
 import pytest
@@ -19,42 +20,60 @@ from swarmdrill._internal.pytestplugin.xdist.capacity import (
 )
 
 GIB = 2**30
-ANY = math.inf
 
 
-@pytest.mark.parametrize(
-    # `machines` has each scenario's number of nodes, and `expected` is the number of clusters that fit at once.
-    ("footprint", "cores", "gib", "machine_limit", "machines", "expected"),
-    [
-        (CONTAINER_FOOTPRINT, 2, 22, ANY, [3] * 70, 10),  # limited by cores
-        (CONTAINER_FOOTPRINT, 8, 5, ANY, [3] * 70, 6),  # memory: 0.75 GiB for three
-        (CONTAINER_FOOTPRINT, 8, 5, ANY, [7] * 70, 2),  # larger clusters
-        (CONTAINER_FOOTPRINT, 8, 5, ANY, [3, 3, 3, 7, 3, 5, 3, 3], 4),  # the largest must fit at once: 7, 5, 3 and 3
-        (CONTAINER_FOOTPRINT, 8, 64, ANY, [3] * 5, 5),  # no more than there are scenarios
-        (CONTAINER_FOOTPRINT, 8, 64, 26, [3] * 70, 8),  # another limit on machines
-        (CONTAINER_FOOTPRINT, 1, 0.5, ANY, [3] * 70, 1),
-        (CONTAINER_FOOTPRINT, 4, 64, ANY, [], 1),
-        (VM_FOOTPRINT, 2, 22, ANY, [3] * 70, 1),
-        (VM_FOOTPRINT, 16, 64, ANY, [3] * 70, 8),
-        (VM_FOOTPRINT, 16, 12, ANY, [3] * 70, 3),
-        (VM_FOOTPRINT, 1, 64, ANY, [3] * 70, 1),
-    ],
-)
-def test_scarcest_resource_sets_the_capacity_with_a_minimum_of_one(
-    footprint: Footprint, cores: int, gib: float, machine_limit: float, machines: list[int], expected: int
-) -> None:
-    assert (
-        count_parallel_clusters(
-            footprint, cores=cores, memory_bytes=int(gib * GIB), machine_limit=machine_limit, machine_counts=machines
-        )
-        == expected
+def count_clusters(
+    footprint: Footprint,
+    *,
+    cores: int,
+    gib: float,
+    machine_limit: float = math.inf,
+    machine_counts: Sequence[int] = (3,) * 70,
+) -> int:
+    """Return how many clusters fit on a host. By default, 70 scenarios are selected that need three machines each."""
+    return count_parallel_clusters(
+        footprint, cores=cores, memory_bytes=int(gib * GIB), machine_limit=machine_limit, machine_counts=machine_counts
     )
+
+
+def test_cores_limit_the_capacity() -> None:
+    """A core runs five clusters of containers, or half a cluster of virtual machines."""
+    assert count_clusters(CONTAINER_FOOTPRINT, cores=2, gib=22) == 10
+    assert count_clusters(VM_FOOTPRINT, cores=2, gib=22) == 1
+    assert count_clusters(VM_FOOTPRINT, cores=16, gib=64) == 8
+
+
+def test_memory_limits_the_capacity() -> None:
+    """A container takes 0.25 GiB, and a virtual machine 1.2 GiB."""
+    assert count_clusters(CONTAINER_FOOTPRINT, cores=8, gib=5) == 6
+    assert count_clusters(CONTAINER_FOOTPRINT, cores=8, gib=5, machine_counts=[7] * 70) == 2
+    assert count_clusters(VM_FOOTPRINT, cores=16, gib=12) == 3
+
+
+def test_largest_clusters_must_fit_at_once() -> None:
+    """5 GiB hold 20 containers, which is enough for the clusters of 7, 5, 3 and 3."""
+    assert count_clusters(CONTAINER_FOOTPRINT, cores=8, gib=5, machine_counts=[3, 3, 3, 7, 3, 5, 3, 3]) == 4
+
+
+def test_capacity_does_not_exceed_the_number_of_scenarios() -> None:
+    assert count_clusters(CONTAINER_FOOTPRINT, cores=8, gib=64, machine_counts=[3] * 5) == 5
+
+
+def test_machine_limit_limits_the_capacity() -> None:
+    assert count_clusters(CONTAINER_FOOTPRINT, cores=8, gib=64, machine_limit=26) == 8
+
+
+def test_capacity_is_at_least_one() -> None:
+    assert count_clusters(CONTAINER_FOOTPRINT, cores=1, gib=0.5) == 1
+    assert count_clusters(CONTAINER_FOOTPRINT, cores=4, gib=64, machine_counts=[]) == 1
+    assert count_clusters(VM_FOOTPRINT, cores=1, gib=64) == 1
 
 
 @pytest.mark.parametrize(("provider", "expected"), [("docker", 20), ("libvirt", 2), ("virtualbox", 2)])
 def test_capacity_depends_on_the_provider(
     provider: str, expected: int, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
+    """The fake host has four cores, which are scarcer than its memory and its inotify instances."""
     meminfo = tmp_path / "meminfo"
     meminfo.write_text(f"MemTotal: {99 * GIB // 1024} kB\nMemAvailable: {50 * GIB // 1024} kB\n")
     monkeypatch.setattr(resources, "MEMINFO", meminfo)
@@ -63,7 +82,7 @@ def test_capacity_depends_on_the_provider(
     (tmp_path / "limit").write_text("1024\n")
     monkeypatch.setattr(capacity.os, "sched_getaffinity", lambda _: {0, 1, 2, 3})
     settings = Settings.read({"provider": provider}, lambda _: None)
-    assert capacity.host_capacity(settings, None) == expected
+    assert capacity.host_capacity(settings, machine_counts=None) == expected
 
 
 SCENARIOS = """
@@ -92,10 +111,12 @@ def test_b():
         (["absent.py"], []),
         (["--no-such-option"], None),
     ],
+    ids=["all", "other settings", "workers are ignored", "none selected", "missing file", "failed collection"],
 )
 def test_precollection_returns_the_selected_scenarios(
     tmp_path: Path, arguments: list[str], machines: list[int] | None
 ) -> None:
+    """`machines` has the number of machines of each collected scenario; None if the collection fails."""
     (tmp_path / "test_it.py").write_text(SCENARIOS)
     argv = [
         "-p",

@@ -12,6 +12,7 @@ from collections import defaultdict
 from collections.abc import Iterable
 from pathlib import Path
 from types import SimpleNamespace
+from typing import NamedTuple
 
 import pytest
 
@@ -28,7 +29,7 @@ from swarmdrill._internal.reports.results import scenario_durations
 
 # Nine scenarios. Cases 2 and 4 and the skipped one need five managers, and the others the default lab. The long one is
 # estimated at 215 s and each case at 15 s, so one of two workers starts with the long one.
-SHAPED = """
+SCENARIOS_WITH_SHAPES = """
 import pytest
 from swarmdrill._internal.pytestplugin.markers import Shape, case, scenario
 
@@ -49,7 +50,7 @@ def test_shaped_long():
     pass
 """
 # Scenarios that need different Docker versions, and so different node images.
-ENGINES = """
+SCENARIOS_WITH_ENGINES = """
 import pytest
 from swarmdrill._internal.pytestplugin.markers import Shape, scenario
 
@@ -67,60 +68,74 @@ def test_engines_skipped():
     pass
 """
 # A pytest plugin that prints three kinds of line:
-#   dealt WORKERS CHUNK_SIZE MODE   xdist's options for distributing the tests
-#   ran WORKER TEST                 the worker that ran a test
-#   by CLASS                        the scheduler of xdist's controller (`dealer`)
+#   options WORKERS CHUNK_SIZE MODE   xdist's options for distributing the tests
+#   ran WORKER TEST                   the worker that ran a test
+#   scheduler CLASS                   the scheduler of xdist's controller
 LISTENER = """
 def pytest_sessionstart(session):
     option = session.config.option
     if not hasattr(session.config, 'workerinput'):
-        print('\\ndealt', option.numprocesses, option.maxschedchunk, option.dist)
+        print('\\noptions', option.numprocesses, option.maxschedchunk, option.dist)
 
 def pytest_runtest_logreport(report):
     if report.when == 'setup' and hasattr(report, 'node'):
         print('\\nran', report.node.gateway.id, report.nodeid.split('::')[1])
 
 def pytest_sessionfinish(session):
-    dealer = session.config.pluginmanager.getplugin('dsession')
-    print('\\nby', type(getattr(dealer, 'sched', None)).__name__)
+    controller = session.config.pluginmanager.getplugin('dsession')
+    print('\\nscheduler', type(getattr(controller, 'sched', None)).__name__)
 """
 
 
 def run_with_listener(directory: Path, *arguments: str) -> str:
     """Run a session with a plugin that prints its scheduler and what ran where, and return the output."""
     (directory / "plugin_of_the_test.py").write_text(LISTENER)
-    (directory / "test_shaped.py").write_text(SHAPED)
+    (directory / "test_shaped.py").write_text(SCENARIOS_WITH_SHAPES)
     return drill(directory, "-p", "plugin_of_the_test", "-s", *arguments).text
 
 
-def scheduling_of(directory: Path, *arguments: str) -> tuple[str, ...]:
-    """Return a session's number of workers, chunk size, distribution mode and scheduler."""
+class Scheduling(NamedTuple):
+    """A session's scheduling, as `LISTENER` prints it. An unset option is "None", and no scheduler is "NoneType"."""
+
+    workers: str
+    mode: str
+    scheduler: str
+    chunk_size: str = "None"
+
+
+def scheduling_of(directory: Path, *arguments: str) -> Scheduling:
+    """Run a session with these arguments, and return its scheduling."""
     text = run_with_listener(directory, *arguments)
-    matches = re.findall(r"^(?:dealt (\S+) (\S+) (\S+)|by (\S+))$", text, re.MULTILINE)
-    assert len(matches) == 2, text
-    # The first match is the "dealt" line, with three groups. The second is the "by" line, with the fourth.
-    return (*matches[0][:3], matches[1][3])
+    option_lines = re.findall(r"^options (\S+) (\S+) (\S+)$", text, re.MULTILINE)
+    schedulers = re.findall(r"^scheduler (\S+)$", text, re.MULTILINE)
+    assert len(option_lines) == len(schedulers) == 1, text
+    workers, chunk_size, mode = option_lines[0]
+    return Scheduling(workers, mode, schedulers[0], chunk_size)
 
 
 @pytest.mark.session
 @pytest.mark.parametrize(
     ("arguments", "expected"),
     [
-        (["-n2"], ("2", "None", "load", "UnitScheduling")),
-        (["-n2", "--dist=load"], ("2", "None", "load", "LoadScheduling")),
+        (["-n2"], Scheduling(workers="2", mode="load", scheduler="UnitScheduling")),
+        (["-n2", "--dist=load"], Scheduling(workers="2", mode="load", scheduler="LoadScheduling")),
         pytest.param(
             ["-n2", "--dist=worksteal"],
-            ("2", "None", "worksteal", "WorkStealingScheduling"),
+            Scheduling(workers="2", mode="worksteal", scheduler="WorkStealingScheduling"),
             marks=pytest.mark.nightly,
         ),
-        pytest.param(["-n2", "--maxschedchunk=7"], ("2", "7", "load", "LoadScheduling"), marks=pytest.mark.nightly),
-        (["-n0"], ("0", "None", "no", "NoneType")),
-        ([], ("None", "None", "no", "NoneType")),
+        pytest.param(
+            ["-n2", "--maxschedchunk=7"],
+            Scheduling(workers="2", mode="load", scheduler="LoadScheduling", chunk_size="7"),
+            marks=pytest.mark.nightly,
+        ),
+        (["-n0"], Scheduling(workers="0", mode="no", scheduler="NoneType")),
+        ([], Scheduling(workers="None", mode="no", scheduler="NoneType")),
     ],
     ids=" ".join,
 )
 def test_unit_scheduler_is_used_unless_the_user_chooses_a_mode(
-    tmp_path: Path, arguments: list[str], expected: tuple[str, ...]
+    tmp_path: Path, arguments: list[str], expected: Scheduling
 ) -> None:
     assert scheduling_of(tmp_path, *arguments, "-k", "dies") == expected
 
@@ -132,6 +147,7 @@ def test_scenarios_of_one_shape_go_to_one_worker(tmp_path: Path) -> None:
     for worker, name in re.findall(r"^ran (\S+) (\S+)$", text, re.MULTILINE):
         tests_by_worker[worker].append(name)
     assert len(tests_by_worker) == 2, text
+    # False sorts first, so the worker with the long scenario comes second.
     five_manager_tests, other_tests = sorted(tests_by_worker.values(), key=lambda names: "test_shaped_long" in names)
     assert five_manager_tests[:2] == ["test_shaped[2]", "test_shaped[4]"], text
     assert other_tests[0] == "test_shaped_long"
@@ -140,13 +156,15 @@ def test_scenarios_of_one_shape_go_to_one_worker(tmp_path: Path) -> None:
 
 @pytest.mark.nightly
 def test_auto_starts_no_more_workers_than_scenarios(tmp_path: Path) -> None:
-    assert scheduling_of(tmp_path, "-nauto", "-k", "dies")[0] == "1"
+    assert scheduling_of(tmp_path, "-nauto", "-k", "dies").workers == "1"
 
 
 @pytest.mark.nightly
 def test_auto_works_in_any_plugin_order(tmp_path: Path) -> None:
     """A plugin named by `-p` is registered before installed ones such as xdist, and so is called after them."""
-    assert scheduling_of(tmp_path, "-p", "swarmdrill._internal.pytestplugin.hooks", "-nauto", "-k", "dies")[0] == "1"
+    assert (
+        scheduling_of(tmp_path, "-p", "swarmdrill._internal.pytestplugin.hooks", "-nauto", "-k", "dies").workers == "1"
+    )
 
 
 @pytest.mark.session
@@ -159,7 +177,7 @@ def test_xdists_variable_overrides_auto(tmp_path: Path) -> None:
 @pytest.mark.session
 def test_node_images_are_built_before_the_first_scenario(tmp_path: Path) -> None:
     """That includes versions that a scenario switches to, but not those of skipped scenarios."""
-    (tmp_path / "test_shaped.py").write_text(ENGINES)
+    (tmp_path / "test_shaped.py").write_text(SCENARIOS_WITH_ENGINES)
     text = drill(tmp_path, "test_shaped.py", "-n1", "-k", "engines").text
     # The fake image build prints "prepared" and the versions.
     assert text.index("prepared 20.10.5 26.1.5 28.5.2\n") < text.index("✓ Usual")
@@ -168,15 +186,15 @@ def test_node_images_are_built_before_the_first_scenario(tmp_path: Path) -> None
 def test_failed_image_build_does_not_stop_the_others(
     monkeypatch: pytest.MonkeyPatch, pytestconfig: pytest.Config
 ) -> None:
-    calls: list[str] = []
+    attempted_versions: list[str] = []
 
     def prepare(release: EngineRelease) -> None:
-        calls.append(release.version)
+        attempted_versions.append(release.version)
         raise LabBroken(message("no room"))
 
     monkeypatch.setattr(preflight.registry, "selected_provider", lambda _: SimpleNamespace(prepare=prepare))
     preflight.prepare_engines(settings_of(pytestconfig), {"28.5.2", "no such version", "26.1.5"})
-    assert calls == ["26.1.5", "28.5.2"]
+    assert attempted_versions == ["26.1.5", "28.5.2"]
 
 
 @pytest.mark.nightly
@@ -196,19 +214,23 @@ def test_slowest_scenario_of_the_last_run_starts_first(tmp_path: Path) -> None:
 def test_estimate_is_the_longest_known_run_or_else_comes_from_the_marker(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, pytestconfig: pytest.Config
 ) -> None:
-    """`known` has a stored run, `shipped` has a duration that comes with the package, and `unknown` has neither."""
+    """Each scenario is named after its sources: `known` has a stored run, `shipped` a duration that comes with the
+    package, and `unknown` neither. The marker's estimate is 35 s, or 0 for a skipped scenario.
+    """
     path = tmp_path / "collected.json"
     names = ("known", "shipped", "both", "unknown", "skipped")
-    # The arguments are: name, shape, number of machines, and the estimate in seconds from the marker.
-    each = {name: CollectedScenario(name, "managers=5", 5, 35.0 if name != "skipped" else 0.0) for name in names}
-    write(Collection(each), path)
-    calls: list[Path] = []
+    scenarios = {
+        name: CollectedScenario(name, shape="managers=5", machines=5, seconds=0.0 if name == "skipped" else 35.0)
+        for name in names
+    }
+    write(Collection(scenarios), path)
+    searched_directories: list[Path] = []
 
-    def longest(directories: Iterable[Path], _: str) -> dict[str, float]:
-        calls.extend(directories)
+    def fake_longest_seconds(directories: Iterable[Path], _: str) -> dict[str, float]:
+        searched_directories.extend(directories)
         return {"known": 2.0, "skipped": 3.0, "both": 7.0}
 
-    monkeypatch.setattr(scenario_durations, "longest_seconds", longest)
+    monkeypatch.setattr(scenario_durations, "longest_seconds", fake_longest_seconds)
     monkeypatch.setattr(scenario_durations, "shipped_durations", lambda _: {"shipped": 5.0, "both": 6.0})
     pytestconfig.stash[hooks._COLLECTION_PATH] = path
     estimates = estimate_scenarios(pytestconfig)
@@ -221,7 +243,7 @@ def test_estimate_is_the_longest_known_run_or_else_comes_from_the_marker(
         "skipped": 0.0,
     }
     assert {each.shape for each in estimates.values()} == {"managers=5"}
-    assert calls == [settings_of(pytestconfig).stored_runs]
+    assert searched_directories == [settings_of(pytestconfig).stored_runs]
 
 
 @pytest.mark.parametrize("text", [None, "", "[", '{"a": {"name": "a"', '{"scenarios": {"a": {"name": "a"}}}', "{}"])

@@ -1,9 +1,9 @@
 """How the scheduler assigns scenarios to xdist workers, and how long the simulated run then takes. A shape is the kind
 of lab that a scenario needs, and a unit is a group of scenarios with one shape.
 
-A spare worker replaces one whose remote host was lost. `known` scenarios carry the scheduler's estimates, and `real`
-ones the simulated durations. The shape "" is the default. A simulated worker lists the indices of the scenarios that it
-`ran`, and the shapes of the labs that it `booted`. `run.labs` counts all boots.
+A spare worker replaces one whose remote host was lost. Where a test has both, the scheduler plans with `estimates`, and
+the simulation takes the `actual` durations. The shape "" is the default. A simulated worker lists the indices of the
+scenarios that it `ran`, and the shapes of the labs that it `booted`. `run.labs` counts all boots.
 """
 
 import cProfile
@@ -37,11 +37,11 @@ SECONDS_BY_SHAPE = {
     "engine=20.10.5 managers=1": [19],
     "engine=28.5.2": [100],
     "engine=28.5.2 managers=1": [26],
-    "": [*map(int, DEFAULT_SHAPE_SECONDS.split()), *[0] * 8],
+    "": [*map(int, DEFAULT_SHAPE_SECONDS.split()), *[0] * 8],  # the skipped scenarios take no time
 }
 
 
-def catalogue(*, noise: float = 0, seed: int = 1) -> list[ScenarioEstimate]:
+def full_drill(*, noise: float = 0, seed: int = 1) -> list[ScenarioEstimate]:
     """Return the scenarios of SECONDS_BY_SHAPE in random order, each duration varied by up to the fraction `noise`."""
     rng = random.Random(seed)
     items = [ScenarioEstimate(shape, each) for shape, seconds in SECONDS_BY_SHAPE.items() for each in seconds]
@@ -50,97 +50,107 @@ def catalogue(*, noise: float = 0, seed: int = 1) -> list[ScenarioEstimate]:
 
 
 def simulate_unit_scheduler(
-    items: Sequence[ScenarioEstimate], workers: int, boot: float = BOOT_SECONDS, deadly: Sequence[int] = ()
+    items: Sequence[ScenarioEstimate], workers: int, boot_seconds: float = BOOT_SECONDS, crashing: Sequence[int] = ()
 ) -> SimulatedRun:
-    """Simulate a run. `boot` is a lab's boot time in seconds, and the `deadly` scenarios kill their worker."""
-    return simulate_run(unit_scheduler(workers, by_node_id(items), boot), items, boot, deadly)
+    """Simulate a run. `crashing` has the indices of the scenarios that kill their worker."""
+    return simulate_run(unit_scheduler(workers, by_node_id(items), boot_seconds), items, boot_seconds, crashing)
 
 
-def simulate_longest_first(items: Sequence[ScenarioEstimate], workers: int, boot: float = BOOT_SECONDS) -> SimulatedRun:
+def simulate_longest_first(
+    items: Sequence[ScenarioEstimate], workers: int, boot_seconds: float = BOOT_SECONDS
+) -> SimulatedRun:
     """Simulate the baseline, in which xdist assigns the longest scenarios first and ignores their shapes. Each worker
     starts with two scenarios: one of the longest, and a shorter one.
     """
     ranked = sorted(items, key=lambda item: -item.seconds)
-    pairs = zip(ranked[:workers], ranked[2 * workers - 1 : workers - 1 : -1], strict=True)
-    ordered = [*(item for pair in pairs for item in pair), *ranked[2 * workers :]]
-    return simulate_run(load_scheduler(workers), ordered, boot)
+    first_items = ranked[:workers]
+    second_items = reversed(ranked[workers : 2 * workers])  # the longest first item gets the shortest second one
+    ordered: list[ScenarioEstimate] = []
+    for first, second in zip(first_items, second_items, strict=True):
+        ordered += [first, second]
+    ordered += ranked[2 * workers :]
+    return simulate_run(load_scheduler(workers), ordered, boot_seconds)
 
 
-@pytest.mark.parametrize(("workers", "share"), [(10, 0.92), (8, 0.9), (4, 0.9), (2, 0.9)])
-def test_full_drill_is_faster_than_the_baseline_with_half_the_boots(workers: int, share: float) -> None:
-    baseline, run = simulate_longest_first(catalogue(), workers), simulate_unit_scheduler(catalogue(), workers)
-    assert run.seconds < share * baseline.seconds
+@pytest.mark.parametrize(("workers", "max_time_ratio"), [(10, 0.92), (8, 0.9), (4, 0.9), (2, 0.9)])
+def test_full_drill_is_faster_than_the_baseline_with_half_the_boots(workers: int, max_time_ratio: float) -> None:
+    baseline = simulate_longest_first(full_drill(), workers)
+    run = simulate_unit_scheduler(full_drill(), workers)
+    assert run.seconds < max_time_ratio * baseline.seconds
     assert run.labs < 0.6 * baseline.labs
 
 
 @pytest.mark.parametrize("noise", [0.2, 0.4])
 def test_advantage_holds_with_inaccurate_estimates(noise: float) -> None:
     for seed in range(10):
-        known, real = catalogue(seed=seed), catalogue(seed=seed, noise=noise)
-        run = simulate_run(unit_scheduler(10, by_node_id(known), BOOT_SECONDS), real, BOOT_SECONDS)
-        assert run.seconds < 0.94 * simulate_longest_first(real, 10).seconds
+        estimates = full_drill(seed=seed)
+        actual = full_drill(seed=seed, noise=noise)
+        run = simulate_run(unit_scheduler(10, by_node_id(estimates), BOOT_SECONDS), actual, BOOT_SECONDS)
+        assert run.seconds < 0.94 * simulate_longest_first(actual, workers=10).seconds
         assert run.labs <= 26
 
 
 def test_underestimated_special_shapes_hardly_delay_the_end() -> None:
     """Regression test: on 2026-12-19, two workers with five lab shapes finished 100 s after the other eight."""
-    real = catalogue()
-    known = [ScenarioEstimate(item.shape, item.seconds * (0.75 if item.shape else 1)) for item in real]
-    run = simulate_run(unit_scheduler(10, by_node_id(known), BOOT_SECONDS), real, BOOT_SECONDS)
-    assert run.seconds < 1.03 * simulate_unit_scheduler(real, 10).seconds
+    actual = full_drill()
+    estimates = [ScenarioEstimate(item.shape, item.seconds * (0.75 if item.shape else 1)) for item in actual]
+    run = simulate_run(unit_scheduler(10, by_node_id(estimates), BOOT_SECONDS), actual, BOOT_SECONDS)
+    assert run.seconds < 1.03 * simulate_unit_scheduler(actual, workers=10).seconds
 
 
-@pytest.mark.parametrize("boot", [15.0, 30.0])
-def test_overestimated_boot_time_hardly_matters(boot: float) -> None:
-    items = catalogue()
-    overestimated = simulate_run(unit_scheduler(10, by_node_id(items), LAB_SECONDS), items, boot)
-    assert overestimated.seconds < 1.05 * simulate_unit_scheduler(items, 10, boot).seconds
+@pytest.mark.parametrize("boot_seconds", [15.0, 30.0])
+def test_overestimated_boot_time_hardly_matters(boot_seconds: float) -> None:
+    items = full_drill()
+    overestimated = simulate_run(unit_scheduler(10, by_node_id(items), LAB_SECONDS), items, boot_seconds)
+    assert overestimated.seconds < 1.05 * simulate_unit_scheduler(items, workers=10, boot_seconds=boot_seconds).seconds
 
 
 def test_underestimated_boot_time_delays_the_end() -> None:
-    items = catalogue()
-    underestimated = simulate_run(unit_scheduler(10, by_node_id(items), BOOT_SECONDS), items, 100)
-    assert underestimated.seconds > 1.1 * simulate_unit_scheduler(items, 10, 100).seconds
+    items = full_drill()
+    underestimated = simulate_run(unit_scheduler(10, by_node_id(items), BOOT_SECONDS), items, boot=100)
+    assert underestimated.seconds > 1.1 * simulate_unit_scheduler(items, workers=10, boot_seconds=100).seconds
 
 
 def test_two_workers_boot_the_minimum_number_of_labs() -> None:
     """Each special shape is booted once, and the default shape once per worker."""
-    booted = [worker.booted for worker in simulate_unit_scheduler(catalogue(), 2).workers]
+    booted = [worker.booted for worker in simulate_unit_scheduler(full_drill(), workers=2).workers]
     assert sorted(shape for each in booted for shape in each) == sorted([*SECONDS_BY_SHAPE, ""])
 
 
 def test_workers_begin_with_the_lab_that_the_longest_units_need() -> None:
-    first = [worker.booted[0] for worker in simulate_unit_scheduler(catalogue(), 10).workers]
+    first = [worker.booted[0] for worker in simulate_unit_scheduler(full_drill(), workers=10).workers]
     assert first[0] == "workers=2"
     assert first.count("") == 5
 
 
 def test_repeated_trials_of_one_scenario_are_spread_over_all_workers() -> None:
-    run = simulate_unit_scheduler([ScenarioEstimate("managers=5", 148.7)] * 20, 10)
+    run = simulate_unit_scheduler([ScenarioEstimate("managers=5", 148.7)] * 20, workers=10)
     assert [len(worker.ran) for worker in run.workers] == [2] * 10
     assert run.labs == 10
 
 
 def test_idle_worker_takes_the_tail_of_another_unit_if_that_is_faster() -> None:
     """The idle worker was expected to be busy for 1,900 s, but finishes after 10 s."""
-    known = [*[ScenarioEstimate("managers=5", 600)] * 4, ScenarioEstimate("", 1900)]
-    real = [*[ScenarioEstimate("managers=5", 600)] * 4, ScenarioEstimate("", 10)]
-    run = simulate_run(unit_scheduler(2, by_node_id(known), BOOT_SECONDS), real, BOOT_SECONDS)
+    estimates = [*[ScenarioEstimate("managers=5", 600)] * 4, ScenarioEstimate("", 1900)]
+    actual = [*[ScenarioEstimate("managers=5", 600)] * 4, ScenarioEstimate("", 10)]
+    run = simulate_run(unit_scheduler(2, by_node_id(estimates), BOOT_SECONDS), actual, BOOT_SECONDS)
     assert [len(worker.ran) for worker in run.workers] == [3, 2]
     assert run.seconds < BOOT_SECONDS + 4 * 600
 
 
 def test_idle_worker_takes_nothing_if_that_is_not_faster() -> None:
-    run = simulate_unit_scheduler([*[ScenarioEstimate("managers=5", 50)] * 4, ScenarioEstimate("", 300)], 2)
+    run = simulate_unit_scheduler([*[ScenarioEstimate("managers=5", 50)] * 4, ScenarioEstimate("", 300)], workers=2)
     assert [worker.booted for worker in run.workers] == [["managers=5"], [""]]
 
 
 def test_a_worker_that_dies_leaves_its_unit_to_the_one_that_replaces_it() -> None:
     items = [*[ScenarioEstimate("managers=5", 100)] * 3, *[ScenarioEstimate("", 100)] * 12]
-    assert simulate_unit_scheduler(items, 3).workers[0].ran[:3] == [0, 1, 2]
-    run = simulate_unit_scheduler(items, 3, deadly=[0])
+    assert simulate_unit_scheduler(items, workers=3).workers[0].ran[:3] == [0, 1, 2]
+    run = simulate_unit_scheduler(items, workers=3, crashing=[0])
     assert run.died == ["0"]
-    assert (run.workers[0].ran, run.workers[3].ran[:2]) == ([0], [1, 2])
+    crashed_worker, replacement = run.workers[0], run.workers[3]
+    assert crashed_worker.ran == [0]
+    assert replacement.ran[:2] == [1, 2]
     assert [worker.booted for worker in run.workers[:3]] == [["managers=5"], [""], [""]]
 
 
@@ -154,6 +164,7 @@ def test_requeued_item_goes_to_another_shape_if_its_worker_has_shut_down() -> No
     for worker in workers:
         scheduler.add_node_collection(worker, [*by_node_id(items)])
     scheduler.schedule()
+    # The worker with the default shape has only one item, so it is already shutting down, and sorts last.
     five_manager_worker, default_worker = sorted(workers, key=lambda worker: worker.shutting_down)
     # None in a queue is the order to shut down.
     assert [*default_worker.queue] == [0, None]
@@ -166,67 +177,72 @@ def test_requeued_item_goes_to_another_shape_if_its_worker_has_shut_down() -> No
 
 @pytest.mark.parametrize("workers", [1, 4, 10])
 def test_every_item_starts_once_despite_worker_deaths(workers: int) -> None:
-    items, rng = catalogue(), random.Random(1)
+    items = full_drill()
+    rng = random.Random(1)
     for _ in range(20):
-        deadly = rng.sample(range(len(items)), 5)
-        assert sorted(simulate_unit_scheduler(items, workers, deadly=deadly).died) == sorted(
-            str(index) for index in deadly
-        )
+        crashing = rng.sample(range(len(items)), 5)
+        run = simulate_unit_scheduler(items, workers, crashing=crashing)
+        assert sorted(run.died) == sorted(str(index) for index in crashing)
 
 
 @pytest.mark.parametrize("workers", [1, 2, 4, 8, 20])
-@pytest.mark.parametrize("number", [0, 1, 7, 8, 16, 17, 40])
-def test_every_item_starts_once_for_any_number_of_items(workers: int, number: int) -> None:
+@pytest.mark.parametrize("scenario_count", [0, 1, 7, 8, 16, 17, 40])
+def test_every_item_starts_once_for_any_number_of_items(workers: int, scenario_count: int) -> None:
     """`simulate_run` makes the assertion."""
-    simulate_unit_scheduler(catalogue()[:number], workers)
+    simulate_unit_scheduler(full_drill()[:scenario_count], workers)
 
 
 def test_items_without_estimates_are_assigned_in_file_order() -> None:
+    """The first item of each worker is dealt in the workers' order, and the second in reverse."""
     items = [ScenarioEstimate("", 10)] * 9
     run = simulate_run(unit_scheduler(3, {}, BOOT_SECONDS), items)
     assert [worker.ran for worker in run.workers] == [[0, 5, 6], [1, 4, 7], [2, 3, 8]]
 
 
-def ideal_run_time(costs: Sequence[float], workers: int) -> float:
+def ideal_run_time(durations: Sequence[float], workers: int) -> float:
     """Return the run time of longest-processing-time-first scheduling, without xdist's lookahead of one item."""
-    ends = [0.0] * workers
-    for cost in sorted(costs, reverse=True):
-        heapq.heapreplace(ends, ends[0] + cost)
-    return max(ends)
+    finish_times = [0.0] * workers
+    for duration in sorted(durations, reverse=True):
+        heapq.heapreplace(finish_times, finish_times[0] + duration)  # give it to the worker that is free first
+    return max(finish_times)
 
 
-def mean_ratio_to_ideal(number: int, workers: int, *, known: bool = True) -> float:
+def mean_ratio_to_ideal(scenario_count: int, workers: int, *, has_estimates: bool = True) -> float:
     """Return the mean ratio to the ideal run time, over random sets of default-shape scenarios of 15 to 150 s."""
-    rng, ratios = random.Random(1), []
+    rng = random.Random(1)
+    ratios = []
     for _ in range(60):
-        costs = [15 + 20 * rng.choice([0, 0, 1, 1, 2, 2, 3, 6]) + rng.uniform(0, 15) for _ in range(number)]
-        items = [ScenarioEstimate("", each) for each in costs]
-        run = simulate_run(unit_scheduler(workers, by_node_id(items) if known else {}, BOOT_SECONDS), items)
-        ratios.append(run.seconds / ideal_run_time(costs, workers))
+        # 15 s, plus 20 s for each restart of the managers, plus noise.
+        durations = [15 + 20 * rng.choice([0, 0, 1, 1, 2, 2, 3, 6]) + rng.uniform(0, 15) for _ in range(scenario_count)]
+        items = [ScenarioEstimate("", each) for each in durations]
+        run = simulate_run(unit_scheduler(workers, by_node_id(items) if has_estimates else {}, BOOT_SECONDS), items)
+        ratios.append(run.seconds / ideal_run_time(durations, workers))
     return sum(ratios) / len(ratios)
 
 
 @pytest.mark.parametrize("workers", [2, 4, 6, 8])
-@pytest.mark.parametrize("number", [60, 80])
-def test_many_scenarios_of_one_shape_finish_close_to_the_ideal(number: int, workers: int) -> None:
-    assert mean_ratio_to_ideal(number, workers) < 1.02
+@pytest.mark.parametrize("scenario_count", [60, 80])
+def test_many_scenarios_of_one_shape_finish_close_to_the_ideal(scenario_count: int, workers: int) -> None:
+    assert mean_ratio_to_ideal(scenario_count, workers) < 1.02
 
 
-@pytest.mark.parametrize(("number", "workers", "limit"), [(9, 4, 1.12), (9, 6, 1.001), (12, 8, 1.001), (20, 6, 1.08)])
-def test_few_scenarios_finish_close_to_the_ideal(number: int, workers: int, limit: float) -> None:
-    assert mean_ratio_to_ideal(number, workers) < limit
+@pytest.mark.parametrize(
+    ("scenario_count", "workers", "max_ratio"), [(9, 4, 1.12), (9, 6, 1.001), (12, 8, 1.001), (20, 6, 1.08)]
+)
+def test_few_scenarios_finish_close_to_the_ideal(scenario_count: int, workers: int, max_ratio: float) -> None:
+    assert mean_ratio_to_ideal(scenario_count, workers) < max_ratio
 
 
 def test_file_order_is_clearly_worse_than_the_ideal() -> None:
     """This shows that the comparisons above can fail."""
-    assert mean_ratio_to_ideal(70, 8, known=False) > 1.08
+    assert mean_ratio_to_ideal(scenario_count=70, workers=8, has_estimates=False) > 1.08
 
 
 def test_very_long_items_are_spread_over_the_workers() -> None:
     """By default xdist gives each worker a quarter of its share at once, so the first would get three of the four."""
     items = [*[ScenarioEstimate("", 400)] * 4, *[ScenarioEstimate("", 5)] * 76]
     assert simulate_run(load_scheduler(4, chunk=None), items).seconds > 1200
-    assert simulate_unit_scheduler(items, 4, 0).seconds == pytest.approx(
+    assert simulate_unit_scheduler(items, workers=4, boot_seconds=0).seconds == pytest.approx(
         sum(item.seconds for item in items) / 4, rel=0.02
     )
 
@@ -236,22 +252,24 @@ def simulate_host_loss(items: Sequence[ScenarioEstimate], workers: int, loss: Ho
     return simulate_run(unit_scheduler(workers, by_node_id(items), BOOT_SECONDS, loss), items, BOOT_SECONDS, loss=loss)
 
 
-@pytest.mark.parametrize("at", range(0, 500, 50))
-def test_every_item_finishes_once_whenever_a_host_is_lost(at: int) -> None:
+@pytest.mark.parametrize("lost_at", range(0, 500, 50))
+def test_every_item_finishes_once_whenever_a_host_is_lost(lost_at: int) -> None:
     """`simulate_run` makes the assertion."""
-    items, loss = catalogue(), HostLoss(range(5), at)
-    assert not simulate_host_loss(items, 10, loss).died
+    items = full_drill()
+    loss = HostLoss(range(5), at=lost_at)
+    assert not simulate_host_loss(items, workers=10, loss=loss).died
     assert loss.lost
 
 
 def test_late_host_loss_adds_detection_boot_and_rerun_time() -> None:
     """The host is lost at 110 s, during its 100 s scenario, and the loss is noticed 60 s later."""
-    items, loss = [ScenarioEstimate("", 100)] * 2, HostLoss(range(1), 110)
-    assert simulate_host_loss(items, 2, loss).seconds == 110 + 60 + BOOT_SECONDS + 100
+    items = [ScenarioEstimate("", 100)] * 2
+    loss = HostLoss(range(1), at=110)
+    assert simulate_host_loss(items, workers=2, loss=loss).seconds == 110 + 60 + BOOT_SECONDS + 100
 
 
 @pytest.mark.parametrize(
-    ("seconds", "shares"),
+    ("seconds", "expected_by_spare"),
     [
         ([400, 390, 380], [[400], [390], [380]]),
         ([400, 390, 200, 190], [[400], [390], [200, 190]]),
@@ -259,23 +277,25 @@ def test_late_host_loss_adds_detection_boot_and_rerun_time() -> None:
     ],
 )
 def test_spare_workers_share_the_unfinished_scenarios_of_a_lost_host(
-    seconds: list[int], shares: list[list[int]]
+    seconds: list[int], expected_by_spare: list[list[int]]
 ) -> None:
-    items, loss = [ScenarioEstimate("", each) for each in seconds], HostLoss(range(3), 100)
-    simulate_host_loss(items, 3, loss)
-    assert [[seconds[index] for index in spare.ran] for spare in loss.spare] == shares
+    """`seconds` has the scenarios' durations, and `expected_by_spare` the durations that each spare worker runs."""
+    items = [ScenarioEstimate("", each) for each in seconds]
+    loss = HostLoss(range(3), at=100)
+    simulate_host_loss(items, workers=3, loss=loss)
+    assert [[seconds[index] for index in spare.ran] for spare in loss.spare] == expected_by_spare
 
 
 def test_no_work_is_reserved_for_a_spare_worker_that_has_exited() -> None:
     items = [ScenarioEstimate("", 100)] * 2
-    ended = FakeWorker(None, shutting_down=True)
-    loss = HostLoss(range(1), 10, spare=[ended])
-    assert simulate_host_loss(items, 1, loss).workers[-1].ran == [0, 1]
+    exited_spare = FakeWorker(gateway=None, shutting_down=True)
+    loss = HostLoss(range(1), at=10, spare=[exited_spare])
+    assert simulate_host_loss(items, workers=1, loss=loss).workers[-1].ran == [0, 1]
 
 
 def test_scheduling_cost_is_not_quadratic_in_the_workers() -> None:
     """Measured in function calls, which do not depend on the computer's load."""
-    items = catalogue() * 5
+    items = full_drill() * 5
     with cProfile.Profile() as profile:
-        simulate_unit_scheduler(items, 80)
+        simulate_unit_scheduler(items, workers=80)
     assert sum(each.callcount for each in profile.getstats()) < 500 * len(items)

@@ -39,15 +39,16 @@ class Collection:
     selected: tuple[str, ...] = ()
 
 
-_STORED: TypeAdapter[Collection] = TypeAdapter(Collection)
+_COLLECTION_ADAPTER: TypeAdapter[Collection] = TypeAdapter(Collection)
 
 
 def describe_item(item: pytest.Item, settings: Settings) -> CollectedScenario:
     """Describe a pytest item. A skipped one needs no particular lab (an empty shape) and takes 0 seconds."""
     if item.get_closest_marker("skip"):
-        return CollectedScenario(items.stored_name_of(item), "", settings.machines, 0.0)
+        return CollectedScenario(items.stored_name_of(item), shape="", machines=settings.machines, seconds=0.0)
     lab_settings = items.settings_for(item, settings)
-    machines, engines = lab_settings.managers + lab_settings.workers, items.engines_of(item, settings)
+    machines = lab_settings.managers + lab_settings.workers
+    engines = items.engines_of(item, settings)
     shape = items.describe_shape(item, settings)
     return CollectedScenario(items.stored_name_of(item), shape, machines, items.estimated_seconds(item), engines)
 
@@ -56,13 +57,13 @@ def write(collection: Collection, path: Path) -> None:
     """Write the collection atomically, because several workers write the same file. Errors are ignored."""
     temporary = path.with_suffix(f".{os.getpid()}")
     with suppress(OSError):
-        temporary.write_bytes(_STORED.dump_json(collection))
+        temporary.write_bytes(_COLLECTION_ADAPTER.dump_json(collection))
         temporary.replace(path)
 
 
 def read(path: Path) -> Collection:
     """Read the collection; it is empty if the file is missing or invalid."""
     try:
-        return _STORED.validate_json(path.read_bytes())
+        return _COLLECTION_ADAPTER.validate_json(path.read_bytes())
     except (OSError, ValueError):
         return Collection({})

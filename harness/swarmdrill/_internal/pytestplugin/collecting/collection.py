@@ -1,7 +1,4 @@
-"""Reject duplicate ids and outdated markers during collection, and apply `--scenario`.
-
-This module runs in every pytest session, so it imports no lab code.
-"""
+"""Reject duplicate ids and outdated markers, and apply `--scenario`. All sessions load this: import no lab code."""
 
 from collections.abc import Iterator, Sequence
 
@@ -14,7 +11,7 @@ from swarmdrill._internal.pytestplugin.items import scenario_info_of, stored_nam
 from swarmdrill._internal.pytestplugin.options import SCENARIO_DEST, option_display_name
 from swarmdrill._internal.pytestplugin.session import usage_error
 
-_DEFINITIONS_BY_ID = pytest.StashKey[dict[str, tuple[str, str]]]()
+_DEFINITIONS_BY_ID = pytest.StashKey[dict[str, str]]()  # the node id of the function that has each scenario id
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -28,25 +25,26 @@ def pytest_pycollect_makeitem(collector: pytest.Collector, name: str, obj: objec
         raise markers.collection_error(f"{collector.nodeid}::{name}", message("use @scenario from swarmdrill.api"))
     builtin_ids.require_unreserved_id(info.id, info.location, collector.path)
     definitions = collector.config.stash.setdefault(_DEFINITIONS_BY_ID, {})
-    definition = (collector.nodeid, name)
-    if definitions.setdefault(info.id, definition) != definition:
-        other = "::".join(definitions[info.id])
+    definition = f"{collector.nodeid}::{name}"
+    other = definitions.setdefault(info.id, definition)  # the first function with this id
+    if other != definition:
         problem = message("scenario id {id!r} is already used by {other}: choose another", id=info.id, other=other)
         raise markers.collection_error(info.location, problem)
-    for case in _cases(marks):
+    for case in _case_infos(marks):
         if undeclared := [claim for claim in case.claims or () if claim not in info.claims]:
             problem = message("claim {strange:,} is not declared by scenario {id!r}", strange=undeclared, id=info.id)
             raise markers.collection_error(case.location, problem)
 
 
-def _cases(marks: Sequence[pytest.Mark]) -> Iterator[markers.CaseInfo]:
+def _case_infos(marks: Sequence[pytest.Mark]) -> Iterator[markers.CaseInfo]:
     """Yield the metadata of each `case(...)` in a function's `parametrize` marks."""
     for mark in marks:
-        for case in mark.args[1] if mark.name == "parametrize" and len(mark.args) > 1 else ():
-            for inner in getattr(case, "marks", ()):
-                inner = getattr(inner, "mark", inner)  # noqa: PLW2901  (a decorator holds its mark)
-                if inner.name == markers.CASE_MARKER:
-                    yield inner.args[0]
+        parameter_sets = mark.args[1] if mark.name == "parametrize" and len(mark.args) > 1 else ()
+        for parameter_set in parameter_sets:
+            for mark_or_decorator in getattr(parameter_set, "marks", ()):
+                case_mark = getattr(mark_or_decorator, "mark", mark_or_decorator)
+                if case_mark.name == markers.CASE_MARKER:
+                    yield case_mark.args[0]
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:
@@ -61,13 +59,14 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     requested = set(config.getoption(SCENARIO_DEST))
     if not requested:
         return
-    names = {item: {info.id, stored_name_of(item)} for item in items if (info := scenario_info_of(item))}
-    if missing := sorted(requested.difference(*names.values())):
+    # A scenario can be requested by its id (`restore-one`) or by the stored name of one case (`restore-one[leader]`).
+    names_by_item = {item: {info.id, stored_name_of(item)} for item in items if (info := scenario_info_of(item))}
+    if missing := sorted(requested.difference(*names_by_item.values())):
         # Clear the items, or pytest would start a drill with them despite the error.
         items.clear()
         option = option_display_name(config, SCENARIO_DEST)
         error = message("{option} {id!r}: no collected scenario has that id", option=option, id=missing[0])
         raise usage_error(error)
-    selected = {item for item in names if names[item] & requested}
+    selected = {item for item, names in names_by_item.items() if names & requested}
     config.hook.pytest_deselected(items=[item for item in items if item not in selected])
     items[:] = [item for item in items if item in selected]

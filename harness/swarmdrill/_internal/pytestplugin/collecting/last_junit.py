@@ -7,12 +7,12 @@ import pytest
 from swarmdrill._internal.pytestplugin.collecting import precollection
 from swarmdrill._internal.pytestplugin.options import SCENARIO_DEST
 
-# pytest has no public access to its JUnit writer. If it renames the key, only this module stops having an effect.
-_ABSENT = pytest.StashKey[Any]()
+# pytest's JUnit writer is private. If pytest renames its stash key, this fallback key makes the module do nothing.
+_UNUSED_KEY = pytest.StashKey[Any]()
 
 
 def _writer_key(config: pytest.Config) -> pytest.StashKey[Any]:
-    return getattr(config.pluginmanager.get_plugin("junitxml"), "xml_key", _ABSENT)
+    return getattr(config.pluginmanager.get_plugin("junitxml"), "xml_key", _UNUSED_KEY)
 
 
 def preserve(config: pytest.Config) -> None:
@@ -26,10 +26,10 @@ def drop_test_case(config: pytest.Config, node: object, nodeid: str) -> None:
     """Drop a worker's test case from the JUnit file, so that it counts only once when another worker reruns it."""
     if (junit := config.stash.get(_writer_key(config), None)) is None:
         return
-    for key, case in list(junit.node_reporters.items()):
+    for (case_nodeid, case_node), case in list(junit.node_reporters.items()):
         # In newer versions of pytest, the node id is not a str.
-        if (str(key[0]), key[1]) == (nodeid, node):
-            del junit.node_reporters[key]
+        if str(case_nodeid) == nodeid and case_node == node:
+            del junit.node_reporters[case_nodeid, case_node]
             junit.node_reporters_ordered.remove(case)
 
 
@@ -40,12 +40,9 @@ def set_class_name(config: pytest.Config, report: pytest.TestReport, name: str) 
 
 
 def preserve_if_drill_requested(config: pytest.Config) -> None:
-    """Preserve the last JUnit file if the session was only for scenarios and had no collection error.
-
-    Other sessions write their JUnit file as usual, and collection errors belong in that file.
-    """
+    """Preserve the last JUnit file if the session was only for scenarios. Other sessions write theirs as usual."""
     session: Any = config.pluginmanager.get_plugin("session")
-    if _writer_key(config) not in config.stash or session.testsfailed:
+    if _writer_key(config) not in config.stash or session.testsfailed:  # collection errors belong in the JUnit file
         return
     if config.getoption(SCENARIO_DEST) or precollection.all_files_have_scenarios(config):
         preserve(config)

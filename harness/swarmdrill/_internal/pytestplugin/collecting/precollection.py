@@ -9,6 +9,7 @@ import os
 import sys
 from collections.abc import Iterable, Iterator, Sequence, Set
 from fnmatch import fnmatch
+from itertools import chain
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING
@@ -30,14 +31,10 @@ VARIABLE = "SWARMDRILL_COLLECTED"
 _PRECOLLECTED: "pytest.StashKey[list[CollectedScenario] | None]" = pytest.StashKey()
 # The settings that select scenarios. An error about the selection starts with one of their names (`_ERROR_PREFIXES`).
 _SELECTING_OPTIONS = [option for option in OPTIONS if option.name in ("shard", "profile")]
-_ERROR_PREFIXES = (
-    *SCENARIO_FLAGS,
-    *(
-        name
-        for each in _SELECTING_OPTIONS
-        for name in (each.flag, each.prefixed_flag, each.environment_variable, each.ini_key)
-    ),
-)
+_SELECTING_NAMES = [
+    (option.flag, option.prefixed_flag, option.environment_variable, option.ini_key) for option in _SELECTING_OPTIONS
+]
+_ERROR_PREFIXES = (*SCENARIO_FLAGS, *chain.from_iterable(_SELECTING_NAMES))
 # A file with a scenario imports the decorator from this package: from `swarmdrill.api` or a released path.
 _PACKAGE_NAME = b"swarmdrill"
 _DECORATOR = "scenario"
@@ -50,15 +47,15 @@ def will_run_scenarios(config: pytest.Config) -> bool:
     if not with_scenarios:
         return False
     with converting_usage_problems():
-        _require_importable(with_scenarios)
-    if len(with_scenarios) == len(files) and not _deselects_tests(config) and _has_requested_scenarios(files, config):
+        _validate_claims_and_ids(with_scenarios)
+    all_have_scenarios = len(with_scenarios) == len(files)
+    if all_have_scenarios and not _deselects_tests(config) and _has_requested_scenarios(files, config):
         return True
     scenarios = precollect_once(config)
     return scenarios is None or bool(scenarios)  # if the collection failed, assume that there are some
 
 
 def all_files_have_scenarios(config: pytest.Config) -> bool:
-    """Whether every test file of the session contains a scenario."""
     files = list(_test_files(config))
     return bool(files) and all(defines_scenario(file) for file in files)
 
@@ -85,18 +82,18 @@ def collect_in_subprocess(arguments: Sequence[str], directory: Path) -> "list[Co
         process = programs.run(command, cwd=directory, more={VARIABLE: str(output)}, timeout=COLLECT_SECONDS)
         if process.exit_status is None:
             return None
-        error = process.stderr.partition("ERROR: ")[2].strip()
-        if error.startswith(_ERROR_PREFIXES):
-            raise pytest.UsageError(error)
+        _, _, error = process.stderr.partition("ERROR: ")
+        if error.strip().startswith(_ERROR_PREFIXES):
+            raise pytest.UsageError(error.strip())
         return list(collected.read(output).scenarios.values()) if output.exists() else None
 
 
-def _require_importable(files: Iterable[Path]) -> None:
+def _validate_claims_and_ids(files: Iterable[Path]) -> None:
     """Reject a bad claims file or a built-in scenario's id in the controller. A worker would just die of the error."""
     if locations.user_claims_file() is not None:
         from swarmdrill._internal.reports.results.claims import all_claims  # noqa: PLC0415  (it loads pydantic)
 
-        all_claims()
+        all_claims()  # raises UsageProblem if the user's claims file is invalid
     for file in files:
         builtin_ids.require_unreserved_ids(file)
 
@@ -144,19 +141,21 @@ def _last_name_part(node: ast.AST) -> str:
 
 def _test_files(config: pytest.Config) -> Iterator[Path]:
     """Yield the test files that pytest will collect from, using its own name patterns."""
-    patterns, pruned = config.getini("python_files"), config.getini("norecursedirs")
+    file_patterns, excluded = config.getini("python_files"), config.getini("norecursedirs")
     for argument in config.args:
         path = config.invocation_params.dir / argument.partition("::")[0]
         if not path.is_dir():
             yield path
             continue
         for directory, subdirectories, names in os.walk(path):
-            subdirectories[:] = [
-                name for name in subdirectories if not any(_matches(each, Path(directory, name)) for each in pruned)
-            ]
+            subdirectories[:] = [name for name in subdirectories if not _matches_any(Path(directory, name), excluded)]
             for name in names:
-                if any(_matches(each, Path(directory, name)) for each in patterns):
+                if _matches_any(Path(directory, name), file_patterns):
                     yield Path(directory, name)
+
+
+def _matches_any(path: Path, patterns: Iterable[str]) -> bool:
+    return any(_matches(pattern, path) for pattern in patterns)
 
 
 def _matches(pattern: str, path: Path) -> bool:

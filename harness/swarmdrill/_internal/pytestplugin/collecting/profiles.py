@@ -10,14 +10,15 @@ from swarmdrill._internal.pytestplugin.session import converting_usage_problems,
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     """Keep only the profile's scenarios. Raises a usage error if one of them was not collected."""
-    if not any(needs_cluster(item) for item in items) or (file := settings_of(config).profile) is None:
+    file = settings_of(config).profile if any(needs_cluster(item) for item in items) else None
+    if file is None:
         return
     from swarmdrill._internal.reports.results.run_plan import read_profile  # noqa: PLC0415  (it loads pydantic)
 
     with converting_usage_problems():
         required_ids = read_profile(file).scenarios
-    collected_ids = {info.id for item in items if (info := scenario_info_of(item))}
-    if missing := [id_ for id_ in required_ids if id_ not in collected_ids]:
+    id_by_item = {item: info.id for item in items if (info := scenario_info_of(item))}
+    if missing := [id_ for id_ in required_ids if id_ not in id_by_item.values()]:
         # Clear the items, or pytest would start a drill with them despite the error.
         items.clear()
         origin = settings_of(config).origin["profile"]
@@ -25,6 +26,6 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
             "{origin} {file}: scenario {missing:,} was not collected", origin=origin, file=file, missing=missing
         )
         raise usage_error(error)
-    selected = [item for item in items if (info := scenario_info_of(item)) and info.id in required_ids]
+    selected = [item for item in items if item in id_by_item and id_by_item[item] in required_ids]
     config.hook.pytest_deselected(items=[item for item in items if item not in selected])
     items[:] = selected

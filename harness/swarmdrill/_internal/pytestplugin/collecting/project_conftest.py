@@ -10,10 +10,7 @@ CONFTEST = "swarmdrill_conftest"
 
 
 def load(config: pytest.Config) -> None:
-    """Register the conftest.py so that its hooks run and its fixtures override this plugin's.
-
-    Raises UsageError if it cannot be imported.
-    """
+    """Register the conftest.py as a plugin whose fixtures override ours. Raises UsageError if its import fails."""
     if not (path := config.getini(CONFTEST)):
         return
     file = Path(path)

@@ -15,13 +15,13 @@ from swarmdrill._internal.pytestplugin.session import settings_of, usage_error
 if TYPE_CHECKING:
     from swarmdrill._internal.reports.results.run_plan import ShardRecord
 
-# Set only in a sharded session.
-SHARD: "pytest.StashKey[ShardRecord]" = pytest.StashKey()
+SHARD: "pytest.StashKey[ShardRecord]" = pytest.StashKey()  # set only in a sharded session
 
 
 @pytest.hookimpl(trylast=True)  # after all other selection
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    if not any(needs_cluster(item) for item in items) or (shard := settings_of(config).shard) is None:
+    shard = settings_of(config).shard if any(needs_cluster(item) for item in items) else None
+    if shard is None:
         return
     if len(items) < shard.of:
         error = message(
@@ -31,9 +31,9 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
             count=len(items),
         )
         raise usage_error(error)
-    record, parts = _partition(config, items, shard.number, shard.of)
+    record, indexes_by_shard = _partition(config, items, shard.number, shard.of)
     config.stash[SHARD] = record
-    own_indexes = set(parts[shard.number - 1])
+    own_indexes = set(indexes_by_shard[shard.number - 1])
     config.hook.pytest_deselected(items=[item for index, item in enumerate(items) if index not in own_indexes])
     items[:] = [item for index, item in enumerate(items) if index in own_indexes]
 
@@ -50,17 +50,17 @@ def _partition(
     from swarmdrill._internal.reports.results.scenario_durations import shipped_durations  # noqa: PLC0415
 
     settings = settings_of(config)
-    durations = shipped_durations(settings.provider)
+    measured_seconds = shipped_durations(settings.provider)
     scenarios = [collected.describe_item(item, settings) for item in items]
     labels = [trial_label(each.name, trial_of(item)) for each, item in zip(scenarios, items, strict=True)]
     estimates = [
-        # `seconds` is 0 for a skipped scenario.
-        ScenarioEstimate(each.shape, durations.get(each.name, each.seconds) if each.seconds else 0.0)
+        # Prefer the measured duration. A skipped scenario, whose own estimate (`seconds`) is 0, takes no time.
+        ScenarioEstimate(each.shape, measured_seconds.get(each.name, each.seconds) if each.seconds else 0.0)
         for each in scenarios
     ]
-    parts = partition.split_scenarios(labels, estimates, shard_count, LAB_SECONDS)
-    planned = tuple(tuple(labels[index] for index in part) for part in parts)
-    return ShardRecord(number, partition.partition_digest(planned), planned), parts
+    indexes_by_shard = partition.split_scenarios(labels, estimates, shard_count, LAB_SECONDS)
+    labels_by_shard = tuple(tuple(labels[index] for index in indexes) for indexes in indexes_by_shard)
+    return ShardRecord(number, partition.partition_digest(labels_by_shard), labels_by_shard), indexes_by_shard
 
 
 def describe_partition(shard: "ShardRecord") -> Message:

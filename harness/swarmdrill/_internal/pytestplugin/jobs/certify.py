@@ -64,15 +64,16 @@ def _timeline(sampler: TimelineSampler) -> StoredTimeline:
 def _with_lab_notes(outcome: DrillOutcome, drill_request: DrillRequest, cluster: Cluster) -> DrillOutcome:
     """Return `outcome` with notes on blocked connections, and on probes that stand-in services could not answer."""
     try:
-        blocked = network.describe_blocked_connections(cluster.lab, drill_request.stacks)
+        blocked_notes = network.describe_blocked_connections(cluster.lab, drill_request.stacks)
     except LabBroken as problem:
         return replace(outcome, verdict=DrillVerdict.UNKNOWN, unknown_causes=(*outcome.unknown_causes, problem.message))
     unchecked_probes = probes.list_unchecked_probes(drill_request.drill.drill.probes, drill_request.stacks)
     return replace(
         outcome,
-        remarks=(*outcome.remarks, *blocked),
+        remarks=(*outcome.remarks, *blocked_notes),
         not_checked=(*outcome.not_checked, *unchecked_probes),
-        bad_request=outcome.bad_request and "\n".join([outcome.bad_request, *blocked]),
+        # Blocked connections may explain why the lab rejected the request.
+        bad_request="\n".join([outcome.bad_request, *blocked_notes]) if outcome.bad_request else outcome.bad_request,
     )
 
 
@@ -82,28 +83,33 @@ def test_disaster(
 ) -> None:
     """Deploys the user's stack, runs the backup twice, causes the disaster, runs the restore and checks the result."""
     drill_request = _request(pytestconfig)
-    # A procedure can change anything on a machine, so the lab is never reused.
-    cluster.lab.use_up()
-    # `outside` is the client: the machine outside the swarm from which it is managed.
+    cluster.lab.use_up()  # a procedure can change anything on a machine
+    # `outside` is the client: the machine outside the swarm from which the swarm is managed.
     assert cluster.outside is not None, "the lab was booted without a client"
     python_procedure = load_python_procedure(drill_request.drill, loading.load_procedure)
     drill_request = replace(drill_request, coded=python_procedure, environment=process_environment())
+    job = job_of(pytestconfig)  # None if pytest was started directly, not by `swarmdrill certify`
     try:
         outcome = run_drill(drill_request, disaster, cluster, cluster.outside)
     except UsageProblem as problem:
-        if isinstance(problem, StackRefused) and (job := job_of(pytestconfig)):
-            job.is_refused = True
+        if isinstance(problem, StackRefused) and job:
+            job.is_refused = True  # skips the remaining disasters
         outcome = DrillOutcome(disaster, DrillVerdict.UNKNOWN, unknown_causes=(str(problem),), bad_request=str(problem))
     outcome = replace(
         _with_lab_notes(outcome, drill_request, cluster),
         timeline=_timeline(request.node.stash[SAMPLER]),
         transcript=transcript_name(worker_id(pytestconfig)),
     )
-    if job := job_of(pytestconfig):
+    if job:
         job.results.append(outcome)
     else:
         request.node.user_properties.append((OUTCOME_PROPERTY, STORED_OUTCOME.dump_json(outcome).decode()))
         request.node.user_properties.append((MESSAGE_KEYS_PROPERTY, json.dumps(extract_messages(outcome))))
+    _raise_unless_restored(outcome)
+
+
+def _raise_unless_restored(outcome: DrillOutcome) -> None:
+    """Fail the test with UsageProblem for a bad request, LabBroken for an unknown verdict, or else ClaimRefuted."""
     if outcome.bad_request:
         raise UsageProblem(quoted(outcome.bad_request))
     transcript = message("every command and its output: {files:,}", files=[outcome.transcript])

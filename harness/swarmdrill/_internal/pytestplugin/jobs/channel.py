@@ -61,7 +61,8 @@ class _Channel:
         report = yield
         job = self._job
         problem = call.excinfo.value if call.excinfo else None
-        if problem is not None and not isinstance(problem, ClaimRefuted) and not (job.is_refused and report.skipped):
+        is_skipped_after_refusal = job.is_refused and report.skipped  # see `pytest_runtest_setup`
+        if problem is not None and not isinstance(problem, ClaimRefuted) and not is_skipped_after_refusal:
             if call.when == "call" and isinstance(problem, UsageProblem):
                 job.errors.append(JobError(item.nodeid, message_from_error(problem).redacted(), bad_request=True))
             else:
@@ -84,16 +85,16 @@ class _Channel:
     def pytest_keyboard_interrupt(self, excinfo: pytest.ExceptionInfo[BaseException]) -> None:
         # Record a failed host check, which ends the session with `pytest.exit`.
         if isinstance(excinfo.value, pytest.exit.Exception):
-            self._job.errors.append(JobError("", quoted(excinfo.value.msg).redacted()))
+            self._job.errors.append(JobError(test="", message=quoted(excinfo.value.msg).redacted()))
 
     def pytest_internalerror(self, excinfo: pytest.ExceptionInfo[BaseException]) -> None:
-        self._add_error("", excinfo.value)
+        self._add_error(nodeid="", problem=excinfo.value)
 
-    def _add_error(self, test: str, problem: BaseException) -> None:
+    def _add_error(self, nodeid: str, problem: BaseException) -> None:
         text = summarize_error(problem)
         if not isinstance(problem, SwarmdrillError):
             text = message("{name}: {why}", name=type(problem).__name__, why=text)
-        self._job.errors.append(JobError(test, text.redacted()))
+        self._job.errors.append(JobError(nodeid, text.redacted()))
 
 
 class _QuietOutput:

@@ -36,11 +36,14 @@ def test_faults(cluster: Cluster, pytestconfig: pytest.Config) -> None:
         job.results.append(FaultOutcome(report, bad_request=str(problem)))
         raise
     job.results.append(outcome)
-    # The report and each of its trials have their own findings and causes.
+    # The report and each of its trials (a backup under one fault) have their own findings and causes.
     parts: list[FaultReport | TrialResult] = [outcome.report, *outcome.report.trials]
     if outcome.report.verdict is DrillVerdict.UNKNOWN:
-        raise LabBroken(message("{remarks:;}", remarks=[quoted(why) for each in parts for why in each.unknown_causes]))
-    if findings := [message("{id}: {text}", id=one.id, text=one.text) for each in parts for one in each.findings]:
+        causes = [quoted(cause) for part in parts for cause in part.unknown_causes]
+        raise LabBroken(message("{remarks:;}", remarks=causes))
+    findings = [finding for part in parts for finding in part.findings]
+    if findings:
+        reasons = [message("{id}: {text}", id=finding.id, text=finding.text) for finding in findings]
         details = "\n".join("  " * depth + line for depth, line in terminal_lines(outcome.report))
-        text = message("{verdict}: {reasons:;}", verdict=outcome.report.verdict.value, reasons=findings)
+        text = message("{verdict}: {reasons:;}", verdict=outcome.report.verdict.value, reasons=reasons)
         raise ClaimRefuted(text, details)

@@ -30,12 +30,11 @@ def test_upgrade(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     job = job_of(pytestconfig) or Job(pytestconfig.pluginmanager.get_plugin(PLUGIN_NAME))
     request = job.request
     assert isinstance(request, UpgradeJob)
-    # A reset cannot undo an upgrade, so the lab is never reused.
-    cluster.lab.use_up()
+    cluster.lab.use_up()  # a reset cannot undo an upgrade
     assert cluster.outside is not None, "the lab was booted without a client"
     python_procedure = load_python_procedure(request.drill, loading.load_procedure)
     drill_request = DrillRequest(
-        request.drill, request.stacks, request.as_host, python_procedure, process_environment()
+        request.drill, request.stacks, request.as_host, coded=python_procedure, environment=process_environment()
     )
     # The run fills in these results. Add them first, so that the findings so far survive a lab failure.
     results = request.done
@@ -43,18 +42,20 @@ def test_upgrade(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     try:
         rehearse_upgrade(drill_request, cluster, cluster.outside, results)
     finally:
-        blocked = network.describe_blocked_connections(cluster.lab, drill_request.stacks)
+        blocked_notes = network.describe_blocked_connections(cluster.lab, drill_request.stacks)
         # A swarm that was restored from a real backup (`plan.copy`) calls production addresses, and has no drill file
         # that could allow them. So drop that advice.
         if results.plan.copy:
-            blocked = [each for each in blocked if each != network.HOW_TO_ALLOW]
-        results.notes.not_covered += blocked
-        if (refusal := results.ending.refused) and blocked:  # the blocked connections may explain the refusal
-            results.ending = replace(results.ending, refused=message("{lines:lines}", lines=[refusal, *blocked]))
-    changes = (each for stack in drill_request.stacks.values() for each in stack.adaptation.substitutions)
+            blocked_notes = [each for each in blocked_notes if each != network.HOW_TO_ALLOW]
+        results.notes.not_covered += blocked_notes
+        refusal = results.ending.refused
+        if refusal and blocked_notes:  # the blocked connections may explain the refusal
+            explained_refusal = message("{lines:lines}", lines=[refusal, *blocked_notes])
+            results.ending = replace(results.ending, refused=explained_refusal)
+    substitutions = (each for stack in drill_request.stacks.values() for each in stack.adaptation.substitutions)
     # What the lab changes in swarmdrill's own stack is of no interest to the user.
     if not drill_request.drill.file.path.is_relative_to(locations.PACKAGE_DIRECTORY):
-        results.notes.not_covered += [message("substituted: {what}", what=each) for each in changes]
+        results.notes.not_covered += [message("substituted: {what}", what=each) for each in substitutions]
     decision = decide(results)
     if decision.verdict is not Decision.GO:
         text = message("{verdict}: {reasons:;}", verdict=decision.verdict.value, reasons=decision.reasons)

@@ -14,11 +14,11 @@ from swarmdrill._internal.pytestplugin.markers import scenario
 @scenario(id="backup", title=message("The swarm can be restored from the backup"), restarts=1)
 def test_backup(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     """Restores the backup on isolated machines with the original host names and addresses."""
+    # A caller that starts pytest directly registers its request as a plugin, and reads the outcome from that request.
     job = job_of(pytestconfig) or Job(pytestconfig.pluginmanager.get_plugin(PLUGIN_NAME))
     request = job.request
     assert isinstance(request, VerifyJob)
-    # The machines get the backup's identities, so the lab is never reused.
-    cluster.lab.use_up()
+    cluster.lab.use_up()  # the machines get the backup's identities
     restored = RestoredBackup(request, cluster)
     # Add the result before the run, so that the findings so far survive a lab failure.
     job.results.append(restored)
@@ -27,5 +27,4 @@ def test_backup(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     except UsageProblem as problem:
         request.refused = problem
         raise
-    # A caller that starts pytest directly reads the result from `found`, or the usage error from `refused`.
     request.found = restored

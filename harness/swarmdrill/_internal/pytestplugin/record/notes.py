@@ -1,5 +1,6 @@
 """Attach a scenario's verdicts and timings to pytest's reports as "notes". The xdist controller stores the results, and
-receives these reports but no events.
+receives these reports but no events. Notes are keyed by the stored field names of `ScenarioRecord`, such as `through`
+(the scenario ran to its end).
 """
 
 from collections.abc import Callable, Mapping
@@ -28,8 +29,8 @@ from swarmdrill._internal.reports.results.records import ScenarioRecord, Scenari
 NOTES_ATTRIBUTE = "swarmdrill"
 # A second attribute, with the keys of the messages in the first, so that the controller can translate its summary.
 _MESSAGE_KEYS_ATTRIBUTE = "swarmdrill_sentences"
-# Defaults for a scenario that ended before its call phase.
-_DEFAULTS: Mapping[str, Any] = {"verdicts": (), "trial_outcome": None, "claims": (), "times": ()}
+# For a scenario that ended before its call phase.
+_DEFAULT_NOTES: Mapping[str, Any] = {"verdicts": (), "trial_outcome": None, "claims": (), "times": ()}
 # The fields that can still grow until the teardown ends.
 _ACCUMULATING_FIELDS = ("verdicts", "trial_outcome", "times")
 _RECORD_ADAPTER: TypeAdapter[ScenarioRecord] = TypeAdapter(ScenarioRecord)
@@ -69,9 +70,8 @@ class ResultCollector:
             if report.failed:
                 notes["status"] = step_status_for_error(call.excinfo.value).value
         if report.when == "call":
-            # Fields of `ScenarioRecord`: whether the scenario ran to its end, and its seconds in commands and waits.
             notes["through"] = item.stash.get(RAN_TO_END, False)
-            notes["waited"] = self._docker_time.pop_seconds(call.start, call.stop)
+            notes["waited"] = self._docker_time.pop_seconds(call.start, call.stop)  # in commands and waits
         # Also on the call report, because an interrupted session has no teardown reports.
         if report.when != "setup":
             notes["verdicts"] = [asdict(verdict) for verdict in self._verdicts]
@@ -116,7 +116,6 @@ def _metadata(item: pytest.Item) -> dict[str, Any]:
 
 
 def _failure_reason(problem: BaseException) -> str:
-    """Return why a phase ended, in one line."""
     if isinstance(problem, pytest.FixtureLookupError):  # its str() is only a name and an object's repr
         return str(message("there is no fixture {name!r}", name=problem.argname or ""))
     return first_error_line(problem)
@@ -124,7 +123,7 @@ def _failure_reason(problem: BaseException) -> str:
 
 def is_broken_report(report: Any) -> bool:
     """Whether the phase ended because the lab or the harness failed, not the claim."""
-    return bool(report.failed) and _read_notes(report, lambda _: None).get("status") == "broken"
+    return bool(report.failed) and _read_notes(report, stored_name_of=lambda _: None).get("status") == "broken"
 
 
 def build_scenario_record(phases: Mapping[str, Any], stored_name_of: Callable[[str], str | None]) -> ScenarioRecord:
@@ -134,13 +133,14 @@ def build_scenario_record(phases: Mapping[str, Any], stored_name_of: Callable[[s
     """
     notes: dict[str, Any] = {}
     for report in phases.values():
-        latest = restore_messages(_read_notes(report, stored_name_of), getattr(report, _MESSAGE_KEYS_ATTRIBUTE, ()))
-        accumulated = {name: latest[name] for name in _ACCUMULATING_FIELDS if name in latest}
+        message_keys = getattr(report, _MESSAGE_KEYS_ATTRIBUTE, ())
+        phase_notes = restore_messages(_read_notes(report, stored_name_of), message_keys)
+        accumulated = {name: phase_notes[name] for name in _ACCUMULATING_FIELDS if name in phase_notes}
         # For the other fields the earliest value wins, because a teardown that also fails is usually a consequence.
-        notes = {**latest, **notes, **accumulated}
+        notes = {**phase_notes, **notes, **accumulated}
     call = phases.get("call")
     data = {
-        **_DEFAULTS,
+        **_DEFAULT_NOTES,
         "reason": "" if call else str(message("pytest reported no result")),
         **notes,
         "status": _status(phases),
@@ -154,9 +154,9 @@ def build_scenario_record(phases: Mapping[str, Any], stored_name_of: Callable[[s
 
 def _read_notes(report: Any, stored_name_of: Callable[[str], str | None]) -> Mapping[str, Any]:
     """Return the report's notes, or reconstruct them for the report that xdist creates for a dead worker."""
-    latest: Mapping[str, Any] | None = getattr(report, NOTES_ATTRIBUTE, None)
-    if latest is not None:
-        return latest
+    notes: Mapping[str, Any] | None = getattr(report, NOTES_ATTRIBUTE, None)
+    if notes is not None:
+        return notes
     trial = items.parse_trial_number(report.nodeid)
     name = stored_name_of(report.nodeid) or items.without_trial(report.nodeid, trial)
     reason = redact(str(report.longrepr).strip().partition("\n")[0])

@@ -17,7 +17,8 @@ def redact_session_files(
     may be a user's directory (`--alluredir`); `preexisting_results` are the results that were already in it.
     """
     redaction.redact_files(path for path in owned_files.allure_files(results) if path not in preexisting_results)
-    for path in (*owned_files.list_streams(reports), *([Path(junit_path)] if junit_path else [])):
+    junit_files = [Path(junit_path)] if junit_path else []
+    for path in (*owned_files.list_streams(reports), *junit_files):
         if path.is_file():
             redaction.redact_file(path)
 

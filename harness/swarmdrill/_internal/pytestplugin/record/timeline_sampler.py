@@ -44,6 +44,7 @@ _LOG_MARKERS = {
     "down": node_status.SHUTDOWN_LINE,
     "resigned": node_status.MANAGER_STOP_LINE,
 }
+_UNKNOWN_INDEX = 0  # in `SeenLog.terms`, for a term whose first entry was not seen
 _TIME = re.compile(r'time="([^"]+)"')
 
 
@@ -52,7 +53,8 @@ class TimelineSampler:
 
     def __init__(self, machines: Sequence[Machine], title: Message) -> None:
         self.start_event = LooksBegan(at=time.time(), step=0, machines=tuple(each.name for each in machines))
-        self.timeline, self._title = ScenarioTimeline([self.start_event]), title
+        self.timeline = ScenarioTimeline([self.start_event])
+        self._title = title
         self._pollers = {each: node_status.NodePoller(each) for each in machines}
         self._pending_actions = {each.name: SimpleQueue[EngineMoment]() for each in machines}
         self._last_samples: dict[str, Looked] = {}
@@ -95,13 +97,10 @@ class TimelineSampler:
                 thread.join()
 
     def sample_all(self, *, after_step: bool = True) -> None:
-        """Sample all machines now, and emit the samples that differ from the previous ones."""
+        """Sample all machines now, and emit the changed samples. `after_step` is False in the middle of a step."""
         with self._lock, _reporting_errors():
             for name, sample in on_each(self._sample, [*self._pollers]).items():
-                last = self._last_samples.get(name)
-                is_unchanged = last and sample == replace(last, at=sample.at, moments=(), after_step=True)
-                # Repeat an unchanged sample once, to show that the state still held when the step ended.
-                if not is_unchanged or (last and after_step and not last.after_step):
+                if _is_worth_emitting(sample, self._last_samples.get(name), after_step=after_step):
                     self._last_samples[name] = replace(sample, after_step=after_step)
                     trace.emit_sample(self._last_samples[name])
 
@@ -115,14 +114,13 @@ class TimelineSampler:
     def _on_event(self, event: Event) -> None:
         """Add the event to the timeline, and queue any kill, backup or restore for its machine's next sample."""
         self.timeline.add_event(event)
-        # `taken` has the faults that are injected into a machine.
         powered_off = {each.name for each in self._pollers if InjectedFault.POWER in each.taken}
         for name in powered_off - self._powered_off:
             self._pending_actions[name].put(EngineMoment(event.at, "killed"))
         self._powered_off = powered_off
         if isinstance(event, CommandFinished) and event.machine in self._pending_actions:
-            for kind, command in _ACTION_PATTERNS.items():
-                if command.search(event.command):
+            for kind, pattern in _ACTION_PATTERNS.items():
+                if pattern.search(event.command):
                     self._pending_actions[event.machine].put(EngineMoment(event.at, kind))
 
     def _sample(self, machine: Machine) -> Looked:
@@ -140,10 +138,10 @@ class TimelineSampler:
             for each in parse_engine_events(status.new_log_lines)
         ]
         # Start at the engine's last start before this scenario, because the log also covers earlier scenarios.
-        first = max(
-            (index for index, each in enumerate(engine_events) if each.kind == "up" and each.at < self.start_event.at),
-            default=0,
-        )
+        earlier_starts = [
+            index for index, each in enumerate(engine_events) if each.kind == "up" and each.at < self.start_event.at
+        ]
+        relevant_events = engine_events[max(earlier_starts, default=0) :]
         logs = {name: _summarize_log(log, status.objects[name]) for name, log in status.logs.items() if log}
         return Looked(
             at=now,
@@ -154,8 +152,16 @@ class TimelineSampler:
             copies=tuple(logs.values()),
             tasks=status.container_count,
             probes=status.probe_counts,
-            moments=tuple(sorted([*engine_events[first:], *actions], key=lambda each: each.at)),
+            moments=tuple(sorted([*relevant_events, *actions], key=lambda each: each.at)),
         )
+
+
+def _is_worth_emitting(sample: Looked, previous: Looked | None, *, after_step: bool) -> bool:
+    # Disregard the fields that do not describe the machine's state. A fresh sample has `after_step=True`.
+    if previous is None or sample != replace(previous, at=sample.at, moments=(), after_step=True):
+        return True
+    # Repeat an unchanged sample once, to show that the state still held when the step ended.
+    return after_step and not previous.after_step
 
 
 @contextmanager
@@ -174,15 +180,14 @@ def parse_engine_events(lines: Iterable[str]) -> Iterator[EngineMoment]:
         if stamp := _TIME.search(line):
             at = datetime.fromisoformat(stamp[1]).timestamp()
         yield from (EngineMoment(at, kind) for kind, marker in _LOG_MARKERS.items() if marker in line)
-        log_at_start = [
-            SeenLog(each.last_index, each.commit, ((0, each.last_term),))  # 0: the term's first index is unknown
-            for each in elections.parse_start_positions(line)
-        ]
+        log_at_start = None  # only the line of an engine's start tells where its Raft log ends
+        for position in elections.parse_start_positions(line):
+            log_at_start = SeenLog(position.last_index, position.commit, terms=((_UNKNOWN_INDEX, position.last_term),))
         for each in elections.parse_raft_events(line):
-            yield EngineMoment(at, each.kind.name.lower(), each.term, each.raft_id, each.peer_raft_id, *log_at_start)
+            yield EngineMoment(at, each.kind.name.lower(), each.term, each.raft_id, each.peer_raft_id, log_at_start)
 
 
 def _summarize_log(log: RaftLog, objects: Mapping[str, str] | None) -> SeenLog:
     """Reduce a Raft log to its last index, its commit index, and the first index of each term."""
     terms = tuple((next(entries).index, term) for term, entries in groupby(log.entries, lambda each: each.term))
-    return SeenLog(log.last_index, log.state.commit, terms or ((0, log.last_term),), objects)
+    return SeenLog(log.last_index, log.state.commit, terms or ((_UNKNOWN_INDEX, log.last_term),), objects)

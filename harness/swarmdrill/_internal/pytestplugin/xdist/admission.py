@@ -23,8 +23,7 @@ MAX_CPU_PRESSURE = 0.8
 # How long a worker measures the load. Workers measure one after another, so 10 s kept several waiting while the CPUs
 # were idle. A short time is safe: a boot uses a CPU from its first second, so the next measurement sees it.
 CPU_SAMPLE_SECONDS = 3
-# Shorter waits are not reported.
-REPORT_AFTER_SECONDS = 15
+REPORT_AFTER_SECONDS = 15  # shorter waits are not reported
 
 
 class Admission:
@@ -62,10 +61,10 @@ def _wait_for_capacity(directory: Path) -> None:
     """Wait without a timeout, since the running scenarios always end. A long wait is reported once."""
     cores = len(os.sched_getaffinity(0))
     started, is_reported = time.monotonic(), False
-    while (
-        len(locks.held_tickets(directory)) >= cores
-        and (pressure := resources.measure_cpu_pressure(CPU_SAMPLE_SECONDS)) > MAX_CPU_PRESSURE
-    ):
+    while len(locks.held_tickets(directory)) >= cores:  # each ticket is one worker's slot
+        pressure = resources.measure_cpu_pressure(CPU_SAMPLE_SECONDS)
+        if pressure <= MAX_CPU_PRESSURE:
+            return
         waited = time.monotonic() - started
         if waited >= REPORT_AFTER_SECONDS and not is_reported:
             why = message("processes are waiting for a CPU {share:.0%} of the time", share=pressure)

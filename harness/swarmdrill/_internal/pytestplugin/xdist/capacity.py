@@ -34,9 +34,11 @@ def count_parallel_clusters(
     `machine_counts` has the number of machines that each scenario needs. The estimate assumes the worst case: that the
     scenarios with the most machines run at the same time.
     """
-    largest = sorted(machine_counts, reverse=True)[: int(cores * footprint.clusters_per_core)]
+    max_clusters = int(cores * footprint.clusters_per_core)
     max_machines = min(memory_bytes / (footprint.gib_per_machine * 2**30), machine_limit)
-    return max(1, sum(needed <= max_machines for needed in accumulate(largest)))
+    largest_clusters = sorted(machine_counts, reverse=True)[:max_clusters]
+    totals_that_fit = [total for total in accumulate(largest_clusters) if total <= max_machines]
+    return max(1, len(totals_that_fit))
 
 
 def host_capacity(settings: Settings, machine_counts: Sequence[int] | None) -> int:

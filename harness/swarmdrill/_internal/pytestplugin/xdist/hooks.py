@@ -23,13 +23,12 @@ from swarmdrill._internal.pytestplugin.session import (
 )
 
 if TYPE_CHECKING:
-    from swarmdrill._internal.pytestplugin.collecting.collected import CollectedScenario, Collection
+    from swarmdrill._internal.pytestplugin.collecting.collected import Collection
     from swarmdrill._internal.pytestplugin.xdist.scheduler import UnitScheduling
     from swarmdrill._internal.reports.fleet.grouping import ScenarioEstimate
     from swarmdrill._internal.reports.results.run_plan import ShardRecord
 
-# With this variable, the user overrides `-n auto` in xdist.
-AUTO_WORKERS_VARIABLE = "PYTEST_XDIST_AUTO_NUM_WORKERS"
+AUTO_WORKERS_VARIABLE = "PYTEST_XDIST_AUTO_NUM_WORKERS"  # xdist's variable with which a user overrides `-n auto`
 _USER_CHOSE_DIST = pytest.StashKey[bool]()
 _SELECTED_ITEMS = pytest.StashKey[list[pytest.Item]]()
 _COLLECTION_PATH = pytest.StashKey[Path]()
@@ -79,14 +78,13 @@ def pytest_configure_node(node: Any) -> None:
 # Run before xdist's own hook sends the node ids, because scheduling starts once they have all arrived.
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_finish(session: pytest.Session) -> None:
-    """Report the collected scenarios to the process that asked for them."""
+    """Write the collected scenarios to the file that the controller, or a pre-collecting parent process, named."""
     config = session.config
     config.stash[_SELECTED_ITEMS] = session.items
     if path := worker_input_of(config).get(COLLECTED) or process_environment().get(precollection.VARIABLE):
         from swarmdrill._internal.pytestplugin.collecting import collected  # noqa: PLC0415  (it loads pydantic)
 
-        # The process that asked writes the JUnit file.
-        last_junit.preserve(config)
+        last_junit.preserve(config)  # that other process writes the JUnit file
         settings = settings_of(config)
         items = filter(needs_cluster, session.items)
         scenarios = {item.nodeid: collected.describe_item(item, settings) for item in items}
@@ -171,11 +169,9 @@ def estimate_scenarios(config: pytest.Config) -> "dict[str, ScenarioEstimate]":
     shipped_seconds = scenario_durations.shipped_durations(settings.provider)
     local_seconds = scenario_durations.longest_seconds([settings.stored_runs], settings.provider)
 
-    def longest(each: "CollectedScenario") -> float:
-        return max(shipped_seconds.get(each.name, 0.0), local_seconds.get(each.name, 0.0)) or each.seconds
-
-    scenarios = _read_collection(config).scenarios
-    return {
-        nodeid: ScenarioEstimate(each.shape, longest(each) if each.seconds else 0.0)  # 0 if it is skipped
-        for nodeid, each in scenarios.items()
-    }
+    estimates = {}
+    for nodeid, scenario in _read_collection(config).scenarios.items():
+        is_skipped = not scenario.seconds
+        longest_run = max(shipped_seconds.get(scenario.name, 0.0), local_seconds.get(scenario.name, 0.0))
+        estimates[nodeid] = ScenarioEstimate(scenario.shape, 0.0 if is_skipped else longest_run or scenario.seconds)
+    return estimates

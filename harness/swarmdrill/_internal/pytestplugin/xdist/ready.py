@@ -23,7 +23,6 @@ from swarmdrill._internal.reports.console import Console
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Check and prepare this host, print its capacity as JSON, and return the exit status."""
     parser = argparse.ArgumentParser(prog="ready")
     parser.add_argument("settings", type=json.loads)
     parser.add_argument("--clusters", type=int)
@@ -32,14 +31,14 @@ def main(arguments: Sequence[str] | None = None) -> int:
     trace.TRACE.subscribe(Console(sys.stderr))
     clear_settings_from_environment()
     try:
-        settings = Settings.read(options.settings, lambda _: None)
+        settings = Settings.read(options.settings, lambda _: None)  # there is no ini file
         prepare_state_directory(settings.state_dir)
         locations.set_state_directory(settings.state_dir)
         if options.engines:
             preflight.prepare_engines(settings, options.engines)
             return ExitStatus.GOOD
-        resources.require_disk(settings.reports_dir, 1, resources.MIN_TEMP_BYTES)
-        clusters = options.clusters or capacity.host_capacity(settings, None)
+        resources.require_disk(settings.reports_dir, machine_count=1, bytes_each=resources.MIN_TEMP_BYTES)
+        clusters = options.clusters or capacity.host_capacity(settings, machine_counts=None)
         preflight.check_host(settings, lab_count=clusters)
         host_facts = host_info.describe_lab_host(registry.selected_provider(settings))
         print(json.dumps({"clusters": clusters, "place": host_facts}))

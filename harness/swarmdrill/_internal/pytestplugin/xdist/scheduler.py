@@ -24,8 +24,7 @@ _Group = WorkerController | str
 class UnitScheduling(LoadScheduling):
     """An xdist scheduler that hands out scenarios from units: groups of scenarios meant for one worker.
 
-    A worker gets its own unit first, then an unstarted unit, then the tail of another worker's unit. The last two may
-    need a new lab, so they are assigned only if they would finish earlier than on the other workers.
+    An item from outside a worker's own unit may need a new lab, so it is assigned only if it would finish earlier.
 
     A worker always has two items or is told to shut down, because xdist 3.9 starts an item only when it knows the next
     one (remote.py). A node id without an estimate has the default shape and takes no time.
@@ -48,7 +47,7 @@ class UnitScheduling(LoadScheduling):
         # An item is an index into `collection`, and a unit is a number. Both dicts keep the planned order.
         self._unit_by_item: dict[int, int] = {}
         self._pending_by_unit: dict[int, list[int]] = {}
-        self._pending_count = 0
+        self._pending_count = 0  # the number of items in `_pending_by_unit`
         self._owner_by_unit: dict[int, WorkerController] = {}  # for started units that have items left
         self._shape_by_worker: dict[WorkerController, str] = {}
 
@@ -57,15 +56,15 @@ class UnitScheduling(LoadScheduling):
         is_first_call = self.collection is None
         super().schedule()
         if is_first_call and self.collection:
-            self._begin(self.collection)
+            self._plan_and_start(self.collection)
 
-    def _begin(self, collection: list[str]) -> None:
+    def _plan_and_start(self, collection: list[str]) -> None:
         """Group the items into units, and send each worker its first two."""
         estimates = self._get_estimates()
         self._estimates = [estimates.get(nodeid, ScenarioEstimate()) for nodeid in collection]
         units = grouping.group_into_units(self._estimates, len(self.nodes), self._boot_seconds)
         self._unit_by_item = {index: number for number, unit in enumerate(units) for index in unit}
-        self.pending[:] = self._unit_by_item
+        self.pending[:] = self._unit_by_item.keys()
         for node in self.nodes:
             self._send_next(node)
         # The worker with the longest item chooses last: its second item waits the longest.
@@ -81,18 +80,16 @@ class UnitScheduling(LoadScheduling):
                 node.shutdown()
 
     def remove_node(self, node: WorkerController) -> str | None:
-        """Reassign an exited worker's units. Return the node id that it crashed on, or None.
-
-        If its whole host was lost, its current item is not to blame and is reassigned too.
-        """
+        """Reassign an exited worker's units. Return the node id that it crashed on, or None."""
         self._owner_by_unit = {unit: owner for unit, owner in self._owner_by_unit.items() if owner is not node}
         if self._remote is None or not self._remote.is_lost(node):
             return super().remove_node(node)
+        # The worker's whole host was lost, so its current item is not to blame and is reassigned too.
         unfinished = self.node2pending.pop(node)
         if self.collection is None:  # nothing is assigned yet
             return None
         if unfinished and not self._remote.begins_again(node, self.collection[unfinished[0]]):
-            del unfinished[0]
+            del unfinished[0]  # the item that was running already has an outcome
         self.pending[:0] = unfinished
         for each in self.nodes:
             self.check_schedule(each)
@@ -101,7 +98,7 @@ class UnitScheduling(LoadScheduling):
     def _send_next(self, node: WorkerController) -> bool:
         """Send the worker its next item. Return False if it should get none."""
         if self._is_spare(node) and any(not (each.shutting_down or self._is_spare(each)) for each in self.nodes):
-            return False
+            return False  # a spare gets work only once all regular workers are shutting down
         self._regroup_pending()
         index = self._choose_next_item(node)
         if index is None:
@@ -118,11 +115,12 @@ class UnitScheduling(LoadScheduling):
         Spare workers join one by one, and each starts at once with the longest item. A spare worker gets a second item
         only if two longer items remain for each spare worker that has yet to join.
         """
-        if self._is_spare(node) and (later_spares := self._count_waiting_spares(node)):
-            longest = sorted(self.pending, key=lambda index: -self._estimates[index].seconds)
-            has_started = node in self._shape_by_worker
-            return next(iter(longest[2 * later_spares :] if has_started else longest), None)
-        seconds_by_group = cache(self._seconds_by_group)
+        waiting_spares = self._count_waiting_spares(node) if self._is_spare(node) else 0
+        if waiting_spares:
+            longest_first = sorted(self.pending, key=lambda index: -self._estimates[index].seconds)
+            reserved_count = 2 * waiting_spares if self._has_started(node) else 0
+            return next(iter(longest_first[reserved_count:]), None)
+        seconds_by_group = cache(self._seconds_by_group)  # expensive: computed at most once, and only if needed
         candidates = self._items_by_preference(node)
         return next((index for index in candidates if self._is_faster_here(node, index, seconds_by_group)), None)
 
@@ -131,7 +129,10 @@ class UnitScheduling(LoadScheduling):
         because xdist replaces a spare that dies before it asks.
         """
         spares = self._remote.spares() if self._remote else ()
-        return sum(not (each is node or each.shutting_down or each in self._shape_by_worker) for each in spares)
+        return sum(1 for each in spares if not (each is node or each.shutting_down or self._has_started(each)))
+
+    def _has_started(self, node: WorkerController) -> bool:
+        return node in self._shape_by_worker
 
     def _is_spare(self, node: WorkerController) -> bool:
         return self._remote is not None and self._remote.is_spare(node)
@@ -140,7 +141,8 @@ class UnitScheduling(LoadScheduling):
         """Regroup `pending` into units if it has grown: xdist adds to it without notice."""
         if self._pending_count != len(self.pending):
             waiting = set(self.pending)
-            self._pending_by_unit, self._pending_count = {}, len(self.pending)
+            self._pending_by_unit = {}
+            self._pending_count = len(self.pending)
             for index, unit in self._unit_by_item.items():
                 if index in waiting:
                     self._pending_by_unit.setdefault(unit, []).append(index)
@@ -156,6 +158,7 @@ class UnitScheduling(LoadScheduling):
             del self._pending_by_unit[unit], self._owner_by_unit[unit]
 
     def _items_by_preference(self, node: WorkerController) -> Iterator[int]:
+        """Yield the items of the worker's own units, then of unstarted units, then of others' units from the end."""
         for unit in sorted(unit for unit, owner in self._owner_by_unit.items() if owner is node):
             yield from self._pending_by_unit[unit]
         for unit, indices in self._pending_by_unit.items():
@@ -170,9 +173,11 @@ class UnitScheduling(LoadScheduling):
         """Whether the item would finish earlier on `node` than on the other workers whose labs are already running."""
         has_same_shape = self._shape_by_worker.get(node) == self._estimates[index].shape
         owner = self._owner_by_unit.get(self._unit_by_item[index])
-        if owner is node or (owner is None and (has_same_shape or node not in self._shape_by_worker)):
+        needs_extra_boot = self._has_started(node) and not has_same_shape
+        if owner is node or (owner is None and not needs_extra_boot):
             return True
-        if (seconds_elsewhere := seconds_by_group().get(self._group_of(index))) is None:
+        seconds_elsewhere = seconds_by_group().get(self._group_of(index))
+        if seconds_elsewhere is None:  # no other worker has a suitable lab
             return True
         boot_seconds = 0.0 if has_same_shape else self._boot_seconds
         return self._estimated_seconds([*self.node2pending[node], index]) + boot_seconds < seconds_elsewhere
@@ -182,22 +187,21 @@ class UnitScheduling(LoadScheduling):
         return self._owner_by_unit.get(self._unit_by_item[index]) or self._estimates[index].shape
 
     def _seconds_by_group(self) -> dict[_Group, float]:
-        """Return the seconds that each group of workers needs to finish its waiting items. A group is either a single
-        worker or all workers whose labs have the same shape. Groups without workers or items are omitted.
-        """
+        """Return the seconds that each `_Group` needs for its waiting items. Omit groups without workers or items."""
         nodes_by_group: defaultdict[_Group, list[WorkerController]] = defaultdict(list)
         for node in self.nodes:
-            if not node.shutting_down and node in self._shape_by_worker:
+            if not node.shutting_down and self._has_started(node):
                 nodes_by_group[node].append(node)
                 nodes_by_group[self._shape_by_worker[node]].append(node)
-        workers = {group: frozenset(nodes) for group, nodes in nodes_by_group.items()}
+        # Pool the items of groups with identical workers, such as a shape and the only worker that has such a lab.
+        workers_by_group = {group: frozenset(nodes) for group, nodes in nodes_by_group.items()}
         pending_by_workers: defaultdict[frozenset[WorkerController], list[int]] = defaultdict(list)
         for index in self.pending:
-            if others := workers.get(self._group_of(index)):
-                pending_by_workers[others].append(index)
+            if workers := workers_by_group.get(self._group_of(index)):
+                pending_by_workers[workers].append(index)
         seconds = {}
         for group, nodes in nodes_by_group.items():
-            if indices := pending_by_workers.get(workers[group]):
+            if indices := pending_by_workers.get(workers_by_group[group]):
                 # Leave out each worker's first item, which is already running.
                 queued = [each for node in nodes for each in self.node2pending[node][1:]]
                 seconds[group] = self._estimated_seconds(indices + queued) / len(nodes)

@@ -21,9 +21,10 @@ def add_to_results(files: Iterable[Path], conclusions: Mapping[str, tuple[str, s
     """Write each question and its answer, by scenario id, into that scenario's results among these files."""
     for file, result in _read_results(files):
         if conclusion := conclusions.get(result.get("fullName", "").removeprefix("swarmdrill#")):
-            result["name"] = " ".join(conclusion)
+            question, answer = conclusion
+            result["name"] = f"{question} {answer}"
             # Allure collapses a suite that passed, and then shows only the suite's name.
-            labels = {"suite": result["name"], **dict(zip(LABELS, conclusion, strict=True))}
+            labels = {"suite": result["name"], "question": question, "answer": answer}
             result["labels"] = [each for each in result["labels"] if each["name"] not in labels]
             result["labels"] += [{"name": name, "value": text} for name, text in labels.items()]
             file.write_text(json.dumps(result), encoding="utf-8")
@@ -31,11 +32,12 @@ def add_to_results(files: Iterable[Path], conclusions: Mapping[str, tuple[str, s
 
 def add_to_page(page: str, files: Iterable[Path]) -> str:
     """Return the report's HTML with the conclusions of these result files above Allure's own content."""
-    labels = [
-        {each["name"]: each.get("value") for each in result.get("labels", ())}
-        for _, result in sorted(_read_results(files), key=lambda each: each[1].get("fullName", ""))
-    ]
-    answers = {each["question"]: each["answer"] for each in labels if each.keys() >= {*LABELS}}
+    results = [result for _, result in _read_results(files)]
+    answers = {}
+    for result in sorted(results, key=lambda result: result.get("fullName", "")):
+        labels = {label["name"]: label.get("value") for label in result.get("labels", ())}
+        if "question" in labels and "answer" in labels:
+            answers[labels["question"]] = labels["answer"]
     if not answers:
         return page
     environment = templates.create_environment("swarmdrill._internal.reports", "page", current_language())

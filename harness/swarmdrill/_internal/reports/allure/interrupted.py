@@ -37,7 +37,6 @@ class InterruptedTestMarker:
 
 
 def mark_interrupted(config: pytest.Config) -> None:
-    """Register `InterruptedTestMarker` until pytest exits."""
     plugin = InterruptedTestMarker()
     config.pluginmanager.register(plugin, "swarmdrill-interrupted")
     register_with_allure(config, plugin)

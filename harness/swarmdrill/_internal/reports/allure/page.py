@@ -76,23 +76,20 @@ def generate(
     out.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="swarmdrill-report-") as work_dir:
         # Run outside any repository: the generator would write the URL of a git remote into the report.
-        page = _run(generator, results.resolve(), Path(work_dir), history, timeout_seconds, preloaded)
+        page = _generate_html(generator, results.resolve(), Path(work_dir), history, timeout_seconds, preloaded)
         target = out / "index.html"
         target.write_text(conclusions.add_to_page(_ANALYTICS.sub("", page), results.iterdir()), encoding="utf-8")
     return target
 
 
 def build_generator_config(results: Path, history: Path | None) -> dict[str, Any]:
-    """Return the Allure 3 configuration: a single file, scenarios grouped by suite, and swarmdrill's categories.
-
-    The categories are read from `results`, because only the session knew all of the run's exception classes.
-    """
-    categories_file = results / "categories.json"
+    """Return the Allure 3 configuration: a single file, scenarios grouped by suite, and swarmdrill's categories."""
+    # Prefer the session's own categories, because only that process knew all of the run's exception classes.
+    file = results / "categories.json"
+    categories = json.loads(file.read_text(encoding="utf-8")) if file.exists() else build_categories()
     settings: dict[str, Any] = {
         "name": "swarmdrill",
-        "categories": json.loads(categories_file.read_text(encoding="utf-8"))
-        if categories_file.exists()
-        else build_categories(),
+        "categories": categories,
         # These labels are the same in every result, or reveal the machine's name.
         "hideLabels": ["host", "thread", "framework", "language", "package", *conclusions.LABELS],
         "plugins": {
@@ -113,7 +110,7 @@ def build_generator_config(results: Path, history: Path | None) -> dict[str, Any
     return settings
 
 
-def _run(
+def _generate_html(
     generator: Path,
     results: Path,
     work_dir: Path,
@@ -127,7 +124,8 @@ def _run(
     (work_dir / "allurerc.json").write_text(json.dumps(build_generator_config(results, history)), encoding="utf-8")
     if history is not None:
         history.parent.mkdir(parents=True, exist_ok=True)
-    command, page = [str(generator), *ARGUMENTS], work_dir / "report" / "index.html"
+    command = [str(generator), *ARGUMENTS]
+    page = work_dir / "report" / "index.html"
     # If the preloaded generator fails, the ordinary run below reports why.
     if preloaded and preloaded.run(work_dir, timeout) and page.is_file():
         return page.read_text(encoding="utf-8")

@@ -13,15 +13,11 @@ from swarmdrill._internal.reports.allure.interrupted import register_with_allure
 
 @dataclass
 class PendingStep:
-    """An Allure step (`result`) that is kept or omitted once the outcome of its test is known.
+    """An Allure step that is kept or omitted once the outcome of its test is known."""
 
-    An `optional` step is omitted from a passing test, unless it has children or attachments. `attach` writes the step's
-    attachment, and is called only if the step is kept.
-    """
-
-    result: Any
-    optional: bool
-    attach: Callable[[], None] | None = None
+    result: Any  # Allure's `TestStepResult`
+    optional: bool  # omit the step from a passing test, unless it has children or attachments
+    attach: Callable[[], None] | None = None  # writes the step's attachment; called only if the step is kept
 
 
 class PollingFilter:
@@ -66,8 +62,8 @@ class PollingFilter:
 
     def _is_passing(self) -> bool:
         # An interrupted call leaves no report.
-        ended = any(report.when == "call" or report.skipped for report in self._reports)
-        return ended and not any(report.failed for report in self._reports)
+        has_ended = any(report.when == "call" or report.skipped for report in self._reports)
+        return has_ended and not any(report.failed for report in self._reports)
 
     def _filter(self, parent: Any, *, keep_all: bool) -> None:
         kept_steps = []

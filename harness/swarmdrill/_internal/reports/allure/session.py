@@ -6,7 +6,7 @@ the start, because they mark the directory as swarmdrill's (`reports.owned_files
 
 import json
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -14,17 +14,16 @@ from typing import Any
 from swarmdrill._internal.base.errors import ClaimRefuted, ClaimUnexpectedlyHeld, ConditionNotMet, LabBroken
 from swarmdrill._internal.base.settings import Settings, process_environment
 
+_ANY_TEXT = r"[\s\S]*"  # unlike `.*`, it matches newlines too
+
 
 @dataclass(frozen=True)
 class Category:
-    """A failure category: results with `status` ("failed" or "broken") that raised one of `errors`.
-
-    Without `errors`, it matches whatever no other category with the same status does.
-    """
+    """A failure category: the results that have `status` and raised one of `errors`."""
 
     name: str
-    status: str
-    errors: tuple[type[BaseException], ...] = ()
+    status: str  # "failed" or "broken"
+    errors: tuple[type[BaseException], ...] = ()  # if empty, matches what no other category with this status does
 
 
 CATEGORIES = (
@@ -51,16 +50,18 @@ def build_categories(table: tuple[Category, ...] = CATEGORIES) -> list[dict[str,
     categories = []
     for category in table:
         if category.errors:
-            expression = f"^(?:{_error_pattern(category.errors)})(?::|\\s|$)[\\s\\S]*"
+            expression = f"^{_error_pattern(category.errors)}{_ANY_TEXT}"
         else:
             other_errors = [error for other in table if other.status == category.status for error in other.errors]
-            expression = f"^(?!(?:{_error_pattern(other_errors)})(?::|\\s|$))[\\s\\S]*"
+            expression = f"^(?!{_error_pattern(other_errors)}){_ANY_TEXT}"
         categories.append({"name": category.name, "matchedStatuses": [category.status], "messageRegex": expression})
     return categories
 
 
-def _error_pattern(errors: tuple[type[BaseException], ...] | list[type[BaseException]]) -> str:
-    return "|".join(re.escape(name) for error in errors for name in sorted(set(_qualified_names(error))))
+def _error_pattern(errors: Iterable[type[BaseException]]) -> str:
+    """Return a regex for any of the errors' names, followed by a colon, white space or the end."""
+    names = "|".join(re.escape(name) for error in errors for name in sorted(set(_qualified_names(error))))
+    return rf"(?:{names})(?::|\s|$)"
 
 
 def _qualified_names(error: type[BaseException]) -> Iterator[str]:
@@ -73,18 +74,18 @@ def _qualified_names(error: type[BaseException]) -> Iterator[str]:
 
 def detect_executor(environ: Mapping[str, str]) -> dict[str, Any]:
     """Return the content of Allure's `executor.json`: GitHub Actions or GitLab CI if detected, otherwise "local"."""
+    executor: dict[str, Any]
     if environ.get("GITHUB_ACTIONS"):
-        run_number = environ.get("GITHUB_RUN_NUMBER", "")
+        executor = {"name": "GitHub Actions", "type": "github"}
+        job_name, run_number = environ.get("GITHUB_WORKFLOW", ""), environ.get("GITHUB_RUN_NUMBER", "")
         server, repository = environ.get("GITHUB_SERVER_URL", ""), environ.get("GITHUB_REPOSITORY", "")
         url = f"{server}/{repository}/actions/runs/{environ.get('GITHUB_RUN_ID', '')}" if server else ""
-        ci = ("GitHub Actions", "github", environ.get("GITHUB_WORKFLOW", ""), run_number, url)
     elif environ.get("GITLAB_CI"):
-        run_number = environ.get("CI_PIPELINE_IID", "")
-        ci = ("GitLab CI", "gitlab", environ.get("CI_JOB_NAME", ""), run_number, environ.get("CI_JOB_URL", ""))
+        executor = {"name": "GitLab CI", "type": "gitlab"}
+        job_name, run_number = environ.get("CI_JOB_NAME", ""), environ.get("CI_PIPELINE_IID", "")
+        url = environ.get("CI_JOB_URL", "")
     else:
-        ci = ("local", "local", "", "", "")
-    name, kind, job_name, run_number, url = ci
-    executor: dict[str, Any] = {"name": name, "type": kind}
+        return {"name": "local", "type": "local"}
     if job_name or run_number:
         executor["buildName"] = f"{job_name} #{run_number}".strip() if run_number else job_name
     if run_number.isdigit():
@@ -117,9 +118,9 @@ def _escape_property(text: str, *, key: bool = False) -> str:
     text = text.replace("\\", "\\\\").replace("\n", "\\n").replace("\r", "\\r")
     # Readers end a key at a separator or blank, and skip blanks before a value.
     text = re.sub(r"[ \t=:#!]" if key else r"^[ \t]", r"\\\g<0>", text)
-    units = text.encode("utf-16-be", errors="surrogatepass")
-    codes = (int.from_bytes(units[at : at + 2], "big") for at in range(0, len(units), 2))
-    return "".join(chr(code) if code < 0x7F else f"\\u{code:04x}" for code in codes)
+    utf16 = text.encode("utf-16-be", errors="surrogatepass")
+    code_units = (int.from_bytes(utf16[at : at + 2], "big") for at in range(0, len(utf16), 2))
+    return "".join(chr(code) if code < 0x7F else f"\\u{code:04x}" for code in code_units)
 
 
 def _write_json(path: Path, value: Any) -> None:

@@ -26,7 +26,7 @@ from swarmdrill._internal.reports.allure.polling import PendingStep, PollingFilt
 from swarmdrill._internal.reports.results.claims import describe_verdict, is_expected_outcome
 
 MAX_STEP_NAME_LENGTH = 120
-_FINALIZER = re.compile(r"::(?:\d+|<lambda>)$")
+_FINALIZER_SUFFIX = re.compile(r"::(?:\d+|<lambda>)$")
 
 _STEP_STATUS = {
     events.StepStatus.OK: AllureStatus.PASSED,
@@ -38,12 +38,12 @@ _STEP_STATUS = {
 
 @dataclass
 class _OpenStep:
-    """A step that can still get children. `root_id` is the id of the outermost step that contains it."""
+    """A step that can still get children."""
 
-    result: Any
-    root_id: int
-    pending: PendingStep
-    is_phase: bool
+    result: Any  # Allure's `TestStepResult`
+    root_id: int  # the id of the outermost step that contains it
+    pending: PendingStep  # its entry in the `PollingFilter`, which omits `optional` steps from a passing test
+    is_phase: bool  # a main part of a scenario (`trace.phase`)
     has_waited: bool = False
     commands: list[PendingStep] = field(default_factory=list)
     last_command_by_machine: dict[str, "_RepeatedCommand"] = field(default_factory=dict)
@@ -53,7 +53,7 @@ class _OpenStep:
 class _RepeatedCommand:
     """A machine's last command within a step, and the number of consecutive times that it had the same result."""
 
-    result: tuple[str, int | None, str, str]
+    signature: tuple[str, int | None, str, str]  # command, exit status, stdout, stderr
     pending: PendingStep
     repeat_count: int = 1
 
@@ -100,7 +100,7 @@ class AllureReport:
             enclosing = self._open_steps.get(event.step)
             pending = self._filter.defer(PendingStep(result, optional=False))
             root_id = enclosing.root_id if enclosing else event.id
-            self._open_steps[event.id] = _OpenStep(result, root_id, pending, event.phase)
+            self._open_steps[event.id] = _OpenStep(result, root_id, pending, is_phase=event.phase)
 
     def _on_retry(self, event: events.Waiting) -> None:
         """Mark a wait's commands so far as optional, because its next attempt supersedes them."""
@@ -131,15 +131,15 @@ class AllureReport:
 
     def _on_command(self, event: events.CommandFinished) -> None:
         enclosing = self._open_steps.get(event.step)
-        command_result = (event.command, event.exit_status, event.stdout, event.stderr)
+        signature = (event.command, event.exit_status, event.stdout, event.stderr)
         previous = enclosing.last_command_by_machine.get(event.machine) if enclosing else None
-        if previous is not None and previous.result == command_result:
+        if previous is not None and previous.signature == signature:
             previous.repeat_count += 1
-            previous.pending.optional &= event.polling
+            previous.pending.optional = previous.pending.optional and event.polling
             previous.pending.result.name = _command_name(event, previous.repeat_count)
             previous.pending.result.stop = _milliseconds(event.at)
             return
-        result = self._add_step(event.step, _command_name(event, 1), event.at - event.duration)
+        result = self._add_step(event.step, _command_name(event, repeat_count=1), event.at - event.duration)
         if result is None:
             return
         result.stop = _milliseconds(event.at)
@@ -148,7 +148,7 @@ class AllureReport:
         pending = self._filter.defer(PendingStep(result, optional=event.polling, attach=attach))
         if enclosing:
             enclosing.commands.append(pending)
-            enclosing.last_command_by_machine[event.machine] = _RepeatedCommand(command_result, pending)
+            enclosing.last_command_by_machine[event.machine] = _RepeatedCommand(signature, pending)
 
     def _on_verdict(self, event: events.VerdictGiven) -> None:
         verdict = message(
@@ -174,7 +174,6 @@ class AllureReport:
             test.labels.append(model2.Label(name=LabelType.TAG, value=_printable(event.outcome)))
 
     def _on_timing(self, event: events.Timed) -> None:
-        """Add a step with the timing attached as a chart and as a table."""
         result = self._add_step(event.step, message("{title}: {s:.1f} s", title=event.title, s=event.seconds), event.at)
         if result is not None:
             chart = timing_chart.render_timing_svg(event, current_language())
@@ -215,7 +214,7 @@ class EmptyFixtureFilter:
         container.befores = [fixture for fixture in container.befores if _has_content(fixture)]
         container.afters = [fixture for fixture in container.afters if _has_content(fixture)]
         for fixture in container.afters:
-            fixture.name = _FINALIZER.sub("", fixture.name)
+            fixture.name = _FINALIZER_SUFFIX.sub("", fixture.name)
 
 
 def hide_empty_fixtures(config: pytest.Config) -> None:
@@ -258,7 +257,7 @@ def _attach(result: Any, name: str, text: str, kind: AttachmentType = Attachment
 def _command_text(event: events.CommandFinished) -> str:
     began = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(event.at - event.duration))
     status = message("none: timed out or connection lost") if event.exit_status is None else str(event.exit_status)
-    head = {
+    header = {
         message("machine"): event.machine,
         message("command"): event.command,
         message("why"): event.why,
@@ -266,10 +265,12 @@ def _command_text(event: events.CommandFinished) -> str:
         message("began"): message("{time} UTC", time=began),
         message("duration"): message("{seconds:.2f} s", seconds=event.duration),
     }
-    lines = [pad_to_width(f"{localized(name)}: ", 13) + localized(value) for name, value in head.items() if value]
+    lines = [pad_to_width(f"{localized(name)}: ", 13) + localized(value) for name, value in header.items() if value]
     for stream, text in (("stdout", event.stdout), ("stderr", event.stderr)):
-        empty = message("{stream}: empty", stream=stream)
-        lines += ["", f"{stream}:", text.rstrip("\n")] if text.strip() else ["", localized(empty)]
+        if text.strip():
+            lines += ["", f"{stream}:", text.rstrip("\n")]
+        else:
+            lines += ["", localized(message("{stream}: empty", stream=stream))]
     return "\n".join(lines) + "\n"
 
 

@@ -2,7 +2,7 @@
 statement about Docker that scenarios test.
 
 The earlier results are a snapshot of the claims page. The current ones are in the matrix, which has a row for each
-claim and a column for each lab setup.
+claim and a column for each lab setup. A finding is the combined result of the trials (runs) that tested a claim.
 """
 
 from collections.abc import Mapping
@@ -19,8 +19,7 @@ from swarmdrill._internal.reports.results.cells import CellFinding, ClaimRow
 from swarmdrill._internal.reports.results.evidence import TrialCounts
 from swarmdrill._internal.reports.results.matrix import Matrix
 
-# The snapshot's file, beside docs/claims.md.
-FILE = "claims-before.toml"
+FILE = "claims-before.toml"  # the snapshot, beside docs/claims.md
 _EMPTY_CELL = "\N{EN DASH}"
 
 
@@ -69,11 +68,10 @@ def changes_section(matrix: Matrix, snapshot: ClaimsSnapshot) -> list[str]:
 
 
 def _row(row: ClaimRow, earlier: SnapshotClaim | None) -> list[str]:
-    changed = (_describe_change(row, earlier), "**unexpected**" if row.unexpected else "", counterexample_links(row))
-    reworded = ""
+    remarks = [_describe_change(row, earlier), "**unexpected**" if row.unexpected else "", counterexample_links(row)]
     if earlier and row.claim.text != current_wording(earlier.text):
-        reworded = f"reworded from: {escape_prose(earlier.text)}"
-    change = "; ".join(filter(None, (*changed, reworded)))
+        remarks.append(f"reworded from: {escape_prose(earlier.text)}")
+    change = "; ".join(remark for remark in remarks if remark)
     before = _describe_earlier(earlier) if earlier else _EMPTY_CELL
     return [claim_link(row.claim.id), before, _describe_current(row), change]
 
@@ -112,4 +110,5 @@ def _describe_earlier(earlier: SnapshotClaim) -> str:
 
 
 def _describe_finding(kind: str, finding: CellFinding, counts: TrialCounts) -> str:
-    return labels.finding_sign(kind, finding).word + (f", {labels.format_counts(kind, counts)}" if counts.seen else "")
+    word = labels.finding_sign(kind, finding).word  # such as "held" or "reproduced"
+    return f"{word}, {labels.format_counts(kind, counts)}" if counts.seen else word

@@ -21,9 +21,9 @@ def code(text: str) -> str:
 
 
 def escape_prose(text: str) -> str:
-    """Escape registry text as one line, keeping its backtick code spans."""
+    """Escape a claim's text as one line, keeping its backtick code spans."""
     parts = text.split("`")
-    if len(parts) % 2 == 0:
+    if len(parts) % 2 == 0:  # the backticks are unbalanced; otherwise, every second part is code
         return escape_text(text)
     return "".join(
         code(part) if number % 2 else _escape_keeping_spaces(part) for number, part in enumerate(parts) if part
@@ -44,7 +44,9 @@ def claim_link(id_: str, page: str = "", text: str = "") -> str:
 
 def _escape_keeping_spaces(text: str) -> str:
     """Escape text but keep a leading and a trailing space, which separate it from adjacent code."""
-    return " " * text[:1].isspace() + escape_text(text) + " " * (text[-1:].isspace() and bool(text.strip()))
+    leading = " " if text[:1].isspace() else ""
+    trailing = " " if text[-1:].isspace() and text.strip() else ""
+    return leading + escape_text(text) + trailing
 
 
 def table(header: list[str], rows: list[list[str]]) -> list[str]:

@@ -104,7 +104,7 @@ def _csp_hash(text: str) -> str:
 
 
 def _filter_buttons() -> list[FilterButton]:
-    buttons = [FilterButton("", message("all"), "")]
+    buttons = [FilterButton(value="", text=message("all"), classes="")]
     for kind in labels.HEADINGS:
         for finding in CellFinding:
             if finding is not CellFinding.NOT_CHECKED:
@@ -143,10 +143,11 @@ def cells_for_engine(row: ClaimRow, engine: str) -> list[Cell]:
 
 
 def group_by_finding(cells: list[Cell]) -> list[list[Cell]]:
-    """Group one engine's cells by finding. Use the current evidence, else the outdated, else the first cell."""
-    checked = [cell for cell in cells if cell.counts.seen] or [cell for cell in cells if cell.outdated.seen]
+    """Group one engine's cells by finding: those with current evidence, else with outdated, else the first one."""
+    with_current = [cell for cell in cells if cell.counts.seen]
+    with_outdated = [cell for cell in cells if cell.outdated.seen]
     groups: dict[tuple[CellFinding, bool], list[Cell]] = {}
-    for cell in checked or cells[:1]:
+    for cell in with_current or with_outdated or cells[:1]:
         groups.setdefault((cell.finding, cell.unexpected), []).append(cell)
     return list(groups.values())
 
@@ -154,9 +155,9 @@ def group_by_finding(cells: list[Cell]) -> list[list[Cell]]:
 def describe_inconclusive(scenario: ScenarioEvidence) -> list[str]:
     """Describe the scenario's trials that are not evidence, by status: `2 broken`."""
     counts = scenario.counts
-    kinds = {"unknown": counts.unknown, "broken": counts.broken, "skipped": counts.skipped}
+    count_by_status = {"unknown": counts.unknown, "broken": counts.broken, "skipped": counts.skipped}
     return [
         message("{number} {status}", number=count, status=from_stored_text(status))
-        for status, count in kinds.items()
+        for status, count in count_by_status.items()
         if count
     ]

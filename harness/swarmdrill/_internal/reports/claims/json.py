@@ -1,6 +1,4 @@
-"""Serialize the claims matrix as JSON, following `claims.schema.json`.
-
-The matrix has each claim's results by engine version.
+"""Serialize the claims matrix (each claim's results by engine version) as JSON, following `claims.schema.json`.
 
 The published format keeps older names. A `trouble` is a known issue, a `sighting` a distinct observation, and
 `strays` are unregistered claims. `mended` counts workarounds, `untold` unlisted trials, and `today` current results.
