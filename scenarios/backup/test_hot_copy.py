@@ -8,7 +8,7 @@ from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.waiting import try_wait
 from swarmdrill._internal.lab.swarm.cluster import Cluster
-from swarmdrill._internal.lab.workload.write_load import PREFIX, continuous_writes, written_config_ids
+from swarmdrill._internal.lab.workload.write_load import CONFIG_NAME_PREFIX, continuous_writes, written_config_ids
 from swarmdrill._internal.observe import leadership, state_directory
 from swarmdrill._internal.observe.assertions import (
     check_lab_if_negative,
@@ -25,7 +25,7 @@ from swarmdrill._internal.pytestplugin.markers import scenario
 
 COPIES = 3
 # The name prefix of the write load's configs in a `ClusterState`.
-LOAD = f"config/{PREFIX}"
+LOAD = f"config/{CONFIG_NAME_PREFIX}"
 # The load creates one config at a time, so with stopped engines at most one write could be in flight.
 UNDER_WAY = 1
 
@@ -85,7 +85,7 @@ def test_hot_copies(cluster: Cluster) -> None:
             acknowledged.append(written_config_ids(leader))
             backups.append(procedure.backup(cluster))
     with expecting((), message("users are still served after the hot copies")):
-        users.service.wait_whole(cluster)
+        users.service.wait_healthy(cluster)
 
     hot = sum(is_hot(cluster, backup) for backup in backups)
     restored = [
@@ -170,5 +170,5 @@ def bring_back(
 
 def without_load(state: ClusterState) -> ClusterState:
     """Return the state without the write load's configs."""
-    load = {each.id for each in state.beginning(LOAD)}
+    load = {each.id for each in state.objects_with_prefix(LOAD)}
     return ClusterState(tuple(each for each in state.objects if each.id not in load))

@@ -5,7 +5,7 @@ import pytest
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.trace import phase
 from swarmdrill._internal.base.waiting import try_wait
-from swarmdrill._internal.lab.faults.directories import DAMAGES, DamagedCopy
+from swarmdrill._internal.lab.faults.directories import DAMAGES, DamageTarget
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.replies import IRREPARABLE_WAL_ERROR, EngineRefused
 from swarmdrill._internal.lab.workload.objects import configs, wait_everywhere, wait_listed
@@ -14,7 +14,7 @@ from swarmdrill._internal.observe.assertions import expect, expecting, require
 from swarmdrill._internal.observe.engine_state import wait_for_swarm_state
 from swarmdrill._internal.observe.raft_logs import wait_for_matching_logs
 from swarmdrill._internal.observe.refusals import expect_refusal
-from swarmdrill._internal.observe.state_markers import BACKED_UP, make_newest_state, make_old_state
+from swarmdrill._internal.observe.state_markers import BACKED_UP_MARKER, make_newest_state, make_old_state
 from swarmdrill._internal.procedures.cold_backup import DocumentProcedure
 from swarmdrill._internal.pytestplugin.markers import case as row, scenario
 
@@ -66,7 +66,7 @@ def test_damaged_backup_of_one_manager(
     with phase("restore every manager"):
         procedure.put_back(cluster, backup)
     with phase("{victim}: {damage}", victim=victim, damage=damage):
-        DAMAGES[damage](DamagedCopy(victim, donor, backup))
+        DAMAGES[damage](DamageTarget(victim, donor, backup))
         victim.start_docker()
     found = wait_for_swarm_state(cluster, victim)
     expect(
@@ -79,7 +79,7 @@ def test_damaged_backup_of_one_manager(
         cluster.start_docker([machine for machine in cluster.managers if machine != victim])
     with expecting((), message("the others get the old state back")):
         wait_can_manage(cluster, donor)
-        wait_listed(cluster, donor, f"config/{BACKED_UP}")
+        wait_listed(cluster, donor, f"config/{BACKED_UP_MARKER}")
     if found.state not in (PENDING, ACTIVE):
         require(
             message("the manager's error matches the injected damage"),
@@ -101,7 +101,7 @@ def test_damaged_backup_of_one_manager(
 
     def follows() -> Message:
         cluster.wait_ready()
-        wait_everywhere(cluster, f"config/{BACKED_UP}")
+        wait_everywhere(cluster, f"config/{BACKED_UP_MARKER}")
         return wait_for_matching_logs(cluster)
 
     # Some versions repair a truncated log that others reject.

@@ -11,7 +11,7 @@ from swarmdrill._internal.lab.workload.objects import wait_everywhere
 from swarmdrill._internal.members import membership, quorum
 from swarmdrill._internal.observe.assertions import expect, expecting
 from swarmdrill._internal.observe.recovery.availability_probe import AvailabilityProbe
-from swarmdrill._internal.observe.state_markers import BACKED_UP, make_newest_state, make_old_state
+from swarmdrill._internal.observe.state_markers import BACKED_UP_MARKER, make_newest_state, make_old_state
 from swarmdrill._internal.procedures.interface import Procedure
 from swarmdrill._internal.pytestplugin.markers import Shape, scenario
 
@@ -58,7 +58,7 @@ def test_manager_added_after_the_backup(cluster: Cluster, procedure: Procedure) 
     with expecting(("R4",), message("the others have the old state and do not list {added}", added=added)) as seen:
         procedure.restore(cluster, backup)
         found = membership.wait_members(cluster, first, message("only the members from backup time are listed"), known)
-        wait_everywhere(cluster, f"config/{BACKED_UP}")
+        wait_everywhere(cluster, f"config/{BACKED_UP_MARKER}")
         seen.append(describe_members(found))
     expect_worker_goes_on(cluster, kept)
     with expecting(("R4",), message("{added} has no leader", added=added)) as seen:
@@ -117,7 +117,7 @@ def test_manager_gone_after_the_backup(cluster: Cluster, procedure: Procedure, c
     with expecting(("R5",), message("{member} is a manager again, and every node is ready", member=member)) as seen:
         with users.served_after(message("the restore")):
             procedure.restore(cluster, backup)
-        wait_everywhere(cluster, f"config/{BACKED_UP}")
+        wait_everywhere(cluster, f"config/{BACKED_UP_MARKER}")
         seen.append(describe_members(membership.read_members(through)))
     with expecting(("R5",), message("{member} runs its task again", member=member)) as seen:
         seen.append(services.wait_everywhere(cluster, through, SERVICE))

@@ -26,7 +26,7 @@ from swarmdrill._internal.observe.assertions import expect, expecting, require
 from swarmdrill._internal.observe.engine_start import wait_for_start_outcome
 from swarmdrill._internal.observe.engine_state import wait_for_log_line, wait_for_swarm_state
 from swarmdrill._internal.observe.raft_logs import wait_for_matching_logs
-from swarmdrill._internal.observe.state_markers import BACKED_UP, make_old_state
+from swarmdrill._internal.observe.state_markers import BACKED_UP_MARKER, make_old_state
 from swarmdrill._internal.pytestplugin.markers import Shape, case, scenario
 
 PANIC = "is out of range"
@@ -104,7 +104,7 @@ def test_manager_loses_its_log(cluster: Cluster) -> None:
     with expecting(("A7",), message("after rejoining, the node is a working manager")) as seen:
         seen.append(membership.join_with_token(victim, membership.read_join_tokens(third).manager, third).describe())
         cluster.wait_ready()
-        wait_everywhere(cluster, f"config/{BACKED_UP}")
+        wait_everywhere(cluster, f"config/{BACKED_UP_MARKER}")
         seen.append(wait_for_matching_logs(cluster))
 
 

@@ -173,7 +173,7 @@ def test_tasks_of_a_removed_node(cluster: Cluster) -> None:
         seen.append(membership.join_with_token(member, membership.read_join_tokens(through).worker, through).describe())
         seen.append(membership.wait_listed_twice(cluster, through, member))
     before = [task for task in tasks.list_service_tasks(through, "everywhere") if task.node_id == old]
-    require(message("the old entry has a task"), holds=bool(before), observed=tasks.describe(before))
+    require(message("the old entry has a task"), holds=bool(before), observed=tasks.describe_tasks(before))
 
     reply = membership.remove(old, through=through)
     require(message("the old entry is removed"), holds=reply.done, observed=reply.describe())
@@ -187,8 +187,8 @@ def test_tasks_of_a_removed_node(cluster: Cluster) -> None:
         holds=tasks.has_running_task(after),
         observed=message(
             "before: {tasks}; {reply}; {after}",
-            tasks=tasks.describe(before),
+            tasks=tasks.describe_tasks(before),
             reply=reply.describe(),
-            after=tasks.describe(after),
+            after=tasks.describe_tasks(after),
         ),
     )

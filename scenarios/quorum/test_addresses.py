@@ -11,7 +11,7 @@ from swarmdrill._internal.members.repair import request_new_cluster, request_new
 from swarmdrill._internal.observe.assertions import expect, expecting, require
 from swarmdrill._internal.observe.ports import MANAGEMENT_PORT, listening_ports
 from swarmdrill._internal.observe.recovery.availability_probe import AvailabilityProbe
-from swarmdrill._internal.observe.state_markers import BACKED_UP, make_old_state
+from swarmdrill._internal.observe.state_markers import BACKED_UP_MARKER, make_old_state
 from swarmdrill._internal.pytestplugin.markers import scenario
 
 BEFORE, AFTER = 100, 150
@@ -52,7 +52,7 @@ def test_all_managers_change_their_addresses(cluster: Cluster) -> None:
             cluster.start_docker()
         with expecting((), message("the swarm is back")):
             cluster.wait_ready()
-            wait_everywhere(cluster, f"config/{BACKED_UP}")
+            wait_everywhere(cluster, f"config/{BACKED_UP_MARKER}")
 
 
 @scenario(

@@ -14,14 +14,19 @@ from swarmdrill._internal.lab.workload.objects import (
     wait_everywhere,
     wait_nowhere,
 )
-from swarmdrill._internal.lab.workload.options import Mounted
+from swarmdrill._internal.lab.workload.options import FileMount
 from swarmdrill._internal.lab.workload.stuck_networks import wait_placed_with_cleanup
 from swarmdrill._internal.members import membership
 from swarmdrill._internal.observe.assertions import expect, expecting
 from swarmdrill._internal.observe.raft_logs import wait_for_matching_logs
 from swarmdrill._internal.observe.recovery.availability_probe import AvailabilityProbe
 from swarmdrill._internal.observe.state import read_healthy_state, summarize_changes, wait_for_same_state
-from swarmdrill._internal.observe.state_markers import BACKED_UP, NEWEST, make_newest_state, make_old_state
+from swarmdrill._internal.observe.state_markers import (
+    BACKED_UP_MARKER,
+    NEWEST_MARKER,
+    make_newest_state,
+    make_old_state,
+)
 from swarmdrill._internal.procedures.force_new_cluster import ForceNewClusterProcedure
 from swarmdrill._internal.pytestplugin.markers import scenario
 
@@ -46,7 +51,7 @@ def test_force_new_cluster(cluster: Cluster, restored: str) -> None:
         make_old_state(cluster)
         create_secret(client, "password", "in no compose file")
         create_network(client, "backbone", "10.214.0.0/24")
-        services.create(first, "keeper", secrets=[Mounted("password")], networks=["backbone"])
+        services.create(first, "keeper", secrets=[FileMount("password")], networks=["backbone"])
         for machine in cluster.machines:
             label_node(client, machine.name, "site", f"rack-{machine.name}")
         services.wait_for_placement(cluster, first, "keeper", message("runs"), lambda found: sum(found.values()) == 1)
@@ -102,6 +107,6 @@ def test_force_new_cluster(cluster: Cluster, restored: str) -> None:
     with expecting(("A9", "A14"), message("the others join, and every manager has the old state and not the newest")):
         with users.served_after(message("the others have joined"), ("A9", "A14")):
             procedure.rejoin(cluster, chosen, others)
-        wait_everywhere(cluster, f"config/{BACKED_UP}")
-        wait_nowhere(cluster, f"config/{NEWEST}")
+        wait_everywhere(cluster, f"config/{BACKED_UP_MARKER}")
+        wait_nowhere(cluster, f"config/{NEWEST_MARKER}")
         wait_for_matching_logs(cluster)

@@ -21,7 +21,12 @@ from swarmdrill._internal.observe.assertions import expect, expecting, require
 from swarmdrill._internal.observe.raft_logs import wait_for_matching_logs
 from swarmdrill._internal.observe.recovery.availability_probe import AvailabilityProbe
 from swarmdrill._internal.observe.state import read_healthy_state, summarize_changes, wait_for_same_state
-from swarmdrill._internal.observe.state_markers import BACKED_UP, NEWEST, make_newest_state, make_old_state
+from swarmdrill._internal.observe.state_markers import (
+    BACKED_UP_MARKER,
+    NEWEST_MARKER,
+    make_newest_state,
+    make_old_state,
+)
 from swarmdrill._internal.procedures.interface import Procedure
 from swarmdrill._internal.pytestplugin.markers import Shape, case, scenario
 
@@ -236,7 +241,7 @@ def test_loss_of_the_quorum(cluster: Cluster, size: int) -> None:
         cluster.wait_engines(others)
         with users.served_after(message("the others have joined again"), ("A17", "P3")):
             repair.rejoin(survivor, others)
-        wait_everywhere(cluster, f"config/{BACKED_UP}")
+        wait_everywhere(cluster, f"config/{BACKED_UP_MARKER}")
         wait_for_matching_logs(cluster)
 
 
@@ -272,6 +277,6 @@ def test_loss_of_the_quorum_with_a_backup(cluster: Cluster, procedure: Procedure
         with users.served_after(message("the restore"), ("D1",)):
             procedure.restore(cluster, backup)
         cluster.wait_ready()
-        wait_everywhere(cluster, f"config/{BACKED_UP}")
-        wait_nowhere(cluster, f"config/{NEWEST}")
+        wait_everywhere(cluster, f"config/{BACKED_UP_MARKER}")
+        wait_nowhere(cluster, f"config/{NEWEST_MARKER}")
         seen.append(join_messages(view.describe() for view in cluster.views().values()))

@@ -13,7 +13,7 @@ from swarmdrill._internal.members.repair import request_new_cluster
 from swarmdrill._internal.observe.assertions import expect, require
 from swarmdrill._internal.observe.recovery.availability_probe import AvailabilityProbe
 from swarmdrill._internal.observe.state import read_cluster_state
-from swarmdrill._internal.observe.state_markers import BACKED_UP, make_old_state
+from swarmdrill._internal.observe.state_markers import BACKED_UP_MARKER, make_old_state
 from swarmdrill._internal.procedures import archives, copy_checks
 from swarmdrill._internal.pytestplugin.markers import Shape, scenario
 
@@ -118,7 +118,7 @@ def _restored(cluster: Cluster, packed: str, unpacked: str) -> Restored:
         return Restored(inspected, there, None, join_messages([reply.describe()]))
     quorum.wait_can_manage(cluster, machine)
     after = read_cluster_state(machine.engine)
-    is_back = {"id": after.cluster_id == before.cluster_id, "config": {f"config/{BACKED_UP}"} <= after.names}
+    is_back = {"id": after.cluster_id == before.cluster_id, "config": {f"config/{BACKED_UP_MARKER}"} <= after.names}
     seen = message(
         "{reply}; swarm ID: {new} (previously {old}); {objects:,}",
         reply=reply.describe(),

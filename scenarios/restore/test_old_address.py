@@ -12,7 +12,7 @@ from swarmdrill._internal.lab.workload.objects import wait_listed
 from swarmdrill._internal.members import membership, quorum
 from swarmdrill._internal.members.joining import swarm_works_with
 from swarmdrill._internal.observe.assertions import expect
-from swarmdrill._internal.observe.state_markers import BACKED_UP, make_old_state
+from swarmdrill._internal.observe.state_markers import BACKED_UP_MARKER, make_old_state
 from swarmdrill._internal.procedures.force_new_cluster import ForceNewClusterProcedure
 from swarmdrill._internal.pytestplugin.markers import scenario
 
@@ -46,7 +46,7 @@ def test_restore_with_the_old_address(cluster: Cluster) -> None:
             cluster.stop_docker()
     with addresses.extra_addresses(cluster, {target.name: old}):
         procedure.restore_one(cluster, backup, target, backup_source=origin)
-        wait_listed(cluster, target, f"config/{BACKED_UP}")
+        wait_listed(cluster, target, f"config/{BACKED_UP_MARKER}")
         with phase("{joining} joins as a manager", joining=joining):
             reply = membership.join_with_token(joining, membership.read_join_tokens(target).manager, target)
         works, answer = swarm_works_with(cluster, target, joining)

@@ -11,7 +11,7 @@ from swarmdrill._internal.members import membership
 from swarmdrill._internal.members.change_outcome import has_change_failed
 from swarmdrill._internal.members.joining import swarm_works_with
 from swarmdrill._internal.observe.assertions import expect, require
-from swarmdrill._internal.observe.state_markers import BACKED_UP, make_newest_state, make_old_state
+from swarmdrill._internal.observe.state_markers import BACKED_UP_MARKER, make_newest_state, make_old_state
 from swarmdrill._internal.procedures.force_new_cluster import ForceNewClusterProcedure
 from swarmdrill._internal.pytestplugin.markers import scenario
 
@@ -43,7 +43,7 @@ def test_restore_on_another_machine(cluster: Cluster) -> None:
 
     def is_of_use() -> Message:
         procedure.restore_one(cluster, backup, target, backup_source=origin)
-        wait_listed(cluster, target, f"config/{BACKED_UP}")
+        wait_listed(cluster, target, f"config/{BACKED_UP_MARKER}")
         what = message("on {machine}", machine=target)
         return services.wait_for_placement(cluster, target, "keeper", what, lambda found: set(found) == {target.name})
 
@@ -66,7 +66,7 @@ def test_restore_on_another_machine(cluster: Cluster) -> None:
             "{listed}; {target}'s address is {address}", listed=listed, target=target, address=target.address
         ),
     )
-    command = membership.join_command(target)
+    command = membership.read_join_command(target)
     expect(
         ("moby#34306",),
         message("the join command names {origin}'s address", origin=origin),

@@ -20,7 +20,7 @@ from swarmdrill._internal.lab.workload.objects import (
 from swarmdrill._internal.lab.workload.stack import Stack
 from swarmdrill._internal.observe import raft_logs
 from swarmdrill._internal.observe.assertions import expect, expecting
-from swarmdrill._internal.observe.engine_state import PANIC, find_divergence_signs
+from swarmdrill._internal.observe.engine_state import PANIC_SIGN, find_divergence_signs
 from swarmdrill._internal.observe.recovery.availability_probe import AvailabilityProbe
 from swarmdrill._internal.observe.state import read_healthy_state, summarize_changes, wait_for_same_state
 from swarmdrill._internal.pytestplugin.markers import scenario
@@ -156,7 +156,7 @@ def test_snapshots_at_different_times(cluster: Cluster) -> None:
     expect(
         ("R3",),
         message("all managers hold the same log, and no engine panics"),
-        holds=found is not None and found.alike and PANIC not in kinds,
+        holds=found is not None and found.alike and PANIC_SIGN not in kinds,
         observed=join_messages([seen, *([found.describe()] if found else [])]),
     )
     if names is not None:

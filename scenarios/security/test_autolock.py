@@ -12,7 +12,12 @@ from swarmdrill._internal.lab.workload.objects import wait_everywhere, wait_nowh
 from swarmdrill._internal.members import autolock, membership
 from swarmdrill._internal.observe.assertions import expect, expecting, require
 from swarmdrill._internal.observe.recovery.availability_probe import AvailabilityProbe
-from swarmdrill._internal.observe.state_markers import BACKED_UP, NEWEST, make_newest_state, make_old_state
+from swarmdrill._internal.observe.state_markers import (
+    BACKED_UP_MARKER,
+    NEWEST_MARKER,
+    make_newest_state,
+    make_old_state,
+)
 from swarmdrill._internal.procedures.cold_backup import DocumentProcedure
 from swarmdrill._internal.procedures.steps import DocumentSteps
 from swarmdrill._internal.procedures.unlocking import UnlockingSteps
@@ -160,8 +165,8 @@ def test_restore_locked(cluster: Cluster, key: str) -> None:
             replies = cluster.on_each(lambda machine: autolock.unlock(machine, then), cluster.managers)
             seen += [reply.describe() for reply in replies.values()]
             cluster.wait_ready()
-            wait_everywhere(cluster, f"config/{BACKED_UP}")
-            wait_nowhere(cluster, f"config/{NEWEST}")
+            wait_everywhere(cluster, f"config/{BACKED_UP_MARKER}")
+            wait_nowhere(cluster, f"config/{NEWEST_MARKER}")
         told = autolock.read_unlock_key(cluster.leader())
         # Removing stale overlay interfaces may restart an engine, which must then not be locked.
         autolock.set_autolock(cluster.leader(), enabled=False)
@@ -206,7 +211,7 @@ def expect_open(cluster: Cluster, procedure: DocumentProcedure) -> None:
     with expecting((), message("no manager asks for a key, because the backup predates autolock")) as seen:
         seen.append(autolock.wait_unlocked(cluster, cluster.managers))
         cluster.wait_ready()
-        wait_everywhere(cluster, f"config/{BACKED_UP}")
+        wait_everywhere(cluster, f"config/{BACKED_UP_MARKER}")
     now = cluster.on_each(autolock.raft_key_digest, cluster.managers)
     changed = [name for name, digest in now.items() if digest != before[name]]
     expect(
@@ -235,4 +240,4 @@ def expect_locked(cluster: Cluster, procedure: DocumentProcedure) -> None:
         replies = cluster.on_each(lambda machine: autolock.unlock(machine, key), cluster.managers)
         seen += [reply.describe() for reply in replies.values()]
         cluster.wait_ready()
-        wait_everywhere(cluster, f"config/{BACKED_UP}")
+        wait_everywhere(cluster, f"config/{BACKED_UP_MARKER}")

@@ -14,7 +14,7 @@ from swarmdrill._internal.members import membership, pki
 from swarmdrill._internal.observe import state_directory
 from swarmdrill._internal.observe.assertions import expect, expecting, require
 from swarmdrill._internal.observe.recovery.availability_probe import AvailabilityProbe
-from swarmdrill._internal.observe.state_markers import BACKED_UP, make_old_state
+from swarmdrill._internal.observe.state_markers import BACKED_UP_MARKER, make_old_state
 from swarmdrill._internal.procedures.interface import Procedure
 from swarmdrill._internal.pytestplugin.markers import Shape, case, scenario
 
@@ -136,7 +136,7 @@ def test_rotated_after_the_backup(cluster: Cluster, procedure: Procedure, rotate
             restore()
         with expecting(("E5",), message("every node is ready, and the old state is back")):
             cluster.wait_ready()
-            wait_everywhere(cluster, f"config/{BACKED_UP}")
+            wait_everywhere(cluster, f"config/{BACKED_UP_MARKER}")
         return
     restore()
     worker = cluster.workers[0]

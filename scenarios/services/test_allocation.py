@@ -48,7 +48,7 @@ def test_allocation(cluster: Cluster, procedure: Procedure) -> None:
     expect(
         ("swarmkit#2656",),
         message("a network's ID, subnet or VXLAN ID has changed"),
-        holds=kept.network_numbers() != after.network_numbers(),
+        holds=kept.network_allocations() != after.network_allocations(),
         observed=summarize_changes(kept, after),
     )
     with phase("create new services on every restored network and on a new one"):

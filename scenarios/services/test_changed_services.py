@@ -7,7 +7,7 @@ from swarmdrill._internal.base.trace import phase
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.workload import services
 from swarmdrill._internal.lab.workload.objects import create_config, create_secret, remove
-from swarmdrill._internal.lab.workload.options import Mounted, MountReplacement
+from swarmdrill._internal.lab.workload.options import FileMount, MountReplacement
 from swarmdrill._internal.lab.workload.tasks import read_files
 from swarmdrill._internal.members import quorum
 from swarmdrill._internal.observe.assertions import expect, expecting, require
@@ -146,14 +146,14 @@ def test_tasks_running_during_the_restore(cluster: Cluster, procedure: DocumentP
     )
 
 
-def password(number: str) -> Mounted:
+def password(number: str) -> FileMount:
     """Return one version of the secret. Both versions are mounted under the same name."""
-    return Mounted(f"password-{number}", "password")
+    return FileMount(f"password-{number}", "password")
 
 
-def settings(number: str) -> Mounted:
+def settings(number: str) -> FileMount:
     """Return one version of the config. Both versions are mounted at the same path."""
-    return Mounted(f"settings-{number}", "/settings")
+    return FileMount(f"settings-{number}", "/settings")
 
 
 def _runs(count: int, found: services.Placement) -> bool:

@@ -6,7 +6,7 @@ from swarmdrill._internal.base.waiting import try_wait
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.workload import services
 from swarmdrill._internal.lab.workload.objects import create_config
-from swarmdrill._internal.lab.workload.options import Mounted
+from swarmdrill._internal.lab.workload.options import FileMount
 from swarmdrill._internal.observe.assertions import expect, require
 from swarmdrill._internal.observe.engine_state import machines_that_logged
 from swarmdrill._internal.pytestplugin.markers import scenario
@@ -35,7 +35,7 @@ def test_more_than_4_mb_for_each_machine(cluster: Cluster) -> None:
     with phase("create {number} configs of {bytes} bytes for a service on every node", number=NUMBER, bytes=BYTES):
         for name in names:
             create_config(leader.engine, name, "x" * BYTES)
-        configs = [Mounted(name, f"/{name}") for name in names]
+        configs = [FileMount(name, f"/{name}") for name in names]
         services.create(leader, SERVICE, everywhere=True, configs=configs)
 
     def goes_on() -> Message:

@@ -33,13 +33,13 @@ def test_engine_crashes_before_a_task_starts(cluster: Cluster) -> None:
     manager, web = cluster.managers[0], ProbeService("web", "mesh")
 
     def found() -> Message:
-        web.wait_named(cluster, FOUND_SECONDS)
+        web.wait_dns_complete(cluster, FOUND_SECONDS)
         return message("the task resolves by name")
 
     with phase("create a service whose task resolves by name"):
         create_network(manager.engine, web.network)
         services.create(manager, web.name, networks=[web.network], restart_delay=RESTART_DELAY)
-        web.wait_whole(cluster)
+        web.wait_healthy(cluster)
     with phase("the task fails, and its replacement waits to start"):
         container = prepared_tasks.prepare_replacement_task(cluster, manager, web.name)
     kill_engines(cluster, [manager])
@@ -66,5 +66,5 @@ def test_engine_crashes_before_a_task_starts(cluster: Cluster) -> None:
 
     with expecting((), message("a forced update replaces it with a task that resolves")) as seen:
         services.rebalance(manager, web.name).or_raise()
-        web.wait_whole(cluster)
+        web.wait_healthy(cluster)
         seen.append(message("the task resolves by name"))

@@ -43,18 +43,18 @@ from swarmdrill._internal.lab.workload.stack import Stack
 from swarmdrill._internal.members import autolock, membership, pki
 from swarmdrill._internal.observe.assertions import expect
 from swarmdrill._internal.procedures.cold_backup import DocumentProcedure
-from swarmdrill._internal.procedures.object_listing import KINDS
+from swarmdrill._internal.procedures.object_listing import COMPARED_KINDS
 from swarmdrill._internal.procedures.unlocking import UnlockingSteps
 from swarmdrill._internal.pytestplugin.markers import Shape, scenario
 
 # These objects change by themselves while engines stop, so their versions are not compared.
 VOLATILE_KINDS = (ObjectKind.NODE, ObjectKind.NETWORK, ObjectKind.CLUSTER)
 # For each kind: the details that the inspector shows, and a function that reads each from the docker client's output.
-# `KINDS` has a pair for each kind, whose second item is such a mapping.
+# `COMPARED_KINDS` has a pair for each kind, whose second item is such a mapping.
 DETAIL_READERS: Mapping[ObjectKind, Mapping[str, Callable[[Any], object]]] = {
-    **{kind: readers for kind, (_, readers) in KINDS.items()},
+    **{kind: readers for kind, (_, readers) in COMPARED_KINDS.items()},
     ObjectKind.NODE: {
-        **KINDS[ObjectKind.NODE][1],
+        **COMPARED_KINDS[ObjectKind.NODE][1],
         "address": lambda each: each["Status"]["Addr"],
         "engine": lambda each: each["Description"]["Engine"]["EngineVersion"],
     },

@@ -103,22 +103,22 @@ class CiRunner:
 
     def github(
         self,
-        finds: str = "0",
+        drill_result: str = "0",
         context: Mapping[str, Any] | None = None,
         env: Mapping[str, str] | None = None,
         **inputs: str,
     ) -> ActionRun:
         """Run the action with these inputs, by default on a schedule."""
         github = {"repository": "me/app", "run_id": 7, "run_attempt": 1, "event_name": "schedule", **(context or {})}
-        environment = self._environment(finds) | {"RUNNER_TEMP": str(self.home / "temp"), **(env or {})}
+        environment = self._environment(drill_result) | {"RUNNER_TEMP": str(self.home / "temp"), **(env or {})}
         return run_action(self.home / "action", self.repository, environment, inputs, github, self.home / "log")
 
     def gitlab(
-        self, finds: str = "0", key: str = "", options: str = "", package: str = "a.whl", **variables: str
+        self, drill_result: str = "0", key: str = "", options: str = "", package: str = "a.whl", **variables: str
     ) -> ActionRun:
         """Run the template's script with these variables."""
         given = {"CERTIFICATE_KEY": key, "CERTIFY_OPTIONS": options, "PACKAGE": package, **variables}
-        environment = self._environment(finds) | GITLAB_JOB["variables"] | {k: v for k, v in given.items() if v}
+        environment = self._environment(drill_result) | GITLAB_JOB["variables"] | {k: v for k, v in given.items() if v}
         command = [*BASH, "\n".join(GITLAB_JOB["script"])]
         done = subprocess.run(command, cwd=self.repository, env=environment, capture_output=True, text=True)
         return ActionRun(done.returncode, done.stdout + done.stderr)

@@ -17,29 +17,29 @@ Answer = str | tuple[int, str] | Callable[[str], str | tuple[int, str]]
 class FakeEngine:
     """Implements `Engine`. Replies are chosen by the command's prefix, and are empty by default.
 
-    `asked` records the commands of this host's client, and `lines` those run in the machine's shell.
+    `client_calls` records the commands of this host's client, and `shell_commands` those run in the machine's shell.
     """
 
     def __init__(self, name: str) -> None:
         self.name = name
-        self.asked: list[tuple[str, ...]] = []
-        self.lines: list[str] = []
+        self.client_calls: list[tuple[str, ...]] = []
+        self.shell_commands: list[str] = []
         self._answers: dict[str, Answer] = {}
         self._stderr = ""
         self._failures = 0
 
-    def knows(self, words: str, answer: Answer) -> None:
+    def set_reply(self, words: str, answer: Answer) -> None:
         """Set the reply to commands that start with `words`.
 
         `answer` is the output, a pair of exit status and error, or a function of the command line that returns either.
         """
         self._answers[words] = answer
 
-    def lists(self, words: str, *rows: Mapping[str, object]) -> None:
+    def set_rows(self, words: str, *rows: Mapping[str, object]) -> None:
         """Set the rows that a listing command prints."""
-        self.knows(words, "".join(f"{json.dumps(row)}\n" for row in rows))
+        self.set_reply(words, "".join(f"{json.dumps(row)}\n" for row in rows))
 
-    def fails(self, stderr: str, *, times: int = 1_000_000) -> None:
+    def fail_with(self, stderr: str, *, times: int = 1_000_000) -> None:
         """Make the next `times` commands fail with this error."""
         self._stderr, self._failures = stderr, times
 
@@ -48,12 +48,12 @@ class FakeEngine:
         return wait_until(what, condition, timeout=seconds, clock=Clock(0.01))
 
     def docker(self, *words: str, why: str = "", timeout: float = 0, recorded: bool = True) -> Reply:
-        self.asked.append(words)
+        self.client_calls.append(words)
         return self._reply(" ".join(words))
 
     def listed(self, what: ListEndpoint, filters: Filters = NO_FILTERS, *, why: str = "", timeout: float = 0) -> Reply:
         """Convert the canned reply to rows. It may be a JSON list, JSON lines, or one word per column."""
-        self.asked.append((what.command, *(f"{name}={one}" for name, one in filters.items())))
+        self.client_calls.append((what.command, *(f"{name}={one}" for name, one in filters.items())))
         reply = self._reply(what.command)
         if reply.stdout.startswith("["):
             return replace(reply, stdout="".join(f"{json.dumps(each)}\n" for each in json.loads(reply.stdout)))
@@ -64,7 +64,7 @@ class FakeEngine:
         return replace(reply, stdout="".join(f"{json.dumps(dict.fromkeys(what.columns, '') | row)}\n" for row in rows))
 
     def typed(self, line: str, *, why: str = "", timeout: float = 0, stdin: str = "") -> Reply:
-        self.lines.append(line)
+        self.shell_commands.append(line)
         return self._reply(line)
 
     def _reply(self, command: str) -> Reply:

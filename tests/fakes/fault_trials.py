@@ -36,11 +36,11 @@ def volumes(survived=(), **contents):
 
 
 GOOD_BACKUP = BackupObservation(EXIT_0, 1, swarm=RUNNING)
-HARMLESS_FAILURE = BackupObservation(EXIT_1, 0, is_unchanged=True, swarm=RUNNING)
+HARMLESS_FAILED_BACKUP = BackupObservation(EXIT_1, 0, is_unchanged=True, swarm=RUNNING)
 GOOD_RESTORE = RestoreObservation(EXIT_0, RUNNING, {"attempt": volumes(db="same")})
 
 
-def trial(fault=Fault.DESTINATION_FULL, backup=HARMLESS_FAILURE, next_backup=GOOD_BACKUP, **more):
+def trial(fault=Fault.DESTINATION_FULL, backup=HARMLESS_FAILED_BACKUP, next_backup=GOOD_BACKUP, **more):
     return FaultTrial(fault, "a test write failed", backup=backup, next_backup=next_backup, **more)
 
 

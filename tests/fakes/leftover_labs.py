@@ -20,20 +20,22 @@ from swarmdrill._internal.lab.machines.provider import Label
 class FakeProvider:
     """Lists the resources that a test plants, until they are removed."""
 
-    things: list[Label] = field(default_factory=list)
-    built: bool = True
+    resources: list[Label] = field(default_factory=list)
+    has_node_images: bool = True
 
-    def plant(self, lab: str, directory: object, what: str = "volume v", doubt: Message = NO_MESSAGE) -> None:
-        self.things.append(Label(lab, str(directory), what, doubt))
+    def add_resource(self, lab: str, directory: object, what: str = "volume v", doubt: Message = NO_MESSAGE) -> None:
+        self.resources.append(Label(lab, str(directory), what, doubt))
 
     def labels(self) -> list[Label]:
-        return list(self.things)
+        return list(self.resources)
 
     def remove_lab(self, lab: str, directory: str | None) -> None:
-        self.things = [thing for thing in self.things if thing.lab != lab or directory not in (None, thing.directory)]
+        self.resources = [
+            thing for thing in self.resources if thing.lab != lab or directory not in (None, thing.directory)
+        ]
 
     def remove_built(self) -> list[Message]:
-        self.built = False
+        self.has_node_images = False
         return []
 
 
@@ -58,5 +60,5 @@ def make_leftover_lab(provider: FakeProvider, labs: Path, name: str, *, kept: bo
         lab.plan_file.write_text(json.dumps({"id": lab.id}), encoding="utf-8")
         if kept:
             lab.keep()
-    provider.plant(lab.id, lab.directory, f"network swarmdrill-{lab.id}")
+    provider.add_resource(lab.id, lab.directory, f"network swarmdrill-{lab.id}")
     return lab

@@ -26,7 +26,7 @@ class Session:
     text: str
     reports: Path
 
-    def stored(self) -> list[dict[str, Any]]:
+    def stored_runs(self) -> list[dict[str, Any]]:
         """Return all stored results in the reports directory, after validating them against the schema."""
         schema = json.loads(SCHEMA_FILE.read_text(encoding="utf-8"))
         runs = [json.loads(path.read_text(encoding="utf-8")) for path in sorted(self.reports.glob("results/*"))]
@@ -36,10 +36,10 @@ class Session:
 
     def scenarios(self) -> dict[tuple[str, int | None], dict[str, Any]]:
         """Return the records of the only stored result, by scenario name and trial."""
-        (document,) = self.stored()
+        (document,) = self.stored_runs()
         return {(each["name"], each["trial"]): each for each in document["scenarios"]}
 
-    def allure(self) -> list[dict[str, Any]]:
+    def allure_results(self) -> list[dict[str, Any]]:
         return [json.loads(path.read_text()) for path in self.reports.glob("allure-results/*-result.json")]
 
 
@@ -73,5 +73,5 @@ def drill_with_launcher(program: tuple[str, ...], directory: Path, *arguments: s
     return Session(done.returncode, done.stdout, reports)
 
 
-def collected(session: Session) -> list[str]:
+def collected_test_names(session: Session) -> list[str]:
     return re.findall(r"^test_it\.py::(\S.*)$", session.text, re.MULTILINE)

@@ -18,23 +18,23 @@ from swarmdrill._internal.pytestplugin.lab_manager import LabManager
 
 
 @dataclass
-class KeeperLog:
-    """Records the actions in order. `wrong` has the exception that an action raises, by its verb."""
+class LabCallLog:
+    """Records the actions in order. `errors` has the exception that an action raises, by its verb."""
 
-    happened: list[str] = field(default_factory=list)
-    wrong: dict[str, BaseException] = field(default_factory=dict)
+    calls: list[str] = field(default_factory=list)
+    errors: dict[str, BaseException] = field(default_factory=dict)
     labs: list[Lab] = field(default_factory=list)
 
     def act(self, verb: str, who: str) -> None:
-        self.happened.append(f"{verb} {who}")
-        if verb in self.wrong:
-            raise self.wrong[verb]
+        self.calls.append(f"{verb} {who}")
+        if verb in self.errors:
+            raise self.errors[verb]
 
 
 class FakeCluster:
     machines = ("manager1",)
 
-    def __init__(self, stage: KeeperLog, name: str) -> None:
+    def __init__(self, stage: LabCallLog, name: str) -> None:
         self._stage = stage
         self.name = name
 
@@ -46,9 +46,9 @@ class FakeCluster:
         self._stage.act("close", self.name)
 
 
-def install_recording_stubs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> KeeperLog:
+def install_recording_stubs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> LabCallLog:
     """Replace the lab operations that a keeper calls with recording stubs."""
-    log = KeeperLog()
+    log = LabCallLog()
     counter = iter(range(1, 99))
 
     def cluster() -> FakeCluster:
@@ -79,7 +79,7 @@ def install_recording_stubs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> 
     return log
 
 
-def keeper_settings(*, keep: str = "never", reuse: bool = False) -> Settings:
+def lab_settings(*, keep: str = "never", reuse: bool = False) -> Settings:
     """Return settings for three managers, with the given `keep` and `reuse`."""
     return Settings(
         provider="docker",
@@ -104,5 +104,5 @@ def keeper_settings(*, keep: str = "never", reuse: bool = False) -> Settings:
     )
 
 
-def keeper(worker: str = "", *, keep: str = "never", reuse: bool = False) -> LabManager:
-    return LabManager(keeper_settings(keep=keep, reuse=reuse), worker)
+def create_lab_manager(worker: str = "", *, keep: str = "never", reuse: bool = False) -> LabManager:
+    return LabManager(lab_settings(keep=keep, reuse=reuse), worker)

@@ -24,8 +24,8 @@ class FakeWorker:
     gateway: Any
     shutting_down: bool = False
     queue: deque[int | None] = field(default_factory=deque)
-    ran: list[int] = field(default_factory=list)
-    booted: list[str] = field(default_factory=list)
+    run_indices: list[int] = field(default_factory=list)
+    booted_shapes: list[str] = field(default_factory=list)
     busy: float = 0.0
 
     def send_runtest_some(self, indices: Sequence[int]) -> None:
@@ -40,11 +40,11 @@ class FakeWorker:
         """Start the next item and return its duration in seconds, or None if none can start."""
         if len(self.queue) < 2 or self.queue[0] is None:
             return None
-        self.ran.append(self.queue.popleft())  # type: ignore[arg-type]
-        item = items[self.ran[-1]]
-        if self.booted[-1:] == [item.shape] or not item.seconds:  # a skipped item needs no lab
+        self.run_indices.append(self.queue.popleft())  # type: ignore[arg-type]
+        item = items[self.run_indices[-1]]
+        if self.booted_shapes[-1:] == [item.shape] or not item.seconds:  # a skipped item needs no lab
             return item.seconds
-        self.booted.append(item.shape)
+        self.booted_shapes.append(item.shape)
         return boot + item.seconds
 
 
@@ -54,11 +54,11 @@ class SimulatedRun:
 
     seconds: float
     workers: list[FakeWorker]
-    died: list[str]
+    crashed_node_ids: list[str]
 
     @property
-    def labs(self) -> int:
-        return sum(len(worker.booted) for worker in self.workers)
+    def boot_count(self) -> int:
+        return sum(len(worker.booted_shapes) for worker in self.workers)
 
 
 @dataclass
@@ -68,19 +68,19 @@ class HostLoss:
     numbers: range
     at: float
     noticed_after: float = 60.0
-    lost: list[FakeWorker] = field(default_factory=list)
-    spare: list[FakeWorker] = field(default_factory=list)
+    lost_workers: list[FakeWorker] = field(default_factory=list)
+    spare_workers: list[FakeWorker] = field(default_factory=list)
 
     def is_lost(self, node: object) -> bool:
-        return node in self.lost
+        return node in self.lost_workers
 
     def is_spare(self, node: object) -> bool:
-        return node in self.spare
+        return node in self.spare_workers
 
     def spares(self) -> list[FakeWorker]:
-        return self.spare
+        return self.spare_workers
 
-    def begins_again(self, _node: object, _nodeid: str) -> bool:
+    def prepare_restart(self, _node: object, _nodeid: str) -> bool:
         return True
 
 
@@ -109,7 +109,7 @@ def by_node_id(items: Sequence[ScenarioEstimate]) -> dict[str, ScenarioEstimate]
 def simulate_run(
     scheduler: LoadScheduling,
     items: Sequence[ScenarioEstimate],
-    boot: float = 0,
+    boot_seconds: float = 0,
     deadly: Collection[int] = (),
     loss: HostLoss | None = None,
 ) -> SimulatedRun:
@@ -117,8 +117,8 @@ def simulate_run(
 
     `loss` must be the object that the scheduler was given. Asserts that every item ended exactly once.
     """
-    result = _Driver(scheduler, items, boot, loss).run(deadly)
-    assert sorted(index for worker in result.workers for index in worker.ran) == [*range(len(items))]
+    result = _Driver(scheduler, items, boot_seconds, loss).run(deadly)
+    assert sorted(index for worker in result.workers for index in worker.run_indices) == [*range(len(items))]
     assert scheduler.tests_finished
     return result
 
@@ -149,12 +149,14 @@ class _Driver:
             worker = self.workers[number]
             if lost:
                 self.lose(worker)
-            elif worker.ran[-1] in deadly:
+            elif worker.run_indices[-1] in deadly:
                 died.append(self.scheduler.remove_node(worker))
                 self.join(self.start())
                 self.scheduler.schedule()
             else:
-                self.scheduler.mark_test_complete(worker, worker.ran[-1], self.items[worker.ran[-1]].seconds)
+                self.scheduler.mark_test_complete(
+                    worker, worker.run_indices[-1], self.items[worker.run_indices[-1]].seconds
+                )
                 self.idle.add(number)
             self.begin()
         return SimulatedRun(self.now, self.workers, died)
@@ -177,7 +179,7 @@ class _Driver:
             if seconds is None:
                 continue
             if number in self.loss.numbers and self.now + seconds > self.loss.at:
-                worker.ran.pop()
+                worker.run_indices.pop()
                 heapq.heappush(self.ends, (self.loss.at + self.loss.noticed_after, number, True))
             else:
                 worker.busy += seconds
@@ -185,10 +187,10 @@ class _Driver:
 
     def lose(self, worker: FakeWorker) -> None:
         """Remove a worker. All workers of a host are removed before the first replacement joins."""
-        self.loss.lost.append(worker)
+        self.loss.lost_workers.append(worker)
         self.scheduler.remove_node(worker)
         if not any(lost for _, _, lost in self.ends):
-            self.loss.spare += [self.start() for _ in self.loss.lost]
-            for spare in self.loss.spare:
+            self.loss.spare_workers += [self.start() for _ in self.loss.lost_workers]
+            for spare in self.loss.spare_workers:
                 self.join(spare)
                 self.scheduler.schedule()

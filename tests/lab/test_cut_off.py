@@ -29,7 +29,7 @@ lab = Lab(Path(sys.argv[1]))
 with lab.lock():
     lab.directory.mkdir()
     Containers(this_host()).claim_network(lab.id, lab.directory, "auto")
-    marked = {**os.environ, "SWARMDRILL_LAB": str(lab.directory), orphan_processes.MARK_VARIABLE: lab.mark()}
+    marked = {**os.environ, "SWARMDRILL_LAB": str(lab.directory), orphan_processes.MARK_VARIABLE: lab.process_token()}
     print(subprocess.Popen(["sleep", "600"], env=marked).pid, flush=True)
     sys.stdin.read()
 """

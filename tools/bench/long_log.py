@@ -20,7 +20,7 @@ written = BackupBuilder(days=36500)
 for number in range(int(sys.argv[2])):
     service = encode_object(f"s{number % 100}", f"web{number % 100}", number + 3, color="x" * 500)
     written.change(SERVICE, service, UPDATED)
-written.put(Path(sys.argv[1]))
+written.write_to(Path(sys.argv[1]))
 """
 # Decryption is timed in a separate run, because reading the clock takes longer than decrypting an entry.
 _INSPECT = """

@@ -11,7 +11,7 @@ from swarmdrill._internal.base.events import Outcome
 from swarmdrill._internal.base.settings import PROCEDURES
 from swarmdrill._internal.reports.results.claims import Claim
 from swarmdrill._internal.reports.results.ledger import EvidenceStatus, LedgerEntry
-from swarmdrill._internal.reports.results.precedence import verdict_on
+from swarmdrill._internal.reports.results.precedence import trial_verdict
 from swarmdrill._internal.reports.results.records import ScenarioRecord
 
 # The statuses of the trials that count.
@@ -72,7 +72,7 @@ def _can_decide(claim: str, scenario: str, current: Sequence[ScenarioRecord]) ->
 
 def _decides(record: ScenarioRecord, claim: str, engine: str) -> bool:
     """Whether the trial confirms or refutes the claim for this engine."""
-    return record.engine in ("", engine) and verdict_on(claim, record, engine) not in (None, Outcome.UNKNOWN)
+    return record.engine in ("", engine) and trial_verdict(claim, record, engine) not in (None, Outcome.UNKNOWN)
 
 
 def _current_trials(entry: LedgerEntry, column: Column) -> Sequence[ScenarioRecord]:

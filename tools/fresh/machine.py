@@ -75,7 +75,7 @@ def start_command(image: str, network: str = "", name: str = "") -> list[str]:
         *host.docker_command("run", "--detach", "--init", "--label", LABEL),
         # The nested engine's overlayfs cannot be mounted on the container's root, which is overlayfs too.
         *("--mount", f"type=volume,destination=/var/lib/docker,volume-label={LABEL}"),
-        *Containers(host).engine_rights(image),
+        *Containers(host).engine_run_arguments(image),
         *network_options,
         *(image, "sh", "-c", BOOT),
     ]

@@ -22,6 +22,6 @@ class Snapshots:
 
         Raises FileNotFoundError if one has no snapshot, for example after losing its disk.
         """
-        if not cluster.hypervisor.has(backup, [each.name for each in cluster.managers]):
+        if not cluster.hypervisor.has_snapshot(backup, [each.name for each in cluster.managers]):
             raise FileNotFoundError(f"not every manager has the snapshot {backup}")
         roll_back(cluster, backup, cluster.managers)

@@ -15,7 +15,7 @@ from swarmdrill._internal.judge.checks import ALL_CHECKS, Check
 from swarmdrill._internal.judge.observation import PROBE_SERVICE, Baseline, Observation
 from swarmdrill._internal.judge.reasons import Reason
 from swarmdrill._internal.judge.recording import Checkpoint
-from swarmdrill._internal.judge.volatile import Field
+from swarmdrill._internal.judge.volatile import IgnoredField
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.workload.probes import ProbeService
@@ -130,7 +130,7 @@ class Course:
     way_back: WayBack | None = None
     found: list[Reason] = field(default_factory=list)
     doubts: list[Message] = field(default_factory=list)
-    aside: Sequence[Field] = ()
+    aside: Sequence[IgnoredField] = ()
     baseline: Observation = field(default_factory=lambda: Observation({}))
     tasks: TaskReader = field(default_factory=TaskReader)
     checkpoints: list[Checkpoint] = field(default_factory=list)
@@ -184,7 +184,7 @@ def deploy_stacks(course: Course) -> None:
 
 def back_up(course: Course, number: int, *, restored: bool) -> bool:
     """Run backup `number`, and download it if it will be `restored`. Return whether the swarm then has a leader."""
-    return run_backup(course.deployment, number, download=restored, earlier=course.found).has_leader
+    return run_backup(course.deployment, number, download=restored, earlier_findings=course.found).has_leader
 
 
 def check_backups(course: Course) -> None:

@@ -112,7 +112,7 @@ def _healthy_observation(point: RestorePoint) -> Observation:
     """Build the observation of a healthy swarm with the restore point's nodes and secrets."""
     members = tuple(
         Member(node.id, node.name, "ready", node.fields["Spec"]["Availability"], reachability="")
-        for node in point.state.beginning("node/")
+        for node in point.state.objects_with_prefix("node/")
     )
     machines = {name: MachineReport(manager=False, running=True) for name in point.node_ids}
     contents = {f"secret/{name}": (digest,) for name, digest in point.secret_digests.items()}
@@ -143,7 +143,7 @@ def secret_digests(cluster: Cluster, state: ClusterState) -> Mapping[str, str]:
     ]
     tasks = working_manager(cluster).engine.listed(TASKS.full_documents).documents()
     digests = hash_mounted_files(cluster, containers, tasks)  # the distinct digests of each "secret/NAME"
-    return {each.name: digests[str(each)][0] for each in state.beginning("secret/") if str(each) in digests}
+    return {each.name: digests[str(each)][0] for each in state.objects_with_prefix("secret/") if str(each) in digests}
 
 
 def lost_nodes(
@@ -155,7 +155,7 @@ def lost_nodes(
     """
     members_before = tuple(
         Member(node.id, node.name, "ready", node.fields["Spec"].get("Availability"), reachability="")
-        for node in before.beginning("node/")
+        for node in before.objects_with_prefix("node/")
     )
     now = Observation(
         {each.name: MachineReport(manager=False, running=None) for each in members},

@@ -29,4 +29,6 @@ def of_backups(backups: Sequence[Inspection]) -> SwarmFacts:
         for each in state.of_kind(ObjectKind.NETWORK)
     ]
     volumes = [each.name for each in state.of_kind(ObjectKind.VOLUME)]
-    return SwarmFacts(nodes, services, networks, of=message("backup"), volumes=volumes, backups=backups)
+    return SwarmFacts(
+        nodes, services, networks, source=message("backup"), cluster_volume_names=volumes, backups=backups
+    )

@@ -19,7 +19,7 @@ def worker_count(config: pytest.Config) -> int:
 
 def as_markdown(certificate: Certificate, terminal_text: str, language: str = "en") -> str:
     """Return a Markdown section with the certificate's verdict as its heading, and `terminal_text` as a code block."""
-    heading = message("certificate: {name}", name=sentences.VERDICTS[certificate.verdict])
+    heading = message("certificate: {name}", name=sentences.VERDICT_LABELS[certificate.verdict])
     if certificate.unproven:
         heading = message("{verdict} (data not proven)", verdict=heading)
     # An indented code block, which no output of the user's scripts can close.

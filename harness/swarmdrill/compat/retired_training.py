@@ -35,7 +35,7 @@ class SimulatedSubject:
     def names(self) -> tuple[str, ...]:
         return self._names
 
-    def look(self) -> LeaderState:
+    def observe_leader(self) -> LeaderState:
         """Return the leader and the marks (named test writes) that are committed in its log."""
         self._run_until_elected()
         self._cluster.settle()
@@ -49,7 +49,7 @@ class SimulatedSubject:
             raise ConditionNotMet(problem)
         return LeaderState(leader, frozenset(entry.content for entry in log.entries_from()) & self._marks)
 
-    def make(self, step: Action) -> None:
+    def apply_change(self, step: Action) -> None:
         """Write the mark of the action `step` to the Raft log."""
         self._marks.add(step.mark)
         self._cluster.write(step.mark)
@@ -84,7 +84,7 @@ class SimulatedSubject:
         self._run_until_elected()
         return positions
 
-    def panicked(self) -> str:
+    def read_panics(self) -> str:
         """Return one line per manager that panicked, with its message; empty if none did."""
         return "\n".join(f"{name}: {text}" for name, text in self._cluster.panic_messages.items())
 
@@ -100,7 +100,7 @@ class SimulatedSubject:
         rejected = {"", excluded}  # "" means no leader
         self._cluster.run(lambda: self._cluster.leader() not in rejected or self._cluster.now > deadline)
         if self._cluster.panic_messages or self._cluster.leader() in rejected:
-            raise ConditionNotMet(message("all managers follow one leader. {panicked}", panicked=self.panicked()))
+            raise ConditionNotMet(message("all managers follow one leader. {panicked}", panicked=self.read_panics()))
 
     def _copy_from_disk(self, replica: Replica) -> Replica:
         """Return a fresh replica with only the state that survives a restart."""

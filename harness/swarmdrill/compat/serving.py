@@ -98,7 +98,7 @@ def require_images(drill: LoadedDrill, stacks: Mapping[str, ComposeFile], known:
             where = ("services", name, "image")
             if not service.get("image"):
                 raise compose.file.error_at(where, message("service {name} has no image", name=name))
-            image = compose.filled(service["image"])
+            image = compose.expand_variables(service["image"])
             may_supply_images = drill.drill.images or drill.drill.prepare
             if known and not may_supply_images and image not in known:
                 raise compose.file.error_at(

@@ -135,13 +135,19 @@ class _ReleasedFields:
 class UpgradeRun(_ReleasedFields, UpgradeResults):
     """The results of an upgrade rehearsal: an `UpgradeResults` with the flat fields of earlier releases."""
 
-    plan = _field_group(UpgradePlan, request="request", roster="roster", copy="copy")
+    plan = _field_group(UpgradePlan, request="request", swarm_size="roster", swarm_copy="copy")
     speed = _field_group(LabSpeed, pace="pace", election_seconds="limit")
     load = _field_group(LoadResult, requests="requests", unmonitored="silent")
     comparison = _field_group(ComparisonResult, is_complete="compared", unbalanced="crowded", checkpoint="upgraded")
-    ending = _field_group(Ending, is_complete="is_over", refused="refused", lab_failure="broke", cut_short="cut_short")
+    ending = _field_group(
+        Ending, is_complete="is_over", refusal="refused", lab_failure="broke", early_end_reason="cut_short"
+    )
     notes = _field_group(
-        UpgradeNotes, not_covered="untried", docker="docker", missing_images="missing_images", checkpoints="checkpoints"
+        UpgradeNotes,
+        not_covered="untried",
+        docker_failures="docker",
+        missing_images="missing_images",
+        checkpoints="checkpoints",
     )
     rollbacks = cast("Any", property(lambda run: run.way_back))
 

@@ -126,7 +126,7 @@ class WayBack:
                 led_first(self.cluster), _NEW_PROBE_NAME, _NEW_PROBE_NAME, published=False
             )
             probed.wait_running(active_machines, PROBE_WAIT_SECONDS)
-            probed.wait_found(active_machines)
+            probed.wait_dns_exact(active_machines)
 
         with trace.step("find every task by name"):
             return self.reach(message("discovery whole"), wait)

@@ -51,34 +51,34 @@ OTHER_NETWORK = NO_NETWORK.replace(
 
 
 class DiscoverySwarm:
-    """The machines `names`. `finds` decides which tasks each resolves by name, and `reaches` which ones answer it."""
+    """The machines `names`. `can_resolve` decides which tasks each resolves, and `can_reach` which answer it."""
 
     def __init__(self, *names: str) -> None:
-        self.finds: Sees = sees_all
-        self.reaches: Sees = sees_all
+        self.can_resolve: Sees = sees_all
+        self.can_reach: Sees = sees_all
         self.addresses = {name: f"10.0.1.{number}" for number, name in enumerate(names, 11)}
         self.logs = dict.fromkeys(names, "")
         self.dead: set[str] = set()
-        self.can_be_freed = True
+        self.interface_removal_helps = True
         # By machine: a fixed result for every command in its task's container.
-        self.inside: dict[str, CommandResult] = {}
+        self.task_results: dict[str, CommandResult] = {}
         self.engines = {name: self._engine(name) for name in names}
         self.cluster = cluster.cluster(*map(self._machine, names), clock=Clock())
 
     def rejects_tasks(self, *names: str, errors: Sequence[str] = (NO_NETWORK,)) -> None:
         """Make these machines reject their tasks. Managers then list these errors, newest first."""
         for name in names:
-            self.engines[name].knows("ps", "")
+            self.engines[name].set_reply("ps", "")
         states = {"DesiredState": "Ready", "CurrentState": "Rejected 4 seconds ago"}
         tasks = [{"Node": name, "Error": f'"{error}"', **states} for name in names for error in errors]
         for engine in self.engines.values():
-            engine.lists("service ps", *tasks)
+            engine.set_rows("service ps", *tasks)
 
     def dies(self, *names: str) -> None:
         """Make these machines' engines stop answering, while their systemd units stay active."""
         for name in names:
             self.dead.add(name)
-            self.engines[name].fails(SILENT)
+            self.engines[name].fail_with(SILENT)
 
     def _health_output(self, name: str) -> str:
         """Return the output of the machine's health check."""
@@ -90,7 +90,7 @@ class DiscoverySwarm:
                 return CommandResult(0, self._health_output(name), "", 0.0)
             if command.startswith("nsenter"):
                 return self._inside(name, command)
-            if command == CLEANUP_SCRIPT and self.can_be_freed:
+            if command == CLEANUP_SCRIPT and self.interface_removal_helps:
                 self._runs_task(name, self.engines[name])
             printed = "0" if "wc -c" in command else self.logs[name] if "tail -c" in command else ""
             return CommandResult(0, printed, "", 0.0)
@@ -100,24 +100,24 @@ class DiscoverySwarm:
 
     def _engine(self, name: str) -> FakeEngine:
         engine = FakeEngine(name)
-        engine.knows("node ls", lambda _: self._nodes())
+        engine.set_reply("node ls", lambda _: self._nodes())
         self._runs_task(name, engine)
-        engine.knows("inspect", f"{PROCESS} {self.addresses[name]}\n")
+        engine.set_reply("inspect", f"{PROCESS} {self.addresses[name]}\n")
         return engine
 
     def _inside(self, name: str, command: str) -> CommandResult:
         """Answer a DNS lookup or an HTTP probe in the container of the machine's task."""
         program, *_ = command.removeprefix(f"nsenter --target {PROCESS} --mount --net ").split()
-        if name in self.inside:
-            return self.inside[name]
+        if name in self.task_results:
+            return self.task_results[name]
         if program == "sh":
-            return CommandResult(0, self._seen(name, self.reaches, "{address}\n"), "", 0.0)
-        addresses = self._seen(name, self.finds, "{address}  STREAM tasks.web\n{address}  DGRAM\n")
+            return CommandResult(0, self._seen(name, self.can_reach, "{address}\n"), "", 0.0)
+        addresses = self._seen(name, self.can_resolve, "{address}  STREAM tasks.web\n{address}  DGRAM\n")
         return CommandResult(0 if addresses else 2, addresses, "", 0.0)
 
     @staticmethod
     def _runs_task(name: str, engine: FakeEngine) -> None:
-        engine.knows("ps", f"c-{name} web task-{name}\n")
+        engine.set_reply("ps", f"c-{name} web task-{name}\n")
 
     def _seen(self, asker: str, sees: Sees, row: str) -> str:
         return "".join(row.format(address=at) for other, at in self.addresses.items() if sees(asker, other))

@@ -9,7 +9,7 @@ from uuid import uuid4
 
 import pytest
 
-from fakes.drilled.certified import finding, write_drill
+from fakes.drilled.certified import fake_pytest_main, write_drill
 from fakes.stored_runs import make_run, record, run_id
 from swarmdrill._internal.base import programs
 from swarmdrill._internal.cli.main import main
@@ -19,10 +19,10 @@ from swarmdrill._internal.reports.results.records import write_run
 
 Verdicts = dict[str, DrillVerdict]
 DRILLS = ("blog/drill.yaml", "shop/drill.yaml", "wiki/drill.yaml")
-PAIRS = ("--pair=26.1.5,28.5.2", "--pair", "20.10.24,26.1.5")
+PAIR_OPTIONS = ("--pair=26.1.5,28.5.2", "--pair", "20.10.24,26.1.5")
 
 
-def three_stacks(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Verdicts:
+def set_up_three_drills(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Verdicts:
     """Write three drills, and return their verdicts for the test to change. Only `shop` has two disasters."""
     monkeypatch.chdir(tmp_path)
     Path("pytest.toml").write_text("[pytest]\n", encoding="utf-8")
@@ -37,7 +37,7 @@ def three_stacks(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Verdicts:
         reports = Path(command[-2].removeprefix("--reports-dir="))
         (reports / "allure-results").mkdir(parents=True, exist_ok=True)
         (reports / "allure-results" / f"{uuid4()}-result.json").write_text('{"historyId": "same"}')
-        monkeypatch.setattr(pytest, "main", finding(verdicts[reports.name]))
+        monkeypatch.setattr(pytest, "main", fake_pytest_main(verdicts[reports.name]))
         status = main(command[3:])
         write_run(
             make_run(record(name="procedure"), id=run_id(list(verdicts).index(reports.name) + 1)), reports / "results"
@@ -55,6 +55,6 @@ def three_stacks(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Verdicts:
     return verdicts
 
 
-def shard(number: int, *options: str) -> int:
+def run_shard(number: int, *options: str) -> int:
     """Certify one of two shards, into a directory that has its number."""
     return main(["certify", *DRILLS, "--shard", f"{number}/2", f"--reports-dir={number}", *options])

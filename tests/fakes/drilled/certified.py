@@ -18,7 +18,7 @@ def write_drill(directory: Path, disasters: str = "stack-removed, swarm-left") -
     (directory / "drill.yaml").write_text(drill, encoding="utf-8")
 
 
-def finding(verdict: DrillVerdict) -> Callable[..., int]:
+def fake_pytest_main(verdict: DrillVerdict) -> Callable[..., int]:
     """Return a replacement for `pytest.main`. For UNKNOWN the lab breaks, so there is no outcome."""
 
     def main(arguments: Sequence[str], plugins: Sequence[Any]) -> int:

@@ -34,7 +34,7 @@ def step(**changed: Any) -> UpgradeStep:
     return UpgradeStep(["manager2"], "28.5.2", **{**defaults, **changed})
 
 
-def done(**changed: Any) -> UpgradeResults:
+def successful_upgrade(**changed: Any) -> UpgradeResults:
     """Return the results of a successful upgrade, with the given values changed."""
     take = changed.pop
     rollbacks = [
@@ -52,13 +52,13 @@ def done(**changed: Any) -> UpgradeResults:
         take("way_back", rollbacks),
         take("interruptions", []),
         UpgradeNotes(take("untried", []), take("docker", []), take("missing_images", [])),
-        Ending(cut_short=take("cut_short", NO_MESSAGE)),
+        Ending(early_end_reason=take("cut_short", NO_MESSAGE)),
     )
     assert not changed, f"unknown values: {changed}"
     return results
 
 
-def decided(upgrade: UpgradeResults, broke: str = "") -> UpgradeOutcome:
+def decide_outcome(upgrade: UpgradeResults, lab_failure: str = "") -> UpgradeOutcome:
     """Return the content of upgrade.json for these results."""
     metadata = RunMetadata({"provider": "docker"}, "swarmdrill upgrade", 200)
-    return build_outcome(upgrade, decide(upgrade, message(broke) if broke else NO_MESSAGE), metadata)
+    return build_outcome(upgrade, decide(upgrade, message(lab_failure) if lab_failure else NO_MESSAGE), metadata)

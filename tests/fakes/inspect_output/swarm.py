@@ -132,7 +132,7 @@ def cluster() -> dict[str, Any]:
 
 
 class SampleSwarm:
-    """A swarm with one or two objects of each kind. Edit its documents, then load them into an engine with `tell`."""
+    """A swarm with one or two objects of each kind. Edit its documents, then call `install_replies`."""
 
     def __init__(self) -> None:
         self.nodes = [node("n1", "manager1", "10.213.0.11", leader=True), node("n2", "manager2", "10.213.0.12")]
@@ -144,13 +144,13 @@ class SampleSwarm:
         self.networks = [network()]
         self.cluster: dict[str, Any] | None = cluster()
         self.tasks = [task("t1", "web.1", "Running"), task("t2", "web.2", "Running")]
-        self.secret_words = {
+        self.tokens_by_command = {
             "join-token manager": "SWMTKN-1-a-m",
             "join-token worker": "SWMTKN-1-a-w",
             "unlock-key": "K",
         }
 
-    def tell(self, engine: FakeEngine) -> FakeEngine:
+    def install_replies(self, engine: FakeEngine) -> FakeEngine:
         """Make the stub engine reply with the current documents."""
         kinds: Mapping[str, Sequence[Mapping[str, Any]]] = {
             "node": self.nodes,
@@ -161,12 +161,12 @@ class SampleSwarm:
         }
         for kind, documents in kinds.items():
             ids = [each.get("ID") or each["Id"] for each in documents]
-            engine.knows(f"{kind} ls", "".join(f"{each}\n" for each in ids))
-            engine.knows(f"{kind} inspect", json.dumps(documents))
-        engine.lists("service ps", *self.tasks)
-        engine.knows("info", json.dumps({"Cluster": self.cluster}))
-        for words, secret in self.secret_words.items():
-            engine.knows(f"swarm {words}", f"{secret}\n")
+            engine.set_reply(f"{kind} ls", "".join(f"{each}\n" for each in ids))
+            engine.set_reply(f"{kind} inspect", json.dumps(documents))
+        engine.set_rows("service ps", *self.tasks)
+        engine.set_reply("info", json.dumps({"Cluster": self.cluster}))
+        for words, secret in self.tokens_by_command.items():
+            engine.set_reply(f"swarm {words}", f"{secret}\n")
         return engine
 
 

@@ -27,13 +27,13 @@ from swarmdrill._internal.backup.inspector.bolt import fnv1a
 from swarmdrill._internal.backup.layout import SNAPSHOTS, WAL
 
 NOW = datetime(2026, 12, 1, 12, tzinfo=UTC)
-DEK, UNLOCK = b"d" * 32, b"u" * 32
-UNLOCK_KEY = "SWMKEY-1-" + b64encode(UNLOCK).decode().rstrip("=")
+DEK, UNLOCK_KEY_BYTES = b"d" * 32, b"u" * 32
+UNLOCK_KEY = "SWMKEY-1-" + b64encode(UNLOCK_KEY_BYTES).decode().rstrip("=")
 CREATED, UPDATED, REMOVED = 1, 2, 3
 # The protobuf field number of each kind of object in a store action.
 NODE, SERVICE, NETWORK, CLUSTER, SECRET, CONFIG = 2, 3, 5, 6, 7, 10
 # Secrets that must never appear in any output.
-CONTENT, TOKEN, AUTHORITY = b"hunter2 in plain", "SWMTKN-1-" + "a" * 50 + "-" + "b" * 25, b"the key of the authority"
+SECRET_DATA, TOKEN, CA_KEY = b"hunter2 in plain", "SWMTKN-1-" + "a" * 50 + "-" + "b" * 25, b"the key of the authority"
 
 
 def sealed(content: bytes, key: bytes = DEK) -> bytes:
@@ -66,11 +66,11 @@ def encode_change(kind: int, content: bytes, change: int = CREATED) -> bytes:
 
 def encode_cluster() -> bytes:
     """Encode the cluster object, with the CA key and the join tokens."""
-    authority = encode_message({1: AUTHORITY, 4: encode_message({1: TOKEN.encode(), 2: TOKEN.encode()})})
+    authority = encode_message({1: CA_KEY, 4: encode_message({1: TOKEN.encode(), 2: TOKEN.encode()})})
     return encode_object("c1", "default", 1) + encode_message({4: authority})
 
 
-def member(raft_id: int, node_id: str, address: str) -> bytes:
+def encode_member(raft_id: int, node_id: str, address: str) -> bytes:
     """Encode a Raft member."""
     return encode_message({1: raft_id, 2: node_id.encode(), 3: address.encode()})
 
@@ -106,7 +106,7 @@ def node_certificate(node_id: str, role: str, days: int) -> tuple[bytes, bytes]:
     )
 
 
-def locked_with(password: bytes, private_key: bytes) -> bytes:
+def encrypt_private_key(password: bytes, private_key: bytes) -> bytes:
     """Encrypt a private key with a password."""
     key = load_pem_private_key(private_key, None)
     return key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, BestAvailableEncryption(password))
@@ -138,11 +138,11 @@ class BackupBuilder:
         self, node_id: str = "n1", *, days: int = 60, locked: bool = False, role: str = "manager", first: str = ""
     ) -> None:
         self.log = LogBuilder(raft_id=7, node_id=node_id)
-        self.last = 0
-        key = sealed(DEK, UNLOCK) if locked else encode_message({2: DEK})
+        self.last_index = 0
+        key = sealed(DEK, UNLOCK_KEY_BYTES) if locked else encode_message({2: DEK})
         certificate, private_key = node_certificate(node_id, role, days)
         if locked:
-            private_key = locked_with(UNLOCK, private_key)
+            private_key = encrypt_private_key(UNLOCK_KEY_BYTES, private_key)
         self.files = {
             "docker-state.json": json.dumps({"AdvertiseAddr": "10.0.0.1:2377", "LocalAddr": ""}).encode(),
             "state.json": b"[]",
@@ -151,7 +151,7 @@ class BackupBuilder:
             "certificates/swarm-root-ca.crt": root_ca("swarm1")[0].public_bytes(Encoding.PEM),
             "worker/tasks.db": bolt_database(),
         }
-        self.write(encode_message({3: 7, 4: member(7, node_id, "10.0.0.1:2377")}), kind=1)
+        self.write(encode_message({3: 7, 4: encode_member(7, node_id, "10.0.0.1:2377")}), kind=1)
         self.change(CLUSTER, encode_cluster())
         self.change(
             NODE, encode_object(first or node_id, "", 2) + encode_message({4: encode_message({1: b"manager1"}), 9: 1})
@@ -159,8 +159,8 @@ class BackupBuilder:
 
     def write(self, content: bytes, kind: int = 0, key: bytes = DEK) -> None:
         """Append an encrypted entry."""
-        self.last += 1
-        self.log.holds(self.last, 2, sealed(content, key), kind)
+        self.last_index += 1
+        self.log.append_entry(self.last_index, 2, sealed(content, key), kind)
 
     def change(self, kind: int, content: bytes, change: int = CREATED) -> None:
         """Append an entry that changes an object."""
@@ -171,7 +171,7 @@ class BackupBuilder:
     ) -> None:
         """Add a snapshot up to `index`. `store` has one object per field number, and `managers` are Raft ids."""
         voters = b"".join(encode_message({1: raft_id}) for raft_id in managers)
-        members = encode_message({1: member(7, "n1", "10.0.0.1:2377")})
+        members = encode_message({1: encode_member(7, "n1", "10.0.0.1:2377")})
         content = encode_message(
             {
                 1: sealed(encode_message({2: members, 3: encode_message(store)}), key),
@@ -182,14 +182,14 @@ class BackupBuilder:
         self.files[f"{SNAPSHOTS}/{2:016x}-{index:016x}.snap"] = whole
         self.log.snapshot(index, 2)
 
-    def all(self, *, committed: int | None = None) -> dict[str, bytes]:
+    def build_files(self, *, committed: int | None = None) -> dict[str, bytes]:
         """Commit the entries up to `committed`, by default all of them, and return every file by path."""
-        self.log.state(2, 7, self.last if committed is None else committed)
+        self.log.state(2, 7, self.last_index if committed is None else committed)
         return {**self.files, **{f"{WAL}/{each.name}": each.content for each in self.log.files()}}
 
-    def put(self, directory: Path, *, committed: int | None = None) -> Path:
+    def write_to(self, directory: Path, *, committed: int | None = None) -> Path:
         """Write the files into a directory, and return it."""
-        for path, content in self.all(committed=committed).items():
+        for path, content in self.build_files(committed=committed).items():
             (directory / path).parent.mkdir(parents=True, exist_ok=True)
             (directory / path).write_bytes(content)
         return directory

@@ -10,7 +10,7 @@ from pathlib import Path
 from fakes.logs.backup_builder import BackupBuilder
 
 DAY = 86400
-STATE = BackupBuilder(days=36500).all()
+STATE = BackupBuilder(days=36500).build_files()
 
 
 def tar(files: Mapping[str, bytes] = STATE, day: int = 1, prefix: str = "swarm/") -> bytes:

@@ -7,12 +7,12 @@ from swarmdrill._internal.backup.inspector.objects import ObjectKind
 from swarmdrill._internal.backup.inspector.state_files import StateFiles
 
 
-def inspect_written(written: BackupBuilder, *, committed: int | None = None, **how: object) -> Inspection:
+def inspect_builder(written: BackupBuilder, *, committed: int | None = None, **how: object) -> Inspection:
     """Inspect a backup as of the time at which it was written."""
-    return inspect(StateFiles("it", written.all(committed=committed), NOW), NOW, **how)  # type: ignore[arg-type]
+    return inspect(StateFiles("it", written.build_files(committed=committed), NOW), NOW, **how)  # type: ignore[arg-type]
 
 
-def names(found: Inspection, kind: ObjectKind) -> list[str]:
+def object_names(found: Inspection, kind: ObjectKind) -> list[str]:
     """Return the names of its objects of one kind."""
     assert found.state is not None, found.findings
     return [each.name for each in found.state.of_kind(kind)]

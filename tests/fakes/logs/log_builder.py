@@ -12,7 +12,7 @@ from swarmdrill._internal.backup.wal import RecordKind, Segment
 from swarmdrill._internal.lab.machines.ssh import CommandResult
 
 # The preallocated space after a segment's last record.
-UNUSED = bytes(4096)
+PREALLOCATED_ZEROS = bytes(4096)
 
 
 def varint(value: int) -> bytes:
@@ -31,7 +31,7 @@ def encode_message(fields: Mapping[int, int | bytes]) -> bytes:
     )
 
 
-def framed(content: bytes) -> bytes:
+def frame_record(content: bytes) -> bytes:
     """Frame a record as etcd does: its length, with the padding in the top byte, and then its content."""
     padding = -len(content) % 8
     field = len(content) | ((0x80 | padding) << 56 if padding else 0)
@@ -52,19 +52,19 @@ class LogBuilder:
     def cut(self) -> None:
         """Start a new segment, which begins with the running checksum."""
         self._name = f"{len(self.segments):016x}-{self._index + 1 if self.segments else 0:016x}.wal"
-        self.segments[self._name] = bytearray(framed(encode_message({1: RecordKind.CHECKSUM, 2: self._checksum})))
+        self.segments[self._name] = bytearray(frame_record(encode_message({1: RecordKind.CHECKSUM, 2: self._checksum})))
         self.write(RecordKind.METADATA, self._member)
 
     def write(self, kind: int, data: bytes) -> None:
         """Append a record."""
         self._checksum = google_crc32c.extend(self._checksum, data)
-        self.segments[self._name] += framed(encode_message({1: kind, 2: self._checksum, 3: data}))
+        self.segments[self._name] += frame_record(encode_message({1: kind, 2: self._checksum, 3: data}))
 
     def entry(self, index: int, term: int, size: int = 40, kind: int = 0) -> None:
         """Append an entry with `size` bytes of meaningless content."""
-        self.holds(index, term, bytes([index % 251 + 1]) * size, kind)
+        self.append_entry(index, term, bytes([index % 251 + 1]) * size, kind)
 
-    def holds(self, index: int, term: int, content: bytes, kind: int = 0) -> None:
+    def append_entry(self, index: int, term: int, content: bytes, kind: int = 0) -> None:
         """Append an entry with this content."""
         self._index = index
         self.write(RecordKind.ENTRY, encode_message({1: kind, 2: term, 3: index, 4: content}))
@@ -83,7 +83,7 @@ class LogBuilder:
 
     def files(self) -> list[Segment]:
         """Return the segments, padded with unused space."""
-        return [Segment(name, bytes(content) + UNUSED) for name, content in self.segments.items()]
+        return [Segment(name, bytes(content) + PREALLOCATED_ZEROS) for name, content in self.segments.items()]
 
     def read(self) -> RaftLog:
         return read_log(self.files())

@@ -14,7 +14,7 @@ NEVER_EXPIRES = 90_000
 
 def shell_with_backup(written: BackupBuilder, directory: str = "/copy") -> Callable[[str], CommandResult]:
     """Return a shell stub that prints the first bytes of the backup's files in `directory`."""
-    files = {PurePosixPath(directory, path): content for path, content in written.all().items()}
+    files = {PurePosixPath(directory, path): content for path, content in written.build_files().items()}
 
     def run(command: str) -> CommandResult:
         match = re.match(r"(?:test .* exit 0; )?cd (\S+) && for file in \*(\S*);.* --bytes=(\d+) ", command)

@@ -62,7 +62,7 @@ def test_cancelled():
     signal.pause()
 """
 # A test file in the user's project.
-OWN = """
+USER_TEST_FILE = """
 from swarmdrill._internal.pytestplugin.markers import scenario
 
 @scenario(id="of-mine", title="One of mine")

@@ -161,22 +161,22 @@ class Hosts:
         done = drill(self.project, *named, *arguments, PATH=str(self._programs))
         return done.returncode, done.stdout
 
-    def at_login(self, name: str, line: str) -> None:
+    def add_login_command(self, name: str, line: str) -> None:
         """Make a host's shell run this line before each command."""
         (self.project.parent / "hosts" / name / "login").write_text(line, encoding="utf-8")
 
-    def in_allure(self) -> list[str]:
+    def allure_statuses(self) -> list[str]:
         """Return the statuses of the Allure results."""
         files = self.project.glob("reports/allure-results/*-result.json")
         return sorted(json.loads(each.read_bytes())["status"] for each in files)
 
-    def stored(self) -> Mapping[str, Any]:
+    def stored_run(self) -> Mapping[str, Any]:
         """Return the run's only stored result."""
         (path,) = (self.project / "reports" / "results").iterdir()
         run: Mapping[str, Any] = json.loads(path.read_text(encoding="utf-8"))
         return run
 
-    def cases(self) -> list[str]:
+    def junit_cases(self) -> list[str]:
         """Return the names of the test cases in the JUnit file."""
         tree = ElementTree.parse(self.project / "reports" / "junit" / "scenarios.xml")
         return sorted(str(case.get("name")) for case in tree.iter("testcase"))

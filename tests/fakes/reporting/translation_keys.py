@@ -8,7 +8,7 @@ from pathlib import Path
 from babel.messages.extract import extract
 
 # The functions whose first argument is a translation key.
-MAKERS = ("message", "phase", "step")
+MESSAGE_FUNCTIONS = ("message", "phase", "step")
 _READERS = {".py": "python", ".html": "jinja2.ext:babel_extract"}
 
 
@@ -20,5 +20,5 @@ def keys_of(paths: Iterable[Path]) -> set[str]:
 @cache
 def _keys_in(path: Path, content: bytes) -> tuple[str, ...]:
     """Extract the keys of one file, once for each content."""
-    extracted = extract(_READERS[path.suffix], BytesIO(content), keywords=dict.fromkeys(MAKERS))  # type: ignore[arg-type]
+    extracted = extract(_READERS[path.suffix], BytesIO(content), keywords=dict.fromkeys(MESSAGE_FUNCTIONS))  # type: ignore[arg-type]
     return tuple(text for _, text, _, _ in extracted if isinstance(text, str))

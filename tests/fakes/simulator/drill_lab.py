@@ -31,7 +31,7 @@ def drill_lab(time: FakeClock, directory: Path) -> Iterator[tuple[Simulation, Cl
     """
     with simulated_environment(time), pytest.MonkeyPatch.context() as patch:
         world, cluster = simulated_lab(time)
-        world.daemons[CLIENT.name] = Daemon(CLIENT.name, CLIENT.address, world.raft, world.lies)
+        world.daemons[CLIENT.name] = Daemon(CLIENT.name, CLIENT.address, world.raft, world.deviations)
         cluster.outside, cluster.clock = simulated_machine(world, CLIENT), Clock()
         (key := directory / "key").write_text("a private key", encoding="ascii")
         vars(cluster.lab).update(directory=directory, private_key=key, plan=lambda: SimpleNamespace(registry=False))

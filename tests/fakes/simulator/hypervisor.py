@@ -39,7 +39,7 @@ class FakeLab:
     def prepare(self, release: EngineRelease) -> str:
         return f"an image with {release.version}"
 
-    def plan_engine(self, names: Sequence[str], version: str, made_from: str) -> None:
+    def plan_engine_change(self, names: Sequence[str], version: str, made_from: str) -> None:
         self._version = version
 
     def exchange(self, names: Sequence[str]) -> None:
@@ -76,7 +76,7 @@ class FakeHypervisor:
         the others' when they reconnect. If it was the leader, it first continues in its old term (docs/findings.md).
         """
         world, raft = self._world, self._world.raft
-        if Deviation.ROLLING_BACK_CHANGES_NOTHING in world.lies:
+        if Deviation.ROLLING_BACK_CHANGES_NOTHING in world.deviations:
             return
         restored: dict[str, Replica] = {}
         for machine in machines:
@@ -103,7 +103,7 @@ class FakeHypervisor:
     def _write_in_old_term(self, leader: Replica) -> None:
         """Let a reverted leader write a node status, at an index where the others already have another entry."""
         world = self._world
-        if Deviation.TERMS_END_WITH_A_ROLLBACK in world.lies or any(
+        if Deviation.TERMS_END_WITH_A_ROLLBACK in world.deviations or any(
             each.term > leader.term for each in world.raft.running
         ):
             return

@@ -35,12 +35,13 @@ _WRITES_PER_COMMAND = 4
 class Simulation:
     """The simulated machines and their swarm.
 
-    `pace` is the clock that scales time-outs. `unknown` lists the commands that the simulation could not answer.
+    `pace` is the clock that scales time-outs. `unknown_commands` lists the commands that the simulation could not
+    answer.
     """
 
     def __init__(self, time: FakeClock, addresses: dict[str, str]) -> None:
         self.pace = Clock(PACE)
-        self.unknown: list[str] = []
+        self.unknown_commands: list[str] = []
         self.dead: dict[str, MachineFailure] = {}
         self._time, self._began = time, time.now
         self._lock = RLock()
@@ -49,9 +50,9 @@ class Simulation:
         self._seen_leaders: set[tuple[str, float]] = set()
         # The engines with a duplicate node certificate that the leader has heard from, by name and join time.
         self._duplicates: set[tuple[str, float]] = set()
-        self.lies: set[Deviation] = set()
-        self.raft = Raft(self.listening, list(addresses), self.lies)
-        self.daemons = {name: Daemon(name, address, self.raft, self.lies) for name, address in addresses.items()}
+        self.deviations: set[Deviation] = set()
+        self.raft = Raft(self.listening, list(addresses), self.deviations)
+        self.daemons = {name: Daemon(name, address, self.raft, self.deviations) for name, address in addresses.items()}
         # Background write loops by the file that stops them: machine, command and iteration.
         self.loads: dict[str, tuple[str, str, int]] = {}
         # Every object that users have ever created, by kind and id.
@@ -77,7 +78,7 @@ class Simulation:
             if self.dead.get(daemon.name) is MachineFailure.CUT_OFF:
                 continue
             if (
-                Deviation.ADDRESSES_ARE_OF_ONE_MACHINE in self.lies
+                Deviation.ADDRESSES_ARE_OF_ONE_MACHINE in self.deviations
                 and self.owners.get(host, daemon.name) != daemon.name
             ):
                 continue
@@ -113,7 +114,7 @@ class Simulation:
             try:
                 yield self.daemons[name]
             except client.NotSimulated as problem:
-                self.unknown.append(str(problem))
+                self.unknown_commands.append(str(problem))
                 raise
             for _ in range(_WRITES_PER_COMMAND if self.loads else 0):
                 self.load()
@@ -164,7 +165,7 @@ class Simulation:
                 daemon.demoted = role != MANAGER
                 if leader is None:
                     daemon.step_down(self.now)
-                elif Deviation.PROMOTION_IS_A_WORD not in self.lies:
+                elif Deviation.PROMOTION_IS_A_WORD not in self.deviations:
                     daemon.manage(Log([], 0, 0), self.now, leader.members)
 
     @property
@@ -183,7 +184,7 @@ class Simulation:
         self.raft.tick(self.now)
         for leader in [each for each in self.raft.running if each.leads]:
             self._orchestrate(leader)
-        if Deviation.TASKS_END_WITH_THE_LEADER in self.lies:
+        if Deviation.TASKS_END_WITH_THE_LEADER in self.deviations:
             for daemon in self.daemons.values():
                 if daemon.part and self.swarm_of(daemon) is None:
                     daemon.containers.clear()
@@ -197,14 +198,14 @@ class Simulation:
                 ("node", each["ID"], {**each, "Status": {**each["Status"], "State": "unknown"}}) for each in nodes
             ]
             self.raft.change(leader, [*unknown, *self._deviate_after_election(leader)], self.now)
-        if Deviation.STRANGERS_ARE_TAKEN_IN in self.lies:
+        if Deviation.STRANGERS_ARE_TAKEN_IN in self.deviations:
             self._admit_unknown_managers(leader)
-        if Deviation.COPIES_ARE_TOLD_APART not in self.lies:
+        if Deviation.COPIES_ARE_TOLD_APART not in self.deviations:
             self._handle_duplicate_nodes(leader)
         for _ in range(MOST_ROUNDS):
             if not leader.leads:
                 return
-            changes = ReconcilePass(leader.store, leader.since, self._engines(leader), self.now, self.lies).go()
+            changes = ReconcilePass(leader.store, leader.since, self._engines(leader), self.now, self.deviations).go()
             if not changes:
                 return
             self.raft.change(leader, changes, self.now)
@@ -212,10 +213,10 @@ class Simulation:
 
     def _deviate_after_election(self, leader: Replica) -> list[Change]:
         """Apply the deviations that follow an election, and return their changes."""
-        if Deviation.WORKERS_BEGIN_ANEW in self.lies:
+        if Deviation.WORKERS_BEGIN_ANEW in self.deviations:
             for daemon in self._engines(leader).values():
                 daemon.containers.clear()
-        if Deviation.NETWORKS_CHANGE not in self.lies:
+        if Deviation.NETWORKS_CHANGE not in self.deviations:
             return []
         networks = leader.store.all("network")
         return [

@@ -13,7 +13,7 @@ def with_deviations(*lies: Deviation) -> Setup:
     """Return a setup that enables these deviations."""
 
     def happens(world: Simulation, _: Cluster) -> None:
-        world.lies.update(lies)
+        world.deviations.update(lies)
 
     return happens
 

@@ -59,7 +59,7 @@ class SetupAtVerdict:
                 if expected.startswith(self.at):
                     self.happens(world, cluster)
 
-            watch.before = before
+            watch.before_verdict = before
 
         return happens
 

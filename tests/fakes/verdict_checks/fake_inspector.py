@@ -14,7 +14,7 @@ from swarmdrill._internal.backup.inspector.objects import ObjectKind, StoredObje
 from swarmdrill._internal.backup.inspector.replay import StoredState
 from swarmdrill._internal.backup.layout import SWARM_DIR, WAL
 from swarmdrill._internal.lab.swarm.machine import Machine
-from swarmdrill._internal.procedures.object_listing import KINDS, object_from_api
+from swarmdrill._internal.procedures.object_listing import COMPARED_KINDS, object_from_api
 
 
 def simulated_inspector(world: Simulation) -> Callable[[Machine, str], Inspection]:
@@ -55,10 +55,10 @@ def _state(files: FileSystem, place: str) -> tuple[StoredState | None, bool]:
     for entry in state_directory.log(copy, set()).entries:
         for kind, id_, found in entry.changes:
             objects.pop((kind, id_), None)
-            if found is not None and kind in KINDS:
+            if found is not None and kind in COMPARED_KINDS:
                 # Docker lists a network without a Spec.
                 document = {key: value for key, value in found.items() if (kind, key) != ("network", "Spec")}
-                read = object_from_api(document, KINDS[ObjectKind(kind)][1])
+                read = object_from_api(document, COMPARED_KINDS[ObjectKind(kind)][1])
                 labels = dict.fromkeys(document.get("Spec", document).get("Labels") or (), "")
                 what = cast("Mapping[str, str | int | bool]", read.attributes)
                 objects[kind, id_] = StoredObject(ObjectKind(kind), id_, read.name, 0, None, None, labels, what)

@@ -29,7 +29,7 @@ from swarmdrill._internal.observe.assertions import Judgement, use_judgement
 from swarmdrill._internal.procedures import copy_checks as procedure_looks
 from swarmdrill._internal.procedures.cold_backup import DocumentProcedure
 from swarmdrill._internal.pytestplugin.markers import scenario_info_of_function
-from swarmdrill._internal.reports.results.precedence import verdict_on
+from swarmdrill._internal.reports.results.precedence import trial_verdict
 from swarmdrill._internal.reports.results.records import ScenarioRecord, Verdict
 
 # A setup: changes the simulation before or during a scenario.
@@ -48,9 +48,9 @@ class ScenarioResult:
     error: Exception | None
     given: int
 
-    def says(self, claim: str) -> Outcome | None:
+    def outcome_of(self, claim: str) -> Outcome | None:
         """Return the claim's outcome, as a report would show it."""
-        return verdict_on(claim, self.record)
+        return trial_verdict(claim, self.record)
 
     def __str__(self) -> str:
         verdict_lines = "".join(
@@ -86,14 +86,14 @@ class ScenarioCase:
         return function
 
     def run(
-        self, time: FakeClock, scratch: Path, *, before: Setup = no_setup, watch: VerdictHooks | None = None
+        self, time: FakeClock, scratch: Path, *, setup: Setup = no_setup, hooks: VerdictHooks | None = None
     ) -> ScenarioResult:
-        """Apply the setup `before` and run the scenario. `watch` intercepts its verdicts.
+        """Apply the setup `setup` and run the scenario. `hooks` intercepts its verdicts.
 
         Raises AssertionError if the scenario sent a command that the simulation does not know.
         """
         with simulated_environment(time):
-            return self._run(time, scratch, before, watch or VerdictHooks())
+            return self._run(time, scratch, setup, hooks or VerdictHooks())
 
     def _run(self, time: FakeClock, scratch: Path, before: Setup, watch: VerdictHooks) -> ScenarioResult:
         world, cluster = simulated_lab(time, managers=self.managers, workers=self.workers)
@@ -117,9 +117,9 @@ class ScenarioCase:
                     through = True
             except Exception as problem:
                 error = problem
-        assert world.unknown == [], f"the simulation was asked what it does not know: {world.unknown}"
+        assert world.unknown_commands == [], f"the simulation was asked what it does not know: {world.unknown_commands}"
         return ScenarioResult(
-            replace(_record(scenario, error, verdicts, through=through), engine=self.engine), error, watch.given
+            replace(_record(scenario, error, verdicts, through=through), engine=self.engine), error, watch.verdict_count
         )
 
     def _judgement(self, scenario: Callable[..., None], cluster: Cluster) -> Judgement:

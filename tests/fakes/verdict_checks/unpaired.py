@@ -48,7 +48,7 @@ UNPAIRED: Mapping[str, ScenarioCase] = {
 }
 
 # The scenarios whose verdicts are never negated, by function name, with the reason.
-LEFT_OUT: Mapping[str, str] = {
+EXCLUDED_SCENARIOS: Mapping[str, str] = {
     "test_state_comparison": "it reads files of this host (/etc/hostname), which a unit test may not see",
     "test_service_network": "the simulation has no virtual addresses and no ingress mesh that answer",
     "test_power_loss_after_the_backup": "the fake hypervisor cannot cut the power",

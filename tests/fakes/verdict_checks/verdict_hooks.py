@@ -31,38 +31,38 @@ class VerdictHooks:
         phases: the number of phases so far.
     """
 
-    before: Callable[[tuple[str, ...], str], None] = lambda _claims, _expected: None
+    before_verdict: Callable[[tuple[str, ...], str], None] = lambda _claims, _expected: None
     negated: int = 0
-    given_at: list[tuple[str, int]] = field(default_factory=list)
-    came_out: dict[str, set[bool | None]] = field(default_factory=dict)
-    unclaimed: dict[str, set[bool | None]] = field(default_factory=dict)
-    begins: Callable[[int], None] = lambda _: None
-    phases: int = 0
+    verdict_locations: list[tuple[str, int]] = field(default_factory=list)
+    results_with_claims: dict[str, set[bool | None]] = field(default_factory=dict)
+    results_without_claims: dict[str, set[bool | None]] = field(default_factory=dict)
+    on_phase_start: Callable[[int], None] = lambda _: None
+    phase_count: int = 0
 
     @property
-    def given(self) -> int:
+    def verdict_count(self) -> int:
         """The number of verdicts so far."""
-        return len(self.given_at)
+        return len(self.verdict_locations)
 
     def phase(self) -> None:
         """Count a new phase."""
-        self.phases += 1
-        self.begins(self.phases)
+        self.phase_count += 1
+        self.on_phase_start(self.phase_count)
 
     def _next(self, claims: tuple[str, ...], expected: Message) -> bool:
         """Count a verdict, and return whether to negate it."""
         frame = sys._getframe(2)
-        self.given_at.append((frame.f_globals["__name__"], frame.f_lineno))
-        self.before(claims, expected.key)
-        return self.given == self.negated
+        self.verdict_locations.append((frame.f_globals["__name__"], frame.f_lineno))
+        self.before_verdict(claims, expected.key)
+        return self.verdict_count == self.negated
 
     def _results(self, claims: tuple[str, ...], expected: Message) -> set[bool | None]:
         """Return the set that collects the current verdict's results."""
         if claims:
-            return self.came_out.setdefault(f"{', '.join(claims)}: {expected.key}", set())
-        module, _ = self.given_at[-1]
+            return self.results_with_claims.setdefault(f"{', '.join(claims)}: {expected.key}", set())
+        module, _ = self.verdict_locations[-1]
         is_shared = any(each.__name__ == module for each in MODULES)
-        return set() if is_shared else self.unclaimed.setdefault(expected.key, set())
+        return set() if is_shared else self.results_without_claims.setdefault(expected.key, set())
 
     def expect(self, claims: tuple[str, ...], expected: Message, *, holds: bool | None, observed: Message) -> None:
         """Replace `assertions.expect`."""

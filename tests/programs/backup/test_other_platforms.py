@@ -36,7 +36,7 @@ def run_python(code: str, *arguments: object) -> "subprocess.CompletedProcess[st
 
 
 def test_inspect_and_diff_work_without_posix(tmp_path: Path) -> None:
-    backup = BackupBuilder(days=CERTIFICATE_DAYS).put(tmp_path / "one")
+    backup = BackupBuilder(days=CERTIFICATE_DAYS).write_to(tmp_path / "one")
     result = run_python(CLI_WITHOUT_POSIX, "inspect", backup)
     assert (result.returncode, result.stderr) == (0, "")
     assert "nothing prevents a restore" in result.stdout
@@ -45,5 +45,5 @@ def test_inspect_and_diff_work_without_posix(tmp_path: Path) -> None:
 
 def test_released_library_example_works(tmp_path: Path) -> None:
     for number in (1, 2):
-        BackupBuilder(f"n{number}", first="n1", days=CERTIFICATE_DAYS).put(tmp_path / f"manager{number}")
+        BackupBuilder(f"n{number}", first="n1", days=CERTIFICATE_DAYS).write_to(tmp_path / f"manager{number}")
     assert run_python(RELEASED_EXAMPLE, tmp_path).stdout == "True True\n"

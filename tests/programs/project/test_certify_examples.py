@@ -30,9 +30,9 @@ if sys.argv[1] == "setup":
     sys.exit()
 if sys.argv[1] == "certify":
     import pytest
-    from fakes.drilled.certified import DrillVerdict, finding
+    from fakes.drilled.certified import DrillVerdict, fake_pytest_main
     assert not [name for name, value in os.environ.items() if "PRIVATE KEY" in value]
-    pytest.main = finding(DrillVerdict(os.environ["FINDS"]))
+    pytest.main = fake_pytest_main(DrillVerdict(os.environ["FINDS"]))
 from swarmdrill._internal.cli.main import main
 sys.exit(main())
 """
@@ -76,7 +76,7 @@ def test_job_signs_with_the_secret_and_exits_with_the_drills_status(
     options = "--publish-as-host --trials=1"
     run = job(runner, verdict, key=read_text(runner.home / "ops.key").strip(), options=options, package="dist/a b.whl")
     assert run.status == status, run.log
-    envelope = (runner.repository / "reports" / files.ENVELOPE).read_bytes()
+    envelope = (runner.repository / "reports" / files.ENVELOPE_FILE).read_bytes()
     public_key = signature.read_public_key(runner.home / "ops.key.pub")
     certificate = signature.verify_envelope(envelope, public_key).certificate
     assert certificate["verdict"] == verdict

@@ -46,7 +46,7 @@ def test_login_without_its_secret_is_refused() -> None:
 def test_io_and_exit_status_are_relayed_and_the_client_cannot_choose_its_seat() -> None:
     async def client(connection: SSHClientConnection) -> None:
         large_input = "x" * 1_000_000
-        other_seat = {locations.SEAT_VARIABLE: "trainee01"}
+        other_seat = {locations.TRAINEE_VARIABLE: "trainee01"}
         result = await connection.run("echo $SWARMDRILL_SEAT; cat; exit 3", input=large_input, env=other_seat)
         assert result.exit_status == 3
         # Compared outside the assertion, so that pytest does not diff a megabyte on failure.

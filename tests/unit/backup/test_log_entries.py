@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import pytest
 
-from fakes.logs.log_builder import UNUSED, LogBuilder, encode_message, framed
+from fakes.logs.log_builder import PREALLOCATED_ZEROS, LogBuilder, encode_message, frame_record
 from swarmdrill._internal.backup import log_entries, wal
 from swarmdrill._internal.backup.log_entries import EntryKind, HardState, LogEntry, SnapshotPosition, read_log
 from swarmdrill._internal.backup.wal import LENGTH_BYTES, DamagedLog, Segment, frames, has_all_records
@@ -53,7 +53,7 @@ def test_segments_are_ordered_by_sequence_number() -> None:
 def test_a_later_entry_of_the_same_or_a_lower_index_truncates_the_earlier_ones() -> None:
     log = LogBuilder().entries(term=1, indexes=range(1, 6)).entries(term=2, indexes=[3])
     assert [(entry.index, entry.term) for entry in log.read().entries] == [(1, 1), (2, 1), (3, 2)]
-    assert log.entries(term=3, indexes=[1]).read().last.index == 1
+    assert log.entries(term=3, indexes=[1]).read().last_position.index == 1
 
 
 def test_oldest_segments_may_be_missing() -> None:
@@ -68,7 +68,7 @@ def test_oldest_segments_may_be_missing() -> None:
 def test_log_continues_after_a_snapshot() -> None:
     log = LogBuilder().entries(term=1, indexes=range(1, 4))
     log.snapshot(index=20, term=5)
-    assert log.read().last == SnapshotPosition(index=20, term=5)
+    assert log.read().last_position == SnapshotPosition(index=20, term=5)
     log.entries(term=5, indexes=[21, 22])
     assert [entry.index for entry in log.read().entries] == [21, 22]
     assert log.read().last_index == 22
@@ -118,7 +118,7 @@ def test_segments_of_different_logs_fail_the_checksum() -> None:
 
 def truncate_segment(files: list[Segment], segment_number: int, cut_bytes: int) -> list[Segment]:
     """Return the segments, with one of them truncated `cut_bytes` before the end of its last record."""
-    used = files[segment_number].content.removesuffix(UNUSED)
+    used = files[segment_number].content.removesuffix(PREALLOCATED_ZEROS)
     return [replace(each, content=used[:-cut_bytes]) if each is files[segment_number] else each for each in files]
 
 
@@ -161,9 +161,9 @@ def test_a_record_of_an_unknown_kind_is_damage() -> None:
 
 
 def test_prefix_is_complete_only_with_its_end_marker() -> None:
-    record = framed(encode_message({1: 2, 3: b"x" * 100}))
+    record = frame_record(encode_message({1: 2, 3: b"x" * 100}))
     assert has_all_records(record + bytes(8))
-    assert has_all_records(UNUSED)
+    assert has_all_records(PREALLOCATED_ZEROS)
     assert not has_all_records(record)
     assert not has_all_records(record + record[:50])
     assert not has_all_records(b"")

@@ -8,7 +8,7 @@ from typing import NamedTuple
 import pytest
 import yaml
 
-from fakes.logs.backup_builder import UNLOCK, UNLOCK_KEY
+from fakes.logs.backup_builder import UNLOCK_KEY, UNLOCK_KEY_BYTES
 from swarmdrill._internal.backup.inspector.json_format import read_statuses
 from swarmdrill._internal.backup.inspector.policy import read_policy
 from swarmdrill._internal.base.documents.text_file import MAX_BYTES
@@ -42,11 +42,11 @@ READERS = {
     ),
     "profile": Reader(read_profile, 'jobs = ["shop"]\n', expected=("shop",)),
     "status": Reader(read_statuses, '{"schema": 1,\n"statuses": []}', expected=()),
-    # `UNLOCK_KEY` is the text that Docker prints, and `UNLOCK` its decoded bytes.
+    # `UNLOCK_KEY` is the text that Docker prints, and `UNLOCK_KEY_BYTES` its decoded bytes.
     "key": Reader(
         lambda file: unlock.parse_keys(unlock.read_key_text(Namespace(unlock_key_file=file))),
         f"{UNLOCK_KEY}\n",
-        expected=(UNLOCK,),
+        expected=(UNLOCK_KEY_BYTES,),
     ),
     "compose": Reader(
         lambda file: read_compose(file, {}).ports()[0].first, "services:\n  a: {ports: ['81:80']}\n", expected=81
@@ -118,7 +118,7 @@ def test_bad_input_is_refused(write_file, kind, text, error):
 
 @pytest.mark.parametrize("form", ['"{}"', "KEY={}", "{}\u200b"])
 def test_unlock_key_is_found_in_surrounding_text(form):
-    assert unlock.parse_keys(form.format(UNLOCK_KEY)) == (UNLOCK,)
+    assert unlock.parse_keys(form.format(UNLOCK_KEY)) == (UNLOCK_KEY_BYTES,)
 
 
 @pytest.mark.parametrize(

@@ -1,8 +1,9 @@
 """`certify` and `upgrade` on a batch of jobs (drills or version pairs), split into shards and merged again. The
 commands are real; the labs' results are fake.
 
-There are three drills (`DRILLS`): blog, shop and wiki. `shard(n)` runs shard n of 2 into the directory `n`, and returns
-its exit status. Shard 1 has shop, and shard 2 the others. The status LAB_BROKE stands for any lack of a verdict.
+There are three drills (`DRILLS`): blog, shop and wiki. `run_shard(n)` runs shard n of 2 into the directory `n`, and
+returns its exit status. Shard 1 has shop, and shard 2 the others. The status LAB_BROKE stands for any lack of a
+verdict.
 """
 
 import json
@@ -12,8 +13,8 @@ from pathlib import Path
 
 import pytest
 
-from fakes.drilled.batches import DRILLS, PAIRS, Verdicts, shard, three_stacks
-from fakes.drilled.certified import finding
+from fakes.drilled.batches import DRILLS, PAIR_OPTIONS, Verdicts, run_shard, set_up_three_drills
+from fakes.drilled.certified import fake_pytest_main
 from swarmdrill._internal.base import programs
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.cli.main import main
@@ -29,12 +30,12 @@ DAY_SECONDS = 24 * 3600
 
 @pytest.fixture(autouse=True)
 def verdicts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Verdicts:
-    return three_stacks(tmp_path, monkeypatch)
+    return set_up_three_drills(tmp_path, monkeypatch)
 
 
 def test_each_stack_gets_a_certificate_whose_signature_survives_the_merge(capsys: Capture) -> None:
-    assert shard(1) == ExitStatus.GOOD
-    assert shard(2) == ExitStatus.GOOD
+    assert run_shard(1) == ExitStatus.GOOD
+    assert run_shard(2) == ExitStatus.GOOD
     assert main(["merge", "1", "2"]) == ExitStatus.GOOD
     # Each shard prints the partition: the assignment of jobs to shards, with its id.
     partition = f"partition {batch.read(Path('1')).shard.partition}\n  1/2: shop\n  2/2: blog, wiki\n"
@@ -48,8 +49,8 @@ def test_each_stack_gets_a_certificate_whose_signature_survives_the_merge(capsys
 
 
 def test_merge_notices_a_missing_repeated_false_or_changed_shard(capsys: Capture) -> None:
-    assert shard(1) == ExitStatus.GOOD
-    assert shard(2) == ExitStatus.GOOD
+    assert run_shard(1) == ExitStatus.GOOD
+    assert run_shard(2) == ExitStatus.GOOD
     assert main(["merge", "1", "2"]) == ExitStatus.GOOD
     assert main(["merge", "1"]) == ExitStatus.LAB_BROKE
     assert "missing: wiki, from shard 2/2" in capsys.readouterr().err
@@ -70,8 +71,8 @@ def test_bad_verdict_fails_the_batch_but_stops_no_other_job(
     verdicts: Verdicts, verdict: DrillVerdict, status: int
 ) -> None:
     verdicts["blog"] = verdict
-    assert shard(1) == ExitStatus.GOOD
-    assert shard(2) == status
+    assert run_shard(1) == ExitStatus.GOOD
+    assert run_shard(2) == status
     assert main(["merge", "1", "2"]) == status
     assert batch.read(Path("2")).ended["wiki"].status == 0
 
@@ -114,10 +115,10 @@ def test_stacks_have_separate_results_and_need_distinct_names(verdicts: Verdicts
 
 def test_missing_or_stale_shard_fails_the_merge(capsys: Capture) -> None:
     Path("2").mkdir()
-    assert shard(1) == ExitStatus.GOOD
+    assert run_shard(1) == ExitStatus.GOOD
     assert main(["merge", "1", "2"]) == ExitStatus.LAB_BROKE
     assert 'errors="3"' in Path("reports/junit/no-verdict.xml").read_text()
-    assert shard(2) == ExitStatus.GOOD
+    assert run_shard(2) == ExitStatus.GOOD
     assert main(["merge", "1", "2"]) == ExitStatus.GOOD
     assert list(Path("reports/junit").iterdir()) == []
     # A shard that began a day before the other is stale, even within --max-age.
@@ -129,12 +130,12 @@ def test_missing_or_stale_shard_fails_the_merge(capsys: Capture) -> None:
 
 def test_stale_shards_are_missing_and_hide_no_failure(verdicts: Verdicts) -> None:
     merge = ["merge", "1", "2"]
-    assert shard(1) == ExitStatus.GOOD
-    assert shard(2) == ExitStatus.GOOD
+    assert run_shard(1) == ExitStatus.GOOD
+    assert run_shard(2) == ExitStatus.GOOD
     # A rejected rerun makes the shard's earlier result stale.
-    assert shard(2, "--managers=x") == ExitStatus.BAD_REQUEST
+    assert run_shard(2, "--managers=x") == ExitStatus.BAD_REQUEST
     assert main(merge) == ExitStatus.LAB_BROKE
-    assert shard(2) == ExitStatus.GOOD
+    assert run_shard(2) == ExitStatus.GOOD
     # Shards from two weeks ago count only with a larger --max-age.
     for directory in (Path("1"), Path("2")):
         old = batch.read(directory)
@@ -144,18 +145,18 @@ def test_stale_shards_are_missing_and_hide_no_failure(verdicts: Verdicts) -> Non
     assert main([*merge, "--max-age=3w"]) == ExitStatus.GOOD
     verdicts["shop"] = DrillVerdict.DOES_NOT
     # The new shard's failure outranks the other shard's absence.
-    assert shard(1) == ExitStatus.FAILED
+    assert run_shard(1) == ExitStatus.FAILED
     assert main(merge) == ExitStatus.FAILED
 
 
 def test_shards_with_another_stack_or_commit_are_rejected(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
-    shard(2)
+    run_shard(2)
     Path("wiki/compose.yaml").write_text("services: {other: {image: nginx}}\n")
-    assert shard(1) == ExitStatus.GOOD
+    assert run_shard(1) == ExitStatus.GOOD
     assert main(["merge", "1", "2"]) == ExitStatus.BAD_REQUEST
     assert "are from different runs (wiki: " in capsys.readouterr().err
     monkeypatch.setattr(facts, "read_source_tree", lambda _: {"commit": "decade", "clean": True})
-    assert shard(1) == ExitStatus.GOOD
+    assert run_shard(1) == ExitStatus.GOOD
     assert main(["merge", "1", "2"]) == ExitStatus.BAD_REQUEST
     assert "decade versus c0ffee" in capsys.readouterr().err
     assert not Path("reports").exists()
@@ -171,18 +172,18 @@ def test_job_that_the_profile_requires_but_the_batch_lacks_fails_each_shard_and_
     verdicts: Verdicts, capsys: Capture
 ) -> None:
     option = write_profile("blog", "gone")
-    assert shard(1, option) == ExitStatus.BAD_REQUEST
-    assert shard(2, option) == ExitStatus.BAD_REQUEST
+    assert run_shard(1, option) == ExitStatus.BAD_REQUEST
+    assert run_shard(2, option) == ExitStatus.BAD_REQUEST
     assert main(["merge", "1", "2"]) == ExitStatus.BAD_REQUEST
     assert capsys.readouterr().err.count("the profile requires the job gone,") == 3  # each shard and the merge
     assert all("job gone" in Path(directory, "junit/no-verdict.xml").read_text() for directory in ("1", "2", "reports"))
     assert len(list(Path("reports").glob("jobs/*/certificate.json"))) == 3
     verdicts["shop"] = DrillVerdict.DOES_NOT
     # A failed drill outranks the missing job.
-    assert shard(1, option) == ExitStatus.FAILED
+    assert run_shard(1, option) == ExitStatus.FAILED
     assert main(["merge", "1", "2"]) == ExitStatus.FAILED
     # Shards with different profiles cannot be merged.
-    assert shard(1) == ExitStatus.FAILED
+    assert run_shard(1) == ExitStatus.FAILED
     assert main(["merge", "1", "2"]) == ExitStatus.BAD_REQUEST
     assert "profile: none versus blog, gone" in capsys.readouterr().err
 
@@ -206,7 +207,7 @@ def test_matrix_plan_puts_the_longest_pair_first_and_checks_the_profile(capsys: 
 
 def test_dropped_disaster_is_detected_against_an_earlier_single_run(monkeypatch: pytest.MonkeyPatch) -> None:
     """`blog` never had that disaster, and is not compared with the certificate of `shop`."""
-    monkeypatch.setattr(pytest, "main", finding(DrillVerdict.RESTORES))
+    monkeypatch.setattr(pytest, "main", fake_pytest_main(DrillVerdict.RESTORES))
     assert main(["certify", SHOP_DRILL]) == ExitStatus.GOOD
     Path(SHOP_DRILL).write_text(Path(SHOP_DRILL).read_text().replace(", swarm-left", ""))
     assert main(["certify", BLOG_DRILL, SHOP_DRILL]) == ExitStatus.FAILED
@@ -219,9 +220,9 @@ def test_dropped_disaster_is_detected_against_an_earlier_single_run(monkeypatch:
 
 def test_rejected_shard_in_a_used_directory_hides_no_failure(verdicts: Verdicts, capsys: Capture) -> None:
     verdicts["blog"] = DrillVerdict.DOES_NOT
-    assert shard(1) == ExitStatus.GOOD
-    assert shard(1, "--disaster=none") == ExitStatus.BAD_REQUEST
-    assert shard(2) == ExitStatus.FAILED
+    assert run_shard(1) == ExitStatus.GOOD
+    assert run_shard(1, "--disaster=none") == ExitStatus.BAD_REQUEST
+    assert run_shard(2) == ExitStatus.FAILED
     assert main(["merge", "1", "2"]) == ExitStatus.FAILED
     assert "missing: shop, from shard 1/2" in capsys.readouterr().err
 
@@ -245,7 +246,7 @@ def test_matrix_runs_each_pair_and_seed_once_and_fails_on_a_no_go(
     monkeypatch.setattr(programs, "run_in_foreground", job)
     for number in (1, 2):
         monkeypatch.setenv("SWARMDRILL_SHARD", f"{number}/2")
-        main(["upgrade", *PAIRS, "--order=random", "--trials=2", f"--reports-dir={number}"])
+        main(["upgrade", *PAIR_OPTIONS, "--order=random", "--trials=2", f"--reports-dir={number}"])
     assert len(commands) == len(set(commands)) == 4  # two pairs, two seeds each
     capsys.readouterr()
     assert main(["merge", "1", "2"]) == ExitStatus.FAILED
@@ -261,8 +262,8 @@ def test_matrix_runs_each_pair_and_seed_once_and_fails_on_a_no_go(
         (("certify", *DRILLS, "absent.yaml"), "absent.yaml"),
         (("certify", *DRILLS, "--profile=pytest.toml"), "pytest.toml: jobs"),
         (("upgrade", "--pair=26.1.5"), "expected two versions"),
-        (("upgrade", *PAIRS, "--pair=26.1.5,99"), "99"),
-        (("upgrade", *PAIRS, "--to=28.5.2"), "not both"),
+        (("upgrade", *PAIR_OPTIONS, "--pair=26.1.5,99"), "99"),
+        (("upgrade", *PAIR_OPTIONS, "--to=28.5.2"), "not both"),
     ],
 )
 def test_bad_input_gives_a_one_line_error_before_any_job(

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from fakes.drilled.certified import REASON, finding, write_drill
+from fakes.drilled.certified import REASON, fake_pytest_main, write_drill
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.cli import command_result
 from swarmdrill._internal.cli.command_result import CommandResult
@@ -28,7 +28,7 @@ def sessions(tmp_path, monkeypatch):
     def run(arguments, plugins):
         assert "GITHUB_STEP_SUMMARY" not in os.environ
         os.write(1, b"progress\n")
-        return finding(DrillVerdict.DOES_NOT)(arguments, plugins)
+        return fake_pytest_main(DrillVerdict.DOES_NOT)(arguments, plugins)
 
     def record_settings(_arguments, _options, session_settings, *_):
         settings.append(session_settings)

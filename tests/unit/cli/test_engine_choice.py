@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from fakes.drilled.batches import DRILLS, three_stacks
-from fakes.drilled.certified import finding
+from fakes.drilled.batches import DRILLS, set_up_three_drills
+from fakes.drilled.certified import fake_pytest_main
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.base.locations import STATE_VARIABLE
 from swarmdrill._internal.cli import engine_choice, engine_match, launcher
@@ -29,7 +29,7 @@ CASES = pytest.mark.parametrize(
 
 @pytest.fixture(autouse=True)
 def project(repository_error, tmp_path, monkeypatch):
-    three_stacks(tmp_path, monkeypatch)
+    set_up_three_drills(tmp_path, monkeypatch)
     monkeypatch.setenv(STATE_VARIABLE, str(tmp_path / "state"))
     monkeypatch.setattr(engine_match, "_why_unavailable", lambda _: repository_error)
 
@@ -37,7 +37,7 @@ def project(repository_error, tmp_path, monkeypatch):
 @CASES
 def test_certify_states_a_substitute_build_once(engine, mentions, monkeypatch, capsys):
     # Replace the lab session with one that gives this verdict.
-    monkeypatch.setattr(pytest, "main", finding(DrillVerdict.RESTORES))
+    monkeypatch.setattr(pytest, "main", fake_pytest_main(DrillVerdict.RESTORES))
     assert main(["certify", DRILLS[0], f"--engine={engine}"]) == ExitStatus.GOOD
     printed = capsys.readouterr()
     assert printed.out.count(f"substituted: {SUBSTITUTION}") == mentions

@@ -111,7 +111,7 @@ def test_commands_that_start_together_share_one_key(tmp_path):
     def first_use(_):
         """Get the default key at the same moment as the other threads, and return its id."""
         start.wait()
-        key_file = files.signing_key(key_path=None, state_dir=tmp_path / "work")
+        key_file = files.ensure_signing_key(key_path=None, state_dir=tmp_path / "work")
         return signature.key_id(signature.read_private_key(key_file).public_key())
 
     with ThreadPoolExecutor(start.parties) as pool:

@@ -29,7 +29,7 @@ def test_command_line_is_passed_to_pytest(typed: str, tmp_path: Path, monkeypatc
     monkeypatch.chdir(tmp_path)
     (tmp_path / "pytest.toml").write_text("[pytest]\n", encoding="utf-8")  # stops the search in parent directories
     write_drill(tmp_path)
-    BackupBuilder(days=36500).put(tmp_path / "backup")
+    BackupBuilder(days=36500).write_to(tmp_path / "backup")
     monkeypatch.setattr("swarmdrill._internal.cli.scenarios.arguments.paths_in_arguments", lambda _: [])
     monkeypatch.setattr(verify_in_lab, "reject_sharding", lambda _: None)
     monkeypatch.setattr(preflight, "run_checks", lambda *_: [])

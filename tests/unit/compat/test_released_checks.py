@@ -80,7 +80,7 @@ def test_service_without_a_task_is_idle(cluster, monkeypatch):
 @pytest.mark.parametrize(("service", "error"), [({}, "has no image"), ({"image": "redis"}, "registry access is off")])
 def test_unavailable_image_is_rejected(course, service, error):
     # `filled` interpolates the stack's variables; `str` leaves values unchanged. The nodes have only the image nginx.
-    stack = Mock(services={"web": service}, filled=str, file=course.order.drill.file)
+    stack = Mock(services={"web": service}, expand_variables=str, file=course.order.drill.file)
     with pytest.raises(UsageProblem, match=error):
         serving.require_images(course.order.drill, {"app": stack}, known=["nginx"])
     stack.services = {"web": {"image": "nginx"}}

@@ -13,7 +13,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from fakes.drilled.upgrades import MOVES, REQUESTS, VERSIONS, decided, step
+from fakes.drilled.upgrades import MOVES, REQUESTS, VERSIONS, decide_outcome, step
 from swarmdrill.base.errors import ConditionNotMet, LabBroken
 from swarmdrill.base.messages import said
 from swarmdrill.certify.upgrades import carry_out, changing, comparing, fairness, ways_back
@@ -45,7 +45,7 @@ def test_decision_accepts_an_upgrade_run(changes, verdict):
     # `crowded` lists the services whose tasks are unbalanced after the upgrade.
     fields = {"steps": [step()], "requests": REQUESTS, "way_back": [rollback], "crowded": ["web"], "changes": changes}
     upgrade = run.UpgradeRun(UpgradeRequest(VERSIONS, MOVES), Roster(1, 0), compared=True, **fields)
-    outcome = decided(pickle.loads(pickle.dumps(upgrade)))
+    outcome = decide_outcome(pickle.loads(pickle.dumps(upgrade)))
     assert outcome.verdict == verdict
     assert outcome.compared is True
     assert outcome.crowded == ["web"]

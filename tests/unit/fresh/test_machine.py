@@ -12,7 +12,7 @@ PRIVILEGE_OPTIONS = ("--cap-add", "ALL", "--cgroupns=private")
 
 @pytest.fixture(autouse=True)
 def _fake_engine_privileges(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Containers, "engine_rights", lambda _, image: PRIVILEGE_OPTIONS)
+    monkeypatch.setattr(Containers, "engine_run_arguments", lambda _, image: PRIVILEGE_OPTIONS)
 
 
 def test_start_command_shares_nothing_with_this_host() -> None:

@@ -27,8 +27,8 @@ def test_every_call_passes_the_engine_address(shim: Shim, monkeypatch: pytest.Mo
 
 
 def test_only_an_engine_at_the_default_socket_is_usual(shim: Shim) -> None:
-    assert not this_host(ADDRESS).is_usual
-    assert this_host(DEFAULT_SOCKET).is_usual
+    assert not this_host(ADDRESS).uses_default_socket
+    assert this_host(DEFAULT_SOCKET).uses_default_socket
 
 
 def test_docker_host_is_resolved_once(shim: Shim, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -53,14 +53,14 @@ def wait_after_signal(monkeypatch: pytest.MonkeyPatch) -> Callable[[signal.Signa
     """Make sending a given signal block until the process exits, so that the fake clock cannot outrun it."""
 
     def configure(fatal_signal: signal.Signals) -> None:
-        send = orphan_processes._send
+        send = orphan_processes._signal_if_marked
 
         def send_and_wait(pid: int, number: signal.Signals, mark: str) -> None:
             send(pid, number, mark)
             if number is fatal_signal:
                 os.waitid(os.P_PID, pid, os.WEXITED | os.WNOWAIT)
 
-        monkeypatch.setattr(orphan_processes, "_send", send_and_wait)
+        monkeypatch.setattr(orphan_processes, "_signal_if_marked", send_and_wait)
 
     return configure
 
@@ -107,7 +107,7 @@ def test_own_process_and_its_ancestors_are_spared(fake_proc: Path) -> None:
 
 def test_process_with_a_reused_pid_is_spared() -> None:
     with running_process(SWARMDRILL_LAB="/labs/run-1") as bystander:
-        orphan_processes._send(bystander.pid, signal.SIGKILL, TOKEN)
+        orphan_processes._signal_if_marked(bystander.pid, signal.SIGKILL, TOKEN)
         assert bystander.poll() is None
 
 

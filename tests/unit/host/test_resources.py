@@ -59,7 +59,7 @@ def test_unwritable_tmpdir_is_not_silently_replaced(monkeypatch: pytest.MonkeyPa
 def test_cpu_pressure_is_measured_from_psi_totals(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     """PSI is Linux's pressure stall information. Its `total` is the time that tasks have waited for a CPU."""
     psi_file = tmp_path / "cpu"
-    monkeypatch.setattr(resources, "PRESSURE", psi_file)
+    monkeypatch.setattr(resources, "CPU_PRESSURE_FILE", psi_file)
     assert resources.measure_cpu_pressure(3) == 0.0, "the pressure must be 0 without a PSI file"
     now = 100.0
 

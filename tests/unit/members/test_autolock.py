@@ -18,9 +18,9 @@ KEY = autolock.KEY_PREFIX + b64encode(bytes(range(100, 132))).decode().rstrip("=
 
 def test_every_management_command_is_tried_and_refusals_are_returned() -> None:
     engine = FakeEngine("manager1")
-    engine.knows("swarm update", (1, "Error response from daemon: Swarm is encrypted and needs to be unlocked"))
+    engine.set_reply("swarm update", (1, "Error response from daemon: Swarm is encrypted and needs to be unlocked"))
     replies = autolock.try_management_commands(machine("manager1", engine))
-    assert engine.lines == list(autolock.MANAGEMENT_COMMANDS)
+    assert engine.shell_commands == list(autolock.MANAGEMENT_COMMANDS)
     # Only `swarm update`, the fourth command, is refused.
     assert [reply.refused("unlock") for reply in replies] == [False, False, False, True, False]
 
@@ -32,7 +32,7 @@ def wait_for_refusal(final_answer: str | tuple[int, str]) -> str:
     """Run `wait_key_refused` on a manager that returns the key once, refuses twice, and then repeats `final_answer`."""
     engine = FakeEngine("manager1")
     first_answers = iter([KEY, LEADERLESS, LEADERLESS])
-    engine.knows("swarm unlock-key", lambda _: next(first_answers, final_answer))
+    engine.set_reply("swarm unlock-key", lambda _: next(first_answers, final_answer))
     manager = machine("manager1", engine)
     return autolock.wait_key_refused(cluster(manager, clock=Clock()), manager)
 

@@ -20,7 +20,7 @@ def manager_listing(**members: str) -> Machine:
         state, _, manager = description.partition(" ")
         node = {"ID": name, "Hostname": name, "Status": state, "Availability": "Active", "ManagerStatus": manager}
         rows.append(node)
-    engine.lists("node ls", *rows)
+    engine.set_rows("node ls", *rows)
     return machine("manager1", engine)
 
 
@@ -60,7 +60,7 @@ def test_no_other_leader_condition_fails_if_a_manager_leads_a_swarm_of_its_own()
 
 def test_conditions_are_not_met_without_a_leader() -> None:
     engine = FakeEngine("manager1")
-    engine.fails("Error response from daemon: The swarm does not have a leader.")
+    engine.fail_with("Error response from daemon: The swarm does not have a leader.")
     manager = machine("manager1", engine)
     assert isinstance(conditions.poll_only_manager(manager), NotYet)
     assert isinstance(conditions.poll_new_leader(manager, machine("manager2")), NotYet)

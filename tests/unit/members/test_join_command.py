@@ -15,8 +15,8 @@ OUTPUT = """To add a worker to this swarm, run the following command:
 
 def parse_output(answer: str) -> membership.JoinCommand:
     engine = FakeEngine("manager1")
-    engine.knows("swarm join-token worker", answer)
-    return membership.join_command(machine("manager1", engine))
+    engine.set_reply("swarm join-token worker", answer)
+    return membership.read_join_command(machine("manager1", engine))
 
 
 def test_command_and_address_come_from_the_last_line() -> None:
@@ -31,8 +31,8 @@ def test_repr_hides_the_token() -> None:
 
 def test_refusal_has_an_empty_address() -> None:
     engine = FakeEngine("manager1")
-    engine.fails("Error response from daemon: rpc error: code = Unknown desc = The swarm does not have a leader.")
-    command = membership.join_command(machine("manager1", engine))
+    engine.fail_with("Error response from daemon: rpc error: code = Unknown desc = The swarm does not have a leader.")
+    command = membership.read_join_command(machine("manager1", engine))
     assert (command.address, command.command_line) == ("", "The swarm does not have a leader.")
 
 

@@ -34,7 +34,7 @@ def check_join(*answers: CannedReply) -> tuple[bool, str]:
     """Check manager2's swarm with manager3 as the newcomer. manager2 gives `answers` in turn, repeating the last."""
     replies: Iterator[CannedReply] = chain(answers, repeat(answers[-1]))
     engine = FakeEngine("manager2")
-    engine.knows("node ls", lambda _: next(replies))
+    engine.set_reply("node ls", lambda _: next(replies))
     log = "raft.node: 5d8f is starting a new election at term 3"
 
     def read_log(command: str) -> CommandResult:

@@ -25,7 +25,7 @@ def member(name: str, state: str, reachability: str = "") -> dict[str, object]:
 @pytest.fixture
 def engine() -> FakeEngine:
     engine = FakeEngine("manager1")
-    engine.knows("node ls --quiet", "id2\nid1\nid3\n")
+    engine.set_reply("node ls --quiet", "id2\nid1\nid3\n")
     return engine
 
 
@@ -40,7 +40,7 @@ def test_every_member_is_inspected(cluster: Cluster, engine: FakeEngine) -> None
         member("manager2", "ready", "reachable"),
         member("manager1", "ready", "reachable"),
     ]
-    engine.knows("node inspect id2 id1 id3", json.dumps(inspected))
+    engine.set_reply("node inspect id2 id1 id3", json.dumps(inspected))
     expected = "manager1 ready reachable, manager2 ready reachable, worker1 ready"
     assert membership.wait_inspected_members(cluster, cluster.managers[0], "all nodes are healthy", HEALTHY) == expected
 
@@ -54,19 +54,19 @@ def test_wrong_state_or_reachability_is_reported(
     cluster: Cluster, engine: FakeEngine, state: str, reachability: str
 ) -> None:
     others = [member("worker1", "ready"), member("manager1", "ready", "reachable")]
-    engine.knows("node inspect", json.dumps([*others, member("manager2", state, reachability)]))
+    engine.set_reply("node inspect", json.dumps([*others, member("manager2", state, reachability)]))
     reported = f"manager2 {state} {reachability}".strip()
     with pytest.raises(ConditionNotMet, match=f"all nodes are healthy, according to node inspect .*{reported}"):
         membership.wait_inspected_members(cluster, cluster.managers[0], "all nodes are healthy", HEALTHY)
 
 
 def test_leaderless_manager_is_retried_until_the_timeout(cluster: Cluster, engine: FakeEngine) -> None:
-    engine.fails("The swarm does not have a leader")
+    engine.fail_with("The swarm does not have a leader")
     with pytest.raises(ConditionNotMet, match="timed out waiting until all nodes are healthy"):
         membership.wait_inspected_members(cluster, cluster.managers[0], "all nodes are healthy", HEALTHY)
 
 
 def test_other_refusals_are_raised(cluster: Cluster, engine: FakeEngine) -> None:
-    engine.fails("This node is not a swarm manager")
+    engine.fail_with("This node is not a swarm manager")
     with pytest.raises(EngineRefused):
         membership.wait_inspected_members(cluster, cluster.managers[0], "all nodes are healthy", HEALTHY)

@@ -13,4 +13,4 @@ from swarmdrill._internal.members import pki
 def test_expiry_is_formatted_in_hours_or_minutes(minutes: int, expected: str) -> None:
     engine = FakeEngine("manager1")
     pki.set_cert_lifetime(machine("manager1", engine), timedelta(minutes=minutes))
-    assert engine.lines == [f"swarm update --cert-expiry {expected}"]
+    assert engine.shell_commands == [f"swarm update --cert-expiry {expected}"]

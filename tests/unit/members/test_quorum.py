@@ -27,7 +27,7 @@ def manager(name: str, *answers: CannedReply, log: str = "") -> Machine:
     """Return a fake manager that gives `answers` in turn, repeating the last. `log` is its dockerd log."""
     replies: Iterator[CannedReply] = chain(answers, repeat(answers[-1]))
     engine = FakeEngine(name)
-    engine.knows("node ls", lambda _: next(replies))
+    engine.set_reply("node ls", lambda _: next(replies))
 
     def read_log(command: str) -> CommandResult:
         """Report an empty log to `wc -c`, so that `log` counts as new lines when it is read later."""
@@ -94,7 +94,7 @@ class TestCanManage:
 def test_management_calls_include_reads_and_writes() -> None:
     engine = FakeEngine("manager1")
     _, no_leader_error = NO_LEADER
-    engine.fails(no_leader_error)
+    engine.fail_with(no_leader_error)
     replies = quorum.try_management_calls(machine("manager1", engine), name="probe")
     assert all(reply.refused(*LEADERLESS_ERRORS) for reply in replies)
-    assert [line.split()[0] for line in engine.lines] == ["node", "service", "swarm", "service", "network"]
+    assert [line.split()[0] for line in engine.shell_commands] == ["node", "service", "swarm", "service", "network"]

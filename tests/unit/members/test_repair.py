@@ -29,12 +29,12 @@ from swarmdrill._internal.members.repair import rejoin, request_new_cluster
 def test_force_new_cluster_passes_address_and_port_options(options: dict[str, object], expected: str) -> None:
     engine = FakeEngine("manager1")
     assert request_new_cluster(machine("manager1", engine), **options).done
-    assert engine.lines == [f"swarm init --force-new-cluster {expected}"]
+    assert engine.shell_commands == [f"swarm init --force-new-cluster {expected}"]
 
 
 def test_refusal_is_returned_instead_of_raised() -> None:
     engine = FakeEngine("manager1")
-    engine.fails("Error response from daemon: Swarm is encrypted and needs to be unlocked")
+    engine.fail_with("Error response from daemon: Swarm is encrypted and needs to be unlocked")
     assert request_new_cluster(machine("manager1", engine)).refused("unlock")
 
 
@@ -66,16 +66,16 @@ def leader_engine(*node_lists: list[NodeEntry]) -> FakeEngine:
     """Return manager1's engine, which answers `node ls` with `node_lists` in turn, repeating the last."""
     answers = chain(node_lists, repeat(node_lists[-1]))
     engine = FakeEngine("manager1")
-    engine.knows("node ls", lambda _: format_node_list(next(answers)))
+    engine.set_reply("node ls", lambda _: format_node_list(next(answers)))
     return engine
 
 
 def joining_manager(name: str, *, swarm_state: str = "inactive", join_error: str = "") -> Machine:
     """Return a manager that is to rejoin. Its `docker swarm join` fails with `join_error`, if one is given."""
     engine = FakeEngine(name)
-    engine.knows("info", json.dumps({"LocalNodeState": swarm_state, "Error": ""}))
+    engine.set_reply("info", json.dumps({"LocalNodeState": swarm_state, "Error": ""}))
     if join_error:
-        engine.knows("swarm join", (1, join_error))
+        engine.set_reply("swarm join", (1, join_error))
     # Its only shell command is the test for the swarm's state file, which it does not have.
     return machine(name, engine, run=lambda _: CommandResult(exit_status=1, stdout="", stderr="", duration=0.0))
 
@@ -91,7 +91,7 @@ class TestRejoining:
         after_join = [*before_join, NodeEntry("3", "manager2", "Reachable")]
         leader = leader_engine(before_join, before_join, before_join, after_join)
         rejoin(machine("manager1", leader), [joining_manager("manager2", join_error=JOIN_TIMEOUT)])
-        assert leader.lines[-2:] == [f"node demote {STALE_ENTRY.id}", f"node rm --force {STALE_ENTRY.id}"]
+        assert leader.shell_commands[-2:] == [f"node demote {STALE_ENTRY.id}", f"node rm --force {STALE_ENTRY.id}"]
 
     def test_a_failed_attempt_does_not_remove_a_manager_that_has_rejoined(self) -> None:
         """manager2 rejoins at once. manager3's first attempt has failed, and left an entry without a host name."""
@@ -106,7 +106,7 @@ class TestRejoining:
         )
         others = [joining_manager("manager2"), joining_manager("manager3", swarm_state="error")]
         rejoin(machine("manager1", leader), others)
-        removals = [line for line in leader.lines if line.startswith("node rm")]
+        removals = [line for line in leader.shell_commands if line.startswith("node rm")]
         assert removals == [f"node rm --force {failed_attempt.id}"]
 
     def test_join_that_never_completes_times_out(self) -> None:

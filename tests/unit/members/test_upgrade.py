@@ -129,11 +129,11 @@ def fake_cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeCluster
         machine={"image": "node:26.1.5"},
         nodes=nodes,
     )
-    lab.store(plan)
+    lab.store_plan(plan)
     cluster = FakeCluster(lab)
 
     def recreate(lab: Lab, machines: Sequence[str], clock: Clock) -> None:
-        cluster.calls.append(f"recreate {' '.join(machines)} with {', '.join(lab.other_engines)}")
+        cluster.calls.append(f"recreate {' '.join(machines)} with {', '.join(lab.changed_engines)}")
 
     def require_version(engine: str, version: str) -> None:
         if engine != version:
@@ -171,7 +171,7 @@ class TestEngineChange:
         with pytest.raises(LabBroken, match=r"cannot create a node with Docker 28\.5\.2: mmdebstrap is missing"):
             upgrade.change_engine(cast(Cluster, fake_cluster), [cast(Machine, FakeMachine("manager2"))], "28.5.2")
         assert fake_cluster.calls == []
-        assert fake_cluster.lab.other_engines == ()
+        assert fake_cluster.lab.changed_engines == ()
 
 
 # A node has joined the ingress network once the network lists this sandbox among its containers.
@@ -195,7 +195,7 @@ class TestIngress:
     ) -> None:
         engine = FakeEngine("manager1")
         missing = (1, "Error: No such network: ingress")
-        engine.knows("network inspect ingress", json.dumps(network) if network else missing)
+        engine.set_reply("network inspect ingress", json.dumps(network) if network else missing)
         manager = fake.machine("manager1", engine)
         has_joined, description = workload_network.wait_for_ingress_join(fake.cluster(manager), manager, "n1")
         assert has_joined is is_joined

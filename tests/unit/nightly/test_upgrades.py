@@ -7,7 +7,7 @@ from xml.etree import ElementTree
 
 import pytest
 
-from fakes.drilled.upgrades import VERSIONS, decided, done, step
+from fakes.drilled.upgrades import VERSIONS, decide_outcome, step, successful_upgrade
 from fresh import junit
 from nightly import runner
 from nightly.record import Counts
@@ -47,7 +47,7 @@ def upgrade_outcome(
             ROLLBACK_FROM_BACKUP,
         ],
     }
-    return decided(done(**fields | overrides))
+    return decide_outcome(successful_upgrade(**fields | overrides))
 
 
 def failed_downgrade(*, read: bool | None) -> list[RollbackResult]:

@@ -24,8 +24,8 @@ def start_outcome(*, alive: bool, log: str = "", error: str = "", leads: bool = 
         return CommandResult(0, log, "", 0.0)
 
     engine = FakeEngine("manager1")
-    engine.knows("info", json.dumps({"LocalNodeState": "error" if error else "active", "Error": error}))
-    engine.lists("node ls", {**NODE, "ManagerStatus": "Leader" if leads else "Unreachable"})
+    engine.set_reply("info", json.dumps({"LocalNodeState": "error" if error else "active", "Error": error}))
+    engine.set_rows("node ls", {**NODE, "ManagerStatus": "Leader" if leads else "Unreachable"})
     manager = machine("manager1", engine, run)
     return wait_for_start_outcome(cluster(manager), manager, LogMark({manager: 0}))
 

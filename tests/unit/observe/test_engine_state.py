@@ -10,7 +10,7 @@ from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken
 from swarmdrill._internal.lab.machines.ssh import CommandResult
 from swarmdrill._internal.lab.swarm.logs import LogMark
 from swarmdrill._internal.observe.engine_state import (
-    PANIC,
+    PANIC_SIGN,
     SwarmState,
     dockerd_pids,
     find_divergence_signs,
@@ -44,7 +44,7 @@ def test_signs_of_divergence_are_found_per_machine() -> None:
     machines = {name: machine(name, run=lambda _, text=text: completed(0, text)) for name, text in LOGS.items()}
     # A `LogMark` has the byte offset from which each log is read.
     signs = find_divergence_signs(LogMark(dict.fromkeys(machines.values(), 0)))
-    assert signs == {"manager1": (PANIC,), "manager2": ("unrecognized member",), "manager3": ()}
+    assert signs == {"manager1": (PANIC_SIGN,), "manager2": ("unrecognized member",), "manager3": ()}
 
 
 class TestFailure:
@@ -58,7 +58,7 @@ class TestFailure:
             return completed(0, self.LINE[int(line.rpartition("+")[2]) - 1 :])
 
         engine = FakeEngine("manager1")
-        engine.knows("info", json.dumps({"LocalNodeState": "active", "Error": ""}))
+        engine.set_reply("info", json.dumps({"LocalNodeState": "active", "Error": ""}))
         victim = machine("manager1", engine, run)
         return wait_engine_failure(cluster(victim), victim, LogMark({victim: position}), "WAL")
 

@@ -31,12 +31,12 @@ def test_empty_output_has_no_ports() -> None:
 
 def test_data_path_port_comes_from_docker_info() -> None:
     engine = FakeEngine("manager1")
-    engine.knows("info", json.dumps({"Cluster": {"DataPathPort": 4789}}))
+    engine.set_reply("info", json.dumps({"Cluster": {"DataPathPort": 4789}}))
     assert ports.data_path_port(machine("manager1", engine)) == ports.DATA_PATH_PORT
 
 
 def test_data_path_port_raises_if_the_engine_refuses() -> None:
     engine = FakeEngine("manager1")
-    engine.fails("Error response from daemon: no")
+    engine.fail_with("Error response from daemon: no")
     with pytest.raises(EngineRefused):
         ports.data_path_port(machine("manager1", engine))

@@ -61,7 +61,7 @@ def serve_log(logs: Mapping[str, LogBuilder], name: str) -> Callable[[str], Comm
 def engine(name: str) -> FakeEngine:
     """Return a manager's engine that reports manager1 as the leader."""
     fake_engine = FakeEngine(name)
-    fake_engine.lists(
+    fake_engine.set_rows(
         "node ls",
         *(
             {
@@ -90,7 +90,7 @@ def test_manager_that_receives_no_entries_is_frozen(cluster: Cluster, logs: Logs
     """It still reports itself reachable, and its API returns the leader's state."""
     logs["manager3"] = lagging_log()
     comparison = raft_logs.compare_settled_logs(cluster)
-    assert comparison.fates == {
+    assert comparison.result_by_manager == {
         "manager1": ReplicaFate.ALIKE,
         "manager2": ReplicaFate.ALIKE,
         "manager3": ReplicaFate.FROZEN,
@@ -111,7 +111,7 @@ def test_a_manager_with_another_history_is_diverged(cluster: Cluster, logs: Logs
     """Its entries have the same indexes and terms but other contents."""
     logs["manager2"] = LogBuilder().entries(1, range(1, 11)).entries(2, range(11, 15)).entries(2, range(15, 30), 99)
     comparison = raft_logs.compare_settled_logs(cluster)
-    assert comparison.fates["manager2"] is comparison.fate is ReplicaFate.DIVERGED
+    assert comparison.result_by_manager["manager2"] is comparison.fate is ReplicaFate.DIVERGED
 
 
 def test_a_leader_that_commits_nothing_is_stuck(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -12,9 +12,9 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.observe import state_markers
 from swarmdrill._internal.observe.state_markers import (
-    BACKED_UP,
-    DISAGREE,
-    NEWEST,
+    BACKED_UP_MARKER,
+    MANAGERS_DISAGREE,
+    NEWEST_MARKER,
     NOBODY_LEADS,
     ManagerState,
     NextLeader,
@@ -40,16 +40,16 @@ def test_state_is_identified_from_each_log() -> None:
 
 def engine_with_configs(*names: str) -> FakeEngine:
     engine = FakeEngine("manager1")
-    engine.lists("config ls", *({"Name": name} for name in names))
+    engine.set_rows("config ls", *({"Name": name} for name in names))
     return engine
 
 
 @pytest.mark.parametrize(
     ("configs", "state"),
     [
-        ((BACKED_UP,), ManagerState.OLD),
-        ((NEWEST, "entry-7"), ManagerState.NEWEST),
-        ((BACKED_UP, NEWEST), ManagerState.BOTH),
+        ((BACKED_UP_MARKER,), ManagerState.OLD),
+        ((NEWEST_MARKER, "entry-7"), ManagerState.NEWEST),
+        ((BACKED_UP_MARKER, NEWEST_MARKER), ManagerState.BOTH),
         ((), ManagerState.NEITHER),
     ],
 )
@@ -61,12 +61,12 @@ def test_shown_state_follows_the_marker_configs(configs: tuple[str, ...], state:
 
 def test_manager_without_a_leader_is_reported_as_giving_no_answer() -> None:
     engine = FakeEngine("manager2")
-    engine.fails("Error response from daemon: The swarm does not have a leader.")
+    engine.fail_with("Error response from daemon: The swarm does not have a leader.")
     states = state_markers.read_shown_states(
-        fake.managers({"manager1": engine_with_configs(NEWEST), "manager2": engine})
+        fake.managers({"manager1": engine_with_configs(NEWEST_MARKER), "manager2": engine})
     )
     assert states == {"manager1": ManagerState.NEWEST, "manager2": ManagerState.SILENT}
-    assert state_markers.common_state(states) == DISAGREE
+    assert state_markers.common_state(states) == MANAGERS_DISAGREE
     assert state_markers.describe_states(states) == "manager1 has the newest state, manager2 has no answer"
 
 
@@ -85,7 +85,7 @@ def fake_leader_change(cluster: Cluster, monkeypatch: pytest.MonkeyPatch, *, fai
 
 def test_failed_election_returns_no_leader_and_restarts_the_engine(monkeypatch: pytest.MonkeyPatch) -> None:
     engine = FakeEngine("manager1")
-    engine.fails("Error response from daemon: The swarm does not have a leader.")
+    engine.fail_with("Error response from daemon: The swarm does not have a leader.")
     cluster = fake.managers({"manager1": engine})
     starts = fake_leader_change(cluster, monkeypatch, fails=True)
     assert state_markers.force_leader_change(cluster) == NextLeader("", NOBODY_LEADS)
@@ -93,9 +93,9 @@ def test_failed_election_returns_no_leader_and_restarts_the_engine(monkeypatch: 
 
 
 def test_new_leader_is_returned_even_if_some_nodes_are_not_ready(monkeypatch: pytest.MonkeyPatch) -> None:
-    engine = engine_with_configs(NEWEST)
+    engine = engine_with_configs(NEWEST_MARKER)
     member = {"ID": "1", "Hostname": "manager2", "Status": "Ready", "Availability": "Active"}
-    engine.lists("node ls", member | {"ManagerStatus": "Leader"})
+    engine.set_rows("node ls", member | {"ManagerStatus": "Leader"})
     cluster = fake.managers({"manager1": engine})
     fake_leader_change(cluster, monkeypatch, fails=True)
     next_leader = state_markers.force_leader_change(cluster)
@@ -104,9 +104,9 @@ def test_new_leader_is_returned_even_if_some_nodes_are_not_ready(monkeypatch: py
 
 
 def test_forced_leader_change_reports_the_new_leaders_name_and_state(monkeypatch: pytest.MonkeyPatch) -> None:
-    engine = engine_with_configs(BACKED_UP)
+    engine = engine_with_configs(BACKED_UP_MARKER)
     member = {"ID": "1", "Hostname": "manager1", "Status": "Ready", "Availability": "Active"}
-    engine.lists("node ls", member | {"ManagerStatus": "Leader"})
+    engine.set_rows("node ls", member | {"ManagerStatus": "Leader"})
     cluster = fake.managers({"manager1": engine})
     fake_leader_change(cluster, monkeypatch, fails=False)
     next_leader = state_markers.force_leader_change(cluster)

@@ -44,8 +44,8 @@ class FakeSwarm(FakeEngine):
 
     def listed(self, what, filters=None, **options):
         """Answer a list request from the current attributes. A request with filters gets only the probe's tasks."""
-        self.knows("node ls", f"one manager1 Ready Active\ntwo worker1 {self.second_node}")
-        self.knows("service ps", json.dumps(self.probe_tasks + ([] if filters else self.user_tasks)))
+        self.set_reply("node ls", f"one manager1 Ready Active\ntwo worker1 {self.second_node}")
+        self.set_reply("service ps", json.dumps(self.probe_tasks + ([] if filters else self.user_tasks)))
         return super().listed(what, filters or {}, **options)
 
     def poll_for_restarts(self, seconds):
@@ -53,10 +53,10 @@ class FakeSwarm(FakeEngine):
         manager = machine("manager1", self)
         times = []
         for second in range(seconds):
-            self.asked.clear()  # `FakeEngine` records each request there, as a tuple of words
+            self.client_calls.clear()  # `FakeEngine` records each request there, as a tuple of words
             self._restarter.poll(cluster(manager, machine("worker1"), clock=Clock()), manager)
-            times += [second for words in self.asked if words[:2] == ("service", "rollback")]
-            self.service_commands += [" ".join(words) for words in self.asked if words[0] == "service"]
+            times += [second for words in self.client_calls if words[:2] == ("service", "rollback")]
+            self.service_commands += [" ".join(words) for words in self.client_calls if words[0] == "service"]
             self._clock.now += 1
         return times
 

@@ -181,4 +181,7 @@ class TestCompose:
     ],
 )
 def test_variables_are_filled_in_as_docker_does(text: str, filled: str, tmp_path: Path) -> None:
-    assert parse_compose_text(tmp_path, "services: {web: {image: nginx}}", PORT="8080", EMPTY="").filled(text) == filled
+    assert (
+        parse_compose_text(tmp_path, "services: {web: {image: nginx}}", PORT="8080", EMPTY="").expand_variables(text)
+        == filled
+    )

@@ -60,7 +60,7 @@ def manager_with(*objects: tuple[str, dict[str, Any]]) -> Machine:
     engine = FakeEngine("manager1")
     for kind in ("node", "service", "network", "secret", "config"):
         documents = [document for object_kind, document in objects if object_kind == kind]
-        engine.knows(f"{kind} inspect", json.dumps(documents))
+        engine.set_reply(f"{kind} inspect", json.dumps(documents))
     return fake.machine("manager1", engine)
 
 

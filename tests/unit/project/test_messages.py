@@ -17,7 +17,7 @@ import pytest
 
 from fakes import ROOT
 from fakes.lint import parse, violations, walk
-from fakes.reporting.translation_keys import MAKERS, keys_of
+from fakes.reporting.translation_keys import MESSAGE_FUNCTIONS, keys_of
 from fakes.simulated_subject import SimulatedSubject
 from swarmdrill._internal.backup.raft.model import predict
 from swarmdrill._internal.base import trace
@@ -102,8 +102,8 @@ def function_name(node: ast.Call) -> str:
 
 def creates_message(node: ast.Call) -> bool:
     """Whether a call creates a Message from a key. A Raft replica's unrelated `step` method does not."""
-    # `MAKERS` names the functions whose first argument is a key.
-    if function_name(node) not in MAKERS:
+    # `MESSAGE_FUNCTIONS` names the functions whose first argument is a key.
+    if function_name(node) not in MESSAGE_FUNCTIONS:
         return False
     return not isinstance(node.func, ast.Attribute) or ast.unparse(node.func.value) in ("trace", "steps")
 
@@ -280,7 +280,7 @@ class TestCatalogue:
             node.args[0].value
             for path in SOURCES
             for node in walk(parse(path.read_text(encoding="utf-8")))
-            if isinstance(node, ast.Call) and function_name(node) in MAKERS and node.args
+            if isinstance(node, ast.Call) and function_name(node) in MESSAGE_FUNCTIONS and node.args
             if isinstance(node.args[0], ast.Constant)
         }
         assert literals == keys_of(SOURCES)

@@ -215,7 +215,7 @@ def test_scenarios_run_no_commands_and_parse_no_text() -> None:
 
 def test_command_methods_are_discovered() -> None:
     """They come from the classes themselves, so that new methods are covered too."""
-    assert {"run", "quietly", "docker", "typed", "type_until", "ask", "pasteable"} <= COMMAND_METHODS
+    assert {"run", "run_untraced", "docker", "typed", "type_until", "ask", "ssh_command_line"} <= COMMAND_METHODS
     assert "swarmdrill._internal.lab.workload.tasks.exec_in_service" in COMMAND_FUNCTIONS
 
 
@@ -227,7 +227,7 @@ def test_command_methods_are_discovered() -> None:
         'machine.engine.typed("node ls")',
         'machine.engine.docker("node", "ls")',
         "machine.engine.ask(lambda client: client.node.list())",
-        'machine.shell.quietly("true")',
+        'machine.shell.run_untraced("true")',
         'from swarmdrill._internal.lab.workload.tasks import exec_in_service\nexec_in_service(cluster, "web", "true")',
         'from swarmdrill._internal.lab.workload import tasks\ntasks.exec_in_service(cluster, "web", "true")',
         'services.create(machine, "web", "--replicas 2")',

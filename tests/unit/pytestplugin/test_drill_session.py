@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from fakes.pytest_runs import Session, collected, drill
+from fakes.pytest_runs import Session, collected_test_names, drill
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.reports.fleet import merging
 from swarmdrill._internal.reports.results import records
@@ -89,18 +89,18 @@ def repeated_session(tmp_path_factory: pytest.TempPathFactory) -> Session:
 
 def test_node_ids_are_unchanged_without_repeat(tmp_path: Path) -> None:
     names = ["test_some[leader]", "test_some[follower]", "test_left_out", "test_broken", "test_dies"]
-    assert collected(drill(tmp_path, "--collect-only", "-q")) == names
+    assert collected_test_names(drill(tmp_path, "--collect-only", "-q")) == names
 
 
 def test_trials_are_tests_whose_ids_end_in_their_number(tmp_path: Path) -> None:
     session = drill(tmp_path, "--collect-only", "-q", "--repeat=2", "-k", "leader or dies")
     expected = ["test_some[leader-trial1]", "test_some[leader-trial2]", "test_dies[trial1]", "test_dies[trial2]"]
-    assert collected(session) == expected
+    assert collected_test_names(session) == expected
 
 
 def test_serial_session_stores_its_settings_and_host(serial_session: Session) -> None:
     assert serial_session.status == 1, serial_session.text
-    (document,) = serial_session.stored()
+    (document,) = serial_session.stored_runs()
     run = document["run"]
     assert run["parallel"] == 0
     assert run["repeat"] == 1
@@ -169,7 +169,7 @@ def test_no_output_contains_a_secret(serial_session: Session) -> None:
 def test_results_are_kept_from_run_to_run(serial_session: Session, tmp_path: Path) -> None:
     shutil.copytree(serial_session.reports, tmp_path / "reports")
     session = drill(tmp_path, "-k", "follower")
-    earlier_run, new_run = session.stored()
+    earlier_run, new_run = session.stored_runs()
     assert len(earlier_run["scenarios"]) == 5
     assert len(new_run["scenarios"]) == 1
     assert "results: " in session.text
@@ -182,7 +182,7 @@ def test_collecting_stores_nothing(tmp_path: Path) -> None:
 @pytest.mark.nightly
 def test_trials_are_spread_over_workers_and_stored_separately(repeated_session: Session) -> None:
     assert repeated_session.status == 0, repeated_session.text
-    (document,) = repeated_session.stored()
+    (document,) = repeated_session.stored_runs()
     assert (document["run"]["parallel"], document["run"]["repeat"]) == (2, 3)
     names = ["some[leader]", "some[follower]"]
     assert sorted(repeated_session.scenarios()) == sorted((name, number) for name in names for number in (1, 2, 3))
@@ -210,7 +210,7 @@ def test_trials_are_summed_up_in_one_block(repeated_session: Session) -> None:
 
 
 def test_trials_are_separate_results_in_allure(repeated_session: Session) -> None:
-    results = repeated_session.allure()
+    results = repeated_session.allure_results()
     assert len({result["historyId"] for result in results}) == len(results) == 6
     numbers = sorted(
         parameter["value"] for result in results for parameter in result["parameters"] if parameter["name"] == "trial"
@@ -222,7 +222,7 @@ def test_trials_are_separate_results_in_allure(repeated_session: Session) -> Non
 def test_without_trials_allure_has_no_parameter_for_them(serial_session: Session) -> None:
     assert not [
         parameter
-        for result in serial_session.allure()
+        for result in serial_session.allure_results()
         for parameter in result["parameters"]
         if parameter["name"] == "trial"
     ]
@@ -243,7 +243,7 @@ def test_worker_death_in_setup_is_stored_under_the_scenarios_name(tmp_path: Path
     (tmp_path / "test_early.py").write_text(DIES_IN_SETUP)
     for options in ((), ("--dist=load",)):
         session = drill(tmp_path, "-n1", "-k", "early", "--max-worker-restart=0", "test_early.py", *options)
-        assert [each["name"] for each in session.stored()[-1]["scenarios"]] == ["early[now]"], session.text
+        assert [each["name"] for each in session.stored_runs()[-1]["scenarios"]] == ["early[now]"], session.text
 
 
 def test_a_bad_number_of_trials_is_refused_in_one_line(tmp_path: Path) -> None:

@@ -122,7 +122,7 @@ def read_allure_environment(session: Session) -> str:
 
 def allure_procedure_parameters(session: Session) -> list[str]:
     """Return the value of every `procedure` parameter in the session's Allure results."""
-    parameters = [parameter for result in session.allure() for parameter in result["parameters"]]
+    parameters = [parameter for result in session.allure_results() for parameter in result["parameters"]]
     return [parameter["value"] for parameter in parameters if parameter["name"] == "procedure"]
 
 

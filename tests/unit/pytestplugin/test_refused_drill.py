@@ -39,7 +39,7 @@ def copy_finished_run(tmp_path_factory: pytest.TempPathFactory) -> CopyRun:
         directory = tmp_path_factory.mktemp("last")
         last_run = drill(directory, "-k", "some", f"--junitxml={directory / 'reports' / 'junit' / 'it.xml'}", *workers)
         assert last_run.status == 0, last_run.text
-        assert last_run.allure()
+        assert last_run.allure_results()
         return last_run
 
     def copy_run(directory: Path, *workers: str) -> Session:
@@ -97,7 +97,7 @@ def test_new_run_replaces_the_last_one_and_keeps_user_files(copy_finished_run: C
         assert (last_run.reports / name).read_text().endswith("of mine\n"), name
     # The join token in a user's file is not redacted either.
     assert "SWMTKN-1" in (last_run.reports / "transcript-interview.txt").read_text()
-    assert len(session.allure()) == 1
+    assert len(session.allure_results()) == 1
     assert sorted(path.name for path in last_run.reports.glob("events*")) == [
         "events-gwen.jsonl",
         "events-web.jsonl",
@@ -167,7 +167,7 @@ def test_host_check_appears_in_the_event_stream(tmp_path: Path) -> None:
 def test_late_worker_keeps_the_results_of_others(tmp_path: Path) -> None:
     """Regression test: allure-pytest emptied the directory whenever a worker started."""
     session = drill(tmp_path, "-n1", "--dist=load", "-k", "some or dies", "--max-worker-restart=1", DIE="1")
-    assert {result["name"] for result in session.allure()} >= {"Restore some: leader", "Restore some: follower"}
+    assert {result["name"] for result in session.allure_results()} >= {"Restore some: leader", "Restore some: follower"}
 
 
 @SERIAL_AND_PARALLEL

@@ -108,7 +108,7 @@ def test_user_claims_are_checked_along_with_builtin_ones(tmp_path: Path, claims_
     assert session.status == 0, session.text
     (record,) = session.scenarios().values()
     assert {each["claim"]: each["outcome"] for each in record["verdicts"]} == {"OURS-1": "held", "D5": "held"}
-    (result,) = session.allure()
+    (result,) = session.allure_results()
     assert "OURS-1: Our runbook" in {link["name"] for link in result["links"]}
     assert "**OURS-1** A restore takes less than ten minutes. (Our runbook)" in result["description"]
 

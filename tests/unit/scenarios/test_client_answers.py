@@ -57,8 +57,8 @@ def test_verdict_depends_on_the_swarm_not_on_the_clients_reply(
     tmp_path: Path,
 ) -> None:
     join_replies.append(answer)
-    result = DRILLS[CASES["E3"].drill].run(fake_time, tmp_path, before=world)
-    assert (result.says("E3"), result.record.status) == (outcome, status), str(result)
+    result = DRILLS[CASES["E3"].drill].run(fake_time, tmp_path, setup=world)
+    assert (result.outcome_of("E3"), result.record.status) == (outcome, status), str(result)
 
 
 def test_join_refused_before_it_starts_leaves_the_claim_unknown(
@@ -66,4 +66,4 @@ def test_join_refused_before_it_starts_leaves_the_claim_unknown(
 ) -> None:
     join_replies.append(REFUSED)
     result = DRILLS[CASES["E3"].drill].run(fake_time, tmp_path)
-    assert (result.says("E3"), result.record.status) == (Outcome.UNKNOWN, "failed"), str(result)
+    assert (result.outcome_of("E3"), result.record.status) == (Outcome.UNKNOWN, "failed"), str(result)

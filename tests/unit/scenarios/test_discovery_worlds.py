@@ -115,7 +115,7 @@ def test_immediate_name_resolution_confirms_the_discovery_claim(lab: SimulatedLa
 def test_temporary_partition_refutes_the_discovery_claim(lab: SimulatedLab) -> None:
     def partition() -> None:
         heals_at = lab.time.now + 40
-        lab.swarm.finds = lambda asker, other: same_role(asker, other) or lab.time.now >= heals_at
+        lab.swarm.can_resolve = lambda asker, other: same_role(asker, other) or lab.time.now >= heals_at
 
     lab.run_backup_and_restore(partition)
     assert lab.verdicts == {
@@ -129,7 +129,7 @@ def test_temporary_partition_refutes_the_discovery_claim(lab: SimulatedLab) -> N
 
 def test_permanent_partition_refutes_the_discovery_claim_and_fails(lab: SimulatedLab) -> None:
     def partition() -> None:
-        lab.swarm.finds = same_role
+        lab.swarm.can_resolve = same_role
 
     with pytest.raises(
         ClaimRefuted, match="Observed: after the backup: users are not served; discovery whole: more than"
@@ -147,7 +147,7 @@ def test_tasks_that_resolve_but_do_not_respond_refute_the_restore_claim(lab: Sim
     reachability_by_restart = iter([sees_all, same_role])  # healthy after the backup, partitioned after the restore
 
     def partition() -> None:
-        lab.swarm.reaches = next(reachability_by_restart)
+        lab.swarm.can_reach = next(reachability_by_restart)
 
     with pytest.raises(AssertionError, match="D1 refuted"):
         lab.run_backup_and_restore(partition)
@@ -194,7 +194,7 @@ def test_unready_node_after_the_restore_refutes_the_restore_claim(lab: Simulated
     def list_only_manager1() -> None:
         manager1 = {"ID": "1", "Hostname": "manager1", "Status": "Ready", "Availability": "Active"}
         for engine in lab.swarm.engines.values():
-            engine.lists("node ls", manager1 | {"ManagerStatus": "Leader"})
+            engine.set_rows("node ls", manager1 | {"ManagerStatus": "Leader"})
 
     with pytest.raises(AssertionError, match="D1 refuted"):
         lab.run_backup_and_restore(after_the_restore(list_only_manager1))
@@ -231,7 +231,7 @@ def test_immediate_name_resolution_after_restarting_all_nodes_confirms_the_disco
 def test_endless_recovery_fails_with_engine_errors_and_leaves_the_discovery_claim_unknown(lab: SimulatedLab) -> None:
     """As in docs/results/20261217T203510Z-docker-26.1.5-f3b262.json, where the scenario came to no verdict."""
     # Removing the stale interfaces does not help.
-    lab.swarm.can_be_freed = False
+    lab.swarm.interface_removal_helps = False
     with pytest.raises(ClaimRefuted, match="every node resolves and reaches each task"):
         lab.restart_all(lambda: lab.swarm.rejects_tasks("manager1", "worker1"))
     assert lab.verdicts == {
@@ -257,7 +257,7 @@ def test_recovery_blocked_by_dead_nodes_is_a_lab_failure(lab: SimulatedLab, dead
         lab.swarm.dies(*dead)
         if len(dead) > 1:
             no_leader = (1, "Error response from daemon: The swarm does not have a leader.")
-            lab.swarm.engines["manager1"].knows("node ls", no_leader)
+            lab.swarm.engines["manager1"].set_reply("node ls", no_leader)
 
     with pytest.raises(LabBroken):
         lab.restart_all(die)
@@ -268,7 +268,7 @@ def test_recovery_blocked_by_dead_nodes_is_a_lab_failure(lab: SimulatedLab, dead
 def test_partition_after_restarting_all_nodes_refutes_the_discovery_claim(lab: SimulatedLab) -> None:
     def partition() -> None:
         heals_at = lab.time.now + 40
-        lab.swarm.finds = lambda asker, other: same_role(asker, other) or lab.time.now >= heals_at
+        lab.swarm.can_resolve = lambda asker, other: same_role(asker, other) or lab.time.now >= heals_at
 
     lab.restart_all(partition)
     assert lab.verdicts == {

@@ -4,7 +4,7 @@ about Docker) that the fault concerns.
 Strings such as "hot" name scenario cases in `DRILLS` or `UNPAIRED`; ids such as D4 are in claims.toml. `says` returns a
 claim's reported outcome. A `Setup` is a function that changes the simulation. `SetupAtVerdict(text, fault)` injects the
 fault just before the check whose description starts with `text`. `with_refusal` makes matching Docker commands fail.
-A `Deviation` is a way in which the simulated Docker misbehaves; `world.lies` holds the active ones.
+A `Deviation` is a way in which the simulated Docker misbehaves; `world.deviations` holds the active ones.
 """
 
 from collections.abc import Callable
@@ -49,7 +49,7 @@ def run_case(fake_time: FakeClock, tmp_path: Path) -> RunCase:
         hooks = VerdictHooks()
         setup = fault.begin(hooks) if isinstance(fault, SetupAtVerdict) else fault
         all_cases = {**DRILLS, **UNPAIRED}
-        return all_cases[case_name].run(fake_time, tmp_path, before=setup, watch=hooks)
+        return all_cases[case_name].run(fake_time, tmp_path, setup=setup, hooks=hooks)
 
     return run_with_fault
 
@@ -79,7 +79,7 @@ def test_a_restored_state_that_cannot_be_read_refutes_the_restore(
     case_name: str, run_case: RunCase, inject_after: InjectAfter
 ) -> None:
     result = run_case(case_name, inject_after(DocumentProcedure, "restore", with_refusal("swarm join-token .*")))
-    assert result.says("D1") is Outcome.REFUTED, str(result)
+    assert result.outcome_of("D1") is Outcome.REFUTED, str(result)
 
 
 def test_one_bad_hot_copy_fails_the_scenario_and_leaves_its_claims_unknown(
@@ -89,24 +89,24 @@ def test_one_bad_hot_copy_fails_the_scenario_and_leaves_its_claims_unknown(
 
     def spoil_backups_after_the_second(world: Simulation, _: Cluster) -> None:
         if next(backup_numbers) == 2:
-            world.lies.add(Deviation.COPIES_LACK_OBJECTS)
+            world.deviations.add(Deviation.COPIES_LACK_OBJECTS)
 
     result = run_case("hot", inject_after(HotBackup, "backup", spoil_backups_after_the_second))
     assert "every hot copy restores" in result.record.reason
-    assert (result.says("D4"), result.says("A11")) == (Outcome.UNKNOWN, Outcome.UNKNOWN)
+    assert (result.outcome_of("D4"), result.outcome_of("A11")) == (Outcome.UNKNOWN, Outcome.UNKNOWN)
 
 
 @pytest.mark.parametrize(("action", "outcome"), [("backup", Outcome.UNKNOWN), ("restore", Outcome.REFUTED)])
 def test_hot_copies_must_serve_users(
     action: str, outcome: Outcome, run_case: RunCase, inject_after: InjectAfter
 ) -> None:
-    assert run_case("hot", inject_after(HotBackup, action, OUTAGE)).says("D4") is outcome
+    assert run_case("hot", inject_after(HotBackup, action, OUTAGE)).outcome_of("D4") is outcome
 
 
 def test_manager_that_only_forwards_requests_is_not_up_to_date(run_case: RunCase, inject_after: InjectAfter) -> None:
     freeze_followers = inject_after(quorum, "wait_can_manage", with_deviations(Deviation.FOLLOWERS_GET_NOTHING))
     result = run_case("lost log", combine_setups(with_deviations(Deviation.LEADERS_FORGET), freeze_followers))
-    assert result.says("R8") is Outcome.REFUTED, str(result)
+    assert result.outcome_of("R8") is Outcome.REFUTED, str(result)
 
 
 def test_unrelated_force_new_cluster_error_does_not_confirm_the_issue(run_case: RunCase) -> None:
@@ -116,7 +116,7 @@ def test_unrelated_force_new_cluster_error_does_not_confirm_the_issue(run_case: 
             with_deviations(Deviation.NOBODY_FOLLOWS), with_refusal("swarm init .*", "address already in use")
         ),
     )
-    assert (result.says("moby#34384"), result.record.status) == (Outcome.UNKNOWN, "failed")
+    assert (result.outcome_of("moby#34384"), result.record.status) == (Outcome.UNKNOWN, "failed")
 
 
 @pytest.mark.parametrize(
@@ -132,7 +132,7 @@ def test_outage_caused_by_the_backup_leaves_the_restore_claim_unknown(
         ),
     )
     assert "after the backup: users are not served" in result.record.reason
-    assert result.says(claim) is Outcome.UNKNOWN
+    assert result.outcome_of(claim) is Outcome.UNKNOWN
 
 
 @pytest.mark.parametrize(
@@ -168,7 +168,7 @@ def test_outage_fails_the_scenario_but_refutes_no_unrelated_claim(
 ) -> None:
     result = run_case(case_name, SetupAtVerdict(verdict, OUTAGE))
     assert "not served" in result.record.reason
-    assert (result.record.status, result.says(claim)) == ("failed", Outcome.UNKNOWN)
+    assert (result.record.status, result.outcome_of(claim)) == ("failed", Outcome.UNKNOWN)
 
 
 @pytest.mark.parametrize(
@@ -194,8 +194,8 @@ def test_live_backups_that_happen_to_agree_leave_the_claim_unknown(
 ) -> None:
     monkeypatch.setattr(leadership, "count_undecided_entries", lambda _: 1)
     result = run_case("hot", no_setup)
-    assert result.says("D4") is Outcome.HELD
-    assert result.says("A11") is Outcome.UNKNOWN
+    assert result.outcome_of("D4") is Outcome.HELD
+    assert result.outcome_of("A11") is Outcome.UNKNOWN
     assert result.record.status == "passed"
 
 
@@ -207,15 +207,15 @@ def test_stale_manager_after_restoring_all_refutes_only_the_same_stored_state_cl
     result = run_case(
         "restore one", SetupAtVerdict("restoring every manager", with_deviations(Deviation.FOLLOWERS_CATCH_UP_ONCE))
     )
-    assert result.says("D6") is Outcome.HELD, str(result)  # restoring only one manager is undone
-    assert result.says("R2") is Outcome.REFUTED, str(result)  # managers that report the same state also store it
+    assert result.outcome_of("D6") is Outcome.HELD, str(result)  # restoring only one manager is undone
+    assert result.outcome_of("R2") is Outcome.REFUTED, str(result)  # managers that report the same state also store it
     assert result.record.status == "passed", str(result)
 
 
 def test_a_locked_swarm_must_serve_users_after_the_backup(run_case: RunCase, inject_after: InjectAfter) -> None:
     result = run_case("locked restore", inject_after(DocumentProcedure, "backup", OUTAGE))
     assert "after the backup: users are not served" in result.record.reason
-    assert result.says("A10") is Outcome.UNKNOWN
+    assert result.outcome_of("A10") is Outcome.UNKNOWN
 
 
 def test_locked_swarm_is_repaired_after_both_unlocks(run_case: RunCase) -> None:
@@ -252,11 +252,11 @@ def test_wal_file_lock_error_leaves_the_log_repair_claim_unknown(
 ) -> None:
     """The simulated engine does not repair its truncated log, but reports an unrelated error instead of `CUT_OFF`."""
     monkeypatch.setattr(wal, "CUT_OFF", "failed to open WAL: fileutil: file already locked")
-    result = run_case("log mended", lambda world, _: world.lies.remove(Deviation.LOGS_ARE_MENDED))
-    assert (result.says("swarmkit#2959"), result.record.status) == (Outcome.UNKNOWN, "failed"), str(result)
+    result = run_case("log mended", lambda world, _: world.deviations.remove(Deviation.LOGS_ARE_MENDED))
+    assert (result.outcome_of("swarmkit#2959"), result.record.status) == (Outcome.UNKNOWN, "failed"), str(result)
     assert "already locked" in result.record.reason
 
 
 def test_failed_join_leaves_the_duplicate_node_claim_unknown(run_case: RunCase) -> None:
     result = run_case("reinstalled", with_refusal("swarm join --advertise-addr .*", JOIN_TIMEOUT_ERROR))
-    assert result.says("moby#30059") is Outcome.UNKNOWN, str(result)
+    assert result.outcome_of("moby#30059") is Outcome.UNKNOWN, str(result)

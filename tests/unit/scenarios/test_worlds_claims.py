@@ -23,16 +23,16 @@ def test_scenario_gives_opposite_verdicts_in_the_two_worlds(claim: str, fake_tim
     other_scenario = DRILLS[case.other_drill or case.drill]  # the other world may need other parameters
     expected = all_claims()[claim].expected_outcome(scenario.engine)
 
-    usual = scenario.run(fake_time, tmp_path, before=case.usual)
-    other = other_scenario.run(fake_time, tmp_path, before=case.other)
+    usual = scenario.run(fake_time, tmp_path, setup=case.usual)
+    other = other_scenario.run(fake_time, tmp_path, setup=case.other)
 
     assert usual.record.status == "passed", str(usual)
-    assert usual.says(claim) in (Outcome.HELD, Outcome.REFUTED), str(usual)
-    opposite = Outcome.REFUTED if usual.says(claim) is Outcome.HELD else Outcome.HELD
-    assert other.says(claim) is opposite, str(other)
+    assert usual.outcome_of(claim) in (Outcome.HELD, Outcome.REFUTED), str(usual)
+    opposite = Outcome.REFUTED if usual.outcome_of(claim) is Outcome.HELD else Outcome.HELD
+    assert other.outcome_of(claim) is opposite, str(other)
     # A claim that is expected to vary may have either outcome in either world.
     if expected is not Outcome.VARIED:
-        assert usual.says(claim) == expected, str(usual)
+        assert usual.outcome_of(claim) == expected, str(usual)
         assert other.record.status == "failed", str(other)
 
 

@@ -55,7 +55,7 @@ def test_only_an_engine_panic_refutes_the_claim(
                 daemon.kill(fake_time.now)
 
     monkeypatch.setattr(ScenarioCase, "scenario", staticmethod(expect_every_manager_to_answer))
-    record = ScenarioCase(file="unused", name="unused", managers=5).run(fake_time, tmp_path, before=end_engines).record
+    record = ScenarioCase(file="unused", name="unused", managers=5).run(fake_time, tmp_path, setup=end_engines).record
     assert record.status == status
     assert [each.outcome for each in record.verdicts] == [outcome]
     assert (PANIC in record.reason) is (outcome is Outcome.REFUTED)

@@ -61,8 +61,8 @@ def run_dying_before_verdict(claim: str, failure: MachineFailure, time: FakeCloc
     """Run the claim's scenario on a lab that dies just before the first verdict on that claim."""
     drill, usual = CLAIMS[claim]
     lab = DyingLab(failure, usual)
-    watch = VerdictHooks(before=lambda claims, _: lab.kill_machine() if claim in claims else None)
-    result = drill.run(time, scratch, before=lab.set_up, watch=watch)
+    watch = VerdictHooks(before_verdict=lambda claims, _: lab.kill_machine() if claim in claims else None)
+    result = drill.run(time, scratch, setup=lab.set_up, hooks=watch)
     assert lab.victim, "no verdict names the claim"
     return result
 
@@ -103,7 +103,7 @@ def test_dead_lab_gives_no_verdict(
         result = run_dying_before_verdict(claim, failure, fake_time, tmp_path)
         details = f"{failure}: {result}"
         assert result.record.status == "broken", details
-        assert result.says(claim) is None, details
+        assert result.outcome_of(claim) is None, details
         outcomes = [verdict.outcome for verdict in result.record.verdicts if verdict.claim == claim]
         assert not outcomes or outcomes[-1] is Outcome.UNKNOWN, details
 
@@ -113,8 +113,8 @@ def run_dying_at_phase(
 ) -> ScenarioResult:
     """Run the scenario case `drill` on a lab that suffers `failure` at the start of phase `number`."""
     lab = DyingLab(failure)
-    watch = VerdictHooks(begins=lambda phase: lab.kill_machine() if phase == number else None)
-    return drill.run(time, scratch, before=lab.set_up, watch=watch)
+    watch = VerdictHooks(on_phase_start=lambda phase: lab.kill_machine() if phase == number else None)
+    return drill.run(time, scratch, setup=lab.set_up, hooks=watch)
 
 
 # The kinds of death rotate over the scenarios, and each strikes at four points of its scenario.
@@ -127,7 +127,7 @@ def test_lab_death_in_any_phase_refutes_nothing(
     """
     # A first, healthy run counts the scenario's phases.
     watch = VerdictHooks()
-    DRILLS[drill].run(fake_time, tmp_path, watch=watch)
-    for number in {1, watch.phases // 3, 2 * watch.phases // 3, watch.phases}:
+    DRILLS[drill].run(fake_time, tmp_path, hooks=watch)
+    for number in {1, watch.phase_count // 3, 2 * watch.phase_count // 3, watch.phase_count}:
         result = run_dying_at_phase(DRILLS[drill], failure, number, fake_time, tmp_path)
         assert result.record.status in ("broken", "passed"), f"{failure}, phase {number}: {result}"

@@ -33,13 +33,13 @@ class TestUnknownCommands:
         world, cluster = simulation
         with pytest.raises(NotSimulated):
             cluster.managers[0].engine.typed(line)
-        assert len(world.unknown) == 1
+        assert len(world.unknown_commands) == 1
 
     def test_unknown_shell_command_raises(self, simulation: tuple[Simulation, Cluster]) -> None:
         world, cluster = simulation
         with pytest.raises(NotSimulated, match="reboot now"):
             cluster.managers[0].run("reboot now")
-        assert world.unknown == ["reboot now"]
+        assert world.unknown_commands == ["reboot now"]
 
     def test_drill_fails_even_if_the_scenario_catches_the_error(
         self, fake_time: FakeClock, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -91,7 +91,7 @@ def test_simulation_is_deterministic(fake_time: FakeClock, tmp_path: Path, monke
     The second run imitates a busy host: each restart takes a real tenth of a second.
     """
     drill = ScenarioCase("restore/test_restore_one", "test_restore_only_one", {"restored": "leader"})
-    first_record = drill.run(fake_time, tmp_path, before=runner.no_setup).record
+    first_record = drill.run(fake_time, tmp_path, setup=runner.no_setup).record
     start = Simulation.start
 
     def start_slowly(world: Simulation, daemon: Daemon) -> None:
@@ -99,4 +99,4 @@ def test_simulation_is_deterministic(fake_time: FakeClock, tmp_path: Path, monke
         start(world, daemon)
 
     monkeypatch.setattr(Simulation, "start", start_slowly)
-    assert drill.run(fake_time, tmp_path, before=runner.no_setup).record == first_record
+    assert drill.run(fake_time, tmp_path, setup=runner.no_setup).record == first_record

@@ -16,7 +16,7 @@ from fakes.verdict_checks.claims import CASES
 from fakes.verdict_checks.drills import DRILLS
 from fakes.verdict_checks.extra_setups import EXTRA_SETUPS, SetupAtVerdict
 from fakes.verdict_checks.runner import ScenarioResult, Setup, load_scenario_module, no_setup
-from fakes.verdict_checks.unpaired import LEFT_OUT, UNPAIRED
+from fakes.verdict_checks.unpaired import EXCLUDED_SCENARIOS, UNPAIRED
 from fakes.verdict_checks.verdict_hooks import VerdictHooks
 from swarmdrill._internal.base.events import Outcome
 
@@ -51,7 +51,8 @@ def tally(request: pytest.FixtureRequest) -> Iterator[Tally]:
     with capture.global_and_fixture_disabled():
         print(
             f"\n{counted.caught} of {counted.negated} verdicts were caught when they said the opposite; "
-            f"{len(LEFT_OUT)} of {len(scenario_names())} scenarios are left out (verdict_checks/unpaired.py says why)"
+            f"{len(EXCLUDED_SCENARIOS)} of {len(scenario_names())} scenarios are left out "
+            "(verdict_checks/unpaired.py says why)"
         )
 
 
@@ -74,20 +75,20 @@ def simulations_for(case_name: str) -> list[tuple[str, Setup]]:
 def verdict_numbers(hooks: VerdictHooks) -> dict[VerdictLocation, int]:
     """Return the sequence number, from 1, of each verdict that `hooks` has recorded."""
     numbers = {}
-    for index, source_line in enumerate(hooks.given_at):
-        earlier_on_this_line = hooks.given_at[:index].count(source_line)
+    for index, source_line in enumerate(hooks.verdict_locations):
+        earlier_on_this_line = hooks.verdict_locations[:index].count(source_line)
         numbers[source_line, earlier_on_this_line] = index + 1
     return numbers
 
 
 def status_and_outcomes(result: ScenarioResult) -> tuple[str, dict[str, Outcome | None]]:
     """Return the scenario's status and its outcome for each claim, as a report shows them."""
-    return result.record.status, {claim: result.says(claim) for claim in result.record.claims}
+    return result.record.status, {claim: result.outcome_of(claim) for claim in result.record.claims}
 
 
 def test_every_scenario_is_mutation_tested_or_excluded_with_a_reason() -> None:
-    assert sorted([*{each.name for each in ALL_CASES.values()}, *LEFT_OUT]) == scenario_names()
-    assert all(LEFT_OUT.values())
+    assert sorted([*{each.name for each in ALL_CASES.values()}, *EXCLUDED_SCENARIOS]) == scenario_names()
+    assert all(EXCLUDED_SCENARIOS.values())
     assert DRILLS.keys().isdisjoint(UNPAIRED)
 
 
@@ -106,15 +107,15 @@ def test_negating_any_verdict_changes_the_reported_result(
     undetected: set[VerdictLocation] | None = None
     for case, setup in simulations_for(case_name):
         recorder = VerdictHooks()
-        original = ALL_CASES[case].run(fake_time, tmp_path, before=setup, watch=recorder)
+        original = ALL_CASES[case].run(fake_time, tmp_path, setup=setup, hooks=recorder)
         numbers = verdict_numbers(recorder)
         if undetected is None:
             undetected = set(numbers)
             tally.negated += len(undetected)
         for location in sorted(undetected & numbers.keys()):
             hooks = VerdictHooks(negated=numbers[location])
-            negated = ALL_CASES[case].run(fake_time, tmp_path, before=setup, watch=hooks)
-            reached_the_verdict = hooks.given >= numbers[location]
+            negated = ALL_CASES[case].run(fake_time, tmp_path, setup=setup, hooks=hooks)
+            reached_the_verdict = hooks.verdict_count >= numbers[location]
             if reached_the_verdict and status_and_outcomes(negated) != status_and_outcomes(original):
                 undetected.remove(location)
                 tally.caught += 1
@@ -137,10 +138,10 @@ def test_each_verdict_can_be_refuted(fake_time: FakeClock, tmp_path: Path) -> No
         for case, setup in [*simulations_for(case_name), *extra_simulations]:
             hooks = VerdictHooks()
             before = setup.begin(hooks) if isinstance(setup, SetupAtVerdict) else setup
-            ALL_CASES[case].run(fake_time, tmp_path, before=before, watch=hooks)
+            ALL_CASES[case].run(fake_time, tmp_path, setup=before, hooks=hooks)
             label = case_name if case_name in UNPAIRED else Path(DRILLS[case].file).stem
-            with_claims = hooks.came_out
-            without_claims = hooks.unclaimed if case_name in UNPAIRED else {}
+            with_claims = hooks.results_with_claims
+            without_claims = hooks.results_without_claims if case_name in UNPAIRED else {}
             for verdict, results in (with_claims | without_claims).items():
                 results_by_verdict.setdefault(f"{label}: {verdict}", set()).update(results)
     never_refuted = {

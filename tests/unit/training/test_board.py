@@ -56,7 +56,7 @@ def viewer(fake_time: FakeClock) -> Iterator[BoardViewer]:
     viewer = BoardViewer(*simulated_lab(fake_time, workers=1))
     viewer.poll()
     yield viewer
-    assert not viewer.world.unknown, "the simulator got commands that it does not support"
+    assert not viewer.world.unknown_commands, "the simulator got commands that it does not support"
 
 
 def test_board_shows_one_leader_and_its_followers(viewer: BoardViewer) -> None:
@@ -81,8 +81,8 @@ def test_stopped_manager_is_reported_and_falls_behind(viewer: BoardViewer) -> No
     assert "behind" in behind.text
     assert not behind.is_newest
     # `share` is this log's length as a fraction of the newest log's.
-    assert behind.share is not None
-    assert 0 < behind.share < 1
+    assert behind.bar_fraction is not None
+    assert 0 < behind.bar_fraction < 1
     follower.start_docker()
     viewer.cluster.wait_ready()
     assert f"{follower.name}: Docker was started" in viewer.poll()

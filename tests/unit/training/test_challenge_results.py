@@ -37,7 +37,7 @@ class HalfSolvedChallenge:
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
         engines = {"manager1": FakeEngine("manager1")}
-        engines["manager1"].fails("context deadline exceeded")
+        engines["manager1"].fail_with("context deadline exceeded")
         self.lab = Lab(tmp_path)
         self.cluster = fake.managers(engines)
         self.facts = NodeFacts(

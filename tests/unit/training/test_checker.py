@@ -32,7 +32,7 @@ HEALTHY_FACTS = NodeFacts(
     swarm_id="ours",
 )
 TIMEOUT_ERROR = "context deadline exceeded"
-TIMED_OUT = (1, TIMEOUT_ERROR)  # a reply for `FakeEngine.knows`: the exit status and the error text
+TIMED_OUT = (1, TIMEOUT_ERROR)  # a reply for `FakeEngine.set_reply`: the exit status and the error text
 
 
 class OneManager:
@@ -40,14 +40,14 @@ class OneManager:
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.engine, self.facts = FakeEngine("manager1"), HEALTHY_FACTS
-        self.engine.lists("version", {"Version": "26.1.5+dfsg1"})
-        self.engine.lists("info", {"LocalNodeState": "active", "Error": ""})
-        self.engine.knows("node ls", "id manager1 Ready Active Leader")
+        self.engine.set_rows("version", {"Version": "26.1.5+dfsg1"})
+        self.engine.set_rows("info", {"LocalNodeState": "active", "Error": ""})
+        self.engine.set_reply("node ls", "id manager1 Ready Active Leader")
         monkeypatch.setattr(checker, "read_node_facts", lambda *_: self.facts)
         monkeypatch.setattr(checker, "read_cluster_state", lambda _: HEALTHY_STATE)
         monkeypatch.setattr(checker.SwarmCheck, "_log_comparisons", {})
         # `blind` describes the machines that cannot resolve or reach a task.
-        monkeypatch.setattr(ProbeService, "blind", lambda *_: NO_MESSAGE)
+        monkeypatch.setattr(ProbeService, "find_network_problems", lambda *_: NO_MESSAGE)
 
     def check(self, expected_version: str = "") -> RepairCheckResult:
         return checker.SwarmCheck(
@@ -106,14 +106,14 @@ def test_an_upgrade_is_done_when_the_new_engine_runs(swarm: OneManager) -> None:
 
 def test_leaderless_manager_is_healing_at_first_and_wrong_later(swarm: OneManager) -> None:
     swarm.facts = replace(HEALTHY_FACTS, leaderless=True)
-    swarm.engine.knows("info", TIMED_OUT)
-    swarm.engine.knows("node ls", TIMED_OUT)
+    swarm.engine.set_reply("info", TIMED_OUT)
+    swarm.engine.set_reply("node ls", TIMED_OUT)
     assert swarm.check().repair_status(transient_seconds=0) is RepairStatus.HEALING
     assert swarm.check().repair_status(transient_seconds=HEALING_SECONDS) is RepairStatus.WRONG
 
 
 def test_silent_engine_is_healing_at_first_and_a_lab_failure_later(swarm: OneManager) -> None:
-    swarm.engine.fails(TIMEOUT_ERROR)
+    swarm.engine.fail_with(TIMEOUT_ERROR)
     assert swarm.check().repair_status(transient_seconds=0) is RepairStatus.HEALING
     with pytest.raises(LabBroken, match="is running on manager1 but does not answer"):
         swarm.check().repair_status(transient_seconds=HEALING_SECONDS)
@@ -123,7 +123,7 @@ def test_machine_lost_during_the_check_raises(swarm: OneManager, monkeypatch: py
     def raise_unreachable(*_: object) -> Message:
         raise MachineUnreachable(message("gone"))
 
-    monkeypatch.setattr(ProbeService, "blind", raise_unreachable)
+    monkeypatch.setattr(ProbeService, "find_network_problems", raise_unreachable)
     with pytest.raises(MachineUnreachable):
         swarm.check()
 
@@ -139,19 +139,19 @@ def test_extra_network_may_heal_but_an_extra_service_is_wrong(
 
 
 def test_repair_is_wrong_if_a_stale_node_is_still_listed(swarm: OneManager) -> None:
-    swarm.engine.knows("node ls", "id manager1 Ready Active Leader\nid2 old Down Active Unreachable")
+    swarm.engine.set_reply("node ls", "id manager1 Ready Active Leader\nid2 old Down Active Unreachable")
     assert swarm.check().repair_status(transient_seconds=0) is RepairStatus.WRONG
     assert "old is listed" in str(swarm.check().findings[0].problem)
 
 
 @pytest.mark.parametrize("text", [TIMEOUT_ERROR, "Error response from daemon: The swarm does not have a leader."])
 def test_missing_leader_mentions_timeout_scale_only_after_timeouts(swarm: OneManager, text: str) -> None:
-    swarm.engine.knows("node ls", (1, text))
+    swarm.engine.set_reply("node ls", (1, text))
     assert ("--timeout-scale" in str(swarm.check().findings[-1].impact)) is (text == TIMEOUT_ERROR)
 
 
 def test_lasting_timeouts_are_a_lab_failure(swarm: OneManager) -> None:
-    swarm.engine.knows("node ls", TIMED_OUT)
+    swarm.engine.set_reply("node ls", TIMED_OUT)
     with pytest.raises(LabBroken, match="does not answer"):
         swarm.check().repair_status(transient_seconds=HEALING_SECONDS)
 
@@ -160,7 +160,7 @@ def test_lasting_probe_timeouts_are_a_lab_failure(swarm: OneManager, monkeypatch
     def raise_timeout(*_: object) -> Message:
         raise ProbeTimeout("manager1")
 
-    monkeypatch.setattr(ProbeService, "blind", raise_timeout)
-    swarm.engine.knows("service ps", TIMED_OUT)
+    monkeypatch.setattr(ProbeService, "find_network_problems", raise_timeout)
+    swarm.engine.set_reply("service ps", TIMED_OUT)
     with pytest.raises(LabBroken, match="does not answer"):
         swarm.check().repair_status(transient_seconds=HEALING_SECONDS)

@@ -12,7 +12,7 @@ from bench.today import Seconds
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.events import Looked, StepFinished, StepStarted
 from swarmdrill._internal.base.messages import quoted
-from swarmdrill._internal.cli.training.live_demo import FOLDER
+from swarmdrill._internal.cli.training.live_demo import REPORTS_SUBDIRECTORY
 from swarmdrill._internal.training.demo import recordings
 
 
@@ -26,7 +26,7 @@ def _round() -> Seconds:
     replay = _demo("--replay=full-flow-back-up-delete-restore", "--pace")
     with TemporaryDirectory() as reports:
         _demo("restore-the-leader-while-the-others-run", "--auto=0", f"--reports-dir={reports}")
-        events = recordings.load_recording(str(Path(reports, FOLDER))).events
+        events = recordings.load_recording(str(Path(reports, REPORTS_SUBDIRECTORY))).events
     announced = {each.id: each.at for each in events if isinstance(each, StepStarted)}
     looked, added = 0.0, []
     # In the event stream, the `Looked` events that follow a step come before its `StepFinished`.

@@ -64,7 +64,7 @@ def build_debian_image(scratch: Path) -> str:
 
 def write_docker_wrapper(directory: Path, image: str) -> None:
     """Write a `docker` that starts the action's container as a fresh machine if this host refuses `--privileged`."""
-    rights, real = Containers(this_host()).engine_rights(image), shlex.quote(str(shutil.which("docker")))
+    rights, real = Containers(this_host()).engine_run_arguments(image), shlex.quote(str(shutil.which("docker")))
     # The last two arguments are `sleep infinity`. BOOT first makes /sys and the cgroups writable, as --privileged does.
     adapt = f"""
 if [[ " $* " == " run "*" --privileged "* ]]; then

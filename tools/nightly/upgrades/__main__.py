@@ -23,7 +23,7 @@ from nightly.upgrades import page, plans, record
 from nightly.upgrades.plans import PlannedPair
 from nightly.upgrades.record import DrilledPair
 from swarmdrill._internal.commands.upgrade.outcome import UPGRADE_ADAPTER, Decision, UpgradeOutcome
-from swarmdrill._internal.commands.upgrade.report.page import DECISION_LABELS, JSON
+from swarmdrill._internal.commands.upgrade.report.page import DECISION_LABELS, JSON_FILE
 from swarmdrill._internal.lab.machines.build import releases
 
 WORK = ROOT / "reports" / "upgrades"
@@ -42,7 +42,7 @@ def drill(plan: PlannedPair) -> DrilledPair:
     try:
         with (place / "output").open("wb") as output:
             subprocess.run(command, stdout=output, stderr=subprocess.STDOUT, timeout=SECONDS, check=False)
-        found = UPGRADE_ADAPTER.validate_json((place / "reports" / JSON).read_bytes())
+        found = UPGRADE_ADAPTER.validate_json((place / "reports" / JSON_FILE).read_bytes())
     except subprocess.TimeoutExpired:
         found = f"it took more than {SECONDS} s"
     except FileNotFoundError:

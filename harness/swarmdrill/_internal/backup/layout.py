@@ -1,8 +1,8 @@
 """Name the default path of the swarm state directory, and the paths inside it."""
 
 DATA_ROOT = "/var/lib/docker"
-NAME = "swarm"
-SWARM_DIR = f"{DATA_ROOT}/{NAME}"
+STATE_DIR_NAME = "swarm"
+SWARM_DIR = f"{DATA_ROOT}/{STATE_DIR_NAME}"
 # The Raft directory, with its WAL segments and snapshots.
 RAFT_DIRECTORY = "raft"
 WAL = f"{RAFT_DIRECTORY}/wal-v3-encrypted"

@@ -27,16 +27,17 @@ _ENTRY_KINDS = {int(kind): kind for kind in EntryKind}
 
 @dataclass(frozen=True)
 class LogEntry:
-    """A Raft entry's metadata and its encrypted payload, `sealed`, of `size` bytes.
+    """A Raft entry's metadata and its encrypted payload, `ciphertext`, of `size` bytes.
 
-    Each manager encrypts with its own key but the same overhead. Comparisons therefore use `size` and ignore `sealed`.
+    Each manager encrypts with its own key but the same overhead. Comparisons therefore use `size` and ignore
+    `ciphertext`.
     """
 
     index: int
     term: int
     kind: EntryKind
     size: int
-    sealed: bytes = field(default=b"", compare=False, repr=False)
+    ciphertext: bytes = field(default=b"", compare=False, repr=False)
 
 
 @dataclass(frozen=True)
@@ -72,7 +73,7 @@ class RaftLog:
     lost_records_location: str = ""  # the same for records that an engine would not read (`wal.RecordReader`)
 
     @property
-    def last(self) -> SnapshotPosition:
+    def last_position(self) -> SnapshotPosition:
         """The position of the last entry, or of the newest snapshot if no entry follows it."""
         newest = max(self.snapshots, key=lambda each: each.index, default=SnapshotPosition(0, 0))
         if self.entries and self.entries[-1].index >= newest.index:
@@ -81,14 +82,14 @@ class RaftLog:
 
     @property
     def last_index(self) -> int:
-        return self.last.index
+        return self.last_position.index
 
     @property
     def last_term(self) -> int:
-        return self.last.term
+        return self.last_position.term
 
     @property
-    def newness(self) -> tuple[int, int]:
+    def recency_key(self) -> tuple[int, int]:
         """The sort key for which log is more up to date: last term, then last index (etcd raft, `isUpToDate`)."""
         return self.last_term, self.last_index
 

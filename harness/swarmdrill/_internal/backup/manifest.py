@@ -58,12 +58,12 @@ def require_kind(findings: Sequence[CopyFinding], expected: CopyKind = CopyKind.
 
 
 def classify_restored_copy(
-    machine: str, restored: Manifest, backups: Mapping[str, Manifest], current_backup: Manifest, nested_as: str
+    machine: str, restored: Manifest, backups: Mapping[str, Manifest], current_backup: Manifest, nested_directory: str
 ) -> CopyFinding:
     """Classify the directory that was restored on `machine`. The most specific matching kind wins.
 
     `backups` has every manager's manifest from when the backup was taken, and `current_backup` the current manifest of
-    this machine's backup. `nested_as` is the subdirectory that `cp -r` creates if its target already exists.
+    this machine's backup. `nested_directory` is the subdirectory that `cp -r` creates if its target already exists.
     """
     original = backups[machine]
     if restored == original:
@@ -73,9 +73,9 @@ def classify_restored_copy(
         if other != machine and certificate and certificate == _certificate_digest(manifest):
             detail = message("the node certificate comes from {machine}'s backup", machine=other)
             return CopyFinding(machine, CopyKind.SWAPPED, detail)
-    nested_paths = {path for path in restored if path.startswith(f"{nested_as}/")}
-    if nested_paths and {path.removeprefix(f"{nested_as}/") for path in nested_paths} >= set(original):
-        detail = message("the backup is in {name}/ inside an older state directory", name=nested_as)
+    nested_paths = {path for path in restored if path.startswith(f"{nested_directory}/")}
+    if nested_paths and {path.removeprefix(f"{nested_directory}/") for path in nested_paths} >= set(original):
+        detail = message("the backup is in {name}/ inside an older state directory", name=nested_directory)
         return CopyFinding(machine, CopyKind.NESTED, detail)
     damaged = sorted(path for path in original if path in current_backup and current_backup[path] != original[path])
     lost = sorted(set(original) - set(current_backup))

@@ -182,10 +182,10 @@ class Record(NamedTuple):
 
 
 class DamagedLog(ValueError):
-    """The log is corrupt at `offset` in `segment`. `what` describes the damage."""
+    """The log is corrupt at `offset` in `segment`. `reason` describes the damage."""
 
     def __init__(self, segment: str, offset: int, reason: str) -> None:
-        self.segment, self.offset, self.what = segment, offset, reason
+        self.segment, self.offset, self.reason = segment, offset, reason
         super().__init__(f"{segment}, byte {offset}: {reason}")
 
 

@@ -12,7 +12,7 @@ PACKAGE_DIRECTORY = INTERNAL_DIRECTORY.parent
 STATE_VARIABLE = "SWARMDRILL_STATE_DIR"
 STATE_DIRECTORY_NAME = ".swarmdrill"
 CLAIMS_VARIABLE = "SWARMDRILL_CLAIMS"
-SEAT_VARIABLE = "SWARMDRILL_SEAT"  # names the trainee in a training class
+TRAINEE_VARIABLE = "SWARMDRILL_SEAT"  # names the trainee in a training class
 NO_FILE = "none"  # the value that turns a file setting off
 
 
@@ -151,7 +151,7 @@ def classroom_directory() -> Path:
 
 def current_trainee() -> str:
     """Return the name of the trainee that this process runs for; empty outside a class."""
-    return os.environ.get(SEAT_VARIABLE, "")
+    return os.environ.get(TRAINEE_VARIABLE, "")
 
 
 def boxes_directory() -> Path:

@@ -20,9 +20,9 @@ if TYPE_CHECKING:
 PROCEDURES, PROVIDERS, FAULTS = "swarmdrill.procedures", "swarmdrill.providers", "swarmdrill.faults"
 
 # The names below are shared by the command line and the pytest plugin, which do not import each other.
-REPORTING, REMOTE_CONTROLLER = "swarmdrill-reporting", "swarmdrill-elsewhere"  # names of pytest plugins
+REPORTING_PLUGIN, REMOTE_CONTROLLER_PLUGIN = "swarmdrill-reporting", "swarmdrill-elsewhere"  # names of pytest plugins
 # Keys of a pytest-xdist worker's input: its host's name, and the file that it writes its collected tests to.
-HOST, COLLECTED = "swarmdrill_host", "swarmdrill_collected"
+WORKER_HOST_KEY, COLLECTED_FILE_KEY = "swarmdrill_host", "swarmdrill_collected"
 
 
 def find_entry_points(group: str) -> Mapping[str, "EntryPoint"]:

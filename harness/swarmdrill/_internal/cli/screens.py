@@ -12,14 +12,14 @@ from swarmdrill._internal.base.errors import ExitStatus, UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.cli.option_types import add_flag
 
-HOST, PORT = "127.0.0.1", 8000
-COLUMNS, LINES = 80, 24
+HOST, DEFAULT_PORT = "127.0.0.1", 8000
+MIN_COLUMNS, MIN_LINES = 80, 24
 
 
 def add_serve_options(parser: argparse.ArgumentParser) -> None:
     """Add `--serve`, and the hidden `--served` with which it restarts the command for each browser."""
-    help_text = message("serve the view to browsers on this computer (port {port})", port=PORT)
-    parser.add_argument("--serve", metavar="PORT", type=int, nargs="?", const=PORT, help=help_text)
+    help_text = message("serve the view to browsers on this computer (port {port})", port=DEFAULT_PORT)
+    parser.add_argument("--serve", metavar="PORT", type=int, nargs="?", const=DEFAULT_PORT, help=help_text)
     add_flag(parser, "--served", argparse.SUPPRESS)
 
 
@@ -31,8 +31,8 @@ def require_full_screen_support() -> None:
     """Raise UsageProblem if Textual is not installed, or the terminal is too small."""
     _require_module("textual")
     columns, lines = shutil.get_terminal_size()
-    if is_terminal() and (columns < COLUMNS or lines < LINES):
-        size, least = f"{columns}x{lines}", f"{COLUMNS}x{LINES}"
+    if is_terminal() and (columns < MIN_COLUMNS or lines < MIN_LINES):
+        size, least = f"{columns}x{lines}", f"{MIN_COLUMNS}x{MIN_LINES}"
         raise UsageProblem(message("this terminal is {size}; the view needs at least {least}", size=size, least=least))
 
 

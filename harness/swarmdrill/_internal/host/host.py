@@ -47,7 +47,7 @@ class Host:
         return client.docker_environment(self.engine)
 
     @property
-    def is_usual(self) -> bool:
+    def uses_default_socket(self) -> bool:
         """Whether the engine is at Docker's default socket."""
         return self.engine == address.DEFAULT_SOCKET
 

@@ -12,7 +12,7 @@ from swarmdrill._internal.base.messages import message
 
 MEMINFO = Path("/proc/meminfo")
 # Pressure stall information (PSI) for the CPU (docs.kernel.org/accounting/psi.html).
-PRESSURE = Path("/proc/pressure/cpu")
+CPU_PRESSURE_FILE = Path("/proc/pressure/cpu")
 # In a container, the limits of that container (docs.kernel.org/admin-guide/cgroup-v2.html, and cgroup-v1/).
 CGROUP = Path("/sys/fs/cgroup")
 # The temporary space to require: several times the size of command output and the report of all scenarios (4 MB).
@@ -72,7 +72,7 @@ def _stalled_seconds() -> float | None:
 def _read_psi_fields() -> dict[str, str]:
     """Return the PSI fields by name; empty if the kernel lacks PSI or has it disabled."""
     try:
-        first_line = PRESSURE.read_text(encoding="ascii").partition("\n")[0]
+        first_line = CPU_PRESSURE_FILE.read_text(encoding="ascii").partition("\n")[0]
     except OSError:
         return {}
     return dict(each.split("=") for each in first_line.split()[1:])

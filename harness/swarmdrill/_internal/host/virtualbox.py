@@ -12,7 +12,7 @@ MINIMUM_VAGRANT_BY_SERIES = {(7, 1): (2, 4, 2), (7, 2): (2, 4, 9)}
 # Debian's syslinux, mtools, dosfstools, fdisk, and syslinux-common.
 BOOT_PROGRAMS = ("syslinux", "mcopy", "mkfs.fat", "sfdisk")
 MBR = Path("/usr/lib/syslinux/mbr/mbr.bin")
-REMEDY = message(
+INSTALL_ADVICE = message(
     "install 7.0, the newest that Debian's Vagrant accepts, from https://www.virtualbox.org/wiki/Linux_Downloads"
 )
 
@@ -21,7 +21,7 @@ def check_virtualbox() -> ToolStatus:
     """Check that VirtualBox is installed, new enough and working. Setup cannot install it: Debian has no package."""
     path = tools.find_program("VBoxManage")
     if path is None:
-        return ToolStatus(problem=message("VBoxManage is missing; {remedy}", remedy=REMEDY))
+        return ToolStatus(problem=message("VBoxManage is missing; {remedy}", remedy=INSTALL_ADVICE))
     # Without its kernel drivers, VBoxManage prints a warning before the version.
     lines = tools.command_output([path, "--version"]).strip().splitlines()
     version = lines[-1] if lines else ""
@@ -31,7 +31,7 @@ def check_virtualbox() -> ToolStatus:
             path=path,
             version=version or "broken",
             minimum=tools.format_version(MINIMUM_VERSION),
-            remedy=REMEDY,
+            remedy=INSTALL_ADVICE,
         )
         return ToolStatus(version, problem)
     if any("WARNING" in line for line in lines):

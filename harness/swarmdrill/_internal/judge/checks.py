@@ -258,7 +258,7 @@ def check_secrets(baseline: Baseline, now: Observation) -> Findings:
     if now.contents is None or old_digests is None:
         yield now.report_unread(message("Secret contents"), "contents")
         return
-    secrets = {str(each): each for each in now.state.beginning("secret/")} if now.state else {}
+    secrets = {str(each): each for each in now.state.objects_with_prefix("secret/")} if now.state else {}
     for name in sorted({*old_digests, *secrets}):
         if name in secrets and secrets[name].fields["Spec"].keys() & {"Templating", "Driver"}:
             yield NotChecked(name, message("Its content can differ from task to task"))

@@ -14,10 +14,10 @@ from swarmdrill._internal.judge.expectation_model import (
     VolumeContent,
 )
 from swarmdrill._internal.judge.observation import Baseline, Observation, Service
-from swarmdrill._internal.judge.queries import QUERY_SECONDS
+from swarmdrill._internal.judge.queries import QUERY_SETTLE_SECONDS
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.results import NotChecked
-from swarmdrill._internal.judge.services import SCHEDULE_SECONDS, SETTLE_SECONDS, stable_tasks
+from swarmdrill._internal.judge.services import BATCH_DELAY_SECONDS, SETTLE_SECONDS, stable_tasks
 
 
 def check_expected_services(baseline: Baseline, now: Observation) -> Iterator[Reason | NotChecked]:
@@ -64,7 +64,7 @@ def _is_batch(expected: ExpectedService, service: Service) -> bool:
     if service.mode == "job":
         return True
     # Either a task waits out a long restart delay, or none is scheduled because the service runs only once.
-    is_pause_normal = service.restart_delay >= SCHEDULE_SECONDS if service.scheduled else service.may_finish
+    is_pause_normal = service.restart_delay >= BATCH_DELAY_SECONDS if service.scheduled else service.may_finish
     is_idle = not service.running and is_pause_normal
     has_finished = bool(service.completed) or (expected.has_completed and is_idle)
     return expected.may_exit and service.wanted > 0 and not service.crashed and has_finished
@@ -113,7 +113,7 @@ def _query_failure(query: RestoredQuery) -> Reason | None:
         return None
     cause = Cause.DATA_STALE if query.outcome is QueryOutcome.TOO_OLD else Cause.QUERY_MISMATCH
     # A large database refuses queries for as long as it replays its log.
-    final_after = None if query.outcome is QueryOutcome.FAILED else QUERY_SECONDS
+    final_after = None if query.outcome is QueryOutcome.FAILED else QUERY_SETTLE_SECONDS
     return Reason(cause, texts[query.outcome], query.machine, subject=query.name, final_after=final_after)
 
 

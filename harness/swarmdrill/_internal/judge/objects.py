@@ -8,15 +8,15 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.judge.differences import find_differences
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.state import VXLAN_ID_OPTION, ClusterState, SwarmObject
-from swarmdrill._internal.judge.volatile import Field
+from swarmdrill._internal.judge.volatile import IgnoredField
 
 _FIELDS_SET_AT_CREATION = (  # each has a kind of object (empty for all), a path, and why it is ignored
-    Field("", "ID", "is random"),
-    Field("", "Id", "is random"),
-    Field("", "CreatedAt", "is the time of its creation"),
-    Field("service", "Endpoint", "has addresses that are allocated again"),
-    Field("network", f"Options.{VXLAN_ID_OPTION}", "is allocated again"),
-    Field("network", "IPAM", "has a subnet that is allocated again"),
+    IgnoredField("", "ID", "is random"),
+    IgnoredField("", "Id", "is random"),
+    IgnoredField("", "CreatedAt", "is the time of its creation"),
+    IgnoredField("service", "Endpoint", "has addresses that are allocated again"),
+    IgnoredField("network", f"Options.{VXLAN_ID_OPTION}", "is allocated again"),
+    IgnoredField("network", "IPAM", "has a subnet that is allocated again"),
 )
 _MAX_FIELDS_SHOWN = 3
 
@@ -93,15 +93,15 @@ def find_new_members(
     before: ClusterState, now: ClusterState, replaced_machines: Collection[str] = ()
 ) -> Iterator[Message]:
     """Describe nodes that are new or have a new id (swarmkit#2284), except those replaced on purpose."""
-    known_ids = {each.id for each in before.beginning("node/")}
-    for node in now.beginning("node/"):
+    known_ids = {each.id for each in before.objects_with_prefix("node/")}
+    for node in now.objects_with_prefix("node/"):
         if node.id not in known_ids and node.name not in replaced_machines:
             yield message("{machine} has a new node ID, {id}", machine=node.name, id=node.id)
 
 
 def _find_member_changes(before: ClusterState, after: ClusterState) -> Iterator[Reason]:
-    was = Counter(node.name for node in before.beginning("node/"))
-    now = Counter(node.name for node in after.beginning("node/"))
+    was = Counter(node.name for node in before.objects_with_prefix("node/"))
+    now = Counter(node.name for node in after.objects_with_prefix("node/"))
     for name in sorted(was.keys() | now.keys()):
         if was[name] != now[name]:
             text = message(
@@ -121,8 +121,8 @@ def _compare_node_specs(
     def spec_of(node: SwarmObject) -> Mapping[str, Any]:
         return {name: value for name, value in node.fields.get("Spec", {}).items() if name not in ignored_fields}
 
-    old_specs = {each.name: spec_of(each) for each in before.beginning("node/")}
-    for node in after.beginning("node/"):
+    old_specs = {each.name: spec_of(each) for each in before.objects_with_prefix("node/")}
+    for node in after.objects_with_prefix("node/"):
         old_spec = old_specs.get(former_names.get(node.name, node.name))
         changes = [] if old_spec is None else list(find_differences(str(node), old_spec, spec_of(node)))
         if changes:

@@ -15,7 +15,7 @@ from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.results import NotChecked
 
 # How long a mismatch must last to be final: a database can replay its log or load a dump after its task has started.
-QUERY_SECONDS = 30
+QUERY_SETTLE_SECONDS = 30
 
 
 def find_counterpart(key: str, results: Mapping[str, QueryResult], baseline: Baseline) -> QueryResult | None:
@@ -80,7 +80,7 @@ def _check_query(key: str, store: Store | None, baseline: Baseline, now: Observa
     earlier = find_counterpart(key, baseline.data.earlier, Baseline(now, data=baseline.data))
 
     def failure(cause: Cause, text: Message, machine: str) -> Reason:
-        return Reason(cause, text, machine, evidence=(text,), subject=subject, final_after=QUERY_SECONDS)
+        return Reason(cause, text, machine, evidence=(text,), subject=subject, final_after=QUERY_SETTLE_SECONDS)
 
     if result is None or result.status is None:
         is_global = bool(old.query) and not old.slot  # a global service has no task on a drained node

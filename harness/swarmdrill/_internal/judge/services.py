@@ -17,7 +17,7 @@ from swarmdrill._internal.judge.results import NotChecked
 # How long a failure that cannot heal by itself must last to be final: a step may still be working in the background.
 SETTLE_SECONDS = 10
 # A service with a restart delay of at least this length is treated as a scheduled batch job.
-SCHEDULE_SECONDS = 60
+BATCH_DELAY_SECONDS = 60
 _CRASH_LOOP_THRESHOLD = 2
 
 
@@ -52,8 +52,8 @@ def is_deployed(service: Service, stable_seconds: float = 0) -> bool:
     if service.mode == "job" or (service.completed and service.always_restarts):
         return True
     # A task that may be meant to finish is watched for longer, so that it is not taken for a server.
-    is_batch = service.may_finish or service.restart_delay >= SCHEDULE_SECONDS
-    minimum_seconds: float = SCHEDULE_SECONDS if is_batch else STABLE_SECONDS
+    is_batch = service.may_finish or service.restart_delay >= BATCH_DELAY_SECONDS
+    minimum_seconds: float = BATCH_DELAY_SECONDS if is_batch else STABLE_SECONDS
     if service.always_restarts:
         required_tasks = service.wanted
     else:
@@ -102,7 +102,7 @@ def _compare_periodic(
         text = message("The periodic service {service} now fails: {error}", service=name, error=service.error)
         yield Reason(Cause.SERVICE_DEGRADED, text, subject=name, evidence=(text,))
         return
-    if baseline_service.restart_delay >= SCHEDULE_SECONDS:
+    if baseline_service.restart_delay >= BATCH_DELAY_SECONDS:
         if len(_one_per_slot(service.rerun)) < max(baseline_service.wanted, 1):
             yield NotChecked(f"service/{name}", message("Its next run is not due before the drill ends"))
         return

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from swarmdrill._internal.base.messages import Message, message
-from swarmdrill._internal.judge.volatile import Field, normalize, without_fields
+from swarmdrill._internal.judge.volatile import IgnoredField, normalize, without_fields
 
 VXLAN_ID_OPTION = "com.docker.network.driver.overlay.vxlanid_list"
 
@@ -41,28 +41,30 @@ class ClusterState:
         """Every object as `kind/name`."""
         return frozenset(map(str, self.objects))
 
-    def beginning(self, start: str) -> tuple[SwarmObject, ...]:
+    def objects_with_prefix(self, start: str) -> tuple[SwarmObject, ...]:
         """Return the objects whose `kind/name` begins with `start`, such as `network/`."""
         return tuple(each for each in self.objects if str(each).startswith(start))
 
     def has_label(self, key: str, value: str) -> bool:
         """Whether any node has this label."""
-        return any(each.fields["Spec"].get("Labels", {}).get(key) == value for each in self.beginning("node/"))
+        return any(
+            each.fields["Spec"].get("Labels", {}).get(key) == value for each in self.objects_with_prefix("node/")
+        )
 
     def vxlan_ids(self) -> tuple[str, ...]:
         """Return the sorted VXLAN ids of the overlay networks, including duplicates."""
-        networks = self.beginning("network/")
+        networks = self.objects_with_prefix("network/")
         return tuple(sorted(each.fields.get("Options", {}).get(VXLAN_ID_OPTION, "none") for each in networks))
 
-    def network_numbers(self) -> Mapping[str, tuple[str, Any, str]]:
+    def network_allocations(self) -> Mapping[str, tuple[str, Any, str]]:
         """Return each network's id, subnets and VXLAN id, by name."""
-        networks = self.beginning("network/")
+        networks = self.objects_with_prefix("network/")
         return {
             each.name: (each.id, each.fields.get("IPAM"), each.fields.get("Options", {}).get(VXLAN_ID_OPTION, "none"))
             for each in networks
         }
 
-    def without(self, fields: Iterable[Field]) -> "ClusterState":
+    def without(self, fields: Iterable[IgnoredField]) -> "ClusterState":
         """Return a copy whose objects lack `fields`, so that comparisons ignore those fields."""
         ignored = tuple(fields)
 
@@ -74,7 +76,7 @@ class ClusterState:
 
     def without_members(self, names: Collection[str]) -> "ClusterState":
         """Return a copy without the status and tasks of the named nodes."""
-        node_ids = {each.id for each in self.beginning("node/") if each.name in names}
+        node_ids = {each.id for each in self.objects_with_prefix("node/") if each.name in names}
         return ClusterState(tuple(_without_members(each, node_ids) for each in self.objects))
 
     def describe(self) -> Message:

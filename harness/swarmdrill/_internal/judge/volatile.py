@@ -6,7 +6,7 @@ from typing import Any
 
 
 @dataclass(frozen=True)
-class Field:
+class IgnoredField:
     """A field to leave out of comparisons, for one `kind` of object or, if that is empty, for all.
 
     `path` is its dotted path in `docker KIND inspect`. With a `name`, it applies only to that object.
@@ -20,27 +20,27 @@ class Field:
 
 # All other fields are compared. Seen on 20.10.24, 26.1.5 and 28.5.2, where no other source is given.
 VOLATILE_FIELDS = (
-    Field("", "Version", "counts writes, and managers rewrite node states after a restart"),
-    Field("", "UpdatedAt", "is the time of the last write"),
-    Field("node", "Status.Message", "explains the node's state, such as by a missed heartbeat during a restart"),
-    Field("node", "Status.Addr", "can be 0.0.0.0 for the leader (moby#35437); managers have ManagerStatus.Addr"),
-    Field("node", "ManagerStatus.Leader", "changes with the election after a restart"),
-    Field("service", "UpdateStatus", "is an update's progress, which continues after a restart"),
-    Field("network", "Created", "is when the queried engine joined the network"),
-    Field("network", "Containers", "are endpoints on the queried engine, which come and go with its tasks"),
-    Field("network", "Peers", "are the engines that take part in the network at the moment"),
+    IgnoredField("", "Version", "counts writes, and managers rewrite node states after a restart"),
+    IgnoredField("", "UpdatedAt", "is the time of the last write"),
+    IgnoredField("node", "Status.Message", "explains the node's state, such as by a missed heartbeat during a restart"),
+    IgnoredField("node", "Status.Addr", "can be 0.0.0.0 for the leader (moby#35437); managers have ManagerStatus.Addr"),
+    IgnoredField("node", "ManagerStatus.Leader", "changes with the election after a restart"),
+    IgnoredField("service", "UpdateStatus", "is an update's progress, which continues after a restart"),
+    IgnoredField("network", "Created", "is when the queried engine joined the network"),
+    IgnoredField("network", "Containers", "are endpoints on the queried engine, which come and go with its tasks"),
+    IgnoredField("network", "Peers", "are the engines that take part in the network at the moment"),
 )
 # Engine versions report these differently for the same state.
 VERSION_SPECIFIC_FIELDS = (
-    Field("node", "Description.Engine", "is the engine's version, and the plugins that are built into it"),
-    Field("network", "EnableIPv4", "is reported by engines from 28 on"),
+    IgnoredField("node", "Description.Engine", "is the engine's version, and the plugins that are built into it"),
+    IgnoredField("network", "EnableIPv4", "is reported by engines from 28 on"),
 )
 _KEY_WITH_EMPTY_VALUES = "Mode"  # an empty value is meaningful below this key: `{"Global": {}}`
 # Lists whose order has no effect, each with its unique key. `docker service update` reorders them.
 _LIST_SORT_KEYS = {"Mounts": "Target", "Ulimits": "Name"}
 
 
-def without_fields(fields: Iterable[Field], kind: str, inspected: Mapping[str, Any]) -> dict[str, Any]:
+def without_fields(fields: Iterable[IgnoredField], kind: str, inspected: Mapping[str, Any]) -> dict[str, Any]:
     """Remove empty values and the applicable `fields` from the output of `docker KIND inspect`."""
     document = dict(inspected)
     for field in fields:

@@ -26,13 +26,13 @@ def build_bundle(file: Path, engines: Sequence[EngineRelease], host: Host) -> li
     """Write the bundle and return a message per omitted part. Needs a network. Raises StepFailed or LabBroken."""
     images = {release.name: image.ensure_image(release, host) for release in engines}
     with contents.work_directory() as staging_dir:
-        for name in (contents.WHEELS, contents.DEBS, contents.IMAGES, contents.GENERATOR):
+        for name in (contents.WHEELS, contents.DEBS, contents.IMAGES, contents.ALLURE_DIRECTORY):
             (staging_dir / name).mkdir()
         (staging_dir / "__main__.py").write_text(bootstrap.LAUNCHER_SCRIPT, encoding="utf-8")
         _collect_wheels(staging_dir / contents.WHEELS)
         omissions = [
             *_download_debs(staging_dir / contents.DEBS),
-            *_pack_allure_generator(staging_dir / contents.GENERATOR),
+            *_pack_allure_generator(staging_dir / contents.ALLURE_DIRECTORY),
             *_copy_engine_packages(staging_dir, engines),
         ]
         for engine, tag in images.items():

@@ -17,7 +17,7 @@ from swarmdrill._internal.lab.swarm.replies import LEADERLESS_ERRORS, Reply
 from swarmdrill._internal.members import quorum
 from swarmdrill._internal.observe.engine_state import swarm_state
 
-LOCKED_SECONDS = 60
+STATE_CHANGE_SECONDS = 60
 KEY_REFUSED_SECONDS = 20
 KEY_PREFIX = "SWMKEY-1-"
 WRONG_KEY = KEY_PREFIX + "A" * 43  # well-formed (32 bytes in unpadded base64), but it unlocks no swarm
@@ -113,7 +113,7 @@ def wait_unlocked(cluster: Cluster, machines: Sequence[Machine]) -> Message:
 
 def _wait_for_state(cluster: Cluster, machines: Sequence[Machine], state: str) -> Message:
     what = message("{machines:,}: swarm {state}", machines=machines, state=state)
-    cluster.wait(what, partial(poll_swarm_states, cluster, machines, state), seconds=LOCKED_SECONDS)
+    cluster.wait(what, partial(poll_swarm_states, cluster, machines, state), seconds=STATE_CHANGE_SECONDS)
     return what
 
 

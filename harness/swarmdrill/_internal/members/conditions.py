@@ -102,15 +102,15 @@ def poll_worker_role(via_manager: Machine, member: Machine) -> Answer[None]:
     return NotYet(message("{member} has the certificate of a {role}", member=member, role=role))
 
 
-def poll_known_manager(member: Machine, manager: str) -> Answer[Message]:
-    """Check that the only manager known to the member is `manager`, given as `address:port`."""
+def poll_known_manager(member: Machine, manager_endpoint: str) -> Answer[Message]:
+    """Check that the only manager known to the member is `manager_endpoint`, given as `address:port`."""
     why = message("list the managers known to the node")
     reply = member.engine.typed("info --format '{{json .Swarm.RemoteManagers}}'", why=why)
     remote_managers = json.loads(reply.text) if reply.done else None  # Docker prints null if it knows none
     addresses = [str(entry["Addr"]) for entry in remote_managers or []]
     shown = addresses or message("no address")
     summary = message("manager addresses known to {member}: {addresses:,}", member=member, addresses=shown)
-    return done_if(summary, holds=addresses == [manager])
+    return done_if(summary, holds=addresses == [manager_endpoint])
 
 
 def poll_reply(call: Callable[[], Reply], predicate: Callable[[Reply], bool]) -> Answer[Reply]:
@@ -139,7 +139,7 @@ class ElectionCounts:
 
 def count_elections(mark: LogMark) -> ElectionCounts:
     """Count the elections that etcd's raft library has logged since `mark`, a saved position in the dockerd logs."""
-    logs = mark.since().values()
+    logs = mark.read_all().values()
     return ElectionCounts(
         managers=tuple(machine.name for machine in mark.machines),
         started=sum(log.count("is starting a new election") for log in logs),

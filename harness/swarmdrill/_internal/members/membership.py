@@ -91,7 +91,7 @@ class JoinCommand:
     command_line: str = field(repr=False)
 
 
-def join_command(via_manager: Machine) -> JoinCommand:
+def read_join_command(via_manager: Machine) -> JoinCommand:
     reply = via_manager.engine.typed("swarm join-token worker", why=message("read the join command for workers"))
     lines = [line.strip() for line in reply.text.splitlines()]
     if not reply.done or not lines:
@@ -100,13 +100,13 @@ def join_command(via_manager: Machine) -> JoinCommand:
     return JoinCommand(address=host_of(endpoint), command_line=lines[-1])
 
 
-def wait_knows_manager(cluster: Cluster, member: Machine, manager: str) -> Message:
-    """Wait until the only manager known to a member is `manager` (`address:port`), and describe what it knows.
+def wait_knows_manager(cluster: Cluster, member: Machine, endpoint: str) -> Message:
+    """Wait until the only manager known to a member is `endpoint` (`address:port`), and describe what it knows.
 
     A node learns the managers when its session starts, soon after it joins.
     """
-    what = message("{member} learns of the manager at {address}", member=member, address=manager)
-    return cluster.wait(what, partial(conditions.poll_known_manager, member, manager), seconds=READY_SECONDS)
+    what = message("{member} learns of the manager at {address}", member=member, address=endpoint)
+    return cluster.wait(what, partial(conditions.poll_known_manager, member, endpoint), seconds=READY_SECONDS)
 
 
 def remove(member: str, *, through: Machine, force: bool = False) -> Reply:

@@ -33,7 +33,7 @@ class ManagersSnapshot:
         containers = cluster.on_each(_running_container_ids, machines)
         return cls(cluster, machines, addresses, containers, log_mark=cluster.mark(machines))
 
-    def disturbances(self) -> tuple[Message, ...]:
+    def find_disturbances(self) -> tuple[Message, ...]:
         """Describe the changed addresses, stopped containers and elections since the snapshot."""
         changes = []
         for name, address in self.cluster.on_each(membership.advertised_address, self.machines).items():
@@ -55,7 +55,7 @@ class ManagersSnapshot:
 
     def _poll_disturbance(self) -> Answer[Message]:
         try:
-            changes = self.disturbances()
+            changes = self.find_disturbances()
         except EngineRefused as problem:  # a manager that has lost its leader
             return Done(problem.message)
         return done_if(join_messages(changes, if_empty=message("nothing has changed")), holds=bool(changes))

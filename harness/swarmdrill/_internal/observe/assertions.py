@@ -86,7 +86,7 @@ def use_judgement(judgement: Judgement) -> Iterator[None]:
         if errors.is_unmet_expectation(problem):
             require_conclusive_result(message_from_error(problem), problem)
         elif isinstance(problem, AssertionError):
-            raise third_party_assertion_error(problem) from problem
+            raise wrap_third_party_assertion(problem) from problem
         raise
     finally:
         _judgement.reset(token)
@@ -105,7 +105,7 @@ def treat_crash_as_failure() -> Iterator[None]:
         raise
 
 
-def third_party_assertion_error(problem: BaseException) -> HarnessError:
+def wrap_third_party_assertion(problem: BaseException) -> HarnessError:
     return HarnessError(
         message(
             "an assertion failed outside the scenario: {problem} ({place}); in your own package, use `expect` or "

@@ -29,7 +29,9 @@ def collect_diagnostics(cluster: Cluster, log_mark: LogMark) -> None:
     def collect_from(machine: Machine) -> None:
         record = partial(trace.observe, machine=machine.name)
         try:
-            record(message("{machine}: engine log since the scenario began", machine=machine), log_mark.on(machine))
+            record(
+                message("{machine}: engine log since the scenario began", machine=machine), log_mark.read_on(machine)
+            )
             for line in _DOCKER_COMMANDS:
                 record(message("{machine}: docker {line}", machine=machine, line=line), _docker_output(machine, line))
             listing = machine.run(
@@ -54,5 +56,5 @@ def _docker_output(machine: Machine, line: str) -> str:
 
 def record_boot_log(lab: Lab) -> None:
     """Add Vagrant's output from a failed boot to the trace."""
-    if lab.log.exists():
-        trace.observe(message("Vagrant output"), lab.log.read_text(errors="replace"))
+    if lab.vagrant_log.exists():
+        trace.observe(message("Vagrant output"), lab.vagrant_log.read_text(errors="replace"))

@@ -9,7 +9,7 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.logs import LogMark
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.views import read_manager_view
-from swarmdrill._internal.observe.engine_state import FAILURE_SECONDS, dockerd_pids, swarm_state
+from swarmdrill._internal.observe.engine_state import START_OUTCOME_SECONDS, dockerd_pids, swarm_state
 
 
 @dataclass(frozen=True)
@@ -41,7 +41,7 @@ def find_panics(log: str) -> tuple[str, ...]:
 def poll_start_outcome(machine: Machine, mark: LogMark) -> Answer[EngineStartResult]:
     """Return `Done` once the engine has panicked since `mark`, reports a swarm error, or is a ready manager."""
     is_running = bool(dockerd_pids(machine))
-    panics = find_panics(mark.on(machine))
+    panics = find_panics(mark.read_on(machine))
     if not is_running:
         if panics:
             return Done(EngineStartResult(panic=panics[-1]))
@@ -50,10 +50,10 @@ def poll_start_outcome(machine: Machine, mark: LogMark) -> Answer[EngineStartRes
     if state.matches("error"):
         return Done(EngineStartResult(error=state.describe()))
     view = read_manager_view(machine.engine)
-    return Done(EngineStartResult()) if view.has_well(machine.name) else NotYet(view.describe())
+    return Done(EngineStartResult()) if view.has_healthy_node(machine.name) else NotYet(view.describe())
 
 
 def wait_for_start_outcome(cluster: Cluster, machine: Machine, mark: LogMark) -> EngineStartResult:
     """Wait up to 60 s (scaled) for the outcome of a manager's start after `mark`. Raises ConditionNotMet."""
     what = message("{machine} is ready, or has failed", machine=machine)
-    return cluster.wait(what, partial(poll_start_outcome, machine, mark), seconds=FAILURE_SECONDS)
+    return cluster.wait(what, partial(poll_start_outcome, machine, mark), seconds=START_OUTCOME_SECONDS)

@@ -18,8 +18,8 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.replies import DaemonError, short_error
 
 ERROR_REPORT_SECONDS = 60
-FAILURE_SECONDS = 60
-PANIC = "panic"
+START_OUTCOME_SECONDS = 60
+PANIC_SIGN = "panic"
 
 
 @dataclass(frozen=True)
@@ -70,7 +70,7 @@ def poll_engine_failed(machine: Machine, mark: LogMark, error_text: str) -> Answ
     state = swarm_state(machine.engine)
     if state.matches("error", error_text):
         return Done(state.describe())
-    lines = [line for line in mark.on(machine).splitlines() if error_text in line]
+    lines = [line for line in mark.read_on(machine).splitlines() if error_text in line]
     errors = [line for line in lines if "level=error" in line or "level=fatal" in line or "failed" in line]
     return Done(quoted(errors[-1])) if errors else NotYet(state.describe())
 
@@ -81,12 +81,12 @@ def wait_engine_failure(cluster: Cluster, machine: Machine, mark: LogMark, error
     Take `mark` before the engine starts. Raises ConditionNotMet with the last state after 60 s (scaled).
     """
     what = message("{machine} fails with a {word} error", machine=machine, word=error_text)
-    return cluster.wait(what, partial(poll_engine_failed, machine, mark, error_text), seconds=FAILURE_SECONDS)
+    return cluster.wait(what, partial(poll_engine_failed, machine, mark, error_text), seconds=START_OUTCOME_SECONDS)
 
 
 def poll_logged(machine: Machine, mark: LogMark, text: str) -> Answer[Message]:
     """Return `Done` with the last log message since `mark` that contains `text`, once there is one."""
-    lines = mark.on(machine).splitlines()
+    lines = mark.read_on(machine).splitlines()
     matches = [line.partition(" msg=")[2] or line for line in lines if text in line]
     if matches:
         return Done(quoted(matches[-1]))
@@ -100,7 +100,7 @@ def wait_for_log_line(cluster: Cluster, machine: Machine, mark: LogMark, text: s
 
 
 def machines_that_logged(mark: LogMark, text: str) -> tuple[str, ...]:
-    return tuple(name for name, log in mark.since().items() if text in log)
+    return tuple(name for name, log in mark.read_all().items() if text in log)
 
 
 def dockerd_pids(machine: Machine) -> tuple[int, ...]:
@@ -112,9 +112,9 @@ def dockerd_pids(machine: Machine) -> tuple[int, ...]:
 
 
 def find_divergence_signs(mark: LogMark) -> dict[str, tuple[str, ...]]:
-    """Return the signs of diverged Raft state (`PANIC`, "unrecognized member") in each engine's log since `mark`."""
-    signs = {PANIC: "level=panic", "unrecognized member": "unrecognized member"}
-    return {name: tuple(word for word, sign in signs.items() if sign in log) for name, log in mark.since().items()}
+    """Return the signs of diverged Raft state (a panic, "unrecognized member") in each engine's log since `mark`."""
+    signs = {PANIC_SIGN: "level=panic", "unrecognized member": "unrecognized member"}
+    return {name: tuple(word for word, sign in signs.items() if sign in log) for name, log in mark.read_all().items()}
 
 
 def poll_swarm_state(machine: Machine) -> Answer[SwarmState]:
@@ -128,4 +128,4 @@ def wait_for_swarm_state(cluster: Cluster, machine: Machine) -> SwarmState:
     The API listens only after the swarm has started or failed (moby cmd/dockerd/daemon.go), so the state is final.
     """
     what = message("{machine}'s engine answers", machine=machine)
-    return cluster.wait(what, partial(poll_swarm_state, machine), seconds=FAILURE_SECONDS)
+    return cluster.wait(what, partial(poll_swarm_state, machine), seconds=START_OUTCOME_SECONDS)

@@ -8,7 +8,7 @@ from swarmdrill._internal.lab.swarm import clock
 from swarmdrill._internal.lab.swarm.logs import LogMark
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.parallel import on_each
-from swarmdrill._internal.observe.restart_analysis import all_starts
+from swarmdrill._internal.observe.restart_analysis import parse_all_starts
 
 
 @dataclass(frozen=True)
@@ -27,7 +27,7 @@ class LeaderWatch:
         """Return the seconds until the last manager learned of its current leader, or None if no leader changed."""
         delays = [
             event.time - self.start_times[name]
-            for name, text in self.log_mark.since().items()
+            for name, text in self.log_mark.read_all().items()
             for event in parse_raft_events(text)
             if event.kind in (ElectionKind.ELECTED, ElectionKind.LEADER_CHANGED)
         ]
@@ -41,7 +41,7 @@ def count_undecided_entries(mark: LogMark) -> int:
     Acknowledged entries are in a majority of logs, so only entries that were in flight are undecided. `mark` must cover
     all managers and precede the start. Raises LabBroken if an engine log shows no start.
     """
-    first_starts = [all_starts(name, text)[0] for name, text in mark.since().items()]
+    first_starts = [parse_all_starts(name, text)[0] for name, text in mark.read_all().items()]
     log_ends = sorted((start.last_term, start.last_index) for start in first_starts)
     # A manager can win only if its log ends no earlier than the median one.
     electable = log_ends[len(log_ends) // 2 :]

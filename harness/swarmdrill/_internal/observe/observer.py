@@ -33,7 +33,7 @@ from swarmdrill._internal.judge.observation import (
 from swarmdrill._internal.judge.recording import conceal_secrets
 from swarmdrill._internal.judge.services import stable_tasks
 from swarmdrill._internal.judge.state import ClusterState
-from swarmdrill._internal.judge.volatile import Field
+from swarmdrill._internal.judge.volatile import IgnoredField
 from swarmdrill._internal.lab.swarm.api.lists import SERVICES, TASKS, Document
 from swarmdrill._internal.lab.swarm.cluster import WORKLOAD_IMAGE, Cluster
 from swarmdrill._internal.lab.swarm.machine import FIND_DATA_ROOT, Machine
@@ -55,9 +55,9 @@ _CALL_SECONDS = 10
 # Fields to ignore in addition to those that `observe.state` drops.
 _IGNORED_FIELDS = (
     *SERVICE_HISTORY_FIELDS,
-    Field("node", "ManagerStatus", "is compared by who is a member"),
-    Field("node", "Status", "is compared by who is a member"),
-    Field("node", "Description", "is the machine's, which may be a new one"),
+    IgnoredField("node", "ManagerStatus", "is compared by who is a member"),
+    IgnoredField("node", "Status", "is compared by who is a member"),
+    IgnoredField("node", "Description", "is the machine's, which may be a new one"),
 )
 # Prints one line each: the time, 0 if dockerd runs, 0 if a Raft log (WAL) exists, and the path of a state directory
 # nested in the real one. The node certificate follows.
@@ -85,7 +85,7 @@ def read_user_objects(manager: Machine) -> ClusterState:
 def read_node_ids(cluster: Cluster) -> Mapping[str, str]:
     """Return the node id in each machine's certificate, for the machines that have one."""
     command = f"cat {FIND_DATA_ROOT}/swarm/{identity.CERTIFICATE_FILE} 2>/dev/null || true"
-    node_ids = cluster.on_each(lambda machine: _parse_node_id(machine.shell.quietly(command)), cluster.machines)
+    node_ids = cluster.on_each(lambda machine: _parse_node_id(machine.shell.run_untraced(command)), cluster.machines)
     return {name: id_ for name, id_ in node_ids.items() if id_}
 
 
@@ -110,7 +110,7 @@ def _read_machine(machine: Machine) -> _MachineStatus:
     is_manager = machine.node.role == "manager"
     try:
         before = time.time()
-        clock, dockerd_status, wal_status, nested, certificate = machine.shell.quietly(_HOST_SCRIPT).split("\n", 4)
+        clock, dockerd_status, wal_status, nested, certificate = machine.shell.run_untraced(_HOST_SCRIPT).split("\n", 4)
         # The offset is 0 if the machine's time lies between the start and the end of the call.
         offset = float(clock) - min(max(float(clock), before), time.time())
         node_id = _parse_node_id(certificate)
@@ -191,7 +191,7 @@ class Observer:
     task_reader: TaskReader = field(default_factory=TaskReader)
     probe_service: ProbeService | None = None
     recreate_probe_service: bool = False
-    ignored_fields: Sequence[Field] = ()
+    ignored_fields: Sequence[IgnoredField] = ()
     read_probes: Callable[[], Mapping[str, ProbeResult]] = dict
     read_unrestored: Callable[[], Mapping[str, bool]] = dict
     scheduling_test: SchedulingTest = field(default_factory=SchedulingTest)
@@ -319,7 +319,7 @@ class Observer:
         stable = (each for each in self._running_containers if each.task_id in stable_ids)
         running = [each for each in stable if each.machine in observation.eligible_machines]
         can_test = self.tests_network and probe.name in observation.services
-        discovery = self._read_section("discovery", partial(probe.unresolved, eligible)) if can_test else None
+        discovery = self._read_section("discovery", partial(probe.find_dns_problems, eligible)) if can_test else None
         contents = self._read_section("contents", partial(hash_mounted_files, eligible, running, self._tasks))
         paths = None
         # Routes spread by the same gossip as names, so traffic cannot work before discovery does.

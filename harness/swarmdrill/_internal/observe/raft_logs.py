@@ -31,16 +31,16 @@ _READ_ATTEMPTS = 3  # a read can catch a record half-written
 
 @dataclass(frozen=True)
 class LogComparison:
-    """The managers' Raft logs by name. `fates` says whether each matches the leader's, is behind it or has diverged."""
+    """The managers' Raft logs by name, and whether each matches the leader's, is behind it or has diverged."""
 
     leader: str
     logs: Mapping[str, RaftLog]
-    fates: Mapping[str, ReplicaFate]
+    result_by_manager: Mapping[str, ReplicaFate]
 
     @property
     def fate(self) -> ReplicaFate:
         """The worst result of any manager's comparison. `ReplicaFate` is ordered from best to worst."""
-        return max(self.fates.values(), key=list(ReplicaFate).index)
+        return max(self.result_by_manager.values(), key=list(ReplicaFate).index)
 
     @property
     def alike(self) -> bool:
@@ -67,7 +67,7 @@ class LogComparison:
         ]
         differing = [
             message("{machine}: {fate}", machine=name, fate=fate)
-            for name, fate in self.fates.items()
+            for name, fate in self.result_by_manager.items()
             if fate is not ReplicaFate.ALIKE
         ]
         if not differing:
@@ -120,7 +120,9 @@ def compare_settled_logs(cluster: Cluster) -> LogComparison:
         trace.observe(message("not all managers hold the same log"), message_from_error(problem))
         comparison = compare_logs(cluster, cluster.leader(), cluster.managers)
     if not can_commit:
-        comparison = replace(comparison, fates={**comparison.fates, comparison.leader: ReplicaFate.STUCK})
+        comparison = replace(
+            comparison, result_by_manager={**comparison.result_by_manager, comparison.leader: ReplicaFate.STUCK}
+        )
     trace.observe(message("contents of the managers' own logs"), comparison.describe())
     return comparison
 

@@ -119,11 +119,11 @@ def wait_for_raft_starts(cluster: Cluster, log_mark: LogMark) -> Restart:
 
 
 def poll_raft_starts(log_mark: LogMark) -> Answer[None]:
-    silent = [name for name, text in log_mark.since().items() if not parse_start_positions(text)]
+    silent = [name for name, text in log_mark.read_all().items() if not parse_start_positions(text)]
     return NotYet(message("nothing in the log of {silent:,}", silent=silent)) if silent else Done(None)
 
 
-def all_starts(name: str, log: str) -> tuple[StartPosition, ...]:
+def parse_all_starts(name: str, log: str) -> tuple[StartPosition, ...]:
     """Return the Raft log position at each start in an engine log. Raises LabBroken if it shows no start."""
     positions = tuple(parse_start_positions(log))
     if not positions:
@@ -133,12 +133,12 @@ def all_starts(name: str, log: str) -> tuple[StartPosition, ...]:
 
 def parse_last_start_position(name: str, log: str) -> StartPosition:
     """Return the Raft log position at the last start in an engine log. Raises LabBroken if it shows no start."""
-    return all_starts(name, log)[-1]
+    return parse_all_starts(name, log)[-1]
 
 
 def read_restart(log_mark: LogMark) -> Restart:
     """Read each manager's last start and the following elections. Raises LabBroken if a log shows no start."""
-    texts = log_mark.since()
+    texts = log_mark.read_all()
     positions = {name: parse_last_start_position(name, text) for name, text in texts.items()}
     elections = {name: parse_raft_events(text) for name, text in texts.items()}
     first = first_candidate(elections)

@@ -51,7 +51,7 @@ def read_healthy_state(engine: Engine) -> ClusterState:
 
 
 def _is_healthy(state: ClusterState) -> bool:
-    nodes = [each.fields for each in state.beginning("node/")]
+    nodes = [each.fields for each in state.objects_with_prefix("node/")]
     managers = [each["ManagerStatus"] for each in nodes if each.get("ManagerStatus")]
     are_ready = all(each["Status"]["State"] == "ready" for each in nodes)
     return are_ready and all(each["Reachability"] == "reachable" for each in managers)

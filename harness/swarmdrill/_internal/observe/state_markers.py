@@ -21,9 +21,9 @@ from swarmdrill._internal.lab.workload import objects
 from swarmdrill._internal.observe.assertions import require_conclusive_result
 
 # One marker config per state: the first is in the backup and removed afterwards, the second is created afterwards.
-BACKED_UP = "backed-up"
-NEWEST = "newest"
-SHOWN_SECONDS = 30
+BACKED_UP_MARKER = "backed-up"
+NEWEST_MARKER = "newest"
+CONFIG_LIST_SECONDS = 30
 
 
 class ManagerState(StrEnum):
@@ -36,7 +36,7 @@ class ManagerState(StrEnum):
     SILENT = message("no answer")
 
 
-DISAGREE = message("managers disagree")
+MANAGERS_DISAGREE = message("managers disagree")
 NOBODY_LEADS = message("no leader")
 
 
@@ -85,17 +85,17 @@ class ReferenceLogs:
 
 def make_old_state(cluster: Cluster) -> None:
     """Create the marker config of the backed-up state, and wait until every manager shows it."""
-    objects.create_config(cluster.client, BACKED_UP, "made before the backup, removed after it")
-    objects.wait_everywhere(cluster, f"config/{BACKED_UP}")
+    objects.create_config(cluster.client, BACKED_UP_MARKER, "made before the backup, removed after it")
+    objects.wait_everywhere(cluster, f"config/{BACKED_UP_MARKER}")
 
 
 def make_newest_state(cluster: Cluster) -> None:
     """Replace the backed-up state's marker with the newest state's, and wait until every manager shows the change."""
     with trace.phase("change the state after the backup"):
-        objects.remove_config_with_retry(cluster, cluster.managers[0], BACKED_UP)
-        objects.create_config_with_retry(cluster, cluster.managers[0], NEWEST, "made after the backup")
-        objects.wait_everywhere(cluster, f"config/{NEWEST}")
-        objects.wait_nowhere(cluster, f"config/{BACKED_UP}")
+        objects.remove_config_with_retry(cluster, cluster.managers[0], BACKED_UP_MARKER)
+        objects.create_config_with_retry(cluster, cluster.managers[0], NEWEST_MARKER, "made after the backup")
+        objects.wait_everywhere(cluster, f"config/{NEWEST_MARKER}")
+        objects.wait_nowhere(cluster, f"config/{BACKED_UP_MARKER}")
 
 
 def read_shown_states(cluster: Cluster) -> Mapping[str, ManagerState]:
@@ -109,17 +109,17 @@ def read_shown_states(cluster: Cluster) -> Mapping[str, ManagerState]:
 def _read_shown_state(cluster: Cluster, machine: Machine) -> ManagerState:
     try:
         what = message("{machine} answers", machine=machine)
-        names = cluster.wait(what, partial(_poll_config_list, machine), seconds=SHOWN_SECONDS)
+        names = cluster.wait(what, partial(_poll_config_list, machine), seconds=CONFIG_LIST_SECONDS)
     except EngineRefused:  # an error other than a missing leader
         raise
     except ConditionNotMet as problem:
         trace.observe(message("unresponsive manager"), message_from_error(problem))
         return ManagerState.SILENT
-    if BACKED_UP in names and NEWEST in names:
+    if BACKED_UP_MARKER in names and NEWEST_MARKER in names:
         return ManagerState.BOTH
-    if BACKED_UP in names:
+    if BACKED_UP_MARKER in names:
         return ManagerState.OLD
-    return ManagerState.NEWEST if NEWEST in names else ManagerState.NEITHER
+    return ManagerState.NEWEST if NEWEST_MARKER in names else ManagerState.NEITHER
 
 
 def _poll_config_list(machine: Machine) -> Answer[tuple[str, ...]]:
@@ -130,9 +130,9 @@ def _poll_config_list(machine: Machine) -> Answer[tuple[str, ...]]:
 
 
 def common_state(states: Mapping[str, ManagerState]) -> Message:
-    """Return the state that all managers have, or `DISAGREE`."""
+    """Return the state that all managers have, or `MANAGERS_DISAGREE`."""
     distinct = set(states.values())
-    return as_message(distinct.pop()) if len(distinct) == 1 else DISAGREE
+    return as_message(distinct.pop()) if len(distinct) == 1 else MANAGERS_DISAGREE
 
 
 def force_leader_change(cluster: Cluster) -> NextLeader:

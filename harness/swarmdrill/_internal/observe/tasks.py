@@ -191,7 +191,9 @@ def _parse_container(machine: Machine, inspected: Document, clock_offset: float)
     finished = datetime.fromisoformat(state["FinishedAt"]).timestamp()
     # Only config.v2.json, not the API, tells a finished task from a stopped server: both exit with 0.
     grep = f"""grep -qs '"HasBeenManuallyStopped":false' {shlex.quote(container.directory)}/config.v2.json"""
-    grep_status, pid_file_time, *log = machine.shell.quietly(f"{grep}; echo $?; {_ENGINE_EVENTS_SCRIPT}").splitlines()
+    grep_status, pid_file_time, *log = machine.shell.run_untraced(
+        f"{grep}; echo $?; {_ENGINE_EVENTS_SCRIPT}"
+    ).splitlines()
     stop_requested = grep_status != "0"  # grep succeeds only if the container exited by itself
     # Use the engine's last event before the exit or, if there is none, the time of its PID file.
     earlier_events = [line for line in log if 0 < log_timestamp(line) <= finished]
@@ -224,7 +226,7 @@ def hash_mounted_files(
                 for reference in specs.get(container.task_id, {}).get(f"{kind}s") or ():
                     object_id, name = reference[f"{kind}ID"], reference[f"{kind}Name"]
                     names[f"{container.directory}/mounts/secrets/{object_id}"] = f"{kind.lower()}/{name}"
-        lines = machine.shell.quietly(f"sha256sum {shlex.join(names)} || true").splitlines() if names else []
+        lines = machine.shell.run_untraced(f"sha256sum {shlex.join(names)} || true").splitlines() if names else []
         sums = {path: hmac_digest(checksum) for checksum, _, path in (line.partition("  ") for line in lines)}
         return [(name, sums.get(path, "")) for path, name in names.items()]
 

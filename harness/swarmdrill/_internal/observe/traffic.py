@@ -38,7 +38,7 @@ def send_traffic(
             return []
         request = json.dumps([(pid, path.kind, address, port) for path, pid, address, port in plan])
         command = f"python3 -ISc {program} {cluster.clock.seconds(_REPLY_SECONDS)}"
-        results = json.loads(machine.shell.quietly(command, request))
+        results = json.loads(machine.shell.run_untraced(command, request))
         if None in results:
             raise LabBroken(
                 message("A container's network namespace on {machine} could not be entered", machine=machine)

@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterator, Mapping
 
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.judge.results import NotChecked
-from swarmdrill._internal.judge.volatile import Field
+from swarmdrill._internal.judge.volatile import IgnoredField
 from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
 from swarmdrill._internal.pipeline.request.drill_file import Drill, LoadedDrill
 
@@ -18,10 +18,10 @@ def _parse_entry(entry: str) -> tuple[str, str, str]:
     return kind, name, _SHORT_PATHS.get(path, path)
 
 
-def accepted_fields(drill: Drill, stacks: Collection[str]) -> tuple[Field, ...]:
+def accepted_fields(drill: Drill, stacks: Collection[str]) -> tuple[IgnoredField, ...]:
     """Return the fields to leave out of comparisons. An object's name may lack its stack's prefix."""
     return tuple(
-        Field(kind, path, "is listed in judge.accept", prefix + name)
+        IgnoredField(kind, path, "is listed in judge.accept", prefix + name)
         for kind, name, path in map(_parse_entry, drill.judge.accept)
         for prefix in ("", *(f"{each}_" for each in stacks))
     )

@@ -46,21 +46,21 @@ def run_backup(
     backup_number: int,
     *,
     download: bool,
-    earlier: Sequence[Reason] = (),
+    earlier_findings: Sequence[Reason] = (),
     state_before: ClusterState | None = None,
 ) -> BackupResult:
     """Run a backup and report what it changed. Raises ConditionNotMet if the swarm's state cannot be read.
 
-    With `download`, the backup's files are copied to this host for a later restore. If the `earlier` findings show that
-    a backup has already damaged the workload, only the leader and the engines have to recover. `state_before` saves
-    reading the swarm's objects, if the previous stage has just done so.
+    With `download`, the backup's files are copied to this host for a later restore. If the `earlier_findings` findings
+    show that a backup has already damaged the workload, only the leader and the engines have to recover. `state_before`
+    saves reading the swarm's objects, if the previous stage has just done so.
     """
     context = deployment.context
     cluster, journal = context.cluster, context.journal
     first_finding_index = len(journal.findings)
     context.refresh_roles()
     passed_last_check = not journal.checkpoints or not journal.checkpoints[-1].assess().failures
-    is_damaged = any(each.cause is Cause.CHANGED_THE_SWARM for each in earlier)
+    is_damaged = any(each.cause is Cause.CHANGED_THE_SWARM for each in earlier_findings)
     context.data_tracker.before_backup(context.roles, backup_number, is_healthy=passed_last_check)
     paths = context.drill.keep if download else ()  # `keep` lists the paths to which the backup writes
     directory = cluster.lab.directory / "kept" / str(backup_number)

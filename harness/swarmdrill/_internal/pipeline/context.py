@@ -8,7 +8,7 @@ from swarmdrill._internal.judge.faults.names import Fault
 from swarmdrill._internal.judge.observation import PROBE_SERVICE, Observation, ProbeResult
 from swarmdrill._internal.judge.reasons import Reason
 from swarmdrill._internal.judge.recording import Checkpoint
-from swarmdrill._internal.judge.volatile import Field
+from swarmdrill._internal.judge.volatile import IgnoredField
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.workload.probes import ProbeService
@@ -85,14 +85,14 @@ class DrillContext:
     procedure: UserProcedure
     monitor: Monitor
     data_tracker: DataTracker
-    ignored_fields: Sequence[Field] = ()
+    ignored_fields: Sequence[IgnoredField] = ()
     journal: Journal = field(default_factory=Journal)
     probe_service: ProbeService = field(default_factory=lambda: ProbeService(PROBE_SERVICE, PROBE_SERVICE))
     task_reader: TaskReader = field(default_factory=TaskReader)
 
     @classmethod
     def create(
-        cls, request: DrillRequest, cluster: Cluster, client: Machine, ignored_fields: Sequence[Field] = ()
+        cls, request: DrillRequest, cluster: Cluster, client: Machine, ignored_fields: Sequence[IgnoredField] = ()
     ) -> "DrillContext":
         """Create the context of a drill on these machines. `ignored_fields` adds to the fields of `judge.accept`."""
         drill, stacks, directory = request.drill.drill, request.stacks, cluster.lab.directory

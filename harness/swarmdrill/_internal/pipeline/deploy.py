@@ -101,7 +101,7 @@ def _calibrate_probes(deployment: Deployment) -> Deployment:
     deployment = replace(deployment, required_responses=expected, image_ids=image_ids)
     deployment.wait_for_probes()
     # From now on, require every response that passes, even if that is more than expected.
-    required = probe_counts.raise_required_responses(monitor.samples(), expected)
+    required = probe_counts.increase_required_responses(monitor.samples(), expected)
     deployment = replace(deployment, required_responses=required)
     if notes := probes.pin_statuses(monitor):
         context.step_runner.remarks += notes

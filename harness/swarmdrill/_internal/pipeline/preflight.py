@@ -104,7 +104,7 @@ def check_drill(
         result.problems += checks.find_scheduling_errors(stack, lab)
         idle = {key for key, service in stack.services.items() if placement.never_runs(service, lab.nodes)}
         # Reservations are compared with this host, so only if it runs the labs (Docker's default socket).
-        if provider.host.is_usual:
+        if provider.host.uses_default_socket:
             result.problems += checks.find_oversized_reservations(stack, idle)
         if None not in archives:  # an archive that cannot be listed may have any image
             result.problems += checks.find_missing_images(stack, lab.image_sources, stack.services.keys() - idle)

@@ -11,7 +11,7 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.judge.observation import Baseline, Observation
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.state import ClusterState
-from swarmdrill._internal.judge.volatile import Field
+from swarmdrill._internal.judge.volatile import IgnoredField
 from swarmdrill._internal.observe.observer import read_node_ids
 from swarmdrill._internal.observe.raft_logs import read_raft_log
 from swarmdrill._internal.pipeline.backups import backup_checks
@@ -39,7 +39,7 @@ class RestorePoint:
     newest_log_position: tuple[int, int]  # the Raft log's last term and index before the disaster
     required_responses: Mapping[str, int]  # the number of nodes that must answer each probe
     canaries: CanaryObjects | None = None  # a secret and a config with known content; None if objects are recreated
-    ignored_fields: Sequence[Field] = ()
+    ignored_fields: Sequence[IgnoredField] = ()
 
 
 @dataclass(frozen=True)
@@ -55,7 +55,7 @@ def read_restore_point(deployment: Deployment) -> RestorePoint:
     """Return the state that a restore of the last backup must bring back."""
     context, contents = deployment.context, deployment.baseline.contents or {}
     backup = context.journal.backups[-1]
-    newest_position = read_raft_log(wait_for_leader(context.cluster)).newness  # the last term and index
+    newest_position = read_raft_log(wait_for_leader(context.cluster)).recency_key  # the last term and index
     secrets = {name.removeprefix("secret/"): each for name, each in contents.items() if name.startswith("secret/")}
     writes_before_backup = (each for each in context.monitor.timed_writes if each.acknowledged_at < backup.started_at)
     return RestorePoint(

@@ -10,7 +10,7 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.lab.swarm.api import http_client
 from swarmdrill._internal.lab.swarm.api.lists import Document
 
-REQUEST_SECONDS = 30
+REQUEST_TIMEOUT_SECONDS = 30
 _STACK_LABEL = "com.docker.stack.namespace"
 
 
@@ -42,7 +42,7 @@ class SwarmSnapshot:
 def query_context(docker: str, context: str, resource: str) -> Any:
     """Send a GET request to a context's engine and return the JSON response. Raises UsageProblem."""
     try:
-        answer = http_client.get_by_context(docker, context, resource, timeout=REQUEST_SECONDS)
+        answer = http_client.get_by_context(docker, context, resource, timeout=REQUEST_TIMEOUT_SECONDS)
     except (http_client.NoAnswer, OSError) as problem:
         raise UsageProblem(message("context {name}: {problem}", name=context, problem=problem)) from None
     if answer.error:

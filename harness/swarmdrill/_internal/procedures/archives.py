@@ -5,13 +5,13 @@ The state is restored only if the paths of both commands match. A mismatch produ
 
 from collections.abc import Mapping
 
-from swarmdrill._internal.backup.layout import DATA_ROOT, NAME, SWARM_DIR
+from swarmdrill._internal.backup.layout import DATA_ROOT, STATE_DIR_NAME, SWARM_DIR
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.lab.swarm.machine import Machine
 
 ARCHIVE = "/root/swarm.tar.gz"
 PACK_COMMANDS: Mapping[str, str] = {
-    "by its name": f"tar -C {DATA_ROOT} -czf {ARCHIVE} {NAME}",
+    "by its name": f"tar -C {DATA_ROOT} -czf {ARCHIVE} {STATE_DIR_NAME}",
     "by its path": f"tar -czf {ARCHIVE} {SWARM_DIR}",
 }
 UNPACK_COMMANDS: Mapping[str, str] = {

@@ -8,7 +8,7 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.procedures.steps import Steps, StepsAround
 
 # Half of a Raft log (WAL) segment, which is preallocated to 64,000,000 bytes, in ulimit(1)'s units of 1024 bytes.
-HALF_A_SEGMENT = 31_250
+HALF_WAL_SEGMENT_KIB = 31_250
 
 
 class VictimSteps(StepsAround):
@@ -27,7 +27,7 @@ class InterruptedCopy(VictimSteps):
         if machine != self._victim:
             self.inner.copy_back(machine, backup)
             return
-        command = f"(ulimit -f {HALF_A_SEGMENT}; cp -r {backup.directory} {machine.swarm_dir()})"
+        command = f"(ulimit -f {HALF_WAL_SEGMENT_KIB}; cp -r {backup.directory} {machine.swarm_dir()})"
         machine.run(command, why=message("an interrupted copy"), check=False)
 
 

@@ -22,7 +22,7 @@ def _service_mode(service: Any) -> str:
 
 
 # The kinds that are compared. Tasks, node addresses and node states are not, because they change by themselves.
-KINDS: Mapping[ObjectKind, tuple[ListEndpoint, AttributeReaders]] = {
+COMPARED_KINDS: Mapping[ObjectKind, tuple[ListEndpoint, AttributeReaders]] = {
     ObjectKind.NODE: (
         NODES,
         {"role": lambda each: each["Spec"]["Role"], "availability": lambda each: each["Spec"]["Availability"]},
@@ -65,7 +65,7 @@ ObjectListing = Mapping[tuple[str, str], ListedObject]
 def list_live_objects(manager: Machine) -> ObjectListing:
     """List the swarm's objects through a manager's API. Raises DaemonError if that fails."""
     listing: dict[tuple[str, str], ListedObject] = {}
-    for kind, (endpoint, readers) in KINDS.items():
+    for kind, (endpoint, readers) in COMPARED_KINDS.items():
         reply = manager.engine.listed(endpoint.full_documents, why=message("list every {kind}", kind=kind))
         for each in reply.documents():
             if each.get("Scope", "swarm") == "swarm":
@@ -88,8 +88,8 @@ def list_backup_objects(objects: Collection[StoredObject]) -> ObjectListing:
     """Convert the objects of a backup. Keep only those that `list_live_objects` lists: of networks, only overlays."""
     listing: dict[tuple[str, str], ListedObject] = {}
     for each in objects:
-        if each.kind in KINDS and (each.kind is not ObjectKind.NETWORK or each.details["driver"] == "overlay"):
-            _, readers = KINDS[each.kind]
+        if each.kind in COMPARED_KINDS and (each.kind is not ObjectKind.NETWORK or each.details["driver"] == "overlay"):
+            _, readers = COMPARED_KINDS[each.kind]
             details = {attribute: each.details.get(attribute) for attribute in readers}
             attributes: dict[str, object] = {"name": each.name, "labels": sorted(each.labels), **details}
             listing[each.kind, each.id] = ListedObject(each.name, attributes)

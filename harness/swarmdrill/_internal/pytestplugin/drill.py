@@ -19,13 +19,13 @@ from swarmdrill._internal.base.directories import prepare_state_directory
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken, UsageProblem, is_raised_by_test
 from swarmdrill._internal.base.languages import localized
 from swarmdrill._internal.base.messages import message, message_from_error, quoted
-from swarmdrill._internal.base.plugins import REPORTING
+from swarmdrill._internal.base.plugins import REPORTING_PLUGIN
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.lab.machines import hosts, removal
 from swarmdrill._internal.lab.machines.lab import Lab
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.observe import diagnostics, lab_guard
-from swarmdrill._internal.observe.assertions import Judgement, third_party_assertion_error, use_judgement
+from swarmdrill._internal.observe.assertions import Judgement, use_judgement, wrap_third_party_assertion
 from swarmdrill._internal.procedures import loading
 from swarmdrill._internal.pytestplugin import session
 from swarmdrill._internal.pytestplugin.collecting import last_junit
@@ -65,7 +65,7 @@ def begin_drill(config: pytest.Config) -> None:
     locations.set_state_directory(settings.state_dir)
     # Treat SIGTERM like Ctrl-C, so that a cancelled CI job takes its labs down.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    config.pluginmanager.register(reporting, REPORTING)
+    config.pluginmanager.register(reporting, REPORTING_PLUGIN)
     config.pluginmanager.register(ScenarioWrapper(settings), "swarmdrill-around")
     if not session.is_xdist_controller(config):
         config.pluginmanager.register(AllureLabels(settings), "swarmdrill-labels")
@@ -101,7 +101,7 @@ def prepare_host(config: pytest.Config) -> None:
         with _rejecting_drill_on_error(config):
             check_host(session.settings_of(config), lab_count=session.worker_count(config) or 1)
         config.stash[session.HOST_CHECKED] = True
-    reporting: Any = config.pluginmanager.get_plugin(REPORTING)
+    reporting: Any = config.pluginmanager.get_plugin(REPORTING_PLUGIN)
     reporting.open_files()
 
 
@@ -132,7 +132,7 @@ def _converting_pytest_fail() -> Iterator[None]:
         raise
     except pytest.fail.Exception as problem:
         if not is_raised_by_test(problem):
-            raise third_party_assertion_error(problem) from problem
+            raise wrap_third_party_assertion(problem) from problem
         summary, _, details = str(problem).partition("\n")
         raise ConditionNotMet(quoted(summary), details) from problem
 

@@ -54,7 +54,7 @@ def cluster(
         cluster = manager.cluster(settings_for(request.node, drill_settings))
         request.node.stash[LOG_MARK] = cluster.mark()
     except BaseException:
-        manager.close(broken=True)
+        manager.close(force_removal=True)
         raise
     yield cluster
     stash = request.node.stash

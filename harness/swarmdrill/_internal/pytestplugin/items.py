@@ -15,14 +15,14 @@ from swarmdrill._internal.pytestplugin.markers import CASE_MARKER, MARKER, CaseI
 
 # Fixture names.
 TRIAL = "trial"
-CLUSTER = "cluster"
-PROCEDURE = "procedure"
+CLUSTER_FIXTURE = "cluster"
+PROCEDURE_FIXTURE = "procedure"
 # Estimates for containers: the base cost of a scenario, and the election after each restart of all managers.
 BASE_SECONDS = 15.0
 RESTART_SECONDS = 20.0
 # Seconds to take a lab down and boot another, while nine others run on two cores (10 to 60 s on 2026-12-19).
 # Too high a value hardly delays the end of a drill; too low a value does (test_scheduler.py).
-LAB_SECONDS = 50.0
+LAB_REPLACEMENT_SECONDS = 50.0
 
 
 def scenario_info_of(item: pytest.Item) -> ScenarioInfo | None:
@@ -90,29 +90,29 @@ def required_capabilities(item: pytest.Item) -> tuple[str, ...]:
 
 def needs_cluster(item: pytest.Item) -> bool:
     """Whether the item is a scenario, or uses this plugin's `cluster` fixture rather than another of that name."""
-    return bool(scenario_info_of(item)) or _uses_our_fixture(item, CLUSTER)
+    return bool(scenario_info_of(item)) or _uses_our_fixture(item, CLUSTER_FIXTURE)
 
 
-def procedure_of(item: pytest.Item, selected: str) -> str:
+def procedure_of(item: pytest.Item, selected_procedure: str) -> str:
     """Return the procedure's name for the results; empty if the item uses no procedure.
 
-    That is `selected`, unless a user overrides the fixture. Then it is the fixture's location, `conftest:procedure`, so
-    that its results do not count as evidence for another procedure.
+    That is `selected_procedure`, unless a user overrides the fixture. Then it is the fixture's location,
+    `conftest:procedure`, so that its results do not count as evidence for another procedure.
     """
-    fixture = _find_fixture(item, PROCEDURE)
+    fixture = _find_fixture(item, PROCEDURE_FIXTURE)
     if fixture is None:
         return ""
-    return selected if _is_ours(fixture) else f"{fixture.func.__module__}:{fixture.func.__name__}"
+    return selected_procedure if _is_ours(fixture) else f"{fixture.func.__module__}:{fixture.func.__name__}"
 
 
 def uses_chosen_procedure(item: pytest.Item) -> bool:
     """Whether the item uses the procedure from `--procedure`, rather than a user's overriding fixture."""
-    return _uses_our_fixture(item, PROCEDURE)
+    return _uses_our_fixture(item, PROCEDURE_FIXTURE)
 
 
 def needs_document_procedure(item: pytest.Item) -> bool:
     """Whether the item needs the documented procedure's steps, as shown by a `DocumentProcedure` annotation."""
-    annotation = getattr(getattr(item, "function", None), "__annotations__", {}).get(PROCEDURE)
+    annotation = getattr(getattr(item, "function", None), "__annotations__", {}).get(PROCEDURE_FIXTURE)
     return getattr(annotation, "__name__", annotation) == "DocumentProcedure"  # a class or a string
 
 

@@ -42,8 +42,8 @@ class LabManager:
         Raises UsageProblem or LabBroken.
         """
         lab_settings = shape or self._settings
-        if self._lease is not None and lab_settings != self._lease.shape:
-            self.close(broken=True)
+        if self._lease is not None and lab_settings != self._lease.lab_settings:
+            self.close(force_removal=True)
         if self._lease is None:
             if self._settings.reuse:
                 self._lease = lease.borrow(default_lab(), lab_settings, self._clock)
@@ -77,15 +77,15 @@ class LabManager:
             self._lease = None
             current_lease.leave_running()
             return
-        if current_lease.lab.used_up:
-            self.close(broken=self._settings.keep != "always")
+        if current_lease.lab.is_not_reusable:
+            self.close(force_removal=self._settings.keep != "always")
             return
-        if not last and current_lease.lab.other_engines:
-            machines = message("{machines:,}", machines=current_lease.lab.other_engines)
+        if not last and current_lease.lab.changed_engines:
+            machines = message("{machines:,}", machines=current_lease.lab.changed_engines)
             trace.observe(message("replacing the lab because its Docker version was changed"), machines)
-            self.close(broken=True)
+            self.close(force_removal=True)
             return
-        needs_other_shape = following is not None and following != current_lease.shape
+        needs_other_shape = following is not None and following != current_lease.lab_settings
         try:
             if last or needs_other_shape:
                 current_lease.cluster.on_each(_check_reachable, current_lease.cluster.machines)
@@ -93,19 +93,19 @@ class LabManager:
                 current_lease.reset()
         except Exception as problem:
             diagnostics.collect_diagnostics(current_lease.cluster, since)
-            self.close(broken=True)
+            self.close(force_removal=True)
             raise LabBroken(
                 message("the lab could not be reset and was replaced: {problem}", problem=problem)
             ) from problem
         if needs_other_shape and not last:
-            self.close(broken=True)
+            self.close(force_removal=True)
 
-    def close(self, *, broken: bool = False) -> None:
-        """Remove the lab, unless it is borrowed (`--reuse`) or `--keep=always` is set. `broken` overrides `--keep`."""
+    def close(self, *, force_removal: bool = False) -> None:
+        """Remove the lab, except with `--reuse` or `--keep=always`. `force_removal` ignores `--keep`."""
         current_lease, self._lease = self._lease, None
         if current_lease is None:
             return
-        if self._settings.keep == "always" and not current_lease.is_borrowed and not broken:
+        if self._settings.keep == "always" and not current_lease.is_borrowed and not force_removal:
             current_lease.leave_running()
         else:
             current_lease.release()

@@ -23,8 +23,11 @@ SCENARIO_DEST = "swarmdrill_scenario"
 # The ini key by which `swarmdrill drill` says where the user set each option: `swarmdrill_keep=SWARMDRILL_KEEP`.
 _ORIGINS_INI_KEY = "swarmdrill_origins"
 # The ini keys by which `swarmdrill certify` configures the scenario for a user's procedure.
-DRILL_FILE, AS_HOST = "swarmdrill_drill_file", "swarmdrill_publish_as_host"
-CERTIFY_INI_KEYS = {DRILL_FILE: "the user's drill", AS_HOST: "publish ports only on the node that runs the task"}
+DRILL_FILE_INI_KEY, AS_HOST_INI_KEY = "swarmdrill_drill_file", "swarmdrill_publish_as_host"
+CERTIFY_INI_KEYS = {
+    DRILL_FILE_INI_KEY: "the user's drill",
+    AS_HOST_INI_KEY: "publish ports only on the node that runs the task",
+}
 SCENARIO_FLAGS = ("--scenario", "--swarmdrill-scenario")
 _UNPREFIXED_NAMES = {SCENARIO_DEST: SCENARIO_FLAGS[0], **{each.dest: each.flag for each in OPTIONS}}
 # Both names of each option whose value may follow as a separate argument.
@@ -38,7 +41,9 @@ def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginMa
         parser.addini(option.ini_key, help=localized(option.help), default=None)
     for name, meaning in CERTIFY_INI_KEYS.items():
         parser.addini(name, help=f"for `swarmdrill certify`: {meaning}", default="")
-    parser.addini(project_conftest.CONFTEST, help="for `swarmdrill drill`: the project's conftest.py", default="")
+    parser.addini(
+        project_conftest.CONFTEST_INI_KEY, help="for `swarmdrill drill`: the project's conftest.py", default=""
+    )
     parser.addini("swarmdrill_command", help="for `swarmdrill export`: the command that repeats the run", default="")
     parser.addini(_ORIGINS_INI_KEY, help="for `swarmdrill drill`: option names to use in error messages", type="args")
     if any(name.endswith("conftest.py") for name, _ in pluginmanager.list_name_plugin()):

@@ -19,7 +19,7 @@ from swarmdrill._internal.base.errors import ClaimRefuted, ClaimUnexpectedlyHeld
 from swarmdrill._internal.base.events import Event, Subscriber
 from swarmdrill._internal.base.languages import localized
 from swarmdrill._internal.base.messages import Message, message, message_from_error
-from swarmdrill._internal.base.plugins import HOST
+from swarmdrill._internal.base.plugins import WORKER_HOST_KEY
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.pytestplugin.brief import BriefOutput, is_brief, status_words
 from swarmdrill._internal.pytestplugin.collecting import last_junit
@@ -95,7 +95,7 @@ class Reporting:
             return
         # Duplicate the descriptor: pytest captures both streams, and execnet discards a worker's stdout.
         stream = os.fdopen(os.dup(2 if self._worker_id else 1), "w", encoding="utf-8", buffering=1)
-        host = worker_input_of(self._config).get(HOST)
+        host = worker_input_of(self._config).get(WORKER_HOST_KEY)
         worker_label = f"{self._worker_id}@{host}" if host else self._worker_id
         self._subscribe(Console(stream, prefix=f"{worker_label} " if worker_label else ""))
         if is_brief(self._config):

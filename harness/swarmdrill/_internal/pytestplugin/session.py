@@ -11,7 +11,7 @@ from swarmdrill._internal.base import locations
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.languages import localized
 from swarmdrill._internal.base.messages import Message, message_from_error
-from swarmdrill._internal.base.plugins import REMOTE_CONTROLLER
+from swarmdrill._internal.base.plugins import REMOTE_CONTROLLER_PLUGIN
 from swarmdrill._internal.base.settings import OPTIONS, Settings, read_claims_setting, read_raw_setting
 from swarmdrill._internal.base.settings.files import resolve_ini_path
 from swarmdrill._internal.pytestplugin.options import option_display_name, option_origins
@@ -33,13 +33,13 @@ _SETTINGS = pytest.StashKey[Settings]()
 
 
 class RemoteWorkers(Protocol):
-    """The xdist controller's interface to workers on other hosts. `places` has each host's description, by name."""
+    """The xdist controller's interface to workers on other hosts."""
 
     @property
-    def places(self) -> Mapping[str, Mapping[str, Any]]: ...
+    def facts_by_host(self) -> Mapping[str, Mapping[str, Any]]: ...
 
     @property
-    def given_up(self) -> Mapping[str, str]:
+    def dropped_hosts(self) -> Mapping[str, str]:
         """The hosts that were dropped from the run: the reason for each, by host name."""
 
     def prepare(self, versions: Collection[str]) -> None:
@@ -54,13 +54,13 @@ class RemoteWorkers(Protocol):
     def spares(self) -> Collection[Any]:
         """Return the started spare workers, including those that are not ready yet."""
 
-    def begins_again(self, node: object, nodeid: str) -> bool:
+    def prepare_restart(self, node: object, nodeid: str) -> bool:
         """Whether a lost worker's current scenario should be rerun; False if it already has an outcome."""
 
 
 def remote_workers_of(config: pytest.Config) -> RemoteWorkers | None:
     """Return the plugin that controls remote workers; None if the run is local."""
-    plugin: RemoteWorkers | None = config.pluginmanager.get_plugin(REMOTE_CONTROLLER)
+    plugin: RemoteWorkers | None = config.pluginmanager.get_plugin(REMOTE_CONTROLLER_PLUGIN)
     return plugin
 
 

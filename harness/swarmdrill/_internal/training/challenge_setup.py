@@ -54,13 +54,13 @@ def set_up(cluster: Cluster, challenge: Challenge) -> ClusterState:
         with trace.phase("deploy a global service, and a service with a secret and a config"):
             service = ProbeService.create(cluster, WEB_SERVICE.name, WEB_SERVICE.network, published=False)
             Canaries().create(cluster, networks=[WEB_SERVICE.network])  # the secret and the config, with their service
-            service.wait_whole(cluster)  # until every machine runs a task, and resolves and reaches all tasks
+            service.wait_healthy(cluster)  # until every machine runs a task, and resolves and reaches all tasks
         if challenge.prepare:
             with trace.phase("prepare the challenge"):
                 run_scripts(cluster, challenge.prepare)
                 cluster.wait_ready()
                 _wait_running(cluster, service)
-                service.wait_whole(cluster)
+                service.wait_healthy(cluster)
         save_baseline(cluster, service)
         return read_cluster_state(cluster.client).without(SERVICE_HISTORY_FIELDS)
     except ConditionNotMet as problem:
@@ -166,7 +166,7 @@ def _run_script(
             variables["EXPIRED_CERTIFICATE"] = setup_actions.make_expired_certificate(cluster.managers[0], machine)
         assignments = " ".join(f"{name}={shlex.quote(value)}" for name, value in variables.items())
         # Enforce the timeout on the machine, so that a slow script is never mistaken for an unreachable machine.
-        command = machine.shell.limited(f"/bin/bash -ec {shlex.quote(script.run)}", script.timeout)
+        command = machine.shell.wrap_in_timeout(f"/bin/bash -ec {shlex.quote(script.run)}", script.timeout)
         result = machine.run(f"{assignments} {command}", why=why, check=False, timeout=script.timeout + GRACE_SECONDS)
         return None if result.exit_status in TIMEOUT_STATUSES else result
 

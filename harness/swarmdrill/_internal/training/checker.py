@@ -56,7 +56,7 @@ class SwarmCheck:
             read_facts = partial(read_node_facts, cluster.machines)
             self._facts: Mapping[str, NodeFacts] = cluster.on_each(read_facts, cluster.machines)
         self._engines = {name: each for name, each in answers.result().items() if self._facts[name].is_running}
-        self._views = {name: each.view for name, each in self._engines.items()}
+        self._views = {name: each.manager_view for name, each in self._engines.items()}
         self._unresponsive_machines = tuple(name for name, each in self._engines.items() if not each.version)
 
     def result(self) -> RepairCheckResult:
@@ -91,7 +91,11 @@ class SwarmCheck:
         listed_managers = {node.hostname for node in self._nodes if node.reachability}
         members = [each for each in self._cluster.managers if self._is_member(each) and each.name in listed_managers]
         with_log = [each for each in members if WAL_PATTERN not in self._facts[each.name].missing_files]
-        return raft_logs.compare_logs(self._cluster, self._leader, with_log).fates if self._leader in with_log else {}
+        return (
+            raft_logs.compare_logs(self._cluster, self._leader, with_log).result_by_manager
+            if self._leader in with_log
+            else {}
+        )
 
     def _is_member(self, machine: Machine) -> bool:
         """Whether the machine's engine answers and is active in the original swarm."""
@@ -281,7 +285,7 @@ class SwarmCheck:
     def _check_traffic(self) -> Iterator[RepairFinding]:
         """Probe the service once, and report the machines that cannot resolve or reach its tasks."""
         try:
-            failure = self._service.blind(self._cluster, QUERY_TIMEOUT_SECONDS)
+            failure = self._service.find_network_problems(self._cluster, QUERY_TIMEOUT_SECONDS)
         except LabBroken as problem:
             # A task or an engine may have just stopped. Any other error is a lab failure.
             causes = problem.causes.values() if isinstance(problem, MachineErrors) else [problem]

@@ -61,10 +61,10 @@ def submit_traced(pool: Executor, query: Callable[[], T]) -> Future[T]:
 
 
 class _SingleResource(ListEndpoint):
-    """An API endpoint that returns a single object, which `of` wraps in a list."""
+    """An API endpoint that returns a single object, which `extract_documents` wraps in a list."""
 
-    def of(self, answer: Any) -> list[Document]:
-        return [answer[self.list_key] if self.list_key else answer]
+    def extract_documents(self, response: Any) -> list[Document]:
+        return [response[self.list_key] if self.list_key else response]
 
 
 _VERSION = _SingleResource("version", "/version", {})
@@ -75,18 +75,18 @@ _SWARM = _SingleResource("info", "/info", {}, list_key="Swarm")
 class EngineStatus:
     """One engine's version and swarm state, each empty if Docker did not answer.
 
-    The version query needs no leader, so it distinguishes an engine that waits for a leader from one that hangs. `view`
-    has the members, if the node is a manager with a leader.
+    The version query needs no leader, so it distinguishes an engine that waits for a leader from one that hangs.
+    `manager_view` has the members, if the node is a manager with a leader.
     """
 
     version: str
     swarm: SwarmState
-    view: ManagerView
+    manager_view: ManagerView
 
     @property
     def reports_no_leader(self) -> bool:
         """Whether Docker explicitly reported that there is no leader. A timeout does not count."""
-        return "does not have a leader" in self.view.error + self.swarm.error
+        return "does not have a leader" in self.manager_view.error + self.swarm.error
 
 
 def query_engine(machine: Machine) -> EngineStatus:

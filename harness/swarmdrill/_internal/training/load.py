@@ -15,7 +15,7 @@ from swarmdrill._internal.pipeline.monitoring.monitor import Sample, find_outage
 
 REQUESTS_PER_SECOND = 4
 RESPONSE_TIMEOUT_SECONDS = 2
-GAP_SECONDS = 5  # a longer gap between requests counts as not measured
+MAX_GAP_SECONDS = 5  # a longer gap between requests counts as not measured
 TRAFFIC_PROGRAM = "gameday-users"
 REQUEST_LOG = f"/var/log/{TRAFFIC_PROGRAM}"
 # Installs the traffic program from standard input, and starts it as a systemd unit. `%s` takes the service's name.
@@ -70,12 +70,12 @@ class LoadLog:
 
     @property
     def merged_outages(self) -> Sequence[MachineOutage]:
-        """The outages, with those of one machine merged if they are at most `GAP_SECONDS` apart."""
+        """The outages, with those of one machine merged if they are at most `MAX_GAP_SECONDS` apart."""
         merged: list[MachineOutage] = []
         for name, requests in self.requests.items():
             for outage in _find_outages(name, requests):
                 last = merged[-1] if merged else None
-                if last and last.machine == name and outage.since - last.until <= GAP_SECONDS:
+                if last and last.machine == name and outage.since - last.until <= MAX_GAP_SECONDS:
                     merged[-1] = outage._replace(since=last.since)
                 else:
                     merged.append(outage)
@@ -91,7 +91,7 @@ class LoadLog:
         gap_seconds = {}
         for name, requests in self.requests.items():
             times = [since, *(each.at for each in requests if since < each.at < until), until]
-            if gaps := [later - earlier for earlier, later in pairwise(times) if later - earlier > GAP_SECONDS]:
+            if gaps := [later - earlier for earlier, later in pairwise(times) if later - earlier > MAX_GAP_SECONDS]:
                 gap_seconds[name] = sum(gaps)
         return gap_seconds
 
@@ -111,13 +111,15 @@ def start_user_traffic(service: str, machine: Machine) -> None:
 
 def read_request_log(machine: Machine) -> str:
     """Return a machine's log, which has a line for each finished request. Raises LabBroken."""
-    return machine.shell.quietly(f"cat {REQUEST_LOG} 2>/dev/null || true")
+    return machine.shell.run_untraced(f"cat {REQUEST_LOG} 2>/dev/null || true")
 
 
 def read_recent_requests(machine: Machine, seconds: int) -> Sequence[UserRequest]:
     """Return the finished requests that a machine sent in the last `seconds`, by its own clock. Raises LabBroken."""
     lines = 2 * seconds * REQUESTS_PER_SECOND  # twice the expected number, as a margin
-    now, _, log = machine.shell.quietly(f"date +%s; tail -n {lines} {REQUEST_LOG} 2>/dev/null || true").partition("\n")
+    now, _, log = machine.shell.run_untraced(f"date +%s; tail -n {lines} {REQUEST_LOG} 2>/dev/null || true").partition(
+        "\n"
+    )
     return [each for each in parse_requests(log) if each.at >= int(now) - seconds]
 
 

@@ -25,7 +25,7 @@ COPY_TIMEOUT_SECONDS = 600
 # How long ago the backdated certificate expired. It must be short: --force-new-cluster accepts an expired certificate
 # only if the root CA was valid when it expired (swarmkit, ca.ValidateCertChain), and the root CA is valid only from
 # five minutes before the swarm was created.
-EXPIRED_FOR = timedelta(minutes=1)
+TIME_SINCE_EXPIRY = timedelta(minutes=1)
 
 
 def make_expired_certificate(manager: Machine, machine: Machine) -> str:
@@ -33,7 +33,7 @@ def make_expired_certificate(manager: Machine, machine: Machine) -> str:
 
     Raises UsageProblem if the swarm is locked, and LabBroken if a file cannot be read.
     """
-    keys = read_keys(manager.shell.quietly(f"cat {SWARM_DIR}/{identity.PRIVATE_KEY_FILE}").encode())
+    keys = read_keys(manager.shell.run_untraced(f"cat {SWARM_DIR}/{identity.PRIVATE_KEY_FILE}").encode())
     why = message("read the cluster's state")
     files = read_file_prefixes(manager, f"{SWARM_DIR}/{SNAPSHOTS}", ".snap", required=False, why=why)
     snapshots, _ = parse_snapshots(files)
@@ -41,8 +41,8 @@ def make_expired_certificate(manager: Machine, machine: Machine) -> str:
         ca_key = Replay(read_raft_log(manager), snapshots, keys).ca_key()
     except DecryptionFailed:
         raise UsageProblem(message("EXPIRED_CERTIFICATE is not available with autolock")) from None
-    certificate = machine.shell.quietly(f"cat {SWARM_DIR}/{identity.CERTIFICATE_FILE}").encode()
-    return backdate_certificate(certificate, ca_key, datetime.now(UTC) - EXPIRED_FOR).decode()
+    certificate = machine.shell.run_untraced(f"cat {SWARM_DIR}/{identity.CERTIFICATE_FILE}").encode()
+    return backdate_certificate(certificate, ca_key, datetime.now(UTC) - TIME_SINCE_EXPIRY).decode()
 
 
 def backdate_certificate(certificate: bytes, ca_key: bytes, expires_at: datetime) -> bytes:
@@ -60,12 +60,12 @@ def backdate_certificate(certificate: bytes, ca_key: bytes, expires_at: datetime
     return builder.sign(key, hashes.SHA256()).public_bytes(serialization.Encoding.PEM)
 
 
-def download_packages(engine: str) -> Sequence[Path]:
+def download_packages(docker_version: str) -> Sequence[Path]:
     """Return a Docker version's packages, downloading them once. Raises UsageProblem if none exist, or LabBroken."""
-    if files := packages.download_engine_packages(releases.find_release(engine)):
+    if files := packages.download_engine_packages(releases.find_release(docker_version)):
         return files
     raise UsageProblem(
-        message("this challenge needs the Docker {version} packages, which apt cannot find", version=engine)
+        message("this challenge needs the Docker {version} packages, which apt cannot find", version=docker_version)
     )
 
 

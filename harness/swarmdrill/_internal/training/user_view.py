@@ -21,7 +21,7 @@ from swarmdrill._internal.training.load import UserRequest
 REFRESH_SECONDS = 1
 WINDOW_SECONDS = 6  # the view covers the requests that were sent this recently
 STALE_SECONDS = 15  # a node that has not been read for this long has no data
-ALERT_FAILURES = 2  # a single timeout on a busy host is not an alert
+MIN_FAILURES_FOR_ALERT = 2  # a single timeout on a busy host is not an alert
 _ERASE_LINE, _BELL = "\r\x1b[K", "\a"
 
 
@@ -70,7 +70,7 @@ class UserView:
 
 
 def _alerts(traffic: Mapping[str, NodeTraffic]) -> Iterator[Message]:
-    if failing := [name for name, each in traffic.items() if each.failed >= ALERT_FAILURES]:
+    if failing := [name for name, each in traffic.items() if each.failed >= MIN_FAILURES_FOR_ALERT]:
         yield message("ALERT: users' requests fail on {machines}.", machines=failing)
     if silent := [name for name, each in traffic.items() if not each.sent]:
         yield message("ALERT: there is no data from {machines}.", machines=silent)

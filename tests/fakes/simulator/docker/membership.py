@@ -72,7 +72,7 @@ def init(call: Call) -> str:
 
 def _force(call: Call) -> str:
     """Force a new cluster. This manager becomes the only Raft member, at the address recorded in its log."""
-    daemon, lies = call.daemon, call.world.lies
+    daemon, lies = call.daemon, call.world.deviations
     if daemon.part is None or (daemon.part.error and Deviation.FORCE_MENDS_ALL in lies):
         daemon.take_part(call.now, forced=True)
     part = daemon.part
@@ -105,7 +105,7 @@ def _force(call: Call) -> str:
 
 def _single_member_changes(call: Call, old: Replica) -> list[Change]:
     """Return the changes of --force-new-cluster, which remove the other Raft members."""
-    lies, cluster = call.world.lies, dict(old.store.cluster)
+    lies, cluster = call.world.deviations, dict(old.store.cluster)
     changes: list[Change] = [("member", each, None) for each in old.store.ids("member") if each != old.id]
     if Deviation.FORCE_MOVES in lies:
         changes.append(("member", old.id, {"Addr": _advertised(call)}))
@@ -119,7 +119,7 @@ def _single_member_changes(call: Call, old: Replica) -> list[Change]:
 
 @command("swarm join")
 def join(call: Call) -> str:
-    daemon, lies = call.daemon, call.world.lies
+    daemon, lies = call.daemon, call.world.deviations
     if daemon.part is not None:
         raise Refused(ALREADY_IN_SWARM)
     through = call.world.listening(call.words[0])
@@ -170,7 +170,7 @@ def leave(call: Call) -> str:
     if part.replica is not None and "force" not in call.options:
         raise Refused("You are attempting to leave the swarm on a node that is participating as a manager.")
     call.daemon.forget(call.now)
-    if Deviation.LEAVING_SHRINKS in call.world.lies:
+    if Deviation.LEAVING_SHRINKS in call.world.deviations:
         for other in call.world.raft.running:
             gone = set(other.members) - {each.id for each in call.world.raft.running}
             other.entries.append(wal.Entry(other.term, tuple(("member", each, None) for each in gone)))
@@ -192,6 +192,8 @@ def join_token(call: Call) -> str:
     assert call.daemon.part is not None
     own = call.store.get("member", raft_id(call.daemon.part.identity.node))
     assert own is not None
-    address = own["Addr"] if Deviation.JOIN_COMMANDS_ARE_RIGHT not in call.world.lies else f"{call.daemon.address}:2377"
+    address = (
+        own["Addr"] if Deviation.JOIN_COMMANDS_ARE_RIGHT not in call.world.deviations else f"{call.daemon.address}:2377"
+    )
     line = f"docker swarm join --token {token} {address}"
     return f"To add a {call.words[0]} to this swarm, run the following command:\n\n    {line}\n\n"

@@ -17,7 +17,7 @@ HIDDEN = ("ID", "Spec", "Version", "CreatedAt", "UpdatedAt")
 
 def add_network(call: Call, name: str, subnet: str, labels: Mapping[str, str], *, ingress: bool = False) -> str:
     """Create an overlay network and return its id. It gets the lowest free VXLAN id and, by default, subnet."""
-    others = allocated_objects(call.leader, "network", call.world.lies)
+    others = allocated_objects(call.leader, "network", call.world.deviations)
     used_subnets = {network["IPAM"]["Config"][0]["Subnet"] for network in others}
     ids = {int(network["Options"][VXLAN]) for network in others}
     subnet = subnet or next(each for number in range(256) if (each := f"10.0.{number}.0/24") not in used_subnets)
@@ -62,7 +62,7 @@ def list_networks(call: Call) -> str:
 @command("network inspect")
 def inspect_networks(call: Call) -> str:
     joined = {"ingress-sbox": {"Name": "ingress-endpoint"}}
-    if call.daemon.exchanged and Deviation.INGRESS_IS_LOST in call.world.lies:
+    if call.daemon.exchanged and Deviation.INGRESS_IS_LOST in call.world.deviations:
         joined = {}
     networks = [find_object(call.store, "network", word) for word in call.words] or call.store.all("network")
     shown = [{key: value for key, value in each.items() if key not in HIDDEN} for each in networks]

@@ -34,7 +34,7 @@ def _manager(call: Call, node: Object) -> dict[str, Any] | None:
     leads = call.leader.id == raft_id(node["ID"])
     there = (
         leads
-        or Deviation.ALL_IS_WELL in call.world.lies
+        or Deviation.ALL_IS_WELL in call.world.deviations
         or any(each.id == raft_id(node["ID"]) and each.leader is call.leader for each in call.world.raft.running)
     )
     return {
@@ -85,7 +85,7 @@ def update_node(call: Call) -> str:
 @command("node demote")
 def demote(call: Call) -> str:
     node = find_node(call, call.words[0])
-    if Deviation.ANYBODY_CAN_GO in call.world.lies and len(call.store.ids("member")) == 1:
+    if Deviation.ANYBODY_CAN_GO in call.world.deviations and len(call.store.ids("member")) == 1:
         return f"Manager {call.words[0]} demoted in the swarm.\n"
     if call.store.get("member", raft_id(node["ID"])) is None and node["Spec"]["Role"] == "worker":
         return f"Node {call.words[0]} is already a worker.\n"
@@ -123,7 +123,7 @@ def promote(call: Call) -> str:
 def remove(call: Call) -> str:
     for word in call.words:
         node = find_node(call, word)
-        if Deviation.ANYBODY_CAN_GO in call.world.lies:
+        if Deviation.ANYBODY_CAN_GO in call.world.deviations:
             continue
         refusal = "rpc error: code = FailedPrecondition desc = node "
         if call.store.get("member", raft_id(node["ID"])):

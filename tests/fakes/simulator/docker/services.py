@@ -55,7 +55,7 @@ def _free_address(call: Call, network_id: str) -> str:
     assert network is not None
     used_addresses = {
         str(ip_interface(each["Addr"]).ip)
-        for service in allocated_objects(call.leader, "service", call.world.lies)
+        for service in allocated_objects(call.leader, "service", call.world.deviations)
         for each in service["Endpoint"]["VirtualIPs"]
         if each["NetworkID"] == network_id
     }
@@ -114,7 +114,10 @@ def update(call: Call) -> str:
     template = spec["TaskTemplate"]
     container = dict(template["ContainerSpec"])
     container["Env"] = [*container["Env"], *call.options.get("env-add", ())]
-    if int(call.daemon.version.partition(".")[0]) < KNOWN_SINCE and Deviation.OPTIONS_ARE_KEPT not in call.world.lies:
+    if (
+        int(call.daemon.version.partition(".")[0]) < KNOWN_SINCE
+        and Deviation.OPTIONS_ARE_KEPT not in call.world.deviations
+    ):
         container.pop(OPTION, None)
     for kind in ("secret", "config"):
         name = f"{kind.title()}s"

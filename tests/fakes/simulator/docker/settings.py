@@ -35,14 +35,14 @@ def update(call: Call) -> str:
     if "cert-expiry" in call.options:
         hours, minutes = re.fullmatch(r"(?:(\d+)h)?(?:(\d+)m)?", call.option("cert-expiry")).groups("0")  # type: ignore[union-attr]
         seconds = int(hours) * HOUR + int(minutes) * 60
-        if seconds < HOUR and Deviation.LIMITS_ARE_IGNORED not in call.world.lies:
+        if seconds < HOUR and Deviation.LIMITS_ARE_IGNORED not in call.world.deviations:
             raise Refused("rpc error: code = InvalidArgument desc = minimum certificate expiry time is: 1h0m0s")
         _put(call, Spec={**spec, "CAConfig": {"NodeCertExpiry": seconds * SECOND}})
     if "task-history-limit" in call.options:
         limit = {"TaskHistoryRetentionLimit": int(call.option("task-history-limit"))}
         _put(call, Spec={**spec, "Orchestration": limit})
     if "snapshot-interval" in call.options:
-        older = 0 if Deviation.LIMITS_ARE_IGNORED in call.world.lies else int(call.option("max-snapshots"))
+        older = 0 if Deviation.LIMITS_ARE_IGNORED in call.world.deviations else int(call.option("max-snapshots"))
         raft = {**spec["Raft"], "SnapshotInterval": int(call.option("snapshot-interval")), "KeepOldSnapshots": older}
         _put(call, Spec={**spec, "Raft": raft})
     return "Swarm updated.\n"
@@ -65,7 +65,7 @@ def unlock(call: Call) -> str:
         raise Refused("Error: This node is not part of a swarm")
     if not daemon.part.locked:
         raise Refused("Error: swarm is not locked")
-    if state_directory.is_locked(daemon.files, key, call.world.lies):
+    if state_directory.is_locked(daemon.files, key, call.world.deviations):
         raise Refused("swarm could not be unlocked: invalid key provided")
     daemon.take_part(call.now, key=key)
     return ""
@@ -76,7 +76,9 @@ def rotate_root(call: Call) -> str:
     """Rotate the root CA, and give every running node a new certificate."""
     cluster = call.store.cluster
     old, new = root_of(cluster), id_of("root", call.now, len(call.leader.entries))
-    old_tokens = cluster["JoinTokens"] if Deviation.OLD_TOKENS_ARE_GOOD in call.world.lies else tokens(new, "first")
+    old_tokens = (
+        cluster["JoinTokens"] if Deviation.OLD_TOKENS_ARE_GOOD in call.world.deviations else tokens(new, "first")
+    )
     _put(call, TLSInfo={"TrustRoot": f"root CA {new}"}, JoinTokens=old_tokens)
     for daemon in call.world.daemons.values():
         if daemon.runs and daemon.part and daemon.part.identity.root == old:

@@ -33,7 +33,7 @@ def deploy(call: Call) -> str:
     """Create or update a Compose file's configs, default network and services."""
     path = Path(call.option("compose-file").strip('"'))
     file, name = yaml.safe_load(path.read_text(encoding="utf-8")), call.words[0]
-    if Deviation.DEPLOY_BRINGS_ALL_BACK in call.world.lies:
+    if Deviation.DEPLOY_BRINGS_ALL_BACK in call.world.deviations:
         call.change(*_removed(call))
     labels = {NAMESPACE: name}
     configs = {
@@ -73,7 +73,7 @@ def _config(call: Call, name: str, text: str, labels: Mapping[str, str]) -> str:
     if not there:
         return create_secret_or_config(call, "config", name, text, labels)
     if call.store.get("content", there[0]) != {"Text": text}:
-        if Deviation.CONFIGS_CAN_CHANGE not in call.world.lies:
+        if Deviation.CONFIGS_CAN_CHANGE not in call.world.deviations:
             raise Refused("rpc error: code = InvalidArgument desc = only updates to Labels are allowed")
         call.change(("content", there[0], {"Text": text}))
     return str(there[0])

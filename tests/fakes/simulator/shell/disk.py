@@ -45,21 +45,21 @@ def copy(world: "Simulation", daemon: Daemon, source: str, target: str) -> None:
     try:
         daemon.files.copy(source, target)
     except ShellError:
-        if Deviation.FULL_DISKS_GIVE_NO_REASON in world.lies and not daemon.files.free:
+        if Deviation.FULL_DISKS_GIVE_NO_REASON in world.deviations and not daemon.files.free:
             raise ShellError("") from None
         raise
     if target == SWARM_DIR:
         _deviate_after_restore(world, daemon)
     if source == SWARM_DIR:
         leader = next((each for each in world.raft.running if each.leads), None)
-        state_directory.deviate_copy(daemon.files, target, leader.log if leader else None, world.lies)
+        state_directory.deviate_copy(daemon.files, target, leader.log if leader else None, world.deviations)
         world.volumes_kept[daemon.name] = set(daemon.volumes)
-    elif target == SWARM_DIR and Deviation.COPIES_HAVE_VOLUMES in world.lies:
+    elif target == SWARM_DIR and Deviation.COPIES_HAVE_VOLUMES in world.deviations:
         daemon.volumes |= world.volumes_kept.get(daemon.name, set())
 
 
 def _deviate_after_restore(world: "Simulation", daemon: Daemon) -> None:
-    if Deviation.PUTTING_BACK_LOSES_A_FILE in world.lies and state_directory.MANAGERS in daemon.files:
+    if Deviation.PUTTING_BACK_LOSES_A_FILE in world.deviations and state_directory.MANAGERS in daemon.files:
         daemon.files.remove(state_directory.MANAGERS)
 
 

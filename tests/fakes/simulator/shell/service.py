@@ -94,10 +94,10 @@ def probe_in_container(world: "Simulation", daemon: Daemon, match: re.Match[str]
         raise ShellError(f"nsenter: cannot open /proc/{match[1]}/ns/mnt: No such file or directory")
     everywhere = [each for other in world.daemons.values() for each in other.containers.values()]
     if loop := re.search("for at in (.+?);", match[2]):
-        if Deviation.TASKS_ARE_SILENT in world.lies:
+        if Deviation.TASKS_ARE_SILENT in world.deviations:
             return ""
         return "".join(f"{each.address}\n" for each in everywhere if each.address in loop[1].split())
-    if Deviation.NAMES_COME_LATE in world.lies and daemon.part and world.now < daemon.part.since + 60:
+    if Deviation.NAMES_COME_LATE in world.deviations and daemon.part and world.now < daemon.part.since + 60:
         everywhere = list(daemon.containers.values())
     name = match[2].split()[-1]
     tasks = [each for each in everywhere if each.registered and f"tasks.{each.labels.get(SERVICE)}" == name]

@@ -46,7 +46,7 @@ def lab(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         machine={},
         nodes=NODES,
     )
-    default_lab().store(plan)
+    default_lab().store_plan(plan)
 
 
 def ssh(*argv: str, stdin: str = "") -> "subprocess.CompletedProcess[str]":

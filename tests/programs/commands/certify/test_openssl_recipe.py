@@ -48,11 +48,11 @@ def run_recipe(directory: Path) -> tuple[int, str]:
 
 
 def test_recipe_verifies_the_signature_and_each_file(signed_dir: Path) -> None:
-    checked = "".join(f"reports/{name}: OK\n" for name in (files.NAME, files.PAGE, files.BADGE))
+    checked = "".join(f"reports/{name}: OK\n" for name in (files.CERTIFICATE_FILE, files.PAGE_FILE, files.BADGE_FILE))
     assert run_recipe(signed_dir) == (0, f"Signature Verified Successfully\n{checked}")
 
 
-@pytest.mark.parametrize("name", [files.NAME, files.PAGE, files.BADGE])
+@pytest.mark.parametrize("name", [files.CERTIFICATE_FILE, files.PAGE_FILE, files.BADGE_FILE])
 def test_a_changed_byte_of_a_file_is_found(signed_dir: Path, name: str) -> None:
     file = signed_dir / "reports" / name
     file.write_bytes(file.read_bytes().replace(b"unknown", b"unknowN", 1))
@@ -62,7 +62,7 @@ def test_a_changed_byte_of_a_file_is_found(signed_dir: Path, name: str) -> None:
 
 
 def test_a_changed_byte_of_the_statement_is_found(signed_dir: Path) -> None:
-    file = signed_dir / "reports" / files.ENVELOPE
+    file = signed_dir / "reports" / files.ENVELOPE_FILE
     envelope = json.loads(file.read_bytes())
     envelope["payload"] = b64encode(b64decode(envelope["payload"]).replace(b"unknown", b"unknowN", 1)).decode()
     file.write_bytes(signature.canonical_json(envelope) + b"\n")

@@ -86,7 +86,7 @@ def test_damage_is_told_apart_from_the_applications_own_writes(volume, restore, 
     # Scan before each of the two backups. Then the application appends to two files and shrinks a third.
     earlier, before = volume.scan("first"), volume.scan("second", ignore_patterns=["*.tmp"])
     volume.run("echo more | tee -a log ledger; truncate -s 19K compacted")
-    reference = ReferenceManifests(before, before_previous_backup=earlier, until_disaster=(volume.scan(),))
+    reference = ReferenceManifests(before, before_previous_backup=earlier, later_scans=(volume.scan(),))
 
     volume.run(restore)
     tasks_created_at = time.time()
@@ -110,7 +110,7 @@ def test_growing_file_restored_from_the_previous_backup_counts_as_truncated(volu
         volume.run(f"truncate -s {size} ledger")
         scans.append(volume.scan())
     earlier, before, during, restored = scans
-    reference = ReferenceManifests(before, before_previous_backup=earlier, until_disaster=(during,))
+    reference = ReferenceManifests(before, before_previous_backup=earlier, later_scans=(during,))
     groups = compare(reference, restored, time.time())
     assert [*filter(None, map(damage_kind, groups))] == ["data-truncated"]
 

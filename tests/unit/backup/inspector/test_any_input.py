@@ -17,7 +17,7 @@ def make_backup() -> dict[str, bytes]:
     builder.change(SERVICE, encode_object("s1", "web", version=3, color="blue"))
     builder.snapshot(index=4, store={SNAPSHOT_SERVICES_FIELD: encode_object("s1", "web", version=3)})
     builder.change(SERVICE, encode_object("s2", "late", version=5))
-    files = builder.all()
+    files = builder.build_files()
     return {
         path: content[: end_of_records(content) + LENGTH_BYTES] if path.startswith(WAL) else content
         for path, content in files.items()

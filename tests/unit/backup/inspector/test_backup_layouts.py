@@ -15,7 +15,7 @@ from swarmdrill._internal.base.errors import UsageProblem
 @pytest.fixture
 def state_directory(tmp_path: Path) -> Path:
     """A state directory."""
-    return BackupBuilder().put(tmp_path / "swarm")
+    return BackupBuilder().write_to(tmp_path / "swarm")
 
 
 def test_backups_are_found_at_any_depth_and_under_rotated_names(state_directory: Path) -> None:

@@ -13,7 +13,16 @@ from pathlib import Path
 
 import pytest
 
-from fakes.logs.backup_builder import NOW, REMOVED, SECRET, SERVICE, UPDATED, BackupBuilder, encode_object, member
+from fakes.logs.backup_builder import (
+    NOW,
+    REMOVED,
+    SECRET,
+    SERVICE,
+    UPDATED,
+    BackupBuilder,
+    encode_member,
+    encode_object,
+)
 from fakes.logs.log_builder import encode_message
 from swarmdrill._internal.backup.inspector.backup_set import assess_backup_set, diff_states
 from swarmdrill._internal.backup.inspector.inspection import Inspection, inspect
@@ -27,7 +36,7 @@ InspectedBackup = tuple[StateFiles, Inspection]
 
 def add_manager(builder: BackupBuilder, raft_id: int, node_id: str, address: str = "") -> None:
     """Append a membership change (entry kind 1) that adds a manager. Field 3 is the Raft id, and 4 the member."""
-    builder.write(encode_message({3: raft_id, 4: member(raft_id, node_id, address)}), kind=1)
+    builder.write(encode_message({3: raft_id, 4: encode_member(raft_id, node_id, address)}), kind=1)
 
 
 def make_backup(node: str, changes: int = 1, **options: int) -> InspectedBackup:
@@ -42,7 +51,7 @@ def make_backup(node: str, changes: int = 1, **options: int) -> InspectedBackup:
 
 def inspect_written(builder: BackupBuilder, name: str = "", *, committed: int | None = None) -> InspectedBackup:
     """Return the builder's files and their inspection. `committed` is the log's commit index."""
-    files = StateFiles(name, builder.all(committed=committed), NOW)
+    files = StateFiles(name, builder.build_files(committed=committed), NOW)
     return files, inspect(files, NOW)
 
 
@@ -126,7 +135,7 @@ class TestBackupSet:
         other = BackupBuilder("n2")
         add_manager(other, 8, "n1", "10.0.0.2:2377")
         other.log.entry(index=5, term=3, size=100)  # n1's entry 5 has term 2
-        other.last = 5
+        other.last_index = 5
         backup_set = assess_backup_set([make_backup("n1"), inspect_written(other, "n2")])
         assert backup_set is not None
         assert not backup_set.of_one_moment
@@ -182,11 +191,11 @@ def test_differences_list_added_removed_and_changed_objects() -> None:
     builder = BackupBuilder()
     builder.change(SERVICE, encode_object("s1", "web", 3, color="blue"))
     builder.change(SERVICE, encode_object("s2", "old", 3))
-    before = inspect(StateFiles("", builder.all(), NOW), NOW).state
+    before = inspect(StateFiles("", builder.build_files(), NOW), NOW).state
     builder.change(SERVICE, encode_object("s1", "web", 6, color="red"), UPDATED)
     builder.change(SERVICE, encode_object("s2", "old", 3), REMOVED)
     builder.change(SECRET, encode_object("x1", "password", 7))
-    after = inspect(StateFiles("", builder.all(), NOW), NOW).state
+    after = inspect(StateFiles("", builder.build_files(), NOW), NOW).state
     assert before is not None
     assert after is not None
     added, removed, updated = diff_states(before, after)
@@ -194,17 +203,17 @@ def test_differences_list_added_removed_and_changed_objects() -> None:
     assert added.object.name == "password"
     assert added.before is None
     assert added.after is not None
-    assert added.changed() == ()
+    assert added.describe_changes() == ()
 
     assert removed.object.name == "old"
     assert removed.before is not None
     assert removed.after is None
-    assert removed.changed() == ()
+    assert removed.describe_changes() == ()
 
     assert updated.object.name == "web"
     assert updated.before is not None
     assert updated.after is not None
-    version_change, label_change = updated.changed()
+    version_change, label_change = updated.describe_changes()
     assert version_change == "version: 3 → 6"
     assert re.fullmatch("color: digest [0-9a-f]+ → digest [0-9a-f]+", label_change)  # label values appear as digests
 

@@ -22,16 +22,16 @@ from cryptography.hazmat.primitives.serialization import (
 from fakes.logs.backup_builder import (
     NOW,
     SERVICE,
-    UNLOCK,
+    UNLOCK_KEY_BYTES,
     BackupBuilder,
     bolt_database,
     encode_object,
-    locked_with,
+    encrypt_private_key,
     node_certificate,
     root_ca,
     with_headers,
 )
-from fakes.logs.inspection import fatal_findings, inspect_written
+from fakes.logs.inspection import fatal_findings, inspect_builder
 from fakes.logs.log_builder import encode_message
 from swarmdrill._internal.backup.inspector.findings import Weight
 from swarmdrill._internal.backup.inspector.inspection import Inspection, inspect
@@ -101,7 +101,7 @@ def change_address(files: dict[str, bytes]) -> None:
 def replace_log(files: dict[str, bytes]) -> None:
     """Replace the Raft log with that of a different manager."""
     delete_log(files)
-    files.update({path: content for path, content in BackupBuilder("n2").all().items() if path.startswith(WAL)})
+    files.update({path: content for path, content in BackupBuilder("n2").build_files().items() if path.startswith(WAL)})
 
 
 def replace_log_key(files: dict[str, bytes]) -> None:
@@ -206,7 +206,7 @@ def truncate_log(end: int) -> Damage:
     ],
 )
 def test_damage_is_fatal(damage: Damage, expected: str) -> None:
-    files = BackupBuilder().all()
+    files = BackupBuilder().build_files()
     damage(files)
     inspection = inspect_files(files)
     assert not inspection.is_good
@@ -230,7 +230,7 @@ def test_torn_record_is_fatal_only_in_a_cold_copy(hot: bool, weight: Weight, exp
     builder = BackupBuilder()
     builder.change(SERVICE, encode_object("s1", "web" * 1000, 3))
     # A .tmp segment marks a hot copy, one taken while Docker was running.
-    files = builder.all() | ({f"{WAL}/0.tmp": b""} if hot else {})
+    files = builder.build_files() | ({f"{WAL}/0.tmp": b""} if hot else {})
     (path,) = (each for each in files if each.endswith(".wal"))
     longest = max(frames(files[path]), key=lambda frame: frame.size)
     files[path] = files[path][: longest.offset + 1000] + bytes(1 << 20)
@@ -239,7 +239,7 @@ def test_torn_record_is_fatal_only_in_a_cold_copy(hot: bool, weight: Weight, exp
 
 
 def test_an_empty_task_store_is_harmless() -> None:
-    assert inspect_files(BackupBuilder().all() | {"worker/tasks.db": b""}).is_good
+    assert inspect_files(BackupBuilder().build_files() | {"worker/tasks.db": b""}).is_good
 
 
 @pytest.mark.parametrize(
@@ -266,34 +266,36 @@ def test_intermediate_ca_is_accepted_only_if_valid(issuer: str, owner: str, days
         not_valid_after=NOW + timedelta(days=days),
     )
     signed = certificate.sign(company_key, SHA256()).public_bytes(Encoding.PEM)
-    assert inspect_files(BackupBuilder().all() | {ROOT_CA: signed}).is_good is is_good
+    assert inspect_files(BackupBuilder().build_files() | {ROOT_CA: signed}).is_good is is_good
 
 
 def test_locked_private_key_is_checked_with_the_unlock_key() -> None:
-    files = BackupBuilder(locked=True).all()
-    assert inspect_files(files, unlock_keys=[UNLOCK]).is_good
+    files = BackupBuilder(locked=True).build_files()
+    assert inspect_files(files, unlock_keys=[UNLOCK_KEY_BYTES]).is_good
     # Keep the PEM headers, which hold the log's key, and replace the private key below them.
     headers, _, _ = files[NODE_KEY].partition(b"\n\n")
-    _, _, unrelated_body = locked_with(UNLOCK, make_unrelated_private_key()).partition(b"\n")
+    _, _, unrelated_body = encrypt_private_key(UNLOCK_KEY_BYTES, make_unrelated_private_key()).partition(b"\n")
     files[NODE_KEY] = headers + b"\n\n" + unrelated_body
-    (problem,) = fatal_findings(inspect_files(files, unlock_keys=[UNLOCK]))
+    (problem,) = fatal_findings(inspect_files(files, unlock_keys=[UNLOCK_KEY_BYTES]))
     assert problem == "certificates/swarm-node.key does not match certificates/swarm-node.crt"
     assert inspect_files(files).is_good, "the key cannot be checked without the unlock key"
 
 
 def test_private_key_locked_in_openssl_format_is_accepted() -> None:
     """Old engines encrypt the key as OpenSSL does, with Proc-Type and DEK-Info headers."""
-    files = BackupBuilder(locked=True).all()
+    files = BackupBuilder(locked=True).build_files()
     _, private_key = node_certificate("n1", "manager", 60)
     key = load_pem_private_key(private_key, password=None)
-    openssl_pem = key.private_bytes(Encoding.PEM, PrivateFormat.TraditionalOpenSSL, BestAvailableEncryption(UNLOCK))
+    openssl_pem = key.private_bytes(
+        Encoding.PEM, PrivateFormat.TraditionalOpenSSL, BestAvailableEncryption(UNLOCK_KEY_BYTES)
+    )
     (log_key_header,) = (line for line in files[NODE_KEY].splitlines() if line.startswith(b"raft-dek"))
     files[NODE_KEY] = openssl_pem.replace(b"\nDEK-Info", b"\n" + log_key_header + b"\nDEK-Info")
-    assert inspect_files(files, unlock_keys=[UNLOCK]).findings == ()
+    assert inspect_files(files, unlock_keys=[UNLOCK_KEY_BYTES]).findings == ()
 
 
 def test_address_mismatch_is_a_warning() -> None:
-    files = BackupBuilder().all()
+    files = BackupBuilder().build_files()
     change_address(files)
     (finding,) = inspect_files(files).findings
     assert finding.weight is Weight.TROUBLE
@@ -301,53 +303,53 @@ def test_address_mismatch_is_a_warning() -> None:
 
 
 def test_premature_end_marker_is_reported_in_a_hot_copy() -> None:
-    files = {**BackupBuilder().all(), f"{WAL}/0.tmp": b""}
+    files = {**BackupBuilder().build_files(), f"{WAL}/0.tmp": b""}
     zero_record_length(files)
     inspection = inspect_files(files)
     assert any("its log has a premature end marker" in each.what for each in inspection.findings)
 
 
 def test_certificate_that_is_not_yet_valid_is_fatal() -> None:
-    inspection = inspect(StateFiles("it", BackupBuilder().all(), NOW), NOW - timedelta(days=95))
+    inspection = inspect(StateFiles("it", BackupBuilder().build_files(), NOW), NOW - timedelta(days=95))
     assert "its certificate is not valid before 2026-09-02" in fatal_findings(inspection)
 
 
 def test_expired_certificate_is_fatal() -> None:
-    assert fatal_findings(inspect_written(BackupBuilder(days=-2))) == ["its certificate expired on 2026-11-29"]
+    assert fatal_findings(inspect_builder(BackupBuilder(days=-2))) == ["its certificate expired on 2026-11-29"]
 
 
 def test_worker_backup_is_fatal() -> None:
-    inspection = inspect_written(BackupBuilder(role="worker"))
+    inspection = inspect_builder(BackupBuilder(role="worker"))
     assert "it is a backup of a worker" in fatal_findings(inspection)
 
 
 def test_backup_of_removed_manager_is_fatal() -> None:
     builder = BackupBuilder()
     remove_manager(builder, raft_id=7)  # its own
-    assert fatal_findings(inspect_written(builder)) == ["its own log says that it is no longer a manager"]
+    assert fatal_findings(inspect_builder(builder)) == ["its own log says that it is no longer a manager"]
 
 
 @pytest.mark.parametrize("committed", [1, 99], ids=["before the snapshot", "after the last entry"])
 def test_commit_index_outside_the_log_is_fatal(committed: int) -> None:
     builder = BackupBuilder()
     builder.snapshot(index=3, store={})
-    (expected,) = fatal_findings(inspect_written(builder, committed=committed))
+    (expected,) = fatal_findings(inspect_builder(builder, committed=committed))
     assert expected == f"its log marks entry {committed} as committed but contains only entries 3 to 3"
 
 
 def test_gap_between_snapshot_and_log_is_fatal() -> None:
     builder = BackupBuilder()
     # The log records a snapshot at entry 9 and continues after it, but there is no snapshot file.
-    builder.last = 9
+    builder.last_index = 9
     builder.log.snapshot(index=9, term=2)
     builder.change(SERVICE, encode_object("s1", "late", 3))
-    assert fatal_findings(inspect_written(builder)) == ["the entries 1 to 9 are missing"]
+    assert fatal_findings(inspect_builder(builder)) == ["the entries 1 to 9 are missing"]
 
 
 def test_hot_copy_is_a_warning() -> None:
     builder = BackupBuilder()
     builder.files[f"{WAL}/0.tmp"] = b""
-    inspection = inspect_written(builder)
+    inspection = inspect_builder(builder)
     assert inspection.hot
     assert inspection.is_good
     assert [finding.weight for finding in inspection.findings] == [Weight.TROUBLE]
@@ -359,7 +361,7 @@ def test_damaged_segment_is_fatal_only_after_the_snapshot(segment: int) -> None:
     builder.log.cut()
     builder.change(SERVICE, encode_object("s1", "web", 3))
     builder.snapshot(index=4, store={SNAPSHOT_SERVICES_FIELD: encode_object("s1", "web", 3)})
-    files = builder.all()
+    files = builder.build_files()
     path = sorted(each for each in files if each.startswith(WAL))[segment]
     files[path] = flip_bit(files[path], offset=60)
     inspection = inspect_files(files)
@@ -374,7 +376,7 @@ def test_missing_segment_before_the_snapshot_is_a_warning() -> None:
         builder.log.cut()
         builder.change(SERVICE, encode_object("s1", name, 3))
     builder.snapshot(index=6, store={SNAPSHOT_SERVICES_FIELD: encode_object("s1", "new", 3)})
-    files = builder.all()
+    files = builder.build_files()
     segment_paths = sorted(each for each in files if each.startswith(WAL))
     del files[segment_paths[1]]
     inspection = inspect_files(files)

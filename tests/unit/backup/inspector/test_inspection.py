@@ -17,16 +17,16 @@ from fakes.logs.backup_builder import (
     REMOVED,
     SECRET,
     SERVICE,
-    UNLOCK,
+    UNLOCK_KEY_BYTES,
     UPDATED,
     BackupBuilder,
     encode_change,
+    encode_member,
     encode_object,
-    member,
     node_certificate,
     with_headers,
 )
-from fakes.logs.inspection import fatal_findings, inspect_written, names
+from fakes.logs.inspection import fatal_findings, inspect_builder, object_names
 from fakes.logs.log_builder import encode_message
 from swarmdrill._internal.backup.inspector.findings import Weight
 from swarmdrill._internal.backup.inspector.inspection import inspect, read_changes, state_at
@@ -43,7 +43,7 @@ DATA_FIELD = 2
 
 def add_manager(builder: BackupBuilder, raft_id: int, node_id: str, address: str = "") -> None:
     """Append a membership change (entry kind 1) that adds a manager. Field 3 is the Raft id, and 4 the member."""
-    builder.write(encode_message({3: raft_id, 4: member(raft_id, node_id, address)}), kind=1)
+    builder.write(encode_message({3: raft_id, 4: encode_member(raft_id, node_id, address)}), kind=1)
 
 
 def remove_manager(builder: BackupBuilder, raft_id: int) -> None:
@@ -56,7 +56,7 @@ def test_intact_backup_is_described_without_findings() -> None:
     task_template = encode_message({1: encode_message({1: b"nginx"})})  # a container with this image
     replicated_mode = encode_message({1: 2})  # two replicas
     builder.change(SERVICE, encode_object("s1", "web", version=3, spec={2: task_template, 3: replicated_mode}))
-    inspection = inspect_written(builder)
+    inspection = inspect_builder(builder)
     assert inspection.findings == ()
     assert inspection.is_good
     assert inspection.node == "manager1"
@@ -86,7 +86,7 @@ class TestState:
         builder.change(SERVICE, encode_object("s2", "gone", 4))
         builder.change(SERVICE, encode_object("s1", "web", 5, color="blue"), UPDATED)
         builder.change(SERVICE, encode_object("s2", "gone", 4), REMOVED)
-        inspection = inspect_written(builder)
+        inspection = inspect_builder(builder)
         assert inspection.state is not None
         assert [(each.name, list(each.labels)) for each in inspection.state.of_kind(ObjectKind.SERVICE)] == [
             ("web", ["color"])
@@ -96,13 +96,13 @@ class TestState:
         builder = BackupBuilder()
         builder.change(SERVICE, encode_object("s1", "kept", 3))
         builder.change(SERVICE, encode_object("s2", "pending", 4))
-        assert names(inspect_written(builder, committed=4), ObjectKind.SERVICE) == ["kept"]
+        assert object_names(inspect_builder(builder, committed=4), ObjectKind.SERVICE) == ["kept"]
 
     def test_can_be_read_at_any_index_in_the_log(self) -> None:
         builder = BackupBuilder()
         builder.change(SERVICE, encode_object("s1", "first", 3))
         builder.change(SERVICE, encode_object("s2", "second", 4))
-        files = StateFiles("it", builder.all(), NOW)
+        files = StateFiles("it", builder.build_files(), NOW)
         state = state_at(files, log_index=4)
         assert state is not None
         assert [each.name for each in state.of_kind(ObjectKind.SERVICE)] == ["first"]
@@ -117,9 +117,9 @@ class TestState:
         # Two newer snapshots that are unusable: one is corrupt and one is empty.
         for index, content in ((5, b"\x08\x01\x12\x02xy"), (6, b"")):
             builder.files[f"{SNAPSHOTS}/{2:016x}-{index:016x}.snap"] = content
-        inspection = inspect_written(builder)
+        inspection = inspect_builder(builder)
         assert [finding.weight for finding in inspection.findings] == [Weight.TROUBLE]
-        assert names(inspection, ObjectKind.SERVICE) == ["in the snapshot", "later"]
+        assert object_names(inspection, ObjectKind.SERVICE) == ["in the snapshot", "later"]
         assert inspection.log is not None
         assert inspection.log.snapshot == 4
 
@@ -128,7 +128,7 @@ class TestState:
         add_manager(builder, 8, "n2", "10.0.0.2:2377")
         add_manager(builder, 9, "n3", "10.0.0.3:2377")
         remove_manager(builder, raft_id=8)
-        inspection = inspect_written(builder)
+        inspection = inspect_builder(builder)
         assert inspection.state is not None
         assert [each.node_id for each in inspection.state.members] == ["n1", "n3"]
 
@@ -138,7 +138,7 @@ class TestSecrets:
         builder = BackupBuilder()
         for id_, kind, content in (("x1", SECRET, b"a"), ("x2", SECRET, b"a"), ("x3", CONFIG, b"b")):
             builder.change(kind, encode_object(id_, id_, 3, {DATA_FIELD: content}))
-        inspection = inspect_written(builder)
+        inspection = inspect_builder(builder)
         assert inspection.state is not None
         secret, equal_secret = inspection.state.of_kind(ObjectKind.SECRET)
         (config,) = inspection.state.of_kind(ObjectKind.CONFIG)
@@ -147,19 +147,19 @@ class TestSecrets:
         assert secret.details["digest"] != config.details["digest"]
 
     def test_locked_backup_shows_only_log_metadata(self) -> None:
-        inspection = inspect_written(BackupBuilder(locked=True))
+        inspection = inspect_builder(BackupBuilder(locked=True))
         assert inspection.is_good
         assert inspection.state is None
         assert inspection.log is not None
         assert inspection.log.last_index == 3
 
     def test_unlock_key_reveals_the_state(self) -> None:
-        inspection = inspect_written(BackupBuilder(locked=True), unlock_keys=[UNLOCK])
+        inspection = inspect_builder(BackupBuilder(locked=True), unlock_keys=[UNLOCK_KEY_BYTES])
         assert inspection.locked
-        assert names(inspection, ObjectKind.NODE) == ["manager1"]
+        assert object_names(inspection, ObjectKind.NODE) == ["manager1"]
 
     def test_wrong_unlock_key_is_fatal(self) -> None:
-        inspection = inspect_written(BackupBuilder(locked=True), unlock_keys=[DEK])
+        inspection = inspect_builder(BackupBuilder(locked=True), unlock_keys=[DEK])
         assert fatal_findings(inspection) == ["the unlock key does not match this backup"]
         assert inspection.state is None
 
@@ -176,15 +176,15 @@ class TestKeys:
             raft_dek=b64encode(encode_message({DATA_FIELD: DEK})),
             raft_dek_pending=b64encode(encode_message({DATA_FIELD: pending_key})),
         )
-        assert names(inspect_written(builder), ObjectKind.SERVICE) == ["late"]
+        assert object_names(inspect_builder(builder), ObjectKind.SERVICE) == ["late"]
 
     def test_fips_entries_are_decrypted_with_fernet(self) -> None:
         builder = BackupBuilder()
-        builder.last += 1
+        builder.last_index += 1
         token = Fernet(urlsafe_b64encode(DEK)).encrypt(encode_change(SERVICE, encode_object("s1", "strict", 4)))
         # An encrypted record: field 1 is the algorithm (2 for Fernet), and field 2 the data.
-        builder.log.holds(builder.last, 2, encode_message({1: 2, 2: token}))
-        assert names(inspect_written(builder), ObjectKind.SERVICE) == ["strict"]
+        builder.log.append_entry(builder.last_index, 2, encode_message({1: 2, 2: token}))
+        assert object_names(inspect_builder(builder), ObjectKind.SERVICE) == ["strict"]
 
 
 def test_history_lists_every_change() -> None:
@@ -200,7 +200,7 @@ def test_history_lists_every_change() -> None:
     # A swarm object has a name, a Raft member has a node id, and an entry that cannot be decrypted has neither.
     history = [
         (each.index, str(each.kind), getattr(each.object, "name", "") or getattr(each.object, "node_id", ""))
-        for each in read_changes(StateFiles("it", builder.all(), NOW))
+        for each in read_changes(StateFiles("it", builder.build_files(), NOW))
     ]
     assert history == [
         (1, "created", "n1"),
@@ -219,12 +219,12 @@ def test_history_includes_entries_before_the_snapshot_and_uncommitted_ones() -> 
     builder = BackupBuilder()
     builder.snapshot(index=3, store={})
     builder.change(SERVICE, encode_object("s1", "web", 4))
-    history = read_changes(StateFiles("it", builder.all(committed=3), NOW))
+    history = read_changes(StateFiles("it", builder.build_files(committed=3), NOW))
     assert [(each.index, each.committed) for each in history] == [(1, True), (2, True), (3, True), (4, False)]
 
 
 def test_inspection_does_not_modify_the_backup(tmp_path: Path) -> None:
-    BackupBuilder().put(tmp_path)
+    BackupBuilder().write_to(tmp_path)
     before = {path: path.stat().st_mtime_ns for path in tmp_path.rglob("*")}
     (files,) = read_backup(tmp_path)
     assert inspect(files, NOW).is_good

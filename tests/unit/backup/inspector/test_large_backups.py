@@ -30,7 +30,7 @@ def write_tar(archive: Path, files: dict[str, bytes], mode: str = "w") -> Path:
 
 def write_manager_archive(directory: Path, node: str, size: int = 0) -> Path:
     """Write one manager's backup as a tar file, with its WAL segment padded to `size` bytes."""
-    files = {f"swarm/{path}": content for path, content in BackupBuilder(node).all().items()}
+    files = {f"swarm/{path}": content for path, content in BackupBuilder(node).build_files().items()}
     padded = {path: content.ljust(size if path.endswith(".wal") else 0, b"\0") for path, content in files.items()}
     return write_tar(directory / f"{node}.tar", padded)
 
@@ -71,7 +71,7 @@ def test_memory_is_limited_per_manager_and_in_total(tmp_path: Path, monkeypatch:
     monkeypatch.setattr(state_directories, "_MAX_DIRECTORY_BYTES", 2 * MEGABYTE)
     monkeypatch.setattr(state_directories, "_MAX_TOTAL_BYTES", 3 * MEGABYTE)
     for number in range(9):
-        BackupBuilder(f"n{number}").put(tmp_path / "all" / f"manager{number}")
+        BackupBuilder(f"n{number}").write_to(tmp_path / "all" / f"manager{number}")
     assert len(read_backup(tmp_path / "all")) == 9, "small backups fit"
     for path in (tmp_path / "all").glob("*/docker-state.json"):
         path.write_bytes(b"x" * MEGABYTE)
@@ -83,12 +83,12 @@ def test_memory_is_limited_per_manager_and_in_total(tmp_path: Path, monkeypatch:
 
 
 def test_unreadable_lost_and_found_is_skipped(tmp_path: Path) -> None:
-    BackupBuilder().put(tmp_path / "swarm")
+    BackupBuilder().write_to(tmp_path / "swarm")
     (tmp_path / "lost+found").mkdir(mode=0)
     assert len(read_backup(tmp_path)) == 1
 
 
-INTACT_FILES = {f"swarm/{path}": content[:5000] for path, content in BackupBuilder().all().items()}
+INTACT_FILES = {f"swarm/{path}": content[:5000] for path, content in BackupBuilder().build_files().items()}
 TAR_MODES = {"": "w", "gz": "w:gz", "xz": "w:xz"}
 
 

@@ -19,7 +19,7 @@ from swarmdrill._internal.base.errors import UsageProblem
 @pytest.fixture
 def state_directory(tmp_path: Path) -> Path:
     """A state directory."""
-    return BackupBuilder().put(tmp_path / "swarm")
+    return BackupBuilder().write_to(tmp_path / "swarm")
 
 
 @pytest.mark.parametrize("mode", ["w", "w:gz", "w:xz", "w:bz2"])
@@ -44,14 +44,14 @@ def test_state_directory_is_found_under_any_prefix(state_directory: Path, prefix
 
 def test_several_managers_are_read_separately(tmp_path: Path) -> None:
     for number in (1, 2):
-        BackupBuilder(f"n{number}").put(tmp_path / f"manager{number}" / "swarm")
+        BackupBuilder(f"n{number}").write_to(tmp_path / f"manager{number}" / "swarm")
     assert [each.name for each in read_backup(tmp_path)] == [f"{tmp_path}/manager{n}/swarm" for n in (1, 2)]
 
 
 def test_nested_state_directory_is_recorded(state_directory: Path) -> None:
-    BackupBuilder().put(state_directory / "swarm-bk")
+    BackupBuilder().write_to(state_directory / "swarm-bk")
     (files,) = read_backup(state_directory)
-    assert files.inner == ("swarm-bk",)
+    assert files.nested_directories == ("swarm-bk",)
 
 
 def test_preallocated_end_of_a_segment_is_not_kept(state_directory: Path) -> None:
@@ -63,10 +63,10 @@ def test_preallocated_end_of_a_segment_is_not_kept(state_directory: Path) -> Non
 
 
 def test_stray_state_json_is_not_a_state_directory(tmp_path: Path) -> None:
-    BackupBuilder().put(tmp_path / "manager1")
+    BackupBuilder().write_to(tmp_path / "manager1")
     (tmp_path / "state.json").write_text("")
     (files,) = read_backup(tmp_path)
-    assert files.inner == ()
+    assert files.nested_directories == ()
     assert len(files.segments) == 1
 
 
@@ -145,7 +145,7 @@ def test_links_outside_the_state_directory_are_ignored(state_directory: Path) ->
 
 def test_directory_with_only_a_raft_log_is_still_found(tmp_path: Path) -> None:
     for number in (1, 2):
-        BackupBuilder(f"n{number}").put(tmp_path / f"manager{number}")
+        BackupBuilder(f"n{number}").write_to(tmp_path / f"manager{number}")
     for name in ("certificates", "worker", "docker-state.json", "state.json"):
         path = tmp_path / "manager2" / name
         if path.is_dir():

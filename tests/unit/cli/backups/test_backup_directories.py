@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 import pytest
 
-from fakes.logs.backup_builder import NODE, BackupBuilder, encode_object, member
+from fakes.logs.backup_builder import NODE, BackupBuilder, encode_member, encode_object
 from fakes.logs.backup_files import STATE, save, tar, zipped
 from fakes.logs.log_builder import encode_message
 from swarmdrill._internal.base.errors import ExitStatus
@@ -47,7 +47,7 @@ def run(tmp_path, monkeypatch, capsys):
 
 def worker_backup(node="w1", day=1):
     """Return a tar archive of a worker's swarm directory, which has no Raft log."""
-    files = BackupBuilder(node, days=CENTURY_DAYS, role="worker").all()
+    files = BackupBuilder(node, days=CENTURY_DAYS, role="worker").build_files()
     return tar({name: data for name, data in files.items() if "raft" not in name}, day=day)
 
 
@@ -123,7 +123,7 @@ def test_verify_fails_if_the_newest_backup_holds_only_unrelated_archives(run):
 
 
 def test_verify_fails_on_an_unpacked_backup_without_swarm_state(run):
-    BackupBuilder(days=CENTURY_DAYS).put(Path("b/Monday/swarm"))
+    BackupBuilder(days=CENTURY_DAYS).write_to(Path("b/Monday/swarm"))
     save("b/scripts/backup.sh", b"tar")
     Path("b/Sunday").mkdir()
     assert run(VERIFY_LATEST).status == ExitStatus.GOOD
@@ -186,7 +186,7 @@ def test_a_workers_volumes_are_skipped_if_the_swarm_knows_its_host(run):
     backup = BackupBuilder(days=CENTURY_DAYS)
     # Add a worker. Field 4 is the node's description, and field 1 in it is the hostname.
     backup.change(NODE, encode_object("w1", "", 3) + encode_message({4: encode_message({1: b"node4.example.com"})}))
-    save("b/node1/2026-12-29.tar", tar(backup.all()))
+    save("b/node1/2026-12-29.tar", tar(backup.build_files()))
     save("b/node4/2026-12-29.tar", ARCHIVE_WITHOUT_STATE, day=2)
     assert run(VERIFY_LATEST).status == ExitStatus.GOOD
     # The swarm has no host called node40, so this may be a manager's failed backup.
@@ -206,8 +206,8 @@ def test_verify_fails_if_a_managers_newest_backup_is_that_of_a_worker(run, node)
 def test_verify_fails_on_a_worker_backup_of_a_node_that_the_swarm_lists_as_a_manager(run):
     backup = BackupBuilder(days=CENTURY_DAYS)
     # Add a second manager, n2, with Raft id 8. `kind=1` is a Raft configuration change.
-    backup.write(encode_message({3: 8, 4: member(8, "n2", "10.0.0.2:2377")}), kind=1)
-    save("b/node1.tar", tar(backup.all()))
+    backup.write(encode_message({3: 8, 4: encode_member(8, "n2", "10.0.0.2:2377")}), kind=1)
+    save("b/node1.tar", tar(backup.build_files()))
     save("b/node2.tar", worker_backup("n2"))
     assert run(VERIFY_LATEST).status == ExitStatus.FAILED
 
@@ -227,7 +227,7 @@ def test_exclude_skips_another_host(run, pattern):
 
 
 def test_exclude_does_not_apply_inside_a_state_directory(run):
-    BackupBuilder(days=CENTURY_DAYS).put(Path("b/swarm"))
+    BackupBuilder(days=CENTURY_DAYS).write_to(Path("b/swarm"))
     assert run("inspect b --exclude=worker* --exclude=wal*").status == ExitStatus.GOOD
 
 
@@ -240,7 +240,7 @@ def test_exclude_does_not_apply_inside_a_state_directory(run):
     ],
 )
 def test_excluding_every_backup_is_an_error(run, pattern, status):
-    BackupBuilder(days=CENTURY_DAYS).put(Path("b/swarm"))
+    BackupBuilder(days=CENTURY_DAYS).write_to(Path("b/swarm"))
     assert run(f"verify --offline b --exclude={pattern}").status == status
 
 

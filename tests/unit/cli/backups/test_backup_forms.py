@@ -16,7 +16,7 @@ from typing import NamedTuple
 import pytest
 import zstandard
 
-from fakes.logs.backup_builder import BackupBuilder, member
+from fakes.logs.backup_builder import BackupBuilder, encode_member
 from fakes.logs.backup_files import STATE, save, tar, zipped
 from fakes.logs.log_builder import encode_message
 from swarmdrill._internal.backup.inspector import archives
@@ -101,7 +101,7 @@ def test_latest_selects_by_time_and_names_older_failures(run):
         save(f"b/{name}.tar", tar(day=day), day)
     assert "--latest" in run("verify --offline b").output
     save("b/tue.tar", b"error", day=3)
-    save("b/retired.tar", tar(BackupBuilder("n2", days=CENTURY_DAYS).all()))
+    save("b/retired.tar", tar(BackupBuilder("n2", days=CENTURY_DAYS).build_files()))
     status, output = run("inspect --latest b")
     assert status == ExitStatus.GOOD, output
     assert "✓ b/fri.tar" in output
@@ -122,15 +122,15 @@ def test_latest_does_not_fall_back_past_a_partial_backup(run, missing):
 def test_latest_does_not_hide_a_split_cluster(run):
     """Each of the two managers lists only itself as a member."""
     for node in ("n1", "n2"):
-        save(f"b/{node}.tar", tar(BackupBuilder(node, days=CENTURY_DAYS).all()))
+        save(f"b/{node}.tar", tar(BackupBuilder(node, days=CENTURY_DAYS).build_files()))
     assert run("verify --offline --latest b").status == ExitStatus.FAILED
 
 
 def test_latest_keeps_an_older_failure_while_a_manager_has_no_backup(run):
     backup = BackupBuilder(days=CENTURY_DAYS)
     # Add a second manager, n2, with Raft id 8. `kind=1` is a Raft configuration change.
-    backup.write(encode_message({3: 8, 4: member(8, "n2", "10.0.0.2:2377")}), kind=1)
-    save("b/manager1.tar", tar(backup.all(), day=2), day=2)
+    backup.write(encode_message({3: 8, 4: encode_member(8, "n2", "10.0.0.2:2377")}), kind=1)
+    save("b/manager1.tar", tar(backup.build_files(), day=2), day=2)
     save("b/manager2.tar", b"error")
     status, output = run("verify --offline --latest b")
     assert status == ExitStatus.FAILED, output
@@ -196,7 +196,7 @@ def test_split_archive_error_suggests_cat(run):
 
 def test_only_the_swarm_directory_of_a_data_root_is_checked(run):
     for folder in ("docker/swarm", "docker/volumes/dind/_data/swarm", "outside"):
-        BackupBuilder(days=CENTURY_DAYS).put(Path(folder))
+        BackupBuilder(days=CENTURY_DAYS).write_to(Path(folder))
     save("docker/overlay2/a/diff/upload.tar.gz", FAILED_BACKUPS["truncated"])
     for link in ("docker/overlay2/a/diff/run", "docker/tmp"):
         Path(link).symlink_to(Path("outside").absolute())
@@ -218,7 +218,7 @@ def test_a_data_root_that_ends_inside_an_ignored_archive_fails(run, compress):
 
 
 def test_unrestorable_backup_gets_no_restore_advice(run):
-    BackupBuilder(days=-1).put(Path("expired"))
+    BackupBuilder(days=-1).write_to(Path("expired"))
     Path("expired/certificates/swarm-root-ca.crt").unlink()
     status, output = run("inspect expired")
     assert status == ExitStatus.FAILED

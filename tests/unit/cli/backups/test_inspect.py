@@ -9,16 +9,16 @@ from typing import NamedTuple
 import pytest
 
 from fakes.logs.backup_builder import (
-    AUTHORITY,
-    CONTENT,
+    CA_KEY,
     DEK,
     SECRET,
+    SECRET_DATA,
     SERVICE,
     TOKEN,
     UNLOCK_KEY,
     BackupBuilder,
+    encode_member,
     encode_object,
-    member,
 )
 from fakes.logs.log_builder import encode_message
 from swarmdrill._internal.backup.layout import WAL
@@ -35,10 +35,10 @@ def backup(tmp_path: Path) -> Path:
     builder = BackupBuilder(days=CENTURY_DAYS)
     # The numbers are swarmkit's protobuf fields: a service's task (2), container (1) and environment (5),
     # and a secret's data (2).
-    environment = encode_message({5: b"PASSWORD=" + CONTENT})
+    environment = encode_message({5: b"PASSWORD=" + SECRET_DATA})
     builder.change(SERVICE, encode_object("s1", "web", 3, {2: encode_message({1: environment})}))
-    builder.change(SECRET, encode_object("x1", "password", 4, {2: CONTENT}))
-    return builder.put(tmp_path / "backup")
+    builder.change(SECRET, encode_object("x1", "password", 4, {2: SECRET_DATA}))
+    return builder.write_to(tmp_path / "backup")
 
 
 class Result(NamedTuple):
@@ -64,7 +64,7 @@ def test_good_backup_is_reported_as_restorable(capsys: pytest.CaptureFixture[str
 def test_identical_state_is_shown_once(capsys: pytest.CaptureFixture[str], backup: Path, tmp_path: Path) -> None:
     other = BackupBuilder("n2", days=CENTURY_DAYS)
     identical = shutil.copytree(backup, tmp_path / "alike")
-    _, text = run_command(capsys, "inspect", backup, other.put(tmp_path / "other"), identical)
+    _, text = run_command(capsys, "inspect", backup, other.write_to(tmp_path / "other"), identical)
     assert text.count("password (16 bytes)") == 1
     assert f"objects, the same as in {backup}\n" in text
     assert text.count("the same as in") == 1
@@ -81,8 +81,10 @@ def test_missing_certificate_fails(capsys: pytest.CaptureFixture[str], backup: P
 def test_nothing_secret_is_shown(capsys: pytest.CaptureFixture[str], backup: Path, options: list[str]) -> None:
     status, text = run_command(capsys, "inspect", *options, backup)
     assert status == ExitStatus.GOOD
-    text += run_command(capsys, "diff", BackupBuilder(days=CENTURY_DAYS).put(backup.parent / "other"), backup).output
-    for secret in (CONTENT, TOKEN.encode(), AUTHORITY, DEK):  # secret data, join token, CA key, Raft log key
+    text += run_command(
+        capsys, "diff", BackupBuilder(days=CENTURY_DAYS).write_to(backup.parent / "other"), backup
+    ).output
+    for secret in (SECRET_DATA, TOKEN.encode(), CA_KEY, DEK):  # secret data, join token, CA key, Raft log key
         assert secret.decode() not in text
         # The last base64 character depends on the bytes that follow the secret, so it is left out.
         assert b64encode(secret).decode().rstrip("=")[:-1] not in text
@@ -123,9 +125,9 @@ def test_policy_violation_fails(capsys: pytest.CaptureFixture[str], backup: Path
 def test_forcing_a_cluster_is_advised_only_without_autolock(capsys, tmp_path, monkeypatch, locked):
     builder = BackupBuilder(days=CENTURY_DAYS, locked=locked)
     # Add a second manager, n2, with Raft id 8. `kind=1` is a Raft configuration change.
-    builder.write(encode_message({3: 8, 4: member(8, "n2", "10.0.0.2:2377")}), kind=1)
+    builder.write(encode_message({3: 8, 4: encode_member(8, "n2", "10.0.0.2:2377")}), kind=1)
     monkeypatch.setenv(unlock.UNLOCK_KEY_VARIABLE, UNLOCK_KEY)
-    text = run_command(capsys, "inspect", builder.put(tmp_path / "backup")).output
+    text = run_command(capsys, "inspect", builder.write_to(tmp_path / "backup")).output
     assert ("needs the unlock key" in text) == locked
     assert ("do not run `docker swarm init" in text) == locked
     assert ("one backup is enough to force" in text) is not locked
@@ -135,7 +137,7 @@ class TestTheUnlockKey:
     @pytest.fixture
     def locked(self, tmp_path: Path) -> Path:
         """A backup of a swarm with autolock. Its hostname, manager1, can be read only with the unlock key."""
-        return BackupBuilder(days=CENTURY_DAYS, locked=True).put(tmp_path / "locked")
+        return BackupBuilder(days=CENTURY_DAYS, locked=True).write_to(tmp_path / "locked")
 
     def test_is_read_from_a_file(self, capsys: pytest.CaptureFixture[str], locked: Path, tmp_path: Path) -> None:
         (tmp_path / "key").write_text(f"{UNLOCK_KEY}\n")
@@ -158,7 +160,7 @@ class TestTheUnlockKey:
 
 
 def test_empty_history_is_explained(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
-    locked = BackupBuilder(days=CENTURY_DAYS, locked=True).put(tmp_path / "locked")
+    locked = BackupBuilder(days=CENTURY_DAYS, locked=True).write_to(tmp_path / "locked")
     status, text = run_command(capsys, "inspect", "--history", locked)
     assert status == ExitStatus.GOOD
     assert "its log has no readable changes\n  · it is locked" in text
@@ -173,12 +175,12 @@ def test_status_reports_a_bad_backup_on_stderr(capsys: pytest.CaptureFixture[str
 def test_control_characters_in_names_are_replaced(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
     builder = BackupBuilder(days=CENTURY_DAYS)
     builder.change(SERVICE, encode_object("s1", "a\n✓ b\x1b[2J", 3))
-    text = run_command(capsys, "inspect", builder.put(tmp_path / "it")).output
+    text = run_command(capsys, "inspect", builder.write_to(tmp_path / "it")).output
     assert "a?✓ b?[2J" in text
 
 
 def test_diff_lists_added_objects_and_fails(capsys: pytest.CaptureFixture[str], backup: Path, tmp_path: Path) -> None:
-    other = BackupBuilder(days=CENTURY_DAYS).put(tmp_path / "other")
+    other = BackupBuilder(days=CENTURY_DAYS).write_to(tmp_path / "other")
     assert run_command(capsys, "diff", backup, backup).status == ExitStatus.GOOD
     status, text = run_command(capsys, "diff", other, backup)
     assert status == ExitStatus.FAILED
@@ -186,7 +188,7 @@ def test_diff_lists_added_objects_and_fails(capsys: pytest.CaptureFixture[str], 
 
 
 def test_unlock_key_is_found_in_dockers_full_output(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
-    locked = BackupBuilder(days=CENTURY_DAYS, locked=True).put(tmp_path / "locked")
+    locked = BackupBuilder(days=CENTURY_DAYS, locked=True).write_to(tmp_path / "locked")
     (tmp_path / "key").write_text(
         f"To unlock a swarm manager, provide the following key:\n\n    {UNLOCK_KEY}\n\nKeep it"
     )
@@ -197,7 +199,7 @@ def test_unlock_key_is_found_in_dockers_full_output(capsys: pytest.CaptureFixtur
 
 
 def test_at_option_explains_an_entry_beyond_a_backups_log(capsys: pytest.CaptureFixture[str], backup: Path) -> None:
-    older = BackupBuilder("n2", days=CENTURY_DAYS).put(backup.parent / "older")
+    older = BackupBuilder("n2", days=CENTURY_DAYS).write_to(backup.parent / "older")
     _, text = run_command(capsys, "inspect", backup, older, "--at", "5")
     assert "its state at entry 5 is not known: " in text
     assert "the backup ends before that entry" in text
@@ -212,7 +214,7 @@ def test_compare_rejects_a_file_written_by_the_json_option(capsys: pytest.Captur
 
 
 def test_locked_backups_are_compared_by_their_logs(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
-    backups = [BackupBuilder(node, days=CENTURY_DAYS, locked=True).put(tmp_path / node) for node in ("n1", "n2")]
+    backups = [BackupBuilder(node, days=CENTURY_DAYS, locked=True).write_to(tmp_path / node) for node in ("n1", "n2")]
     (tmp_path / "policy.toml").write_text("consistent = true")
     status, text = run_command(capsys, "inspect", *backups, "--policy", tmp_path / "policy.toml")
     assert "✓ the backups are consistent, judging by their log positions\n" in text

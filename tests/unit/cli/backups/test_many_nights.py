@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from fakes.logs.backup_builder import BackupBuilder, member
+from fakes.logs.backup_builder import BackupBuilder, encode_member
 from fakes.logs.backup_files import STATE, save, tar
 from fakes.logs.log_builder import encode_message
 from swarmdrill._internal.backup.inspector import archives, old_archives
@@ -74,7 +74,7 @@ def fail_last_ten_nights():
 
 
 def replace_the_manager_halfway():
-    save_nights(range(9), BackupBuilder("n0", days=CENTURY_DAYS).all())
+    save_nights(range(9), BackupBuilder("n0", days=CENTURY_DAYS).build_files())
 
 
 def add_an_encrypted_copy_of_an_old_night():
@@ -84,8 +84,8 @@ def add_an_encrypted_copy_of_an_old_night():
 def fail_an_old_night_while_a_manager_has_no_backup():
     """Make every backup list a second manager, n2, that has no backup of its own. Then empty an old archive."""
     backup = BackupBuilder(days=CENTURY_DAYS)
-    backup.write(encode_message({3: 8, 4: member(8, "n2", "10.0.0.2:2377")}), kind=1)
-    save_nights(range(NIGHTS), backup.all())
+    backup.write(encode_message({3: 8, 4: encode_member(8, "n2", "10.0.0.2:2377")}), kind=1)
+    save_nights(range(NIGHTS), backup.build_files())
     save(archive_path(5), b"", day=5)
 
 

@@ -12,12 +12,12 @@ import pytest
 
 from fakes.logs.archives import pack_state
 from fakes.logs.backup_builder import (
-    CONTENT,
     CREATED,
     DEK,
     NODE,
     NOW,
     SECRET,
+    SECRET_DATA,
     SERVICE,
     UNLOCK_KEY,
     UPDATED,
@@ -38,15 +38,15 @@ def backup(tmp_path: Path) -> Path:
     """A good backup with four objects: the cluster, manager1, the service `web` and the secret `password`."""
     builder = BackupBuilder(days=CENTURY_DAYS)
     builder.change(SERVICE, encode_object("s1", "web", 3))
-    builder.change(SECRET, encode_object("x1", "password", 4, {2: CONTENT}))
-    return builder.put(tmp_path / "backup")
+    builder.change(SECRET, encode_object("x1", "password", 4, {2: SECRET_DATA}))
+    return builder.write_to(tmp_path / "backup")
 
 
 def verify_offline(capsys: pytest.CaptureFixture[str], *argv: object) -> tuple[int, dict[str, Any]]:
     """Return the exit status and the JSON output, after checking that no secret data or log key was printed."""
     status = main(["verify", "--offline", "--json", *map(str, argv)])
     text = capsys.readouterr().out
-    assert CONTENT.decode() not in text
+    assert SECRET_DATA.decode() not in text
     assert DEK.hex() not in text
     return status, json.loads(text)
 
@@ -108,7 +108,7 @@ def write_backup_with_engines(directory: Path, manager: str, worker: str) -> Pat
         # A node's description (field 4) has its hostname (1) and its engine (4), which has the version (1).
         description = encode_message({1: id_.encode(), 4: encode_message({1: version.encode()})})
         builder.change(NODE, encode_object(id_, "", 5) + encode_message({4: description}), change)
-    return builder.put(directory)
+    return builder.write_to(directory)
 
 
 def test_engine_version_comes_from_the_manager_not_a_worker(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
@@ -168,7 +168,7 @@ def test_backup_that_is_too_old_or_from_the_future_fails(
 def test_truncated_archive_does_not_hide_the_others(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
     archive = tmp_path / "all" / "manager1.tar.gz"
     archive.parent.mkdir()
-    pack_state(BackupBuilder(days=CENTURY_DAYS).put(tmp_path / "backup"), "w:gz").rename(archive)
+    pack_state(BackupBuilder(days=CENTURY_DAYS).write_to(tmp_path / "backup"), "w:gz").rename(archive)
     archive.with_name("manager2.tar.gz").write_bytes(archive.read_bytes()[:100])
     status, document = verify_offline(capsys, archive.parent)
     assert status == ExitStatus.FAILED
@@ -177,7 +177,7 @@ def test_truncated_archive_does_not_hide_the_others(capsys: pytest.CaptureFixtur
 
 
 def test_nested_copy_gets_a_note(capsys: pytest.CaptureFixture[str], backup: Path) -> None:
-    BackupBuilder(days=CENTURY_DAYS).put(backup / "swarm")
+    BackupBuilder(days=CENTURY_DAYS).write_to(backup / "swarm")
     _, document = verify_offline(capsys, backup)
     assert any("swarm" in note.removeprefix(str(backup)) for note in document["notes"])
 
@@ -193,7 +193,7 @@ def test_locked_backups_with_different_contents_fail(
         builder = BackupBuilder(node, days=CENTURY_DAYS, locked=True, first="n1")
         builder.change(SERVICE, encode_object(name, name, 3))
         builder.change(SECRET, encode_object("x1", "later", 4))
-        builder.put(tmp_path / node, committed=builder.last - 1 if node == "n2" else builder.last)
+        builder.write_to(tmp_path / node, committed=builder.last_index - 1 if node == "n2" else builder.last_index)
     status, document = verify_offline(capsys, tmp_path / "n1", tmp_path / "n2")
     assert status == ExitStatus.FAILED
     assert "inconsistent" in document["problems"][0]
@@ -202,5 +202,5 @@ def test_locked_backups_with_different_contents_fail(
 def test_matching_key_is_chosen_from_several(tmp_path: Path) -> None:
     wrong_key = "SWMKEY-1-" + b64encode(bytes(32)).decode().rstrip("=")
     key_text = f"{wrong_key} {UNLOCK_KEY}"
-    (files,) = read_backup(BackupBuilder(locked=True).put(tmp_path / "backup"))
+    (files,) = read_backup(BackupBuilder(locked=True).write_to(tmp_path / "backup"))
     assert unlock.find_matching_key(key_text, files) == UNLOCK_KEY

@@ -59,7 +59,7 @@ def verify(input_dir: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pyt
 
 def archive_with(input_dir: Path, name: str, kind: bytes = tarfile.REGTYPE, link: str = "") -> Path:
     """Write an archive of a good backup, with one extra member."""
-    archive = pack_state(BackupBuilder(days=CENTURY_DAYS).put(input_dir / "backup"))
+    archive = pack_state(BackupBuilder(days=CENTURY_DAYS).write_to(input_dir / "backup"))
     with tarfile.open(archive, "a") as file:
         member = tarfile.TarInfo(name)
         member.type, member.linkname = kind, link
@@ -129,13 +129,13 @@ def test_locked_backup_needs_the_matching_key(
     key: str, status: ExitStatus, expected: str, verify: Verify, input_dir: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv(unlock.UNLOCK_KEY_VARIABLE, key)
-    actual_status, line = verify(BackupBuilder(days=CENTURY_DAYS, locked=True).put(input_dir / "backup"))
+    actual_status, line = verify(BackupBuilder(days=CENTURY_DAYS, locked=True).write_to(input_dir / "backup"))
     assert actual_status == status, line
     assert expected in line
 
 
 def test_backup_of_a_worker_fails(verify: Verify, input_dir: Path) -> None:
-    backup = BackupBuilder(days=CENTURY_DAYS, role="worker").put(input_dir / "backup")
+    backup = BackupBuilder(days=CENTURY_DAYS, role="worker").write_to(input_dir / "backup")
     assert verify(backup) == (ExitStatus.FAILED, f"✗ no backup can be restored: {backup}: it is a backup of a worker")
 
 
@@ -143,7 +143,7 @@ def test_backups_of_two_swarms_are_rejected(verify: Verify, input_dir: Path, mon
     # Put each node in a swarm of its own, by using its node id as the cluster id.
     read = state_files.read_identity
     monkeypatch.setattr(state_files, "read_identity", lambda text: replace(read(text), cluster_id=read(text).node_id))
-    status, line = verify(*(BackupBuilder(node, days=CENTURY_DAYS).put(input_dir / node) for node in ("n1", "n2")))
+    status, line = verify(*(BackupBuilder(node, days=CENTURY_DAYS).write_to(input_dir / node) for node in ("n1", "n2")))
     assert status == ExitStatus.BAD_REQUEST, line
     assert "backups of different swarms" in line
 
@@ -162,7 +162,7 @@ def test_policy_is_validated_and_enforced(
 ) -> None:
     if policy:
         (input_dir / "policy.toml").write_text(policy, encoding="utf-8")
-    backup = BackupBuilder(days=CENTURY_DAYS).put(input_dir / "backup")
+    backup = BackupBuilder(days=CENTURY_DAYS).write_to(input_dir / "backup")
     actual_status, line = verify("--offline", f"--policy={input_dir / 'policy.toml'}", backup)
     assert actual_status == status, line
     assert expected in line
@@ -174,7 +174,7 @@ def test_a_bad_request_prints_no_json(capsys: pytest.CaptureFixture[str], input_
 
 
 def test_good_backup_is_not_modified(capsys: pytest.CaptureFixture[str], input_dir: Path) -> None:
-    archive = pack_state(BackupBuilder(days=CENTURY_DAYS).put(input_dir / "backup"), "w:gz")
+    archive = pack_state(BackupBuilder(days=CENTURY_DAYS).write_to(input_dir / "backup"), "w:gz")
     before = snapshot_files(input_dir)
     assert main(["verify", "--offline", "--json", str(archive)]) == ExitStatus.GOOD
     assert json.loads(capsys.readouterr().out)["verdict"] == "good"

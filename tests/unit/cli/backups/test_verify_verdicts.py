@@ -32,7 +32,7 @@ ESCAPED_PACKET = OutboundTraffic({}, {"manager1": ["192.0.2.1"]})  # it got past
 
 @pytest.fixture
 def backup(tmp_path: Path) -> str:
-    return str(BackupBuilder(days=CENTURY_DAYS).put(tmp_path / "backup"))
+    return str(BackupBuilder(days=CENTURY_DAYS).write_to(tmp_path / "backup"))
 
 
 @pytest.fixture
@@ -122,7 +122,7 @@ def test_findings_survive_a_later_lab_failure(
     def run_scenario(_: list[str], plugins: list[Any]) -> int:
         job = plugins[-1]
         monkeypatch.setattr(verify, "job_of", lambda _: job)
-        cluster = SimpleNamespace(managers=["manager1"], lab=SimpleNamespace(use_up=lambda: None))
+        cluster = SimpleNamespace(managers=["manager1"], lab=SimpleNamespace(mark_not_reusable=lambda: None))
         with pytest.raises(LabBroken) as raised:
             verify.test_backup(cluster, None)
         job.errors.append(JobError("test_backup", raised.value.message))
@@ -177,7 +177,7 @@ def test_a_key_from_a_pipe_reaches_the_lab(lab: SetLabResult, tmp_path: Path) ->
     read_fd, write_fd = os.pipe()
     os.write(write_fd, UNLOCK_KEY.encode())
     os.close(write_fd)
-    backup = BackupBuilder(days=CENTURY_DAYS, locked=True).put(tmp_path / "backup")
+    backup = BackupBuilder(days=CENTURY_DAYS, locked=True).write_to(tmp_path / "backup")
     status = main(["verify", FREE_SUBNET, f"--unlock-key-file=/proc/self/fd/{read_fd}", str(backup)])
     os.close(read_fd)
     assert status == ExitStatus.GOOD

@@ -14,7 +14,7 @@ from typing import NamedTuple
 import pytest
 
 from fakes import ROOT
-from fakes.drilled.certified import REASON, finding, write_drill
+from fakes.drilled.certified import REASON, fake_pytest_main, write_drill
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.commands.certify.certificate import files
@@ -42,15 +42,15 @@ def certify(verdict: DrillVerdict, *options: str, during_run: Callable[[], objec
 
     def drill(arguments: Sequence[str], plugins: Sequence[object]) -> int:
         during_run()
-        # `finding` returns a replacement for `pytest.main` that makes the drill end with this verdict.
-        return finding(verdict)(arguments, plugins)
+        # `fake_pytest_main` returns a replacement for `pytest.main` that makes the drill end with this verdict.
+        return fake_pytest_main(verdict)(arguments, plugins)
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(pytest, "main", drill)
         # The real one looks for a repository above this directory.
         patch.setattr("swarmdrill._internal.cli.launcher.pytest_arguments", lambda given, *_: given)
         main(["certify", "--key=ops.key", *options])
-    return CERTIFICATE_ADAPTER.validate_json((REPORTS / files.NAME).read_bytes())
+    return CERTIFICATE_ADAPTER.validate_json((REPORTS / files.CERTIFICATE_FILE).read_bytes())
 
 
 class StoredCertificate(NamedTuple):
@@ -172,7 +172,7 @@ def test_certificate_says_if_ports_were_rewritten_to_host_mode(options: list[str
     certificate = certify(DrillVerdict.RESTORES, *options)
     rewritten = "rewritten to mode: host"
     assert (rewritten in certificate.lab.get("ports", "")) is bool(options)
-    assert (rewritten in (REPORTS / files.PAGE).read_text(encoding="utf-8")) is bool(options)
+    assert (rewritten in (REPORTS / files.PAGE_FILE).read_text(encoding="utf-8")) is bool(options)
 
 
 def test_github_job_summary_has_the_verdict_and_reasons(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -10,7 +10,7 @@ from typing import NamedTuple
 import pytest
 
 from fakes.drilled.certified import write_drill
-from fakes.fault_trials import HARMLESS_FAILURE, recording, trial
+from fakes.fault_trials import HARMLESS_FAILED_BACKUP, recording, trial
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.judge.faults.names import Fault
@@ -24,7 +24,7 @@ from swarmdrill._internal.pipeline.outcome import DrillOutcome
 # The destination is full, and the backup fails cleanly: it exits with 1 and leaves the earlier backups unchanged.
 HARMLESS = trial()
 # The backup fails, but its steps exit with status 0.
-FALSE_SUCCESS = trial(backup=replace(HARMLESS_FAILURE, steps=StepResults(output=("<b>Backup complete",))))
+FALSE_SUCCESS = trial(backup=replace(HARMLESS_FAILED_BACKUP, steps=StepResults(output=("<b>Backup complete",))))
 
 
 class Result(NamedTuple):
@@ -162,7 +162,7 @@ def test_fault_drill_uses_the_disaster_that_cannot_be_survived_without_the_backu
 
 def test_fault_whose_restore_never_ran_is_not_shown_as_passed(certify):
     # The interrupted backup changed the destination, so only a restore could clear it, and none is recorded.
-    changed_files = replace(HARMLESS_FAILURE, is_unchanged=False)
+    changed_files = replace(HARMLESS_FAILED_BACKUP, is_unchanged=False)
     trials = (FALSE_SUCCESS, trial(Fault.INTERRUPTED, changed_files), trial(Fault.DESTINATION_DOWN))
     status, output = certify("--fault=all", trials=trials)
     assert status == ExitStatus.FAILED

@@ -90,7 +90,7 @@ def test_bad_input_is_left_to_the_command(argv, capsys):
 
 def test_a_job_image_is_not_pulled_again(monkeypatch):
     monkeypatch.setenv(images.JOB_IMAGES_VARIABLE, " ".join(JOB_IMAGES))
-    sources = ImageSources((), hosts.host(), registry=True)
+    sources = ImageSources((), hosts.host(), allows_pulls=True)
     assert sources.source_of("docker.io/shop/app:v7") is Source.HOST
     assert sources.source_of(f"postgres:16@{DIGEST}") is Source.HOST
     assert sources.source_of("shop/app:v8") is Source.REGISTRY

@@ -77,8 +77,8 @@ class TestClean:
         assert clean() == ExitStatus.GOOD
         assert not any(lab.directory.exists() for lab in (*ours, dead))
         assert kept.directory.exists()
-        assert [thing.lab for thing in provider.things] == [kept.id]
-        assert provider.built, "the lab that stays may need the images"
+        assert [thing.lab for thing in provider.resources] == [kept.id]
+        assert provider.has_node_images, "the lab that stays may need the images"
         assert capsys.readouterr().err.splitlines() == [
             f"not removed: {kept.directory} is a kept lab; remove it with `swarmdrill clean --everybody`",
             f"kept the node images, the engine and {own_labs_dir.parent}, because the skipped items may need them",
@@ -102,25 +102,25 @@ class TestClean:
         with make_leftover_lab(provider, own_labs_dir, "run-1-c0ffee").lock():
             assert clean("--labs") == ExitStatus.FAILED
         assert clean() == ExitStatus.GOOD
-        assert not provider.built
+        assert not provider.has_node_images
 
     def test_lab_with_an_unverified_directory_stays_even_with_the_everybody_option(
         self, provider: FakeProvider, tmp_path: Path, capsys: pytest.CaptureFixture[str]
     ) -> None:
         (tmp_path / "data").mkdir()
-        provider.plant("xyz", tmp_path / "data")
+        provider.add_resource("xyz", tmp_path / "data")
         assert clean("--everybody") == ExitStatus.GOOD
         assert (tmp_path / "data").exists()
-        assert len(provider.things) == 1
+        assert len(provider.resources) == 1
         assert "swarmdrill clean --lab=xyz" in capsys.readouterr().err
 
     def test_labs_that_share_a_directory_are_each_reported(
         self, provider: FakeProvider, tmp_path: Path, capsys: pytest.CaptureFixture[str]
     ) -> None:
         for lab in ("alpha", "beta", ""):
-            provider.plant(lab, tmp_path / "data", f"volume of {lab}")
+            provider.add_resource(lab, tmp_path / "data", f"volume of {lab}")
         assert clean("--labs") == ExitStatus.GOOD
-        assert len(provider.things) == 3
+        assert len(provider.resources) == 3
         alpha, beta, nameless = capsys.readouterr().err.splitlines()
         assert "--lab=alpha" in alpha
         assert "--lab=beta" in beta
@@ -137,7 +137,7 @@ class TestClean:
         monkeypatch.setattr(removal, "unreachable_reason", lambda _: message("the engine does not answer"))
         assert clean() == ExitStatus.FAILED
         assert lab.plan_file.exists()
-        assert provider.built
+        assert provider.has_node_images
         assert f"not removed: {lab.directory}: the engine does not answer" in capsys.readouterr().err
 
     def test_unreachable_engine_is_reported_once(
@@ -153,7 +153,7 @@ class TestClean:
         for engine in ("unix:///gone.sock", "unix:///there.sock"):
             hosts.record_host(host(engine))
         assert clean() == ExitStatus.GOOD
-        assert not provider.built
+        assert not provider.has_node_images
         (line,) = capsys.readouterr().err.splitlines()
         assert line.startswith("the engine at unix:///gone.sock does not answer, so its resources remain")
         assert line.endswith("`swarmdrill clean --docker-host=unix:///gone.sock`")
@@ -202,7 +202,7 @@ class TestFullClean:
         (own_labs_dir.parent / "engine").mkdir(parents=True)
         (own_labs_dir.parent / "engine" / "dockerd.pid").touch()
         (tmp_path / "data").mkdir()
-        provider.plant("xyz", tmp_path / "data")
+        provider.add_resource("xyz", tmp_path / "data")
         monkeypatch.setattr(clean_command.host_engine, "started_by_us", lambda: True)
         monkeypatch.setattr(clean_command.host_engine, "stop", lambda: pytest.fail("the engine was stopped"))
         assert clean() == ExitStatus.GOOD
@@ -215,7 +215,7 @@ class TestFullClean:
         capsys: pytest.CaptureFixture[str],
     ) -> None:
         kept = make_leftover_lab(provider, tmp_path / ".swarmdrill" / "labs", "default", kept=True)
-        provider.things.clear()
+        provider.resources.clear()
         assert clean() == ExitStatus.GOOD
         assert kept.plan_file.exists()
         assert "clean --state-dir=.swarmdrill`" in capsys.readouterr().err
@@ -244,24 +244,24 @@ class TestFullClean:
 class TestLabOption:
     def test_removes_the_labs_resources_but_no_directory(self, provider: FakeProvider, tmp_path: Path) -> None:
         (tmp_path / "data").mkdir()
-        provider.plant("xyz", tmp_path / "data")
-        provider.plant("xyzzy", tmp_path / "data")
+        provider.add_resource("xyz", tmp_path / "data")
+        provider.add_resource("xyzzy", tmp_path / "data")
         assert clean("--lab=xyz") == ExitStatus.GOOD
-        assert [thing.lab for thing in provider.things] == ["xyzzy"]
+        assert [thing.lab for thing in provider.resources] == ["xyzzy"]
         assert (tmp_path / "data").exists()
 
     @pytest.mark.parametrize("lab", ["xy", "", "*"])
     def test_unknown_lab_id_is_rejected(self, provider: FakeProvider, tmp_path: Path, lab: str) -> None:
-        provider.plant("xyz", tmp_path)
+        provider.add_resource("xyz", tmp_path)
         with pytest.raises(UsageProblem, match="no resources are labelled with lab"):
             clean(f"--lab={lab}")
-        assert len(provider.things) == 1
+        assert len(provider.resources) == 1
 
     def test_lab_in_use_stays(self, provider: FakeProvider, own_labs_dir: Path) -> None:
         lab = make_leftover_lab(provider, own_labs_dir, "run-1-c0ffee")
         with lab.lock(), pytest.raises(UsageProblem, match="is in use"):
             clean(f"--lab={lab.id}")
-        assert len(provider.things) == 1
+        assert len(provider.resources) == 1
 
     def test_lab_in_use_stays_even_without_a_plan(self, provider: FakeProvider, own_labs_dir: Path) -> None:
         """This imitates another user's lab, whose directory is unreadable."""
@@ -269,7 +269,7 @@ class TestLabOption:
         lab.plan_file.unlink()
         with lab.lock(), pytest.raises(UsageProblem, match="is in use"):
             clean(f"--lab={lab.id}", "--everybody")
-        assert len(provider.things) == 1
+        assert len(provider.resources) == 1
 
     def test_kept_lab_of_another_checkout_needs_the_everybody_option(
         self, provider: FakeProvider, other_labs_dir: Path
@@ -285,5 +285,5 @@ class TestLabOption:
             with pytest.raises(UsageProblem, match="is a kept lab; add `--everybody` to remove it"):
                 clean(f"--lab={lab.id}")
         assert clean(f"--lab={lab.id}", "--everybody") == ExitStatus.GOOD
-        assert provider.things == []
+        assert provider.resources == []
         assert lab.directory.exists()

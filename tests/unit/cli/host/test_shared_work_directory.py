@@ -102,12 +102,12 @@ def test_missing_lab_names_the_directory_that_has_it(shared_dir):
 def test_key_of_earlier_certificates_wins_over_a_new_project_key_and_its_loss_is_reported(shared_dir):
     assert default_key.warn_of_key_change(settings()) == []
     # Create a key in the shared directory, and sign an earlier certificate with it.
-    key = files.signing_key(None, default_key.find_key_directory(settings()))
+    key = files.ensure_signing_key(None, default_key.find_key_directory(settings()))
     history = settings().reports_dir / files.HISTORY_DIRECTORY
     history.mkdir(parents=True)
     (history / "1.dsse.json").write_bytes(signature.sign_envelope({}, {}, signature.read_private_key(key)))
     # Create a second key in the project.
-    files.signing_key(None, Path.cwd() / ".swarmdrill")
+    files.ensure_signing_key(None, Path.cwd() / ".swarmdrill")
     assert default_key.find_key_directory(settings()) == shared_dir
     assert default_key.warn_of_key_change(settings()) == []
     # Without its public half, the first key is no longer found.
@@ -123,7 +123,7 @@ class TestLabsOfAnotherProject:
         provider = install_fake_provider(shared_dir, monkeypatch)
         monkeypatch.delenv(locations.STATE_VARIABLE)
         prepare_state_directory(shared_dir)
-        files.signing_key(None, shared_dir)  # creates the key
+        files.ensure_signing_key(None, shared_dir)  # creates the key
         labs = [
             make_leftover_lab(provider, shared_dir / "labs", name, kept=True) for name in ("default", "run-1-c0ffee")
         ]
@@ -138,7 +138,7 @@ class TestLabsOfAnotherProject:
 
     def test_clean_leaves_them(self, labs, capsys):
         assert self.clean() == 0
-        assert all(each.kept for each in labs)
+        assert all(each.is_kept for each in labs)
         assert "clean --everybody" in capsys.readouterr().err
 
     @pytest.mark.parametrize("how", ["in their project", "--everybody", "--state-dir", "project deleted"])
@@ -156,6 +156,6 @@ class TestLabsOfAnotherProject:
     def test_down_removes_only_the_default_lab(self, labs, tmp_path, capsys):
         assert down.run(argparse.Namespace(), settings()) == 0
         default, other = labs
-        assert not default.kept
-        assert other.kept
+        assert not default.is_kept
+        assert other.is_kept
         assert f"belongs to {tmp_path / 'shop'}" in capsys.readouterr().err

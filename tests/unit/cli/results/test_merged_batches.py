@@ -1,9 +1,9 @@
 """A batch never passes because of stale, missing or damaged results. A batch is several jobs (drills or version pairs)
 in one command; it can be split into shards, whose results are then merged.
 
-There are three drills (`DRILLS`): blog, shop and wiki. `shard(n)` runs shard n of 2 into the directory `n`, and returns
-its exit status. Shard 1 has shop, and shard 2 the others. The status LAB_BROKE stands for any lack of a verdict.
-`finding(verdict)` makes a fake lab session that gives this verdict.
+There are three drills (`DRILLS`): blog, shop and wiki. `run_shard(n)` runs shard n of 2 into the directory `n`, and
+returns its exit status. Shard 1 has shop, and shard 2 the others. The status LAB_BROKE stands for any lack of a
+verdict. `fake_pytest_main(verdict)` makes a fake lab session that gives this verdict.
 """
 
 import argparse
@@ -16,8 +16,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from fakes.drilled.batches import DRILLS, PAIRS, Verdicts, shard, three_stacks
-from fakes.drilled.certified import finding
+from fakes.drilled.batches import DRILLS, PAIR_OPTIONS, Verdicts, run_shard, set_up_three_drills
+from fakes.drilled.certified import fake_pytest_main
 from fakes.stored_runs import make_run, record
 from swarmdrill._internal.base import programs
 from swarmdrill._internal.base.errors import ExitStatus
@@ -34,19 +34,19 @@ Capture = pytest.CaptureFixture[str]
 
 @pytest.fixture(autouse=True)
 def verdicts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Verdicts:
-    return three_stacks(tmp_path, monkeypatch)
+    return set_up_three_drills(tmp_path, monkeypatch)
 
 
 MERGE = ("merge", "1", "2")
-HOST_WITHOUT_IMAGES = SimpleNamespace(is_usual=False, docker=lambda *_, **__: "", environment=dict)
+HOST_WITHOUT_IMAGES = SimpleNamespace(uses_default_socket=False, docker=lambda *_, **__: "", environment=dict)
 CAPABLE_PROVIDER = SimpleNamespace(can=lambda _: (True, ""), pace=lambda: 1, host=HOST_WITHOUT_IMAGES)
 BLOG_DRILL, SHOP_DRILL, WIKI_DRILL = DRILLS
 CHECK_AGE = ("certificates", "--max-age=26h")
 
 
 def run_and_merge_passing_shards() -> None:
-    assert shard(1) == ExitStatus.GOOD
-    assert shard(2) == ExitStatus.GOOD
+    assert run_shard(1) == ExitStatus.GOOD
+    assert run_shard(2) == ExitStatus.GOOD
     assert main(MERGE) == ExitStatus.GOOD
 
 
@@ -74,8 +74,8 @@ def test_disaster_removed_from_a_drill_fails_the_merge_even_after_changing_shard
     for directory in removed:
         shutil.rmtree(directory)
     drop_a_disaster()
-    assert shard(1) == ExitStatus.GOOD
-    assert shard(2) == ExitStatus.GOOD
+    assert run_shard(1) == ExitStatus.GOOD
+    assert run_shard(2) == ExitStatus.GOOD
     assert main(MERGE) == ExitStatus.FAILED
     assert main(MERGE) == ExitStatus.FAILED, "merging again must not clear the failure"
     (failure,) = reported_failures()
@@ -83,7 +83,7 @@ def test_disaster_removed_from_a_drill_fails_the_merge_even_after_changing_shard
         "shop: disasters were removed from the drill since its last passing certificate: swarm-left"
     )
     # The next run accepts the smaller drill.
-    assert shard(2) == ExitStatus.GOOD
+    assert run_shard(2) == ExitStatus.GOOD
     assert main(MERGE) == ExitStatus.GOOD
     assert reported_failures() == []
 
@@ -92,7 +92,7 @@ def test_disaster_removed_from_a_drill_fails_the_merge_even_after_changing_shard
 def test_disaster_removed_from_a_drill_fails_in_junit_and_allure(
     options: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(pytest, "main", finding(DrillVerdict.RESTORES))
+    monkeypatch.setattr(pytest, "main", fake_pytest_main(DrillVerdict.RESTORES))
     command = ["certify", SHOP_DRILL, *options]
     assert main(command) == ExitStatus.GOOD
     drop_a_disaster()
@@ -104,13 +104,13 @@ def test_disaster_removed_from_a_drill_fails_in_junit_and_allure(
 
 @pytest.mark.parametrize(
     "argv",
-    [("merge", "1", "1"), ("merge", "typo"), ("certify", "a", "b"), ("certify", *DRILLS), ("upgrade", *PAIRS)],
+    [("merge", "1", "1"), ("merge", "typo"), ("certify", "a", "b"), ("certify", *DRILLS), ("upgrade", *PAIR_OPTIONS)],
     ids=["shard named twice", "missing shard", "missing drills", "interrupted certify", "interrupted upgrade"],
 )
 def test_rejected_or_interrupted_command_leaves_no_old_verdict(
     argv: Sequence[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    assert shard(1) == ExitStatus.GOOD
+    assert run_shard(1) == ExitStatus.GOOD
     assert main(["merge", "1"]) == ExitStatus.LAB_BROKE
     # Add more reports of an earlier run, and a JUnit file of the user's own, which must stay.
     Path("reports/html").mkdir()
@@ -124,14 +124,14 @@ def test_rejected_or_interrupted_command_leaves_no_old_verdict(
 
 
 def test_merge_removes_nothing_from_its_input() -> None:
-    assert shard(1) == ExitStatus.GOOD
+    assert run_shard(1) == ExitStatus.GOOD
     assert main(["merge", "1/jobs/shop", "--reports-dir=1"]) == ExitStatus.BAD_REQUEST
     assert batch.document_digests(Path("1/jobs/shop"))
 
 
 def test_merge_fails_on_an_argument_that_is_not_a_shard(capsys: Capture) -> None:
-    assert shard(1) == ExitStatus.GOOD
-    assert shard(2) == ExitStatus.GOOD
+    assert run_shard(1) == ExitStatus.GOOD
+    assert run_shard(2) == ExitStatus.GOOD
     assert main([*MERGE, "typo"]) == ExitStatus.LAB_BROKE
     assert "typo: no shard is recorded" in capsys.readouterr().err
     Path("3/jobs").mkdir(parents=True)
@@ -144,7 +144,7 @@ def test_planned_drill_without_a_certificate_fails_max_age(capsys: Capture) -> N
     # The job is still called wiki, but its certificates are now called pages.
     Path(WIKI_DRILL).write_text(Path(WIKI_DRILL).read_text().replace("name: wiki", "name: pages"))
     # Shard 1 passes on its own, but the merge knows that shard 2 was planned too.
-    assert shard(1) == ExitStatus.GOOD
+    assert run_shard(1) == ExitStatus.GOOD
     assert main([*CHECK_AGE, "--reports-dir=1"]) == ExitStatus.GOOD
     assert main(["merge", "1"]) == ExitStatus.LAB_BROKE
     assert main(CHECK_AGE) == ExitStatus.FAILED
@@ -152,7 +152,7 @@ def test_planned_drill_without_a_certificate_fails_max_age(capsys: Capture) -> N
     # A rejected merge does not forget the missing drill. Running it settles the matter.
     assert main(["merge", "typo"]) == ExitStatus.BAD_REQUEST
     assert main(CHECK_AGE) == ExitStatus.FAILED
-    assert shard(2) == ExitStatus.GOOD
+    assert run_shard(2) == ExitStatus.GOOD
     assert main(MERGE) == ExitStatus.GOOD
     assert main(CHECK_AGE) == ExitStatus.GOOD
     # A job that only the profile requires counts as planned too.
@@ -174,7 +174,7 @@ def test_docker_host_password_is_not_stored_or_printed(
 ) -> None:
     argv = [*command, "--docker-host=ssh://anna:HUNTER2@127.0.0.1:1"]
     monkeypatch.setattr(sys, "argv", ["swarmdrill", *argv])
-    monkeypatch.setattr(pytest, "main", finding(DrillVerdict.RESTORES))
+    monkeypatch.setattr(pytest, "main", fake_pytest_main(DrillVerdict.RESTORES))
     monkeypatch.setattr("swarmdrill._internal.lab.machines.registry.selected_provider", lambda _: CAPABLE_PROVIDER)
     monkeypatch.setattr(programs, "run", lambda *_, **__: SimpleNamespace(exit_status=2, stderr=""))
     main(argv)
@@ -195,10 +195,10 @@ def fingerprints(*argv: str) -> object:
     "option", ["--api-client=traefik=1.24", "--publish-as-host", "--backup=blog", "--check-context=live", "--registry"]
 )
 def test_preflight_options_change_the_fingerprint(option: str) -> None:
-    assert fingerprints("upgrade", PAIRS[0]) != fingerprints("upgrade", PAIRS[0], option)
+    assert fingerprints("upgrade", PAIR_OPTIONS[0]) != fingerprints("upgrade", PAIR_OPTIONS[0], option)
 
 
-@pytest.mark.parametrize("argv", [("certify", BLOG_DRILL), ("upgrade", PAIRS[0])])
+@pytest.mark.parametrize("argv", [("certify", BLOG_DRILL), ("upgrade", PAIR_OPTIONS[0])])
 def test_future_option_changes_the_fingerprint_but_host_specific_ones_do_not(
     argv: Sequence[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -222,10 +222,10 @@ def test_input_files_change_the_fingerprint_by_content_not_by_path(option: str) 
     Path("blog/compose.yaml").write_text("services: {web: {image: nginx}}\nconfigs: {d: {file: d.json}}\n")
     Path("blog/d.json").write_text("{}")
     shutil.copytree("blog", "copy")
-    first = fingerprints("upgrade", PAIRS[0], option.format("blog"))
-    assert fingerprints("upgrade", PAIRS[0], option.format("copy")) == first
+    first = fingerprints("upgrade", PAIR_OPTIONS[0], option.format("blog"))
+    assert fingerprints("upgrade", PAIR_OPTIONS[0], option.format("copy")) == first
     Path("blog/d.json").write_text('{"debug": true}')
-    assert fingerprints("upgrade", PAIRS[0], option.format("blog")) != first
+    assert fingerprints("upgrade", PAIR_OPTIONS[0], option.format("blog")) != first
 
 
 def test_interrupted_shard_fails_the_merge_although_its_jobs_passed() -> None:
@@ -237,8 +237,8 @@ def test_interrupted_shard_fails_the_merge_although_its_jobs_passed() -> None:
 
 
 def test_damaged_junit_file_fails_the_merge() -> None:
-    assert shard(1) == ExitStatus.GOOD
-    assert shard(2) == ExitStatus.GOOD
+    assert run_shard(1) == ExitStatus.GOOD
+    assert run_shard(2) == ExitStatus.GOOD
     junit_dir = next(Path("1/jobs").iterdir()) / "junit"
     junit_dir.mkdir(exist_ok=True)
     (junit_dir / "scenarios.xml").write_text("<testsuites>")
@@ -253,8 +253,8 @@ def test_a_damaged_shard_is_reported_and_hides_no_failure(
     damaged: str, verdict: DrillVerdict, status: int, verdicts: Verdicts, capsys: Capture
 ) -> None:
     verdicts["shop"] = verdict
-    shard(1)
-    shard(2)
+    run_shard(1)
+    run_shard(2)
     (file,) = Path().glob(damaged)
     file.write_bytes(file.read_bytes()[:10])
     assert main(["merge", "2", "1"]) == status
@@ -276,7 +276,7 @@ def test_certificates_reports_a_failed_merge(
     run_and_merge_passing_shards()
     assert main(strict) == ExitStatus.GOOD
     verdicts["shop"] = verdict
-    shard(1)
+    run_shard(1)
     assert main(["merge", *merged_shards.split()]) != ExitStatus.GOOD
     assert main(CHECK_AGE) == ExitStatus.GOOD
     assert f"warning: {warning}" in capsys.readouterr().err

@@ -1,7 +1,8 @@
 """`swarmdrill drill` in a user's project: selection, settings and exit status.
 
 The ids that `-k` selects are those of the fake built-in scenarios in fakes/reporting/command.py. `SCENARIOS` is
-their source, and `OWN` is that of a user's file with the scenario `of-mine` (`test_mine`) and the test `test_plain`.
+their source, and `USER_TEST_FILE` is that of a user's file with the scenario `of-mine` (`test_mine`) and the test
+`test_plain`.
 """
 
 import re
@@ -11,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from fakes.reporting.command import OWN, SCENARIOS, drill
+from fakes.reporting.command import SCENARIOS, USER_TEST_FILE, drill
 from swarmdrill._internal.base import locations
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.cli.host import state_removal
@@ -87,14 +88,14 @@ def test_option_with_its_default_value_overrides_a_variable(project: Path) -> No
     ids=lambda value: " ".join(value) if isinstance(value, list) else "",
 )
 def test_builtin_scenarios_run_unless_a_file_is_named(project: Path, arguments: list[str], expected: set[str]) -> None:
-    (project / "mine.py").write_text(OWN, encoding="utf-8")
+    (project / "mine.py").write_text(USER_TEST_FILE, encoding="utf-8")
     result = drill(project, "--collect-only", "-q", *arguments)
     assert set(re.findall(r"::(test_\w+)", result.stdout)) == expected, result.stdout
 
 
 @pytest.mark.parametrize("workers", [[], ["-n2"]], ids=["one process", "two workers"])
 def test_syntax_error_in_a_named_file_is_a_bad_request(project: Path, workers: list[str]) -> None:
-    (project / "mine.py").write_text(f"{OWN}\ndef test_(:\n", encoding="utf-8")
+    (project / "mine.py").write_text(f"{USER_TEST_FILE}\ndef test_(:\n", encoding="utf-8")
     result = drill(project, "mine.py", *workers)
     assert result.returncode == ExitStatus.BAD_REQUEST, result.stdout
     assert "SyntaxError" in result.stdout, result.stdout
@@ -127,7 +128,7 @@ def test_missing_file_is_a_bad_request(project: Path) -> None:
 
 @pytest.mark.parametrize("workers", [(), ("-n1",)], ids=["serial", "workers"])
 def test_builtin_id_is_rejected_in_a_user_file(project: Path, workers: tuple[str, ...]) -> None:
-    (project / "mine.py").write_text(OWN.replace("of-mine", "all-well"), encoding="utf-8")
+    (project / "mine.py").write_text(USER_TEST_FILE.replace("of-mine", "all-well"), encoding="utf-8")
     result = drill(project, "mine.py", *workers)
     assert result.returncode == ExitStatus.BAD_REQUEST, result.stdout
     builtin_file = project.parent / "scenarios" / "test_it.py"

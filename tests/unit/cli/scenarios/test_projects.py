@@ -1,7 +1,7 @@
 """`swarmdrill drill` uses a user's pytest configuration, conftest.py and procedure fixture.
 
-`OWN` is the source of a user's file with one scenario and one ordinary test, `test_plain`. The built-in scenarios are
-fakes, in the directory `scenarios` beside the project.
+`USER_TEST_FILE` is the source of a user's file with one scenario and one ordinary test, `test_plain`. The built-in
+scenarios are fakes, in the directory `scenarios` beside the project.
 """
 
 import json
@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from fakes.pytest_runs import HERE
-from fakes.reporting.command import OWN, drill
+from fakes.reporting.command import USER_TEST_FILE, drill
 from swarmdrill._internal.base.errors import ExitStatus
 
 pytestmark = pytest.mark.session
@@ -21,7 +21,7 @@ def test_named_files_use_their_projects_configuration(project: Path) -> None:
     """The project's `pythonpath` and markers apply, as in plain pytest."""
     (project / "src").mkdir()
     (project / "src" / "ourhelp.py").write_text("HELP = 1\n")
-    source_with_marker = OWN.replace(
+    source_with_marker = USER_TEST_FILE.replace(
         "def test_plain", "import pytest\nfrom ourhelp import HELP\n\n@pytest.mark.slow\ndef test_plain"
     )
     (project / "mine.py").write_text(source_with_marker, encoding="utf-8")

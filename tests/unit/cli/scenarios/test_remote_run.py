@@ -37,7 +37,7 @@ def test_results_and_reports_return_to_the_controller(hosts: Hosts) -> None:
     status, output = hosts.drill("-k", "well or no-lab", "-v")
     assert status == ExitStatus.LAB_BROKE, output
     assert "Vagrant" not in output, "the controller must not need Vagrant"
-    stored = hosts.stored()
+    stored = hosts.stored_run()
     assert {each["name"]: each["status"] for each in stored["scenarios"]} == {"all-well": "passed", "no-lab": "broken"}
     assert stored["run"]["parallel"] == 4
     assert sorted(stored["run"]["hosts"]) == ["alpha", "beta"]
@@ -57,8 +57,8 @@ def test_scenario_of_a_lost_host_is_rerun_and_counted_once(hosts: Hosts) -> None
     status, output = hosts.drill("-k", "well or host-goes and not later")
     assert status == ExitStatus.GOOD, output
     assert "was lost; its unfinished scenarios will be restarted on other hosts" in output
-    assert sorted(each["name"] for each in hosts.stored()["scenarios"]) == ["all-well", "host-goes"]
-    assert hosts.cases() == ["test_going", "test_well"]
+    assert sorted(each["name"] for each in hosts.stored_run()["scenarios"]) == ["all-well", "host-goes"]
+    assert hosts.junit_cases() == ["test_going", "test_well"]
 
 
 def test_host_with_a_full_disk_gets_no_more_scenarios(hosts: Hosts) -> None:
@@ -66,11 +66,11 @@ def test_host_with_a_full_disk_gets_no_more_scenarios(hosts: Hosts) -> None:
     status, output = hosts.drill("-k", "well or disk-fills and not late")
     assert status == ExitStatus.GOOD, output
     assert "cannot continue: /proc has 0.0 GB free" in output
-    assert {each["name"]: each["status"] for each in hosts.stored()["scenarios"]} == {
+    assert {each["name"]: each["status"] for each in hosts.stored_run()["scenarios"]} == {
         "all-well": "passed",
         "disk-fills": "passed",
     }
-    assert hosts.cases() == ["test_filling", "test_well"]
+    assert hosts.junit_cases() == ["test_filling", "test_well"]
 
 
 @pytest.mark.nightly
@@ -79,7 +79,7 @@ def test_other_workers_finish_their_scenarios_when_the_hosts_disk_fills(hosts: H
     status, output = hosts.drill("-k", "lasts or disk-fills and not late", hosts=("alpha",))
     assert status == ExitStatus.LAB_BROKE, output
     assert "1 scenarios did not run" in output
-    assert {each["name"]: each["status"] for each in hosts.stored()["scenarios"]} == {"lasts": "passed"}
+    assert {each["name"]: each["status"] for each in hosts.stored_run()["scenarios"]} == {"lasts": "passed"}
 
 
 @FOR_HELD_AND_REFUTED_CLAIM
@@ -89,7 +89,7 @@ def test_only_a_failing_verdict_survives_a_full_disk(
 ) -> None:
     status, output = hosts.drill("-k", f"disk-fills-late and {holds}")
     assert status == exit_status, output
-    assert [each["status"] for each in hosts.stored()["scenarios"]] == [outcome], output
+    assert [each["status"] for each in hosts.stored_run()["scenarios"]] == [outcome], output
     was_restarted = bool(re.search(r"restarting .*\[True\]", output))
     assert was_restarted == holds, output
     assert "cannot continue" in output, output
@@ -100,20 +100,20 @@ def test_finished_scenario_of_a_lost_host_is_not_rerun(hosts: Hosts) -> None:
     """Otherwise a refuted claim could disappear with its host."""
     status, output = hosts.drill("-k", "well or later")
     assert status == ExitStatus.FAILED, output
-    statuses = {each["name"]: each["status"] for each in hosts.stored()["scenarios"]}
+    statuses = {each["name"]: each["status"] for each in hosts.stored_run()["scenarios"]}
     assert statuses == {"all-well": "passed", "host-goes-later": "failed"}
-    assert "failed" in hosts.in_allure()
+    assert "failed" in hosts.allure_statuses()
 
 
 def test_refuted_but_unfinished_scenario_is_not_rerun(hosts: Hosts) -> None:
     status, output = hosts.drill("-k", "vanishes")
     assert status == ExitStatus.FAILED, output
-    (record,) = hosts.stored()["scenarios"]
+    (record,) = hosts.stored_run()["scenarios"]
     assert record["status"] == "failed"
     assert [each["outcome"] for each in record["verdicts"]] == ["refuted"]
-    assert list(hosts.stored()["run"]["given_up"]) == [record["host"]]
-    assert hosts.in_allure() == ["failed"]
-    assert hosts.cases() == ["test_vanishing"]
+    assert list(hosts.stored_run()["run"]["given_up"]) == [record["host"]]
+    assert hosts.allure_statuses() == ["failed"]
+    assert hosts.junit_cases() == ["test_vanishing"]
 
 
 @FOR_HELD_AND_REFUTED_CLAIM
@@ -123,22 +123,22 @@ def test_verdict_counts_if_the_host_is_lost_during_teardown(
 ) -> None:
     status, output = hosts.drill("-k", f"afterwards and {holds}")
     assert status == exit_status, output
-    assert [each["status"] for each in hosts.stored()["scenarios"]] == [outcome], output
-    assert hosts.in_allure() == [outcome]
-    assert len(hosts.cases()) == 1
+    assert [each["status"] for each in hosts.stored_run()["scenarios"]] == [outcome], output
+    assert hosts.allure_statuses() == [outcome]
+    assert len(hosts.junit_cases()) == 1
 
 
 @pytest.mark.nightly
 def test_host_lost_during_preparation_is_dropped(hosts: Hosts) -> None:
     # Once the host has been prepared (the file `ready` exists), ssh fails.
-    hosts.at_login("beta", "[ ! -e ready ] || exit 255")
+    hosts.add_login_command("beta", "[ ! -e ready ] || exit 255")
     status, output = hosts.drill("-k", "well")
     assert status == ExitStatus.GOOD, output
     assert "host beta was dropped" in output, output
 
 
 def test_login_banner_is_not_mistaken_for_another_version(hosts: Hosts) -> None:
-    hosts.at_login("beta", "printf Welcome")
+    hosts.add_login_command("beta", "printf Welcome")
     _status, output = hosts.drill(hosts=("beta",))
     assert "host beta: its shell prints 'Welcome'" in output
 
@@ -148,7 +148,7 @@ def test_losing_an_idle_host_keeps_all_results(hosts: Hosts) -> None:
     """The host's workers have already exited when the host is lost."""
     status, output = hosts.drill("-k", "refuted or host-goes and not later")
     assert status == ExitStatus.FAILED, output
-    assert {each["name"]: each["status"] for each in hosts.stored()["scenarios"]} == {
+    assert {each["name"]: each["status"] for each in hosts.stored_run()["scenarios"]} == {
         "refuted": "failed",
         "host-goes": "passed",
     }
@@ -160,7 +160,7 @@ def test_local_profile_selects_the_remote_scenarios(hosts: Hosts) -> None:
     status, output = hosts.drill("--profile=weekly.toml")
     assert status == ExitStatus.BAD_REQUEST, output
     assert "all-well" in output, "only one of the two required trials ran"
-    assert [each["name"] for each in hosts.stored()["scenarios"]] == ["all-well"]
+    assert [each["name"] for each in hosts.stored_run()["scenarios"]] == ["all-well"]
 
 
 def test_losing_every_host_is_a_broken_lab(hosts: Hosts) -> None:
@@ -173,7 +173,7 @@ def test_losing_every_host_is_a_broken_lab(hosts: Hosts) -> None:
 def test_results_are_kept_after_every_host_is_lost(hosts: Hosts) -> None:
     status, output = hosts.drill("-k", "refuted or goes-last", hosts=("alpha",))
     assert status == ExitStatus.FAILED, output
-    assert [each["name"] for each in hosts.stored()["scenarios"]] == ["refuted"]
+    assert [each["name"] for each in hosts.stored_run()["scenarios"]] == ["refuted"]
 
 
 def test_project_procedure_is_rejected_for_remote_hosts(hosts: Hosts) -> None:

@@ -74,7 +74,7 @@ class SimulatedLab:
         assert self.cluster.outside
         request = DrillRequest(parsed, {"app": read_compose(compose, {})})
         outcome = run_drill(request, disaster, self.cluster, self.cluster.outside)
-        assert self.world.unknown == [], "the simulation does not know these commands"
+        assert self.world.unknown_commands == [], "the simulation does not know these commands"
         return outcome
 
 

@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from fakes.drilled.upgrades import decided, done
+from fakes.drilled.upgrades import decide_outcome, successful_upgrade
 from fakes.logs.backup_builder import BackupBuilder
 from swarmdrill._internal.base.locations import STATE_VARIABLE
 from swarmdrill._internal.cli import main
@@ -69,12 +69,12 @@ class TestChecks:
         assert {each.result for each in run_preflight_checks(SwarmFacts(**HEALTHY))} == {CheckResult.PASSING}
 
     def test_running_swarm_also_gets_the_engine_checks(self) -> None:
-        results = results_by_id(SwarmFacts(**HEALTHY, asked={"LiveRestoreEnabled": True}))
+        results = results_by_id(SwarmFacts(**HEALTHY, docker_info={"LiveRestoreEnabled": True}))
         assert results["live-restore"] == "error"
         assert results["certificates"] == "unknown"
 
     def test_healthy_running_swarm_has_only_passing_and_unknown_checks(self) -> None:
-        checks = run_preflight_checks(SwarmFacts(**HEALTHY, asked={"Name": "a"}))
+        checks = run_preflight_checks(SwarmFacts(**HEALTHY, docker_info={"Name": "a"}))
         assert {each.result for each in checks} == {CheckResult.PASSING, CheckResult.UNKNOWN}
 
     @pytest.mark.parametrize(
@@ -155,7 +155,7 @@ class TestChecks:
         (failing,) = [each for each in checks if each.result is not CheckResult.PASSING]
         assert failing.id == check
         assert failing.result.value == result
-        assert text in str(failing.found)
+        assert text in str(failing.finding)
 
 
 @pytest.mark.parametrize(
@@ -176,7 +176,7 @@ def test_options_that_the_target_lacks_are_reported(container: object, last_with
 
 
 def test_every_intermediate_version_must_support_the_options() -> None:
-    facts = SwarmFacts(**HEALTHY, volumes=["data"])  # Docker 20.10 has no cluster volumes
+    facts = SwarmFacts(**HEALTHY, cluster_volume_names=["data"])  # Docker 20.10 has no cluster volumes
     assert results_by_id(facts, "26.1.5")["known"] == "passing"
     assert results_by_id(facts, "20.10.24", "26.1.5")["known"] == "error"
 
@@ -206,7 +206,7 @@ def test_unset_options_are_supported_by_every_version() -> None:
 
 
 def test_cluster_volumes_are_not_supported_by_docker_20_10() -> None:
-    assert results_by_id(SwarmFacts(**HEALTHY, volumes=["data"]), "20.10.24")["known"] == "error"
+    assert results_by_id(SwarmFacts(**HEALTHY, cluster_volume_names=["data"]), "20.10.24")["known"] == "error"
 
 
 def swarm_with_backup(*, hours: float = 1, days_left: float = 80, fatal: tuple[str, ...] = ()) -> SwarmFacts:
@@ -301,7 +301,7 @@ def test_target_engine_checks_daemon_json_and_clients(
 def test_start_version_that_the_nodes_do_not_run_is_listed_as_not_covered() -> None:
     facts = SwarmFacts([node("a", version="26.1.5+dfsg1")], (), ())
     assert not [*check_start_version(facts, "26.1.5+mine")]
-    outcome = decided(done(checks=[*check_start_version(facts, "20.10.5")]))
+    outcome = decide_outcome(successful_upgrade(checks=[*check_start_version(facts, "20.10.5")]))
     assert "your nodes run Docker 26.1.5, but the rehearsal starts from 20.10.5" in outcome.not_covered
 
 
@@ -323,7 +323,7 @@ def test_backups_are_judged_alone_and_together(
 ) -> None:
     monkeypatch.setenv(STATE_VARIABLE, str(tmp_path / "state"))
     for name in backup_names:
-        for path, content in BackupBuilder().all().items():
+        for path, content in BackupBuilder().build_files().items():
             file = tmp_path / name / "swarm" / path
             file.parent.mkdir(parents=True, exist_ok=True)
             if file.suffix != omitted_suffix:

@@ -106,8 +106,8 @@ def test_failed_preflight_check_sets_the_exit_status_when_the_upgrade_cannot_sta
 ) -> None:
     def refuse(_: object, plugins: Sequence[Any]) -> int:
         """Stand in for the pytest session, and end it as if the upgrade could not start."""
-        upgrade_results = plugins[-1]._plugin.request.done
-        upgrade_results.ending = Ending(refused=message("docker does not start"))
+        upgrade_results = plugins[-1]._plugin.request.results
+        upgrade_results.ending = Ending(refusal=message("docker does not start"))
         return pytest.ExitCode.USAGE_ERROR
 
     monkeypatch.setenv(STATE_VARIABLE, str(tmp_path / "state"))

@@ -1,9 +1,11 @@
 """The decision of an upgrade rehearsal (go, no-go or unknown), and the reports that state it.
 
-`done(...)` builds the results of a successful one-step upgrade, `step(...)` one step, and `decided` their outcome.
-By default, 12 of 900 requests failed and the longest outage was 0.4 s. Times are in seconds.
+`successful_upgrade(...)` builds the results of a successful one-step upgrade, `step(...)` one step, and
+`decide_outcome` their outcome. By default, 12 of 900 requests failed and the longest outage was 0.4 s. Times are in
+seconds.
 
-- `done`: `roster` is the swarm's size, `way_back` the rollback results, and `pace` the lab's slowdown factor.
+- `successful_upgrade`: `roster` is the swarm's size, `way_back` the rollback results, and `pace` the lab's slowdown
+factor.
   `cut_short` is why the run ended early, `silent` lists unmonitored targets, and `untried` the cases not tested.
 - `step`: `problem`, `discovery`, `serving`, `members` and `ingress` hold failures. `unmanaged` is the management
   outage, and `led` is whether the step included the leader.
@@ -19,7 +21,7 @@ from typing import Any
 
 import pytest
 
-from fakes.drilled.upgrades import MOVES, VERSIONS, decided, done, step
+from fakes.drilled.upgrades import MOVES, VERSIONS, decide_outcome, step, successful_upgrade
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.base.languages import using_language
 from swarmdrill._internal.base.locations import STATE_VARIABLE
@@ -67,17 +69,19 @@ def write_reports(outcome: UpgradeOutcome, directory: Path) -> None:
 
 
 def test_the_page_is_japanese_and_its_json_english(tmp_path: Path) -> None:
-    outcome = decided(done(steps=[step(problem=message("{program} is missing", program="dockerd"))]))
+    outcome = decide_outcome(
+        successful_upgrade(steps=[step(problem=message("{program} is missing", program="dockerd"))])
+    )
     with using_language("ja"):
         write_reports(outcome, tmp_path)
-    for name in (page.HTML, page.MARKDOWN):
+    for name in (page.HTML_FILE, page.MARKDOWN_FILE):
         assert "dockerdがありません" in (tmp_path / name).read_text(encoding="utf-8")
-    assert (tmp_path / page.JSON).read_bytes().isascii()
+    assert (tmp_path / page.JSON_FILE).read_bytes().isascii()
 
 
 class TestDecision:
     def test_outages_and_failed_requests_alone_are_a_go(self) -> None:
-        outcome = decided(done())
+        outcome = decide_outcome(successful_upgrade())
         assert (outcome.verdict, outcome.reasons) == (Decision.GO, [])
         assert outcome.not_covered
 
@@ -134,7 +138,7 @@ class TestDecision:
         ],
     )
     def test_each_regression_is_a_no_go(self, changed: dict[str, Any], reason: str) -> None:
-        outcome = decided(done(**changed))
+        outcome = decide_outcome(successful_upgrade(**changed))
         assert outcome.verdict is Decision.NO_GO
         assert reason in "\n".join(outcome.reasons)
 
@@ -200,40 +204,44 @@ class TestDecision:
         ],
     )
     def test_incomplete_run_is_unknown(self, changed: dict[str, Any], reason: str) -> None:
-        outcome = decided(done(**changed))
+        outcome = decide_outcome(successful_upgrade(**changed))
         assert outcome.verdict is Decision.UNKNOWN
         assert reason in "\n".join(outcome.reasons)
 
     def test_stalled_load_generator_matters_only_near_a_limit(self) -> None:
         distant_limits = request_with(max_outage=3.0, max_failed=60)
-        assert decided(done(requests=STALLED_LOAD, request=distant_limits)).verdict is Decision.GO
+        assert decide_outcome(successful_upgrade(requests=STALLED_LOAD, request=distant_limits)).verdict is Decision.GO
         long_outage = replace(STALLED_LOAD, outages={"page": 5.0})
-        assert decided(done(requests=long_outage, request=distant_limits)).verdict is Decision.NO_GO
+        assert (
+            decide_outcome(successful_upgrade(requests=long_outage, request=distant_limits)).verdict is Decision.NO_GO
+        )
 
     def test_busy_host_explains_a_timeout_but_not_a_loss(self) -> None:
         timeout = timeout_finding(message("b does not run"))
-        only_timeout = decided(done(requests=OVERLOADED_LOAD, changes=[timeout]))
+        only_timeout = decide_outcome(successful_upgrade(requests=OVERLOADED_LOAD, changes=[timeout]))
         assert only_timeout.verdict is Decision.UNKNOWN
         assert "b does not run" in only_timeout.reasons
 
         loss = difference_finding(message("a is lost"))
-        timeout_and_loss = decided(done(requests=OVERLOADED_LOAD, changes=[timeout, loss]))
+        timeout_and_loss = decide_outcome(successful_upgrade(requests=OVERLOADED_LOAD, changes=[timeout, loss]))
         assert timeout_and_loss.verdict is Decision.NO_GO
         assert timeout_and_loss.reasons[0] == "a is lost"
 
     def test_busy_host_does_not_explain_a_changed_membership(self) -> None:
-        outcome = decided(done(requests=OVERLOADED_LOAD, steps=[step(members="m is not a member")]))
+        outcome = decide_outcome(
+            successful_upgrade(requests=OVERLOADED_LOAD, steps=[step(members="m is not a member")])
+        )
         assert outcome.causes == ["members-changed"]
 
     @pytest.mark.parametrize(("late", "verdict"), [(0.3, Decision.GO), (0.5, Decision.UNKNOWN)])
     def test_allowed_lag_scales_with_the_labs_pace(self, late: float, verdict: Decision) -> None:
-        assert decided(done(requests=Requests(sent=900, late=late), pace=4)).verdict is verdict
+        assert decide_outcome(successful_upgrade(requests=Requests(sent=900, late=late), pace=4)).verdict is verdict
 
     def test_lab_failure_keeps_an_earlier_no_go(self) -> None:
         lab_failure = "ssh: no route"
-        assert decided(done(), lab_failure).verdict is Decision.UNKNOWN
-        with_loss = done(changes=[difference_finding(message("config/page is lost"))])
-        assert decided(with_loss, lab_failure).verdict is Decision.NO_GO
+        assert decide_outcome(successful_upgrade(), lab_failure).verdict is Decision.UNKNOWN
+        with_loss = successful_upgrade(changes=[difference_finding(message("config/page is lost"))])
+        assert decide_outcome(with_loss, lab_failure).verdict is Decision.NO_GO
 
 
 @pytest.mark.parametrize(
@@ -246,7 +254,7 @@ class TestDecision:
 )
 def test_quorum_loss_is_excused_only_if_a_majority_is_upgraded(machines: str, causes: list[str]) -> None:
     steps = [replace(step(unmanaged=600.0), machines=machines.split())]
-    assert decided(done(steps=steps, roster=SwarmSize(managers=5, workers=2))).causes == causes
+    assert decide_outcome(successful_upgrade(steps=steps, roster=SwarmSize(managers=5, workers=2))).causes == causes
 
 
 @pytest.mark.parametrize(
@@ -264,12 +272,14 @@ def test_long_management_outage_is_excused_only_for_the_leader(
     managers: int, leaderless: float | None, unmanaged: float, causes: list[str]
 ) -> None:
     steps = [step(leaderless=leaderless, unmanaged=unmanaged, led=leaderless is not None)]
-    assert decided(done(steps=steps, roster=SwarmSize(managers=managers, workers=0))).causes == causes
+    assert (
+        decide_outcome(successful_upgrade(steps=steps, roster=SwarmSize(managers=managers, workers=0))).causes == causes
+    )
 
 
 def test_later_election_does_not_excuse_a_followers_quorum_loss() -> None:
     follower_step = step(leaderless=56.0, unmanaged=55.0)
-    outcome = decided(done(steps=[follower_step], roster=SwarmSize(managers=3, workers=0)))
+    outcome = decide_outcome(successful_upgrade(steps=[follower_step], roster=SwarmSize(managers=3, workers=0)))
     assert outcome.causes == ["quorum-lost"]
 
 
@@ -277,13 +287,15 @@ def test_later_election_does_not_excuse_a_followers_quorum_loss() -> None:
 def test_outage_limit_is_undecided_if_requests_are_too_far_apart(outage: float, verdict: Decision) -> None:
     limited = request_with(max_outage=2.0)
     assert (
-        decided(done(requests=Requests(sent=90, failed=0, outages={"page": outage}, gap=3.5), request=limited)).verdict
+        decide_outcome(
+            successful_upgrade(requests=Requests(sent=90, failed=0, outages={"page": outage}, gap=3.5), request=limited)
+        ).verdict
         is verdict
     )
 
 
 def test_point_of_no_return_requires_a_tested_restore() -> None:
-    outcome = decided(done(way_back=[failed_rollback(RollbackMethod.ENGINES, "refused")]))
+    outcome = decide_outcome(successful_upgrade(way_back=[failed_rollback(RollbackMethod.ENGINES, "refused")]))
     assert page.rollback_summary(outcome) == ""
 
 
@@ -293,7 +305,7 @@ def test_refused_request_removes_the_reports_of_the_previous_run(
 ) -> None:
     monkeypatch.setenv(STATE_VARIABLE, str(tmp_path / "state"))
     reports = tmp_path / "reports"
-    write_reports(decided(done()), reports)
+    write_reports(decide_outcome(successful_upgrade()), reports)
     argv = ["upgrade", "--from=26.1.5", "--to=28.5.2", f"--reports-dir={reports}", bad_option.format(tmp_path)]
     assert main.main(argv) == ExitStatus.BAD_REQUEST
     assert not [*reports.iterdir()]
@@ -301,24 +313,33 @@ def test_refused_request_removes_the_reports_of_the_previous_run(
 
 def test_lag_during_the_steps_does_not_excuse_a_failed_restore() -> None:
     rollbacks = [failed_rollback(RollbackMethod.BACKUP, "secret/token is lost")]
-    assert decided(done(requests=Requests(sent=900, late=0.11), way_back=rollbacks)).causes == ["no-way-back"]
+    assert decide_outcome(successful_upgrade(requests=Requests(sent=900, late=0.11), way_back=rollbacks)).causes == [
+        "no-way-back"
+    ]
 
 
 @pytest.mark.parametrize(("second_manager", "is_covered"), [("manager1", False), ("manager2", True)])
 def test_mixed_version_coverage_needs_calls_through_both_versions(
     second_manager: str, is_covered: bool, tmp_path: Path
 ) -> None:
-    outcome = decided(done(steps=[step(calls=[Call("deploy", "manager1"), Call("deploy", second_manager)])]))
+    outcome = decide_outcome(
+        successful_upgrade(steps=[step(calls=[Call("deploy", "manager1"), Call("deploy", second_manager)])])
+    )
     write_reports(outcome, tmp_path)
     assert ("management commands on managers with different versions" not in outcome.not_covered) == is_covered
-    assert ("2 commands were run on managers of either version" in (tmp_path / page.MARKDOWN).read_text()) == is_covered
+    assert (
+        "2 commands were run on managers of either version" in (tmp_path / page.MARKDOWN_FILE).read_text()
+    ) == is_covered
 
 
 def test_untested_cases_are_listed_as_not_covered() -> None:
-    assert set(NEEDS_FULL_DEPTH) < set(decided(done()).not_covered)
+    assert set(NEEDS_FULL_DEPTH) < set(decide_outcome(successful_upgrade()).not_covered)
     full = request_with(depth=Depth.FULL)
-    assert "the drill ended early" in decided(done(request=full)).not_covered[0]
-    assert decided(done(request=full, untried=[message("a power cut")])).not_covered[1] == "a power cut"
+    assert "the drill ended early" in decide_outcome(successful_upgrade(request=full)).not_covered[0]
+    assert (
+        decide_outcome(successful_upgrade(request=full, untried=[message("a power cut")])).not_covered[1]
+        == "a power cut"
+    )
 
 
 @pytest.mark.parametrize(
@@ -341,15 +362,19 @@ def test_point_of_no_return_is_the_first_step_without_a_rollback(
     for number, (downgrade_works, restore_works) in works.items():
         rollbacks.append(RollbackResult(RollbackMethod.ENGINES, after=number, works=downgrade_works, found=""))
         rollbacks.append(RollbackResult(RollbackMethod.BACKUP, after=number, works=restore_works, found=""))
-    assert page.rollback_summary(decided(done(steps=[step(), step()], way_back=rollbacks))).startswith(expected)
+    assert page.rollback_summary(
+        decide_outcome(successful_upgrade(steps=[step(), step()], way_back=rollbacks))
+    ).startswith(expected)
 
 
-@pytest.mark.parametrize("tampered_file", [None, page.JSON, page.HTML, page.MARKDOWN])
+@pytest.mark.parametrize("tampered_file", [None, page.JSON_FILE, page.HTML_FILE, page.MARKDOWN_FILE])
 def test_signature_verifies_only_if_no_report_was_changed(tampered_file: str | None, tmp_path: Path) -> None:
-    write_reports(decided(done(changes=[difference_finding(message("config/page is lost"))])), tmp_path)
+    write_reports(
+        decide_outcome(successful_upgrade(changes=[difference_finding(message("config/page is lost"))])), tmp_path
+    )
     if tampered_file:
         (tmp_path / tampered_file).write_text("GO", encoding="utf-8")
-    status = main.main(["verify-certificate", str(tmp_path / page.ENVELOPE), f"--key={tmp_path}.key.pub"])
+    status = main.main(["verify-certificate", str(tmp_path / page.ENVELOPE_FILE), f"--key={tmp_path}.key.pub"])
     assert status == (ExitStatus.FAILED if tampered_file else ExitStatus.GOOD)
 
 
@@ -361,31 +386,31 @@ def test_page_reports_mixed_versions_only_if_calls_used_both(
     tmp_path: Path, managers: list[str], expected: str
 ) -> None:
     calls = [Call("deploy", each) for each in managers]
-    write_reports(decided(done(steps=[step(calls=calls)])), tmp_path)
-    assert expected in (tmp_path / page.HTML).read_text(encoding="utf-8")
+    write_reports(decide_outcome(successful_upgrade(steps=[step(calls=calls)])), tmp_path)
+    assert expected in (tmp_path / page.HTML_FILE).read_text(encoding="utf-8")
 
 
 def test_page_claims_only_what_was_tested(tmp_path: Path) -> None:
-    outcome = decided(done(steps=[], compared=False, way_back=[]))
+    outcome = decide_outcome(successful_upgrade(steps=[], compared=False, way_back=[]))
     assert outcome.verdict is Decision.UNKNOWN
     write_reports(outcome, tmp_path)
-    html = (tmp_path / page.HTML).read_text(encoding="utf-8")
+    html = (tmp_path / page.HTML_FILE).read_text(encoding="utf-8")
     assert "Not compared with the baseline." in html
     assert "Not tested." in html
-    assert "not compared" in (tmp_path / page.MARKDOWN).read_text(encoding="utf-8")
+    assert "not compared" in (tmp_path / page.MARKDOWN_FILE).read_text(encoding="utf-8")
 
 
 def test_decision_is_written_in_human_and_machine_readable_formats(tmp_path: Path) -> None:
     refused = Call("scale", "manager1", "rpc error: <unknown>")
-    outcome = decided(
-        done(
+    outcome = decide_outcome(
+        successful_upgrade(
             steps=[step(calls=[refused], leaderless=12.0, unmanaged=11.5, led=True)],
             changes=[difference_finding(message("a <b> is lost"))],
         )
     )
     write_reports(outcome, tmp_path)
-    assert UPGRADE_ADAPTER.validate_json((tmp_path / page.JSON).read_bytes()) == outcome
-    html, markdown = ((tmp_path / name).read_text(encoding="utf-8") for name in (page.HTML, page.MARKDOWN))
+    assert UPGRADE_ADAPTER.validate_json((tmp_path / page.JSON_FILE).read_bytes()) == outcome
+    html, markdown = ((tmp_path / name).read_text(encoding="utf-8") for name in (page.HTML_FILE, page.MARKDOWN_FILE))
     for text in (html, markdown):
         assert "✗ NO-GO" in text
         assert outcome.advice["changed"] in unescape(text)
@@ -404,10 +429,10 @@ def test_decision_is_written_in_human_and_machine_readable_formats(tmp_path: Pat
 def test_lag_in_one_step_explains_its_timeouts_and_outages(late: float, verdict: Decision) -> None:
     requests = Requests(sent=90, late=late)
     limited = request_with(max_outage=0)
-    assert decided(done(steps=[step(serving="web is down", requests=requests)])).verdict is verdict
-    assert decided(done(steps=[step(requests=requests)], request=limited)).verdict is verdict
+    assert decide_outcome(successful_upgrade(steps=[step(serving="web is down", requests=requests)])).verdict is verdict
+    assert decide_outcome(successful_upgrade(steps=[step(requests=requests)], request=limited)).verdict is verdict
 
 
 @pytest.mark.parametrize(("call", "verdict"), [("deploy", Decision.UNKNOWN), ("join", Decision.GO)])
 def test_failed_deploy_after_the_last_step_is_unknown_but_a_failed_join_is_a_go(call: str, verdict: Decision) -> None:
-    assert decided(done(steps=[step(calls=[Call(call, "manager1", "no")])])).verdict is verdict
+    assert decide_outcome(successful_upgrade(steps=[step(calls=[Call(call, "manager1", "no")])])).verdict is verdict

@@ -36,7 +36,7 @@ def test_node_that_cannot_be_replaced_in_a_rollback_is_a_lab_failure(monkeypatch
     def refuse(*_: object) -> None:
         raise UsageProblem(message("it does not install"))
 
-    monkeypatch.setattr(DockerInstaller, "provide", refuse)
+    monkeypatch.setattr(DockerInstaller, "build_replacement_image", refuse)
     with pytest.raises(LabBroken, match="it does not install"):
         DockerInstaller(NO_CONTEXT, {})._replace_nodes([], "26.1.5")
 

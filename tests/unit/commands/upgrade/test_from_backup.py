@@ -39,9 +39,9 @@ def test_unusable_input_is_refused(options, error, tmp_path, monkeypatch, capsys
         builder = BackupBuilder(name, days=36500, locked=True, first="n1")
         builder.change(SERVICE, encode_object(f"of-{name}", name, 3))
         builder.change(SECRET, encode_object("x1", "later", 4))
-        builder.put(Path(name), committed=builder.last if name == "n1" else builder.last - 1)
+        builder.write_to(Path(name), committed=builder.last_index if name == "n1" else builder.last_index - 1)
     # A backup without its Raft log.
-    next(BackupBuilder(days=36500).put(Path("damaged")).rglob("*.wal")).unlink()
+    next(BackupBuilder(days=36500).write_to(Path("damaged")).rglob("*.wal")).unlink()
     assert main.main(["upgrade", "--to=28.5.2", *options.split()]) == ExitStatus.BAD_REQUEST
     assert error in capsys.readouterr().err
 

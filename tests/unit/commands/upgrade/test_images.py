@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from fakes.cluster import machine
-from fakes.drilled.upgrades import decided, done
+from fakes.drilled.upgrades import decide_outcome, successful_upgrade
 from swarmdrill._internal.commands.upgrade import images
 from swarmdrill._internal.commands.upgrade.images import ImageTracker, NodeImages, read_images
 from swarmdrill._internal.commands.upgrade.outcome import UPGRADE_ADAPTER, Decision, MissingImage
@@ -20,7 +20,7 @@ from swarmdrill._internal.lab.machines.ssh import CommandResult
 from swarmdrill._internal.lab.swarm.parallel import on_each
 from swarmdrill._internal.pipeline import signature
 from swarmdrill._internal.pipeline.request.compose_file import Adaptation
-from swarmdrill._internal.pipeline.stacks.substitutes import STAND_IN
+from swarmdrill._internal.pipeline.stacks.substitutes import STAND_IN_IMAGE
 
 NODE = machine("manager1")
 BOTH_IMAGES = frozenset({"nginx:latest", "shop:1"})
@@ -115,9 +115,9 @@ def test_removed_image_counts_as_lost_only_if_the_engine_changed_since_the_last_
 
 
 def test_replacement_node_is_reported_to_need_the_stacks_original_images(monkeypatch: pytest.MonkeyPatch) -> None:
-    adaptation = Adaptation({"services": {"db": {"image": STAND_IN}}})
+    adaptation = Adaptation({"services": {"db": {"image": STAND_IN_IMAGE}}})
     stack = SimpleNamespace(services={"db": {"image": "postgres:16"}}, adaptation=adaptation)
-    only_stand_in = replace(OLD, names=frozenset({STAND_IN}))  # the lab's own image, which replaced postgres
+    only_stand_in = replace(OLD, names=frozenset({STAND_IN_IMAGE}))  # the lab's own image, which replaced postgres
     tracker = start_tracker(monkeypatch, only_stand_in, only_stand_in, app=stack)
     tracker.note_replacement(NODE)
     assert [(each.image, each.lost) for each in tracker.missing] == [("postgres:16", False)]
@@ -143,7 +143,7 @@ def test_machine_that_gives_no_image_list_has_no_reading() -> None:
 
 def test_every_report_states_the_assumption_beside_the_verdict(tmp_path: Path) -> None:
     missing = [MissingImage(node, "shop:1", lost=True, cause="It was lost.") for node in ("worker1", "manager1")]
-    outcome = decided(done(missing_images=missing))
+    outcome = decide_outcome(successful_upgrade(missing_images=missing))
     assumption = "assumes that manager1 and worker1 can pull shop:1 again."
     assert outcome.verdict is Decision.GO
     assert outcome.assumptions == [f"{assumption} It was lost."]
@@ -151,13 +151,13 @@ def test_every_report_states_the_assumption_beside_the_verdict(tmp_path: Path) -
     key = tmp_path / "key"
     signature.generate_key_pair(key)
     page.write(outcome, tmp_path, key)
-    for name, header_end in ((page.HTML, "</header>"), (page.MARKDOWN, "\n## ")):
+    for name, header_end in ((page.HTML_FILE, "</header>"), (page.MARKDOWN_FILE, "\n## ")):
         header, _, _ = (tmp_path / name).read_text(encoding="utf-8").partition(header_end)
         assert "GO, with assumptions" in header
         assert assumption in header
 
 
 def test_report_without_assumptions_and_missing_images_keys_is_a_plain_go() -> None:
-    stored = json.loads(UPGRADE_ADAPTER.dump_json(decided(done())))
+    stored = json.loads(UPGRADE_ADAPTER.dump_json(decide_outcome(successful_upgrade())))
     assert (stored.pop("assumptions"), stored.pop("missing_images")) == ([], [])
     assert page.verdict_line(UPGRADE_ADAPTER.validate_json(json.dumps(stored))) == "✓ GO"

@@ -24,7 +24,7 @@ def upgrade_two_managers(time: FakeClock, *deviations: Deviation) -> tuple[str, 
     `deviations` are the ways in which the simulated Docker misbehaves.
     """
     world, cluster = simulated_lab(time, managers=3, workers=0)
-    world.lies.update(deviations)
+    world.deviations.update(deviations)
     membership = Membership.read(cluster)
     upgraded = cluster.managers[:2]
     for machine in upgraded:

@@ -8,7 +8,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from fakes.drilled.upgrades import decided, done
+from fakes.drilled.upgrades import decide_outcome, successful_upgrade
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.commands.upgrade import mixed_versions
 from swarmdrill._internal.lab.swarm.replies import classify_reply
@@ -42,6 +42,6 @@ def test_a_paused_update_is_reported_with_the_task_error_and_the_drill_goes_on()
     assert KNOWN_RACE_ERROR in failed_call.problem
     assert calls[-1].name == "remove the network"
     # Put these calls into the results of an otherwise successful upgrade.
-    upgrade = done()
+    upgrade = successful_upgrade()
     upgrade.steps[-1] = replace(upgrade.steps[-1], calls=calls)
-    assert decided(upgrade).verdict == "go"
+    assert decide_outcome(upgrade).verdict == "go"

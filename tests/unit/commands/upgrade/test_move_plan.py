@@ -26,10 +26,10 @@ SIZE = SwarmSize(managers=3, workers=1)
 )
 def test_each_order_upgrades_the_nodes_in_its_sequence(order: MemberOrder, expected: str) -> None:
     assert format_moves(SIZE.generate_moves(order)).replace(":mixed", "") == expected
-    assert all(each.mixed for each in SIZE.generate_moves(order))
+    assert all(each.tests_mixed_versions for each in SIZE.generate_moves(order))
 
 
-@pytest.mark.parametrize("size", [SIZE, SwarmSize(1, 0), SwarmSize(5, 2, passes=2)])
+@pytest.mark.parametrize("size", [SIZE, SwarmSize(1, 0), SwarmSize(5, 2, upgrade_count=2)])
 def test_random_plans_are_complete_and_reproducible(size: SwarmSize) -> None:
     for seed in range(100):
         moves = size.generate_moves(MemberOrder.RANDOM, seed)
@@ -74,7 +74,7 @@ def test_failing_plan_is_shrunk_without_repeating_a_candidate(needed: list[str],
 
 
 def test_the_plan_names_versions_and_elections() -> None:
-    size = SwarmSize(managers=3, workers=1, passes=2)  # each node is upgraded twice
+    size = SwarmSize(managers=3, workers=1, upgrade_count=2)  # each node is upgraded twice
     request = UpgradeRequest(("20.10.24", "26.1.5", "28.5.2"), size.generate_moves(MemberOrder.LEADER_FIRST))
     text = "\n".join(plan.render_plan(request, size, ["http://{node}/"]))
     assert "leader to 26.1.5: one election;" in text

@@ -135,7 +135,7 @@ def test_passed_checks_appear_only_with_verbose(upgrade):
     ],
 )
 def test_the_next_command_continues_with_the_same_inputs(upgrade, options, command):
-    BackupBuilder(days=36500).put(Path("swarm"))
+    BackupBuilder(days=36500).write_to(Path("swarm"))
     assert upgrade(options).output.splitlines()[-1] == f"  swarmdrill upgrade {command}"
 
 
@@ -205,14 +205,14 @@ def test_the_api_version_can_come_from_the_environment(upgrade, monkeypatch, env
 
 @pytest.mark.parametrize("path", ["-", "backup.zip/swarm"])
 def test_a_backup_can_be_piped_or_lie_inside_an_archive(upgrade, monkeypatch, path):
-    BackupBuilder(days=36500).put(Path("swarm"))
+    BackupBuilder(days=36500).write_to(Path("swarm"))
     archive = Path(shutil.make_archive("backup", "zip", base_dir="swarm"))
     monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO(archive.read_bytes())))
     assert "(known-risks, backup)" in upgrade(f"--to=27.5.1 -v --backup={path}").output
 
 
 def test_a_locked_backup_needs_its_key_and_a_damaged_one_never_passes(upgrade):
-    backup = BackupBuilder(locked=True, days=36500).put(Path("swarm"))
+    backup = BackupBuilder(locked=True, days=36500).write_to(Path("swarm"))
     options = "--to=27.5.1 -v --backup=swarm"
     code, output = upgrade(options)
     assert code == 2

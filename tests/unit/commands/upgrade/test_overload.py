@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from fakes.drilled.upgrades import VERSIONS, decided, done, step
+from fakes.drilled.upgrades import VERSIONS, decide_outcome, step, successful_upgrade
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.upgrade import run
@@ -68,7 +68,7 @@ def test_failed_step_is_excused_only_if_the_lab_explains_all_of_it(
     monkeypatch.setattr(run, "wait_for_leader", lambda _: "manager1")
     monkeypatch.setattr(run, "_run_step", lambda *_, **__: step(**changed))
     request = UpgradeRequest(VERSIONS, (Move(("follower1",)),), **limits)
-    upgrade = done(steps=[], roster=SwarmSize(managers=3, workers=0), request=request)
+    upgrade = successful_upgrade(steps=[], roster=SwarmSize(managers=3, workers=0), request=request)
     installer = SimpleNamespace(cluster=CLUSTER, engine_by_node={"manager1": VERSIONS[0]})
     membership = SimpleNamespace(describe_misnamed_nodes=lambda: "", describe_missing_ingress=lambda _: None)
     assert is_excused(run._run_steps, installer, None, membership, upgrade) is excused
@@ -87,8 +87,8 @@ def test_comparison_is_withdrawn_if_overload_explains_it(
     monkeypatch: pytest.MonkeyPatch, reason: Reason, excused: bool
 ) -> None:
     monkeypatch.setattr(health, "read_drill_health", lambda *_, **__: OVERLOADED)
-    upgrade = done(changes=[reason])
+    upgrade = successful_upgrade(changes=[reason])
     assert is_excused(run._require_changes_caused_by_upgrade, CLUSTER, upgrade) is excused
-    outcome = decided(upgrade)
+    outcome = decide_outcome(upgrade)
     assert outcome.compared is not excused
     assert outcome.changes == ([] if excused else [reason.text])

@@ -47,7 +47,7 @@ def check_rule(directory, rule, *layers):
     ]
     networks = [facts.networks[0] | settings.get("network", {}), *facts.networks[1:]]
     facts = replace(
-        facts, nodes=nodes, networks=networks, asked=settings.get("info"), state_bytes=settings.get("state_bytes")
+        facts, nodes=nodes, networks=networks, docker_info=settings.get("info"), state_bytes=settings.get("state_bytes")
     )
     only_rule = replace(RULES, rules={rule: RULES.rules[rule]})
     checks = check_risks(only_rule, settings["to"], [facts], settings.get("daemon"))
@@ -140,6 +140,6 @@ def test_version_matches_a_range_by_its_numbers(value, pattern, expected):
 def test_a_warning_describes_what_is_unknown(tmp_path):
     file = tmp_path / "compose.yaml"
     file.write_text("services: {proxy: {image: 'traefik:v2.11'}, db: {}}")
-    findings = {each.id: each.found for each in check_risks(RULES, "29.0.0", [read_stack(file, {})])}
+    findings = {each.id: each.finding for each in check_risks(RULES, "29.0.0", [read_stack(file, {})])}
     assert "proxy (cannot determine: the image's exact version)" in findings["traefik-api"]
     assert "db, proxy (cannot determine: the current Docker version)" in findings["open-files-limit"]

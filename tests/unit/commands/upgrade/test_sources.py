@@ -95,7 +95,7 @@ def test_compose_file_differs_from_the_api_only_in_pinning_and_subnets():
 )
 def test_general_checks_read_a_backup_like_the_api(backup, check, text):
     def finding_text(facts):
-        return {each.id: each.found for each in run_preflight_checks(facts, "19.03")}[check]
+        return {each.id: each.finding for each in run_preflight_checks(facts, "19.03")}[check]
 
     assert finding_text(backup) == finding_text(LIVE)
     assert text in finding_text(backup)
@@ -103,7 +103,7 @@ def test_general_checks_read_a_backup_like_the_api(backup, check, text):
 
 def test_matches_name_the_objects_and_no_secret(backup):
     results = [*check_risks(load_rules(), "29.0.0", [backup]), *run_preflight_checks(backup, "29.0.0")]
-    by_rule = {(each.id, each.result): each.found for each in results}
+    by_rule = {(each.id, each.result): each.finding for each in results}
     assert "affects shop_proxy." in by_rule["traefik-api", "error"]
     assert "affects shop_six." in by_rule["overlay-ipv6-subnet", "error"]
     assert "may affect shop_db." in by_rule["local-volume-unpinned", "warning"]

@@ -38,7 +38,7 @@ WEB = {"ID": "s1", "Name": "web", "Image": "shop", "Replicas": "2"}
 
 def set_identity(engine: FakeEngine, node: str, swarm: str = "c1") -> None:
     """Set the node id and the swarm id that `docker info` reports."""
-    engine.knows("info", json.dumps({"NodeID": node, "Cluster": {"ID": swarm, "Spec": {"Name": "default"}}}))
+    engine.set_reply("info", json.dumps({"NodeID": node, "Cluster": {"ID": swarm, "Spec": {"Name": "default"}}}))
 
 
 def compare_after(change: Callable[[FakeEngine], object], *unsettled: str) -> RestoredBackup:
@@ -50,14 +50,14 @@ def compare_after(change: Callable[[FakeEngine], object], *unsettled: str) -> Re
     members = []
     for engine, node in zip(engines.values(), NODES, strict=True):
         set_identity(engine, node.id)
-        engine.lists("node ls", {"ID": "n1", "Name": "alpha"}, {"ID": "n2", "Name": "beta"})
-        engine.lists("secret ls", {"ID": "x1", "Name": "tls", "Version": "4"})
-        engine.lists("service ls", WEB)
+        engine.set_rows("node ls", {"ID": "n1", "Name": "alpha"}, {"ID": "n2", "Name": "beta"})
+        engine.set_rows("secret ls", {"ID": "x1", "Name": "tls", "Version": "4"})
+        engine.set_rows("service ls", WEB)
         inspection = SimpleNamespace(identity=SimpleNamespace(node_id=node.id))
         members.append(BackedUpManager(node.name, "", cast(Any, Path()), cast(Any, inspection)))
     change(engines["manager2"])
     plan = cast(Any, SimpleNamespace(members=members, objects=OBJECTS))
-    restored = RestoredBackup(VerifyJob(plan, unsettled=unsettled), managers(engines))
+    restored = RestoredBackup(VerifyJob(plan, uncommitted_ids=unsettled), managers(engines))
     restored.compare_with_backup()
     return restored
 
@@ -115,7 +115,7 @@ def test_identical_objects_have_no_problem() -> None:
     ],
 )
 def test_difference_on_one_manager_is_reported(kind: str, row: dict[str, str], state: str, problem: str) -> None:
-    restored = compare_after(lambda engine: engine.lists(f"{kind} ls", row))
+    restored = compare_after(lambda engine: engine.set_rows(f"{kind} ls", row))
     (line,) = restored.problems
     assert line.endswith(problem)
     assert [(each.kind, each.state) for each in restored.objects if each.problem] == [(kind, state)]
@@ -128,7 +128,7 @@ def test_difference_on_one_manager_is_reported(kind: str, row: dict[str, str], s
 def test_difference_is_only_a_note_if_the_object_had_uncommitted_changes(
     unsettled: str, problems: int, notes: int
 ) -> None:
-    restored = compare_after(lambda engine: engine.lists("service ls", WEB | {"Replicas": "1"}), unsettled)
+    restored = compare_after(lambda engine: engine.set_rows("service ls", WEB | {"Replicas": "1"}), unsettled)
     assert (len(restored.problems), len(restored.notes)) == (problems, notes)
 
 
@@ -139,7 +139,7 @@ def test_objects_changed_after_the_last_raft_commit_are_listed_as_uncommitted(
     builder = BackupBuilder(days=36500)
     builder.change(SERVICE, encode_object("s1", "web", 3))
     builder.change(SECRET, encode_object("x1", "tls", 4))
-    files = read_backup(builder.put(tmp_path / "backup", committed=builder.last - uncommitted_entries))
+    files = read_backup(builder.write_to(tmp_path / "backup", committed=builder.last_index - uncommitted_entries))
     inspections = inspect_backups(files, datetime.now(UTC), ())
     plan = plan_restore(files, inspections, ())
     assert uncommitted_object_ids(plan, ()) == ids
@@ -154,13 +154,13 @@ def test_different_swarm_or_node_id_is_reported() -> None:
 
 def test_a_manager_that_refuses_is_a_problem() -> None:
     refusal = "Error response from daemon: This node is not a swarm manager."
-    (line,) = compare_after(lambda engine: engine.fails(refusal)).problems
+    (line,) = compare_after(lambda engine: engine.fail_with(refusal)).problems
     assert line.startswith("beta is not an active manager: ")
 
 
 def test_unresponsive_manager_is_a_lab_failure() -> None:
     with pytest.raises(LabBroken, match="manager2"):
-        compare_after(lambda engine: engine.fails("context deadline exceeded"))
+        compare_after(lambda engine: engine.fail_with("context deadline exceeded"))
 
 
 def test_killed_manager_is_a_lab_failure(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -169,4 +169,4 @@ def test_killed_manager_is_a_lab_failure(monkeypatch: pytest.MonkeyPatch) -> Non
 
     monkeypatch.setattr(comparison, "require_healthy_isolated_lab", killed)
     with pytest.raises(LabBroken):
-        compare_after(lambda engine: engine.fails("Cannot connect to the Docker daemon"))
+        compare_after(lambda engine: engine.fail_with("Cannot connect to the Docker daemon"))

@@ -134,7 +134,7 @@ def idle_reasons(
     engine: FakeEngine, stand_ins: list[str], tasks_with_container: tuple[str, ...] = ("t2",)
 ) -> list[str]:
     """Return the kind of reason for each service that does not run. The only service is s1."""
-    engine.lists("ps", *({"ID": f"c-{each}", "Service": "web", "Task": each} for each in tasks_with_container))
+    engine.set_rows("ps", *({"ID": f"c-{each}", "Service": "web", "Task": each} for each in tasks_with_container))
     cluster = managers({"manager1": engine})
     # Task t1 comes from the backup; other tasks are new.
     startup = ServiceStartup({"s1": "web"}, stand_ins, restored_node_ids=["n1"], stale_task_ids=["t1"])
@@ -171,7 +171,7 @@ def test_task_errors_explain_the_remaining_idle_services(
     row: dict[str, str], stand_ins: list[str], kinds: list[str], waits: bool, fake_time: FakeClock
 ) -> None:
     engine = FakeEngine("manager1")
-    engine.lists("service ps", row)
+    engine.set_rows("service ps", row)
     assert idle_reasons(engine, stand_ins) == kinds
     assert (sum(fake_time.slept) > FAST_CLOCK.seconds(STARTUP_TIMEOUT_SECONDS) / 2) == waits
 
@@ -181,14 +181,16 @@ def test_task_counts_as_running_only_if_its_node_has_a_container_for_it(
     id_: str, tasks_with_container: tuple[str, ...], kinds: list[str], fake_time: FakeClock
 ) -> None:
     engine = FakeEngine("manager1")
-    engine.lists("service ps", task("Running", ID=id_))
+    engine.set_rows("service ps", task("Running", ID=id_))
     assert idle_reasons(engine, [], tasks_with_container) == kinds
 
 
 def test_short_lived_task_does_not_count_as_running(fake_time: FakeClock) -> None:
     engine = FakeEngine("manager1")
     # The task is running in the first listing, and has exited in all later ones.
-    engine.knows("service ps", lambda _: json.dumps(task("Failed", EXITED) if engine.asked[1:] else task("Running")))
+    engine.set_reply(
+        "service ps", lambda _: json.dumps(task("Failed", EXITED) if engine.client_calls[1:] else task("Running"))
+    )
     assert idle_reasons(engine, ["s1"]) == ["stand-in"]
 
 
@@ -201,7 +203,7 @@ def test_short_lived_task_does_not_count_as_running(fake_time: FakeClock) -> Non
 )
 def test_unanswered_task_list_gives_no_result(stderr: str, error: type[Exception]) -> None:
     engine = FakeEngine("manager1")
-    engine.fails(stderr)
+    engine.fail_with(stderr)
     with pytest.raises(error):
         idle_reasons(engine, [])
 
@@ -213,18 +215,20 @@ def service(image: str) -> StoredObject:
 def test_only_a_missing_image_is_replaced_by_a_stand_in_image() -> None:
     engine = FakeEngine("manager1")
     present = ("exact@sha256:1", "named")
-    engine.knows("image inspect", lambda line: "id" if line.split()[-1] in present else (1, "No such image"))
+    engine.set_reply("image inspect", lambda line: "id" if line.split()[-1] in present else (1, "No such image"))
     services = [*map(service, ("exact@sha256:1", "named@sha256:2", "gone@sha256:3", "sha256:4"))]
     images = load_images(managers({"manager1": engine}), services, [])
     # An image id cannot be used as a tag, so it stays absent.
     assert images == LabImages(matched_by_digest={"exact@sha256:1"}, stand_ins={"gone"}, absent={"sha256:4"})
-    assert [argv[-1] for argv in engine.asked if argv[0] == "tag"] == ["gone"]
+    assert [argv[-1] for argv in engine.client_calls if argv[0] == "tag"] == ["gone"]
 
 
 def test_stand_in_is_recognized_under_each_of_its_names() -> None:
     engine = FakeEngine("manager1")
     # Image commands fail until the stand-in has been tagged.
-    engine.knows("image", lambda _: "id" if any("tag" in argv for argv in engine.asked) else (1, "No such image"))
+    engine.set_reply(
+        "image", lambda _: "id" if any("tag" in argv for argv in engine.client_calls) else (1, "No such image")
+    )
     images = load_images(managers({"manager1": engine}), [service("shop"), service("shop:latest")], [])
     assert images.stand_ins == {"shop", "shop:latest"}
 
@@ -262,6 +266,6 @@ def test_digest_is_removed_only_if_no_image_has_it(
     image: str, images: LabImages, answer: str | tuple[int, str], note: str
 ) -> None:
     engine = FakeEngine("manager1")
-    engine.knows("service update", answer)
+    engine.set_reply("service update", answer)
     assert unpin_image_digest(managers({"manager1": engine}).managers[0], service(image), images) == note
-    assert bool(engine.lines) == bool(note)  # the service is updated only if there is a note
+    assert bool(engine.shell_commands) == bool(note)  # the service is updated only if there is a note

@@ -237,7 +237,7 @@ def test_unreachable_remote_engine_does_not_start_a_local_one(
 def test_without_systemd_dockerd_itself_is_started(
     shim: Shim, dockerd: Daemon, ready_file: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(service, "SYSTEMD", tmp_path / "none")
+    monkeypatch.setattr(service, "SYSTEMD_RUN_DIRECTORY", tmp_path / "none")
     monkeypatch.setattr(apt, "root_prefix", lambda: ())  # act as root
     shim("docker", f"[ -e {ready_file} ] && echo 26.1.5 || {{ echo Cannot connect >&2; exit 1; }}")
     dockerd.state_dir.mkdir()
@@ -251,7 +251,7 @@ def test_without_systemd_dockerd_itself_is_started(
 def test_with_systemd_the_unit_is_started(
     shim: Shim, dockerd: Daemon, ready_file: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(service, "SYSTEMD", tmp_path)  # an existing directory means that systemd runs
+    monkeypatch.setattr(service, "SYSTEMD_RUN_DIRECTORY", tmp_path)  # an existing directory means that systemd runs
     monkeypatch.setattr(apt, "root_prefix", lambda: ())  # act as root
     shim("docker", f"[ -e {ready_file} ] && echo 26.1.5 || {{ echo Cannot connect >&2; exit 1; }}")
     shim("systemctl", f'[ "$*" = "start docker" ] && echo > {ready_file}')
@@ -264,9 +264,9 @@ def test_without_root_the_command_that_starts_it_is_shown(
 ) -> None:
     monkeypatch.setattr(apt, "root_prefix", lambda: None)  # neither root nor sudo
     shim("docker", "echo Cannot connect >&2; exit 1")
-    monkeypatch.setattr(service, "SYSTEMD", tmp_path)  # an existing directory means that systemd runs
+    monkeypatch.setattr(service, "SYSTEMD_RUN_DIRECTORY", tmp_path)  # an existing directory means that systemd runs
     with pytest.raises(steps.UserMustAct, match="sudo systemctl start docker"):
         engine.start(this_host())
-    monkeypatch.setattr(service, "SYSTEMD", tmp_path / "none")
+    monkeypatch.setattr(service, "SYSTEMD_RUN_DIRECTORY", tmp_path / "none")
     with pytest.raises(steps.UserMustAct, match="sudo service docker start"):
         engine.start(this_host())

@@ -29,9 +29,9 @@ def find_no_group(name: str) -> NoReturn:
 @pytest.fixture
 def shim(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Shim:
     """Fake programs only, run as root without systemd or a kvm group."""
-    monkeypatch.setattr(service, "SYSTEMD", tmp_path / "no-systemd")
+    monkeypatch.setattr(service, "SYSTEMD_RUN_DIRECTORY", tmp_path / "no-systemd")
     monkeypatch.setattr(apt, "root_prefix", lambda: ())
-    monkeypatch.setattr(libvirt, "KVM", tmp_path / "no-kvm")
+    monkeypatch.setattr(libvirt, "KVM_DEVICE", tmp_path / "no-kvm")
     monkeypatch.setattr(libvirt.grp, "getgrnam", find_no_group)
     return only_shims(tmp_path / "bin", monkeypatch)
 
@@ -156,7 +156,7 @@ def test_permission_error_suggests_joining_the_libvirt_group(shim: Shim, error: 
 def test_with_systemd_the_installed_units_are_started(
     shim: Shim, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, program: str, units: str
 ) -> None:
-    monkeypatch.setattr(service, "SYSTEMD", tmp_path)
+    monkeypatch.setattr(service, "SYSTEMD_RUN_DIRECTORY", tmp_path)
     shim(program, "exit 1")
     fake_virsh(shim, f"[ -e {tmp_path}/ready ] || {{ echo {SOCKET_MISSING!r} >&2; exit 1; }}; echo qemu:///system")
     shim("systemctl", f'[ "$*" = "start {units}" ] && echo > {tmp_path}/ready')
@@ -172,7 +172,7 @@ def test_without_root_the_command_that_starts_it_is_shown(
     fake_virsh(shim, f"echo {SOCKET_MISSING!r} >&2; exit 1")
     with pytest.raises(steps.UserMustAct, match="sudo service virtlogd start && sudo service libvirtd start"):
         libvirt.start()
-    monkeypatch.setattr(service, "SYSTEMD", tmp_path)
+    monkeypatch.setattr(service, "SYSTEMD_RUN_DIRECTORY", tmp_path)
     with pytest.raises(steps.UserMustAct, match="sudo systemctl start virtlogd libvirtd"):
         libvirt.start()
 
@@ -185,7 +185,7 @@ class TestKvmGroupAccess:
         """A file in place of the device, with this process's group in place of kvm."""
         file = tmp_path / "kvm"
         file.touch(0o600)
-        monkeypatch.setattr(libvirt, "KVM", file)
+        monkeypatch.setattr(libvirt, "KVM_DEVICE", file)
         monkeypatch.setattr(libvirt.grp, "getgrnam", lambda _: SimpleNamespace(gr_gid=os.getgid()))
         return file
 
@@ -202,11 +202,11 @@ class TestKvmGroupAccess:
 
     def test_missing_device_is_ignored(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(libvirt.grp, "getgrnam", lambda _: SimpleNamespace(gr_gid=os.getgid()))
-        monkeypatch.setattr(libvirt, "KVM", tmp_path / "none")
+        monkeypatch.setattr(libvirt, "KVM_DEVICE", tmp_path / "none")
         libvirt.grant_kvm_group_access()
 
     def test_device_is_unchanged_without_a_kvm_group(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr(libvirt, "KVM", tmp_path / "kvm")
+        monkeypatch.setattr(libvirt, "KVM_DEVICE", tmp_path / "kvm")
         monkeypatch.setattr(libvirt.grp, "getgrnam", find_no_group)
         (tmp_path / "kvm").touch(0o600)
         libvirt.grant_kvm_group_access()

@@ -127,8 +127,8 @@ class FakeApt:
 @pytest.fixture
 def fake_apt(shim: Shim, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeApt:
     fake = FakeApt(shim, tmp_path)
-    monkeypatch.setattr(backports, "SOURCE_PARTS", fake.sources_dir)
-    monkeypatch.setattr(apt, "LISTS", fake.lists_dir)
+    monkeypatch.setattr(backports, "SOURCES_DIRECTORY", fake.sources_dir)
+    monkeypatch.setattr(apt, "PACKAGE_LISTS_DIRECTORY", fake.lists_dir)
     return fake
 
 

@@ -40,7 +40,7 @@ def apt_log(shim: Shim, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path
     lists = tmp_path / "lists"
     lists.mkdir()
     (lists / "archive_Packages.lz4").touch()
-    monkeypatch.setattr(apt, "LISTS", lists)
+    monkeypatch.setattr(apt, "PACKAGE_LISTS_DIRECTORY", lists)
     monkeypatch.setattr(os, "geteuid", lambda: 0)
     return log
 

@@ -17,7 +17,7 @@ from fakes.fault_trials import (
     EXIT_1,
     GOOD_BACKUP,
     GOOD_RESTORE,
-    HARMLESS_FAILURE,
+    HARMLESS_FAILED_BACKUP,
     RUNNING,
     STOPPED,
     recording,
@@ -66,7 +66,7 @@ def refused_restore(live="same", stopped=()):
 CASES = {
     "fails and changes nothing": (trial(), []),
     "succeeds in spite of the fault": (trial(backup=GOOD_BACKUP, restore=GOOD_RESTORE), []),
-    "exits 0 without writing": (trial(backup=replace(HARMLESS_FAILURE, steps=EXIT_0)), ["false-success"]),
+    "exits 0 without writing": (trial(backup=replace(HARMLESS_FAILED_BACKUP, steps=EXIT_0)), ["false-success"]),
     "exits 0 with old data": (trial(backup=GOOD_BACKUP, restore=OLD_DATA_RESTORE), ["false-success"]),
     "exits 0 with no data": (trial(backup=GOOD_BACKUP, restore=EMPTY_RESTORE), ["false-success", "last-backup-lost"]),
     "fails and the old data restores": (trial(backup=PARTIAL_BACKUP, restore=OLD_DATA_RESTORE), []),
@@ -85,15 +85,20 @@ CASES = {
         ["last-backup-lost"],
     ),
     "fails and breaks the restore": (trial(backup=PARTIAL_BACKUP, restore=FAILED_RESTORE), ["last-backup-lost"]),
-    "leaves Docker stopped": (trial(backup=replace(HARMLESS_FAILURE, swarm=STOPPED)), ["left-down-after-fault"]),
-    "is killed and the next run starts Docker": (trial(Fault.KILLED, backup=replace(HARMLESS_FAILURE, swarm=None)), []),
+    "leaves Docker stopped": (trial(backup=replace(HARMLESS_FAILED_BACKUP, swarm=STOPPED)), ["left-down-after-fault"]),
+    "is killed and the next run starts Docker": (
+        trial(Fault.KILLED, backup=replace(HARMLESS_FAILED_BACKUP, swarm=None)),
+        [],
+    ),
     "is killed and the next run does not": (
         trial(
-            Fault.KILLED, backup=replace(HARMLESS_FAILURE, swarm=None), next_backup=replace(GOOD_BACKUP, swarm=STOPPED)
+            Fault.KILLED,
+            backup=replace(HARMLESS_FAILED_BACKUP, swarm=None),
+            next_backup=replace(GOOD_BACKUP, swarm=STOPPED),
         ),
         ["left-down-after-fault"],
     ),
-    "next backup fails": (trial(next_backup=HARMLESS_FAILURE), ["next-backup-failed"]),
+    "next backup fails": (trial(next_backup=HARMLESS_FAILED_BACKUP), ["next-backup-failed"]),
     "next backup silently skips": (trial(next_backup=replace(GOOD_BACKUP, new_files=0)), ["next-backup-failed"]),
     "next backup has nothing left to write": (
         trial(backup=PARTIAL_BACKUP, restore=GOOD_RESTORE, had_idle_backup=True),
@@ -139,12 +144,14 @@ UNREADABLE_SWARM = replace(RUNNING, observation=replace(swarm(is_running=None).o
 INCONCLUSIVE_TRIALS = {
     "no effect": FaultTrial(Fault.KILLED, doubts=("no signal was delivered",)),
     "the backup fit on the full disk": trial(backup=GOOD_BACKUP, restore=GOOD_RESTORE, blocks_every_write=True),
-    "the lab failed during the backup": trial(backup=replace(HARMLESS_FAILURE, swarm=STOPPED), doubts=("no disk",)),
+    "the lab failed during the backup": trial(
+        backup=replace(HARMLESS_FAILED_BACKUP, swarm=STOPPED), doubts=("no disk",)
+    ),
     "the lab failed during the restore": trial(
         backup=PARTIAL_BACKUP, restore=replace(EMPTY_RESTORE, doubts=("no disk",))
     ),
     "changed files were never restored": trial(backup=PARTIAL_BACKUP),
-    "a node could not be read": trial(backup=replace(HARMLESS_FAILURE, swarm=UNREADABLE_SWARM)),
+    "a node could not be read": trial(backup=replace(HARMLESS_FAILED_BACKUP, swarm=UNREADABLE_SWARM)),
 }
 
 
@@ -158,7 +165,7 @@ def test_fault_that_does_not_apply_leaves_the_verdict_alone():
 
 
 def test_violation_survives_a_later_lab_failure():
-    observed = recording(trial(next_backup=HARMLESS_FAILURE), final_restore=None, doubts=("the lab broke",))
+    observed = recording(trial(next_backup=HARMLESS_FAILED_BACKUP), final_restore=None, doubts=("the lab broke",))
     assert judge_faults(observed).verdict is DrillVerdict.WITH_LOSSES
 
 
@@ -189,7 +196,7 @@ def test_backup_that_restores_only_before_the_faults_violates_the_next_backup_pr
 )
 def test_first_backup_that_fails_is_the_procedures_failure_unless_the_lab_broke(doubts, verdict):
     assert (
-        judge_faults(FaultRecording(checkpoints=(), first_backups=(HARMLESS_FAILURE,), doubts=doubts)).verdict
+        judge_faults(FaultRecording(checkpoints=(), first_backups=(HARMLESS_FAILED_BACKUP,), doubts=doubts)).verdict
         == verdict
     )
 

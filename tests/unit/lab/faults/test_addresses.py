@@ -35,7 +35,7 @@ class TestTemporaryAddresses:
         assert readdressed_cluster.machines.index(original) == 0
         assert readdressed.engine is original.engine
         join_with_token(readdressed_cluster.workers[0], "token", via_manager=readdressed)
-        (command,) = cast(FakeEngine, cluster.workers[0].engine).lines
+        (command,) = cast(FakeEngine, cluster.workers[0].engine).shell_commands
         assert command.endswith("--token token 10.213.0.111:2377")
 
     def test_machines_with_different_names_are_not_equal(self, cluster: Cluster) -> None:

@@ -33,7 +33,7 @@ def lab(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Lab:
 
 
 def store_plan(lab: Lab, docker_host: str) -> None:
-    lab.store(
+    lab.store_plan(
         Plan(
             id="x",
             provider="docker",

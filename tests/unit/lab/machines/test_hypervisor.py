@@ -64,9 +64,9 @@ def test_snapshot_exists_only_if_every_machine_has_it(
     hypervisor: LabHypervisor, snapshots_by_machine: dict[str, list[str]]
 ) -> None:
     hypervisor.save("golden", MACHINES)
-    assert hypervisor.has("golden", MACHINES)
+    assert hypervisor.has_snapshot("golden", MACHINES)
     snapshots_by_machine["manager2"].clear()  # as if the machine was recreated
-    assert not hypervisor.has("golden", MACHINES)
+    assert not hypervisor.has_snapshot("golden", MACHINES)
 
 
 def test_saving_again_replaces_the_snapshot(
@@ -81,7 +81,7 @@ def test_pruning_deletes_every_snapshot_except_the_named_one(
     hypervisor: LabHypervisor, snapshots_by_machine: dict[str, list[str]]
 ) -> None:
     snapshots_by_machine |= {"manager1": ["golden", "before"], "manager2": ["golden", "later"]}
-    hypervisor.forget_all_but("golden", MACHINES)
+    hypervisor.delete_snapshots_except("golden", MACHINES)
     assert snapshots_by_machine == {"manager1": ["golden"], "manager2": ["golden"]}
 
 

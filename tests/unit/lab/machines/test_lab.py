@@ -229,16 +229,16 @@ class TestPlan:
 
     def test_lab_with_changed_engines_is_not_reused(self, planned_lab: Lab, settings: Settings) -> None:
         # `other_engines` lists the nodes whose Docker version was changed, and `made_from` is such a node's image.
-        assert planned_lab.other_engines == ()
-        planned_lab.plan_engine(["manager2"], "28.5.2", "node:28.5.2")
-        assert planned_lab.other_engines == ("manager2 28.5.2",)
+        assert planned_lab.changed_engines == ()
+        planned_lab.plan_engine_change(["manager2"], "28.5.2", "node:28.5.2")
+        assert planned_lab.changed_engines == ("manager2 28.5.2",)
         assert [node.made_from for node in planned_lab.plan().nodes] == [None, "node:28.5.2", None, None]
         with pytest.raises(
             UsageProblem, match=r"was changed in lab 'run-1' \(manager2 28\.5\.2\): run `swarmdrill down`"
         ):
             make_plan(planned_lab, settings)
-        planned_lab.plan_engine(["manager2"], settings.engine, "node:26.1.5")
-        assert planned_lab.other_engines == ("manager2 26.1.5",), "the disk still holds the other engine's data"
+        planned_lab.plan_engine_change(["manager2"], settings.engine, "node:26.1.5")
+        assert planned_lab.changed_engines == ("manager2 26.1.5",), "the disk still holds the other engine's data"
 
     def test_missing_plan_error_says_what_to_run(self, lab: Lab) -> None:
         with pytest.raises(UsageProblem, match=r"there is no lab 'run-1': run `swarmdrill up` first"):
@@ -253,7 +253,7 @@ class TestNames:
             for name in ("default", "run-1")
         ]
         assert len({lab.id for lab in labs}) == len(labs)
-        assert len({lab.sockets for lab in labs}) == len(labs)
+        assert len({lab.socket_directory for lab in labs}) == len(labs)
         assert all(lab.id.startswith(f"{lab.directory.name}-") for lab in labs)
 
     def test_lab_id_is_stable(self, lab: Lab) -> None:
@@ -270,8 +270,8 @@ class TestNames:
         # The longest lab name: lab number 999 of the xdist worker gw15.
         lab = Lab(deep / ".swarmdrill" / "labs" / "run-4194304-c0ffee-gw15-999")
         shell = Shell("manager7", SshConnection("manager7", lab.ssh_config), Clock())
-        socket = Engine(shell, lab.sockets, "docker")._socket
-        assert socket.is_relative_to(lab.sockets)
+        socket = Engine(shell, lab.socket_directory, "docker")._socket
+        assert socket.is_relative_to(lab.socket_directory)
         assert len(os.fsencode(socket)) < 108
 
     def test_list_labs_returns_only_directories(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -283,22 +283,26 @@ class TestNames:
         assert list_labs() == [default_lab(), Lab(tmp_path / "labs" / "run-2")]
 
     def test_only_the_default_lab_uses_the_checkouts_dotfile(self, lab: Lab) -> None:
-        assert default_lab().dotfile == ROOT / ".vagrant"
-        assert lab.dotfile == lab.directory / "vagrant"
+        assert default_lab().vagrant_data_directory == ROOT / ".vagrant"
+        assert lab.vagrant_data_directory == lab.directory / "vagrant"
 
 
 def test_lab_can_be_marked_as_kept_before_it_has_a_plan(lab: Lab) -> None:
     """`swarmdrill up` marks the lab first, so that it can be inspected if the command is killed."""
-    assert not lab.kept
+    assert not lab.is_kept
     lab.keep()
-    assert lab.kept
+    assert lab.is_kept
 
 
 def test_removing_leaves_nothing_on_disk(planned_lab: Lab) -> None:
     planned_lab.keep()
-    planned_lab.sockets.mkdir(mode=0o700)
-    planned_lab.dotfile.mkdir()
+    planned_lab.socket_directory.mkdir(mode=0o700)
+    planned_lab.vagrant_data_directory.mkdir()
     planned_lab.remove_directory()
 
-    assert not [path for path in (planned_lab.directory, planned_lab.sockets, planned_lab.dotfile) if path.exists()]
+    assert not [
+        path
+        for path in (planned_lab.directory, planned_lab.socket_directory, planned_lab.vagrant_data_directory)
+        if path.exists()
+    ]
     planned_lab.remove_directory()  # removing twice is harmless

@@ -49,7 +49,7 @@ class TestRemoveDeadLabs:
         assert removal.remove_dead_labs(host()) == ()
         assert not any(lab.directory.exists() for lab in dead)
         assert all(lab.directory.exists() for lab in kept)
-        assert [resource.lab for resource in provider.things] == [lab.id for lab in kept]
+        assert [resource.lab for resource in provider.resources] == [lab.id for lab in kept]
 
     @pytest.mark.usefixtures("provider")
     def test_stale_lock_file_is_removed(self, our_labs: Path, tmp_path: Path) -> None:
@@ -104,10 +104,10 @@ class TestRemoveDeadLabs:
         (tmp_path / "proc" / "12").mkdir(parents=True)
         lab = make_leftover_lab(provider, our_labs, "default", kept=True)
         for process in ("11", "12"):
-            (lab.sockets / process / "manager1").mkdir(parents=True)
-            (lab.sockets / process / "manager1" / "stdout").write_text("SWMTKN-1-...")
+            (lab.socket_directory / process / "manager1").mkdir(parents=True)
+            (lab.socket_directory / process / "manager1" / "stdout").write_text("SWMTKN-1-...")
         removal.remove_dead_labs(host())
-        assert [path.name for path in lab.sockets.iterdir()] == ["12"]
+        assert [path.name for path in lab.socket_directory.iterdir()] == ["12"]
 
     def test_files_behind_a_symlinked_socket_directory_are_kept(
         self, provider: FakeProvider, our_labs: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -118,7 +118,7 @@ class TestRemoveDeadLabs:
         user_file = tmp_path / "data" / "11" / "thesis.txt"  # "11" looks like the directory of a dead process
         user_file.parent.mkdir(parents=True)
         user_file.touch()
-        lab.sockets.symlink_to(tmp_path / "data")
+        lab.socket_directory.symlink_to(tmp_path / "data")
         removal.remove_dead_labs(host())
         assert user_file.exists()
 
@@ -128,7 +128,7 @@ class TestRemoveDeadLabs:
         """The socket directory is in the temporary directory, where anyone can create it first."""
         monkeypatch.setattr(orphan_processes, "PROC", tmp_path / "no-process")
         lab = make_leftover_lab(provider, our_labs, "default", kept=True)
-        user_file = lab.sockets / "11" / "thesis.txt"  # "11" looks like the directory of a dead process
+        user_file = lab.socket_directory / "11" / "thesis.txt"  # "11" looks like the directory of a dead process
         user_file.parent.mkdir(parents=True)
         user_file.touch()
         real_lstat = Path.lstat
@@ -136,7 +136,7 @@ class TestRemoveDeadLabs:
 
         def lstat_with_other_owner(path: Path) -> os.stat_result:
             status = real_lstat(path)
-            if path != lab.sockets:
+            if path != lab.socket_directory:
                 return status
             fields = list(status)
             fields[stat.ST_UID] = other_uid
@@ -151,7 +151,7 @@ class TestRemoveDeadLabs:
         theirs = make_leftover_lab(provider, other_labs, "run-2-c0ffee")
         with ours.lock(), theirs.lock():
             removal.remove_dead_labs(host())
-        assert len(provider.things) == 2
+        assert len(provider.resources) == 2
         assert ours.directory.exists()
         assert theirs.directory.exists()
 
@@ -177,13 +177,13 @@ class TestRemoveDeadLabs:
         (tmp_path / "data").mkdir()
         (tmp_path / "data" / "thesis.txt").touch()
         lab = make_leftover_lab(provider, our_labs, "run-1-c0ffee")
-        provider.plant("xyz", tmp_path / "data", "volume xyz")
-        provider.plant("xyz", tmp_path / "data", "network xyz")
-        provider.plant(lab.id, tmp_path / "data", "container c")
+        provider.add_resource("xyz", tmp_path / "data", "volume xyz")
+        provider.add_resource("xyz", tmp_path / "data", "network xyz")
+        provider.add_resource(lab.id, tmp_path / "data", "container c")
         skipped_xyz, skipped_container = removal.remove_dead_labs(host())
         assert not lab.directory.exists()
         assert (tmp_path / "data" / "thesis.txt").exists()
-        assert [resource.what for resource in provider.things] == ["volume xyz", "network xyz", "container c"]
+        assert [resource.what for resource in provider.resources] == ["volume xyz", "network xyz", "container c"]
         assert skipped_xyz.describe() == (
             f"not removed: volume xyz, network xyz of lab 'xyz' in '{tmp_path}/data': {tmp_path} is not a "
             "directory where swarmdrill stores labs. To remove them without deleting any directory, "
@@ -197,7 +197,7 @@ class TestRemoveDeadLabs:
     ) -> None:
         lab = make_leftover_lab(provider, our_labs, "run-1-c0ffee")
         # The last argument is the provider's reason for doubting that the resource belongs to the lab.
-        provider.plant(lab.id, lab.directory, "container evidence", message("it is no machine"))
+        provider.add_resource(lab.id, lab.directory, "container evidence", message("it is no machine"))
         (skipped,) = removal.remove_dead_labs(host())
         assert skipped.resources == ("container evidence",)
         assert skipped.reason == "it is no machine"
@@ -238,13 +238,13 @@ class TestRemove:
     ) -> None:
         lab = make_leftover_lab(provider, our_labs, "run-1-c0ffee")
         lab.plan_file.write_text('{"id": "xyz"}')
-        lab.mark()
+        lab.process_token()
         monkeypatch.setattr(
             removal, "terminate_marked_processes", lambda mark: pytest.fail("an unverified lab's processes were killed")
         )
         with pytest.raises(LabBroken, match=r"lab 'run-1-c0ffee-.*' was not removed: .* belongs to lab 'xyz'"):
             removal.remove_without_vagrant(lab)
-        assert len(provider.things) == 1
+        assert len(provider.resources) == 1
         assert lab.directory.exists()
 
     def test_removal_terminates_only_processes_with_the_labs_unique_marker(
@@ -253,9 +253,9 @@ class TestRemove:
         lab = make_leftover_lab(provider, our_labs, "run-1-c0ffee")
         terminated_marks: list[str] = []
         monkeypatch.setattr(removal, "terminate_marked_processes", terminated_marks.append)
-        mark = lab.mark()  # a random token in the environment of the lab's processes
-        assert lab.mark() == mark
+        mark = lab.process_token()  # a random token in the environment of the lab's processes
+        assert lab.process_token() == mark
         assert len(mark) == 32
         removal.remove_dead_labs(host())
         assert terminated_marks == [mark]
-        assert Lab(our_labs / "run-2-c0ffee").mark() != mark
+        assert Lab(our_labs / "run-2-c0ffee").process_token() != mark

@@ -19,9 +19,9 @@ def lab(tmp_path: Path) -> Any:
     return SimpleNamespace(
         id="run-7-c0ffee",
         directory=tmp_path,
-        log=tmp_path / "vagrant.log",
-        dotfile=tmp_path / "vagrant",
-        mark="m4rk",
+        vagrant_log=tmp_path / "vagrant.log",
+        vagrant_data_directory=tmp_path / "vagrant",
+        process_token="m4rk",
         ssh_config=tmp_path / "ssh-config",
         plan=lambda: SimpleNamespace(provider="docker", subnet="10.213.7.0/24", docker_host=ENGINE),
     )
@@ -44,7 +44,9 @@ def test_error_includes_the_last_output_of_an_exited_machine(
 
     def fail_like_vagrant_up(_: object) -> None:
         # Vagrant's error is followed by a long Ruby backtrace, which must not be shown.
-        lab.log.write_text("The container started either never left the state\n" + 40 * "/lib/warden.rb:48:in `call'\n")
+        lab.vagrant_log.write_text(
+            "The container started either never left the state\n" + 40 * "/lib/warden.rb:48:in `call'\n"
+        )
         raise vagrant.ProgramFailed(1, "vagrant up")
 
     with pytest.raises(LabBroken) as broken:

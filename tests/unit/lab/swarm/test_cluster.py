@@ -43,11 +43,11 @@ def cluster(engines: dict[str, FakeEngine]) -> Cluster:
 def set_reported_leaders(engines: dict[str, FakeEngine], *leaders: str, down: str = "") -> None:
     """Set the leader that each manager reports, in the order of `NAMES`. All of them list the node `down` as down."""
     for engine, leader in zip(engines.values(), leaders, strict=True):
-        engine.lists("node ls", *node_rows(leader, down=down))
+        engine.set_rows("node ls", *node_rows(leader, down=down))
 
 
 def call_counts(engines: dict[str, FakeEngine]) -> list[int]:
-    return [len(engine.asked) for engine in engines.values()]
+    return [len(engine.client_calls) for engine in engines.values()]
 
 
 class TestLeader:
@@ -86,6 +86,6 @@ class TestReady:
 
     def test_fails_for_a_node_that_is_not_listed(self, cluster: Cluster, engines: dict[str, FakeEngine]) -> None:
         set_reported_leaders(engines, "manager1", "manager1", "manager1")
-        engines["manager2"].lists("node ls", *node_rows("manager1")[:2])
+        engines["manager2"].set_rows("node ls", *node_rows("manager1")[:2])
         with pytest.raises(ConditionNotMet, match="manager2 reports leader manager1, 2 nodes"):
             cluster.wait_ready()

@@ -43,25 +43,27 @@ def test_new_lines_are_read_from_every_machine(cluster: Cluster, logs: dict[str,
     mark = cluster.mark()
     logs["manager1"].text += "leads\n"
     logs["worker1"].text += "joined\n"
-    assert mark.since() == {"manager1": "leads\n", "manager2": "", "worker1": "joined\n"}
+    assert mark.read_all() == {"manager1": "leads\n", "manager2": "", "worker1": "joined\n"}
 
 
 def test_mark_can_cover_a_subset_of_machines(cluster: Cluster, logs: dict[str, Log]) -> None:
     mark = cluster.mark(cluster.managers)
     logs["manager2"].text += "leads\n"
     assert [machine.name for machine in mark.machines] == ["manager1", "manager2"]
-    assert mark.since() == {"manager1": "", "manager2": "leads\n"}
+    assert mark.read_all() == {"manager1": "", "manager2": "leads\n"}
 
 
 def test_unmarked_machine_is_read_from_the_start(cluster: Cluster) -> None:
-    assert cluster.mark(cluster.workers).on(cluster.managers[0]) == "started\n"  # `on` reads one machine's new lines
+    assert (
+        cluster.mark(cluster.workers).read_on(cluster.managers[0]) == "started\n"
+    )  # `on` reads one machine's new lines
 
 
 def test_mark_survives_an_address_change(cluster: Cluster, logs: dict[str, Log]) -> None:
     mark = cluster.mark()
     logs["manager1"].text += "moved\n"
     # `at` returns the same cluster with other addresses.
-    assert mark.on(cluster.at({"manager1": "10.213.0.111"}).managers[0]) == "moved\n"
+    assert mark.read_on(cluster.at({"manager1": "10.213.0.111"}).managers[0]) == "moved\n"
 
 
 def test_merging_marks_keeps_the_second_marks_position(cluster: Cluster, logs: dict[str, Log]) -> None:
@@ -77,4 +79,4 @@ def test_all_unreachable_machines_are_reported(cluster: Cluster, logs: dict[str,
     mark = cluster.mark()
     logs["manager1"].is_unreachable = logs["manager2"].is_unreachable = True
     with pytest.raises(MachineErrors, match=r"manager1: cannot be reached; manager2: cannot"):
-        mark.since()
+        mark.read_all()

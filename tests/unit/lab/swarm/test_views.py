@@ -76,7 +76,7 @@ def node_ls_row(name: str, manager: str, state: str = "Ready") -> dict[str, obje
 
 
 def test_view_has_the_listed_nodes_sorted_by_name(fake_engine: FakeEngine) -> None:
-    fake_engine.lists(
+    fake_engine.set_rows(
         "node ls",
         node_ls_row("worker1", ""),
         node_ls_row("manager3", "Unreachable", state="Down"),
@@ -91,17 +91,19 @@ def test_view_has_the_listed_nodes_sorted_by_name(fake_engine: FakeEngine) -> No
     assert {node.availability for node in view.nodes} == {"active"}
     assert view.manager == "manager1"
     assert not view.healthy()
-    assert len(fake_engine.asked) == 1
+    assert len(fake_engine.client_calls) == 1
 
 
 def test_an_engine_that_cannot_answer_gives_a_view_with_its_error(fake_engine: FakeEngine) -> None:
-    fake_engine.fails("Error response from daemon: rpc error: code = Unknown desc = The swarm does not have a leader.")
+    fake_engine.fail_with(
+        "Error response from daemon: rpc error: code = Unknown desc = The swarm does not have a leader."
+    )
     view = read_manager_view(fake_engine)
     assert view == ManagerView("manager1", error="The swarm does not have a leader.")
     assert not view.healthy()
 
 
 def test_client_failure_raises_instead_of_giving_a_view(fake_engine: FakeEngine) -> None:
-    fake_engine.fails(" ")  # a failure without an error from the daemon
+    fake_engine.fail_with(" ")  # a failure without an error from the daemon
     with pytest.raises(DockerClientFailed):
         read_manager_view(fake_engine)

@@ -14,11 +14,11 @@ from swarmdrill._internal.lab.workload.canaries import CONFIG_FILE, SECRET_FILE,
 def engine(fake_engine: FakeEngine) -> FakeEngine:
     """A manager that runs the canary task, with the expected content in both files."""
     row = {"ID": "t1", "Node": "manager1", "DesiredState": "Running", "CurrentState": "Running 2 seconds ago"}
-    fake_engine.lists("service ps", row)
+    fake_engine.set_rows("service ps", row)
     task = [{"Status": {"ContainerStatus": {"ContainerID": "c1"}}}]
-    fake_engine.knows("inspect --type task", json.dumps(task))
+    fake_engine.set_reply("inspect --type task", json.dumps(task))
     for path, content in Canaries().expected_files.items():
-        fake_engine.knows(f"exec c1 cat {path}", content)
+        fake_engine.set_reply(f"exec c1 cat {path}", content)
     return fake_engine
 
 
@@ -29,7 +29,7 @@ def test_intact_files_pass(engine: FakeEngine) -> None:
 
 @pytest.mark.parametrize("path", [SECRET_FILE, CONFIG_FILE])
 def test_changed_file_is_reported(engine: FakeEngine, path: str) -> None:
-    engine.knows(f"exec c1 cat {path}", "another")
+    engine.set_reply(f"exec c1 cat {path}", "another")
     with pytest.raises(ConditionNotMet, match=f"{path} contains 'another' instead of '.* as at the backup'"):
         Canaries().wait_intact(cluster(machine("manager1", engine)))
 
@@ -37,5 +37,5 @@ def test_changed_file_is_reported(engine: FakeEngine, path: str) -> None:
 def test_service_is_removed_before_its_secret_and_config(engine: FakeEngine) -> None:
     Canaries().remove(cluster(machine("manager1", engine)))
     # `lines` are the commands run in the machine's shell, and `asked` those of this host's client.
-    assert engine.lines == ["service rm canary"]
-    assert engine.asked == [("secret", "rm", "canary"), ("config", "rm", "canary")]
+    assert engine.shell_commands == ["service rm canary"]
+    assert engine.client_calls == [("secret", "rm", "canary"), ("config", "rm", "canary")]

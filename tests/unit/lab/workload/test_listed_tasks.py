@@ -21,7 +21,7 @@ def machine_with_answers(name: str, answers: dict[str, Answer]) -> Machine:
     """Return a machine whose fake engine picks its answer by the command's prefix."""
     engine = FakeEngine(name)
     for prefix, answer in answers.items():
-        engine.knows(prefix, answer)
+        engine.set_reply(prefix, answer)
     return machine(name, engine)
 
 

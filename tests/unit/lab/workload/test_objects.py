@@ -27,15 +27,15 @@ def test_each_wait_lists_only_the_awaited_kind_of_object_once_per_manager(
     cluster: Cluster, engines: dict[str, FakeEngine]
 ) -> None:
     for engine in engines.values():
-        engine.lists("config ls", {"Name": "page"}, {"Name": "other"})
+        engine.set_rows("config ls", {"Name": "page"}, {"Name": "other"})
     wait_everywhere(cluster, "config/page")
     wait_nowhere(cluster, "config/gone")
     for engine in engines.values():
-        assert engine.asked == [("config ls",), ("config ls",)]
+        assert engine.client_calls == [("config ls",), ("config ls",)]
 
 
 def test_timeout_reports_the_manager_that_lacks_the_object(cluster: Cluster, engines: dict[str, FakeEngine]) -> None:
-    engines["manager1"].lists("secret ls", {"Name": "password"})
+    engines["manager1"].set_rows("secret ls", {"Name": "password"})
     with pytest.raises(ConditionNotMet, match=r"every manager has secret/password.*: still waiting for manager2$"):
         wait_everywhere(cluster, "secret/password")
 
@@ -43,21 +43,21 @@ def test_timeout_reports_the_manager_that_lacks_the_object(cluster: Cluster, eng
 def test_timeout_reports_the_manager_that_still_has_the_object(
     cluster: Cluster, engines: dict[str, FakeEngine]
 ) -> None:
-    engines["manager1"].lists("secret ls", {"Name": "password"})
+    engines["manager1"].set_rows("secret ls", {"Name": "password"})
     with pytest.raises(ConditionNotMet, match=r"no manager has secret/password.*: still waiting for manager1$"):
         wait_nowhere(cluster, "secret/password")
 
 
 def test_manager_without_a_leader_is_polled_again(cluster: Cluster, engines: dict[str, FakeEngine]) -> None:
     for engine in engines.values():
-        engine.lists("config ls", {"Name": "page"})
-    engines["manager2"].fails("Error response from daemon: The swarm does not have a leader.", times=1)
+        engine.set_rows("config ls", {"Name": "page"})
+    engines["manager2"].fail_with("Error response from daemon: The swarm does not have a leader.", times=1)
     wait_everywhere(cluster, "config/page")
-    assert len(engines["manager2"].asked) == 2
+    assert len(engines["manager2"].client_calls) == 2
 
 
 def test_silent_manager_is_a_broken_lab(cluster: Cluster, engines: dict[str, FakeEngine]) -> None:
-    engines["manager2"].fails("Cannot connect to the Docker daemon")
+    engines["manager2"].fail_with("Cannot connect to the Docker daemon")
     with pytest.raises(EngineSilent, match="Cannot connect"):
         wait_everywhere(cluster, "config/page")
 

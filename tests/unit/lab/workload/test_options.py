@@ -3,14 +3,14 @@
 from fakes.cluster import machine
 from fakes.engine import FakeEngine
 from swarmdrill._internal.lab.workload import services
-from swarmdrill._internal.lab.workload.options import Mounted, MountReplacement
+from swarmdrill._internal.lab.workload.options import FileMount, MountReplacement
 
 CREATE = "service create --detach --no-resolve-image --name web"
 UPDATE = "service update --detach --no-resolve-image"
 
 
 def only_command(engine: FakeEngine) -> str:
-    (line,) = engine.lines
+    (line,) = engine.shell_commands
     return line
 
 
@@ -23,8 +23,8 @@ def test_create_passes_all_options() -> None:
         networks=["mesh"],
         port=8080,
         environment={"VERSION": "1", "GREETING": "good day"},
-        secrets=[Mounted("password-1", "password"), Mounted("other")],
-        configs=[Mounted("settings-1", "/settings")],
+        secrets=[FileMount("password-1", "password"), FileMount("other")],
+        configs=[FileMount("settings-1", "/settings")],
     )
     assert only_command(engine) == (
         f"{CREATE} --replicas 2 --secret source=password-1,target=password --secret other "
@@ -62,8 +62,8 @@ def test_rotate_replaces_the_secret_and_config() -> None:
     services.rotate_secret_and_config(
         machine("manager1", engine),
         "web",
-        secret=MountReplacement("password-1", Mounted("password-2", "password")),
-        config=MountReplacement("settings-1", Mounted("settings-2", "/settings")),
+        secret=MountReplacement("password-1", FileMount("password-2", "password")),
+        config=MountReplacement("settings-1", FileMount("settings-2", "/settings")),
     )
     assert only_command(engine) == (
         f"{UPDATE} --secret-rm password-1 --secret-add source=password-2,target=password "

@@ -33,16 +33,16 @@ def web() -> ProbeService:
 
 
 def test_healthy_service_passes_at_the_first_poll(swarm: DiscoverySwarm, web: ProbeService) -> None:
-    for wait in (web.wait_running, web.wait_found, web.wait_served):
+    for wait in (web.wait_running, web.wait_dns_exact, web.wait_reachable):
         success = wait(swarm.cluster)
-        assert set(success.since) == set(swarm.addresses)
-        assert success.at_first == ""
+        assert set(success.passing_since) == set(swarm.addresses)
+        assert success.initial_problems == ""
 
 
 def test_partition_reports_the_machines_that_cannot_see_each_other(swarm: DiscoverySwarm, web: ProbeService) -> None:
-    swarm.finds = same_role  # separates the managers from the worker
+    swarm.can_resolve = same_role  # separates the managers from the worker
     with pytest.raises(ConditionNotMet) as raised:
-        web.wait_found(swarm.cluster)
+        web.wait_dns_exact(swarm.cluster)
     assert str(raised.value).endswith(
         "manager1 and manager2 cannot see worker1; worker1 cannot see manager1 and manager2"
     )
@@ -56,32 +56,34 @@ def test_healed_partition_records_first_problems_and_recovery_times(
     clock = install_shared_clock(monkeypatch)
     start_time = clock.now
     heal_seconds = {"manager1": 10, "manager2": 0, "worker1": 20}
-    swarm.finds = lambda asker, other: asker == other or clock.now - start_time >= heal_seconds[asker]
-    success = web.wait_found(swarm.cluster)
-    assert success.at_first == "manager1 cannot see manager2 and worker1; worker1 cannot see manager1 and manager2"
-    seconds_until_passing = {name: round(passed_at - start_time) for name, passed_at in success.since.items()}
+    swarm.can_resolve = lambda asker, other: asker == other or clock.now - start_time >= heal_seconds[asker]
+    success = web.wait_dns_exact(swarm.cluster)
+    assert (
+        success.initial_problems == "manager1 cannot see manager2 and worker1; worker1 cannot see manager1 and manager2"
+    )
+    seconds_until_passing = {name: round(passed_at - start_time) for name, passed_at in success.passing_since.items()}
     assert seconds_until_passing == heal_seconds
 
 
 def test_stale_dns_address_is_reported(swarm: DiscoverySwarm, web: ProbeService) -> None:
     # The three tasks have the addresses .11 to .13, so .9 is stale.
     getent_output = "".join(f"10.0.1.{octet} STREAM\n" for octet in (9, 11, 12, 13))
-    swarm.inside["worker1"] = CommandResult(0, getent_output, "", 0.0)
+    swarm.task_results["worker1"] = CommandResult(0, getent_output, "", 0.0)
     with pytest.raises(ConditionNotMet, match=r"DNS on worker1 returns 10\.0\.1\.9, where no task is running"):
-        web.wait_found(swarm.cluster)
+        web.wait_dns_exact(swarm.cluster)
     # `wait_named` tolerates stale addresses.
-    assert web.wait_named(swarm.cluster, seconds=30).at_first == ""
+    assert web.wait_dns_complete(swarm.cluster, seconds=30).initial_problems == ""
 
 
 def test_resolvable_tasks_can_still_be_unreachable(swarm: DiscoverySwarm, web: ProbeService) -> None:
-    swarm.reaches = same_role  # separates the managers from the worker
-    web.wait_found(swarm.cluster)
+    swarm.can_reach = same_role  # separates the managers from the worker
+    web.wait_dns_exact(swarm.cluster)
     with pytest.raises(ConditionNotMet, match="every node can reach each task of web"):
-        web.wait_served(swarm.cluster)
+        web.wait_reachable(swarm.cluster)
 
 
 def test_machine_whose_engine_runs_no_task_is_reported(swarm: DiscoverySwarm, web: ProbeService) -> None:
-    swarm.engines["worker1"].knows("ps", "c-other other task-other\n")  # only a container of the service `other`
+    swarm.engines["worker1"].set_reply("ps", "c-other other task-other\n")  # only a container of the service `other`
     with pytest.raises(ConditionNotMet, match="last seen: no task of web runs on worker1"):
         web.wait_running(swarm.cluster)
 
@@ -89,21 +91,21 @@ def test_machine_whose_engine_runs_no_task_is_reported(swarm: DiscoverySwarm, we
 @pytest.mark.parametrize("names", [["worker1"], ["worker1", "manager1"]])
 def test_silent_engine_is_a_broken_lab(swarm: DiscoverySwarm, web: ProbeService, names: list[str]) -> None:
     for name in names:
-        swarm.engines[name].fails(CONNECTION_ERROR)
+        swarm.engines[name].fail_with(CONNECTION_ERROR)
     with pytest.raises(LabBroken, match="some nodes could not be probed"):
-        web.wait_found(swarm.cluster)
+        web.wait_dns_exact(swarm.cluster)
 
 
 def test_briefly_silent_engine_is_retried(swarm: DiscoverySwarm, web: ProbeService) -> None:
-    swarm.engines["worker1"].fails(CONNECTION_ERROR, times=3)
-    assert set(web.wait_found(swarm.cluster).since) == set(swarm.addresses)
+    swarm.engines["worker1"].fail_with(CONNECTION_ERROR, times=3)
+    assert set(web.wait_dns_exact(swarm.cluster).passing_since) == set(swarm.addresses)
 
 
 def test_image_without_the_probe_program_is_a_harness_error(swarm: DiscoverySwarm, web: ProbeService) -> None:
     stderr = "nsenter: failed to execute getent: No such file or directory"
-    swarm.inside["manager1"] = CommandResult(127, "", stderr, 0.0)
+    swarm.task_results["manager1"] = CommandResult(127, "", stderr, 0.0)
     with pytest.raises(HarnessError, match="cannot probe from the task on manager1: nsenter"):
-        web.wait_found(swarm.cluster)
+        web.wait_dns_exact(swarm.cluster)
 
 
 @pytest.mark.parametrize(
@@ -113,17 +115,17 @@ def test_image_without_the_probe_program_is_a_harness_error(swarm: DiscoverySwar
 def test_task_that_cannot_be_entered_is_a_broken_lab(
     swarm: DiscoverySwarm, web: ProbeService, status: int, stderr: str
 ) -> None:
-    swarm.inside["manager1"] = CommandResult(status, "", stderr, 0.0)
+    swarm.task_results["manager1"] = CommandResult(status, "", stderr, 0.0)
     with pytest.raises(LabBroken, match="some nodes could not be probed") as raised:
-        web.wait_found(swarm.cluster)
+        web.wait_dns_exact(swarm.cluster)
     assert f"the probe in the task on manager1 did not run (exit status {status}): {stderr}" in str(raised.value)
 
 
 def test_shell_that_cannot_fork_is_a_broken_lab(swarm: DiscoverySwarm, web: ProbeService) -> None:
     """dash exits with 2, as getent does for an unknown name."""
-    swarm.inside["manager1"] = CommandResult(2, "", "sh: 0: Cannot fork", 0.0)
+    swarm.task_results["manager1"] = CommandResult(2, "", "sh: 0: Cannot fork", 0.0)
     with pytest.raises(LabBroken, match="Cannot fork"):
-        web.wait_served(swarm.cluster)
+        web.wait_reachable(swarm.cluster)
 
 
 @pytest.mark.parametrize("has_ipvs", [True, False])
@@ -134,8 +136,8 @@ def test_vip_and_ingress_are_probed_where_there_is_ipvs(
     monkeypatch.setattr(probes, "supports_vips", lambda _: has_ipvs)
     monkeypatch.setattr(PublishedService, "wait_reachable", lambda self, _: probed.append(self))
     web = ProbeService.create(swarm.cluster, "web", "mesh")
-    web.wait_served(swarm.cluster)
+    web.wait_reachable(swarm.cluster)
     assert probed == ([PublishedService("web", "mesh", 8080)] if has_ipvs else [])
-    service_create = swarm.engines["manager1"].lines[1]  # the second command in its shell
+    service_create = swarm.engines["manager1"].shell_commands[1]  # the second command in its shell
     assert ("--publish 8080:80" in service_create) is has_ipvs
     assert "--mode global --network mesh" in service_create

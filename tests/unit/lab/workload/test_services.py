@@ -20,7 +20,7 @@ def machine_with_answers(name: str, answers: dict[str, Answer]) -> Machine:
     """Return a machine whose fake engine picks its answer by the command's prefix."""
     engine = FakeEngine(name)
     for prefix, answer in answers.items():
-        engine.knows(prefix, answer)
+        engine.set_reply(prefix, answer)
     return machine(name, engine)
 
 
@@ -97,7 +97,7 @@ class TestTaskPlacement:
         stopped = machine_with_answers("worker1", {"ps": "c2 web task2\n"})
         stopped.taken.add(fault)  # `taken` holds the injected faults
         assert wait_for_any_container([MANAGER, stopped], "web") == "1 on manager1"
-        assert cast(FakeEngine, stopped.engine).asked == []
+        assert cast(FakeEngine, stopped.engine).client_calls == []
 
     @pytest.mark.parametrize(
         ("manager", "worker", "expected"),

@@ -25,10 +25,10 @@ def task(task_id: str, service_name: str, state: str = "Running", desired: str =
 @pytest.fixture
 def manager(fake_engine: FakeEngine) -> FakeEngine:
     """Return a manager's engine on which the stack `test` runs, with two services and a config."""
-    fake_engine.lists("service ls", service("test_web"), service("test_db"))
-    fake_engine.lists("service ps", task("t1", "test_web"), task("t2", "test_db"))
-    fake_engine.lists("config ls", {"Name": "test_page"})
-    fake_engine.lists("stack ls", {"Name": "other"}, {"Name": "test"})
+    fake_engine.set_rows("service ls", service("test_web"), service("test_db"))
+    fake_engine.set_rows("service ps", task("t1", "test_web"), task("t2", "test_db"))
+    fake_engine.set_rows("config ls", {"Name": "test_page"})
+    fake_engine.set_rows("stack ls", {"Name": "other"}, {"Name": "test"})
     return fake_engine
 
 
@@ -37,12 +37,12 @@ def test_running_stack_is_present(manager: FakeEngine) -> None:
     assert view == StackView(
         "manager1",
         services=("test_db", "test_web"),
-        running=("test_db", "test_web"),
+        running_services=("test_db", "test_web"),
         configs=("test_page",),
-        listed=True,
+        is_listed=True,
     )
-    assert view.present
-    assert len(manager.asked) == 4  # services, tasks, configs and stacks
+    assert view.is_running
+    assert len(manager.client_calls) == 4  # services, tasks, configs and stacks
 
 
 def container(service: str, task_id: str) -> str:
@@ -53,8 +53,8 @@ def container(service: str, task_id: str) -> str:
 class TestWaitRunning:
     def test_passes_if_each_service_has_a_container(self, manager: FakeEngine) -> None:
         worker = FakeEngine("worker1")
-        manager.knows("ps", container("test_web", "t1"))
-        worker.knows("ps", container("test_db", "t2"))
+        manager.set_reply("ps", container("test_web", "t1"))
+        worker.set_reply("ps", container("test_db", "t2"))
         summary = STACK.wait_running(cluster(machine("manager1", manager), machine("worker1", worker)))
         assert "test_db runs on worker1; test_web runs on manager1" in summary
 
@@ -65,7 +65,7 @@ class TestWaitRunning:
     )
     def test_fails_if_a_listed_task_has_no_container(self, manager: FakeEngine, containers: str) -> None:
         """Right after a restore, the manager's task list is the backup's."""
-        manager.knows("ps", containers)
+        manager.set_reply("ps", containers)
         with pytest.raises(ConditionNotMet, match=r"containers of stack test run .*test_db runs on none"):
             STACK.wait_running(cluster(machine("manager1", manager)))
 
@@ -78,17 +78,17 @@ class TestWaitRunning:
 def test_stack_is_not_present_while_a_service_has_no_running_task(
     manager: FakeEngine, db_task: dict[str, object]
 ) -> None:
-    manager.lists("service ps", task("t1", "test_web"), db_task)
+    manager.set_rows("service ps", task("t1", "test_web"), db_task)
     view = STACK.view(manager)
-    assert view.running == ("test_web",)
-    assert not view.present
+    assert view.running_services == ("test_web",)
+    assert not view.is_running
     assert "running: test_web" in view.describe()
 
 
 def test_stack_without_objects_is_gone(fake_engine: FakeEngine) -> None:
     view = STACK.view(fake_engine)
-    assert view.gone
-    assert not [command for command in fake_engine.asked if command[0].startswith("service ps")], (
+    assert view.is_gone
+    assert not [command for command in fake_engine.client_calls if command[0].startswith("service ps")], (
         "tasks are not listed without services"
     )
 
@@ -98,16 +98,16 @@ def test_stack_without_objects_is_gone(fake_engine: FakeEngine) -> None:
     [("config ls", "test_page"), ("stack ls", "test"), ("service ls", "test_web"), ("network ls", "test_default")],
 )
 def test_stack_with_any_object_left_is_not_gone(fake_engine: FakeEngine, command: str, name: str) -> None:
-    fake_engine.lists(command, {"Name": name})
-    assert not STACK.view(fake_engine).gone
+    fake_engine.set_rows(command, {"Name": name})
+    assert not STACK.view(fake_engine).is_gone
 
 
 def test_view_with_an_error_is_neither_gone_nor_present(manager: FakeEngine) -> None:
-    manager.fails("Error response from daemon: rpc error: code = Unknown desc = The swarm does not have a leader.")
+    manager.fail_with("Error response from daemon: rpc error: code = Unknown desc = The swarm does not have a leader.")
     view = STACK.view(manager)
     assert view.error == "The swarm does not have a leader."
-    assert not view.gone
-    assert not view.present
+    assert not view.is_gone
+    assert not view.is_running
 
 
 @pytest.mark.parametrize(

@@ -16,7 +16,7 @@ def task(node: str, state: str, error: str = "", *, desired: str = "Shutdown") -
 def test_newest_error_is_returned_for_machines_without_a_running_task() -> None:
     """A manager groups tasks by machine and lists the newest first."""
     engine = FakeEngine("manager1")
-    engine.lists(
+    engine.set_rows(
         "service ps",
         task("worker1", "Rejected", '"file exists"', desired="Ready"),
         task("worker1", "Rejected", '"conflicts with existing route"'),
@@ -31,6 +31,6 @@ def test_newest_error_is_returned_for_machines_without_a_running_task() -> None:
 
 def test_managers_refusal_raises() -> None:
     engine = FakeEngine("manager1")
-    engine.knows("service ps", (1, "Error response from daemon: The swarm does not have a leader."))
+    engine.set_reply("service ps", (1, "Error response from daemon: The swarm does not have a leader."))
     with pytest.raises(EngineRefused):
         read_task_errors(machine("manager1", engine), "web")

@@ -19,14 +19,14 @@ NO_SUCH_CONTAINER = "Error response from daemon: No such container: c1"
 @pytest.fixture
 def engine(fake_engine: FakeEngine) -> FakeEngine:
     """Return manager1's engine, which lists one running task, in container c1 on manager2."""
-    fake_engine.lists("service ps", TASK)
+    fake_engine.set_rows("service ps", TASK)
     set_container_id(fake_engine, "c1")
     return fake_engine
 
 
 def set_container_id(engine: FakeEngine, container: str) -> None:
     status = {"ContainerStatus": {"ContainerID": container}} if container else {}
-    engine.knows("inspect --type task", json.dumps([{"Status": status}]))
+    engine.set_reply("inspect --type task", json.dumps([{"Status": status}]))
 
 
 def cluster_with_exec_answer(engine: FakeEngine, answer: Answer) -> Cluster:
@@ -35,7 +35,7 @@ def cluster_with_exec_answer(engine: FakeEngine, answer: Answer) -> Cluster:
     `answer` is the output, a pair of exit status and error, or a function of the command line that returns either.
     """
     task_engine = FakeEngine("manager2")
-    task_engine.knows("exec", answer)
+    task_engine.set_reply("exec", answer)
     return fake.cluster(machine("manager1", engine), machine("manager2", task_engine), clock=Clock(0.005))
 
 
@@ -91,7 +91,7 @@ def test_server_that_is_not_listening_yet_is_retried(engine: FakeEngine) -> None
 
 @pytest.mark.parametrize("tasks", [[], [TASK | {"CurrentState": "Preparing 1 second ago"}]])
 def test_service_without_a_running_task_times_out(engine: FakeEngine, tasks: list[dict[str, str]]) -> None:
-    engine.lists("service ps", *tasks)
+    engine.set_rows("service ps", *tasks)
     with pytest.raises(ConditionNotMet, match=r"timed out.*no task of web runs"):
         exec_in_service(cluster_with_exec_answer(engine, ""), "web", "true")
 
@@ -103,7 +103,7 @@ def test_running_task_without_a_container_id_is_not_used(engine: FakeEngine) -> 
 
 
 def test_missing_service_fails_at_once(engine: FakeEngine) -> None:
-    engine.fails("Error response from daemon: no such service: web")
+    engine.fail_with("Error response from daemon: no such service: web")
     with pytest.raises(ConditionNotMet, match=r"can no longer happen.*no such service: web"):
         exec_in_service(cluster_with_exec_answer(engine, ""), "web", "true")
-    assert len(engine.asked) == 1
+    assert len(engine.client_calls) == 1

@@ -8,7 +8,7 @@ from fakes.cluster import machine
 from fakes.engine import FakeEngine
 from fakes.inspect_output.swarm import SampleSwarm
 from swarmdrill._internal.base.errors import ConditionNotMet
-from swarmdrill._internal.judge.volatile import Field
+from swarmdrill._internal.judge.volatile import IgnoredField
 from swarmdrill._internal.lab.swarm.replies import EngineRefused
 from swarmdrill._internal.observe.comparison import planted_losses
 from swarmdrill._internal.observe.comparison.planted_losses import PlantedLoss, expect_detected, run_docker_commands
@@ -25,10 +25,10 @@ def on_command(engine: FakeEngine, swarm: SampleSwarm, command: str, change: Cal
 
     def answer(_: str) -> str:
         change()
-        swarm.tell(engine)  # updates the engine's replies
+        swarm.install_replies(engine)  # updates the engine's replies
         return "done"
 
-    engine.knows(command, answer)
+    engine.set_reply(command, answer)
 
 
 @pytest.fixture
@@ -38,14 +38,16 @@ def swarm(fake_engine: FakeEngine) -> SampleSwarm:
     spec = swarm.nodes[1]["Spec"]
     on_command(fake_engine, swarm, "node update drain", lambda: spec.update(Availability="drain"))
     on_command(fake_engine, swarm, "node update active", lambda: spec.update(Availability="active"))
-    swarm.tell(fake_engine)
+    swarm.install_replies(fake_engine)
     return swarm
 
 
 def test_detected_and_undone_loss_passes(swarm: SampleSwarm, fake_engine: FakeEngine) -> None:
     description = expect_detected(machine("manager1", fake_engine), DRAIN)
     assert description == "node/manager2 Spec.Availability: was active, is drain"
-    assert fake_engine.lines == ["node update drain", "node update active"] * 2, "a warm-up, then the real round"
+    assert fake_engine.shell_commands == ["node update drain", "node update active"] * 2, (
+        "a warm-up, then the real round"
+    )
 
 
 def test_undetected_loss_fails(swarm: SampleSwarm, fake_engine: FakeEngine) -> None:
@@ -68,13 +70,15 @@ def test_loss_that_is_not_undone_fails_unless_its_field_is_declared_unrestorable
     with pytest.raises(ConditionNotMet, match=r"same again; observed: node/manager2 Spec\.Labels\.count"):
         expect_detected(machine("manager1", fake_engine), permanent)
     declared_unrestorable = PlantedLoss(
-        permanent.fields, permanent.plant_commands, unrestorable_fields=(Field("node", "Spec.Labels", "is counted"),)
+        permanent.fields,
+        permanent.plant_commands,
+        unrestorable_fields=(IgnoredField("node", "Spec.Labels", "is counted"),),
     )
     assert "Spec.Labels.count: was" in expect_detected(machine("manager1", fake_engine), declared_unrestorable)
 
 
 def test_refused_command_raises(fake_engine: FakeEngine) -> None:
-    fake_engine.fails("Error response from daemon: no such node")
+    fake_engine.fail_with("Error response from daemon: no such node")
     with pytest.raises(EngineRefused, match="no such node"):
         run_docker_commands(machine("manager1", fake_engine), ["node update drain"])
 

@@ -146,10 +146,10 @@ OTHER_LOSSES: dict[str, tuple[Plant, str]] = {
         "service/web Tasks.n2",
     ),
     "join token": (
-        lambda swarm: set_field(swarm.secret_words, "join-token worker", "SWMTKN-1-b-w"),
+        lambda swarm: set_field(swarm.tokens_by_command, "join-token worker", "SWMTKN-1-b-w"),
         "cluster JoinTokens.Worker",
     ),
-    "unlock key": (lambda swarm: set_field(swarm.secret_words, "unlock-key", "L"), "cluster UnlockKey"),
+    "unlock key": (lambda swarm: set_field(swarm.tokens_by_command, "unlock-key", "L"), "cluster UnlockKey"),
     "raft member": (change_node_field("ManagerStatus", DELETE), "node/manager2 ManagerStatus"),
     "address of a raft member": (
         change_node_field("ManagerStatus.Addr", "10.9.9.9:2377"),
@@ -179,10 +179,10 @@ def test_all_38_formerly_missed_losses_are_listed() -> None:
 )
 def test_planted_loss_is_reported(fake_engine: FakeEngine, plant: Plant, field: str) -> None:
     swarm = SampleSwarm()
-    before = read_cluster_state(swarm.tell(fake_engine))
+    before = read_cluster_state(swarm.install_replies(fake_engine))
     assert read_cluster_state(fake_engine) == before
     plant(swarm)
-    after = read_cluster_state(swarm.tell(fake_engine))
+    after = read_cluster_state(swarm.install_replies(fake_engine))
     assert after != before
     assert field in [str(each) for each in compare_states(before, after)]
     assert any(line.startswith((f"{field}: was ", f"lost {field} (")) for line in describe_differences(before, after))
@@ -211,8 +211,8 @@ RESTART_CHANGES: dict[str, Plant] = {
 @pytest.mark.parametrize("plant", [pytest.param(each, id=name) for name, each in RESTART_CHANGES.items()])
 def test_change_caused_by_a_restart_is_not_reported(fake_engine: FakeEngine, plant: Plant) -> None:
     swarm = SampleSwarm()
-    before = read_cluster_state(swarm.tell(fake_engine))
+    before = read_cluster_state(swarm.install_replies(fake_engine))
     plant(swarm)
-    after = read_cluster_state(swarm.tell(fake_engine))
+    after = read_cluster_state(swarm.install_replies(fake_engine))
     assert (describe_differences(before, after), after) == ((), before)
     assert summarize_changes(before, after) == "7 objects, identical in every field"

@@ -109,7 +109,7 @@ def test_slow_discovery_extends_the_recovery(
     swarm: DiscoverySwarm, fake_clock: FakeClock, timings: list[Timed]
 ) -> None:
     healed_at = fake_clock.now + 56
-    swarm.finds = lambda asker, other: same_role(asker, other) or fake_clock.now >= healed_at
+    swarm.can_resolve = lambda asker, other: same_role(asker, other) or fake_clock.now >= healed_at
     recovery = time_simulated_recovery(swarm, fake_clock)
     assert not recovery.is_discovery_prompt
     assert phase_durations(timings[0])["discovery whole"] == pytest.approx(40, abs=1)
@@ -123,7 +123,7 @@ def test_slow_discovery_extends_the_recovery(
 def test_discovery_timeout_reports_the_cause_and_completed_phases(
     swarm: DiscoverySwarm, fake_clock: FakeClock, timings: list[Timed]
 ) -> None:
-    swarm.finds = same_role
+    swarm.can_resolve = same_role
     recovery = time_simulated_recovery(swarm, fake_clock)
     assert recovery.is_served is False
     assert recovery.is_discovery_prompt is False
@@ -138,12 +138,12 @@ LEADER_ROW = {"ID": "1", "Hostname": "manager1", "Status": "Ready", "Availabilit
 
 def make_leaderless(swarm: DiscoverySwarm) -> None:
     for engine in swarm.engines.values():
-        engine.knows("node ls", LEADERLESS)
+        engine.set_reply("node ls", LEADERLESS)
 
 
 def list_only_the_leader(swarm: DiscoverySwarm) -> None:
     for engine in swarm.engines.values():
-        engine.lists("node ls", LEADER_ROW)
+        engine.set_rows("node ls", LEADER_ROW)
 
 
 def reject_a_task(swarm: DiscoverySwarm) -> None:
@@ -151,7 +151,7 @@ def reject_a_task(swarm: DiscoverySwarm) -> None:
 
 
 def make_tasks_unreachable(swarm: DiscoverySwarm) -> None:
-    swarm.reaches = lambda _asker, _other: False
+    swarm.can_reach = lambda _asker, _other: False
 
 
 RESTART_PHASES = ["stop", "copy", "start"]
@@ -238,7 +238,7 @@ def test_engine_that_reports_an_inactive_swarm_is_restarted_only_after_an_unlock
 
 def test_failed_cleanup_reports_the_task_error(swarm: DiscoverySwarm, fake_clock: FakeClock) -> None:
     # Removing the stale overlay interfaces will not help.
-    swarm.can_be_freed = False
+    swarm.interface_removal_helps = False
     swarm.rejects_tasks("worker1")
     recovery = time_simulated_recovery(swarm, fake_clock)
     assert not recovery.is_served
@@ -255,7 +255,7 @@ def test_other_task_errors_trigger_no_cleanup(swarm: DiscoverySwarm, fake_clock:
 
 def test_managers_error_is_reported_if_it_cannot_list_tasks(swarm: DiscoverySwarm, fake_clock: FakeClock) -> None:
     swarm.rejects_tasks("worker1")
-    swarm.engines["manager1"].knows("service ps", LEADERLESS)
+    swarm.engines["manager1"].set_reply("service ps", LEADERLESS)
     assert (
         time_simulated_recovery(swarm, fake_clock).describe().endswith("; manager1: The swarm does not have a leader.")
     )

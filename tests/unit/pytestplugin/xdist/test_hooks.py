@@ -170,7 +170,7 @@ def test_auto_works_in_any_plugin_order(tmp_path: Path) -> None:
 @pytest.mark.session
 def test_xdists_variable_overrides_auto(tmp_path: Path) -> None:
     session = drill(tmp_path, "-nauto", "-k", "some", PYTEST_XDIST_AUTO_NUM_WORKERS="2")
-    (document,) = session.stored()
+    (document,) = session.stored_runs()
     assert document["run"]["parallel"] == 2
 
 
@@ -200,12 +200,12 @@ def test_failed_image_build_does_not_stop_the_others(
 @pytest.mark.nightly
 def test_slowest_scenario_of_the_last_run_starts_first(tmp_path: Path) -> None:
     """Their markers give equal estimates, by which the leader's case would be first."""
-    last_run = drill(tmp_path, "-k", "some").stored()[0]
+    last_run = drill(tmp_path, "-k", "some").stored_runs()[0]
     for each in last_run["scenarios"]:
         each["seconds"] = 500.0 if "follower" in each["name"] else 1.0
     next(tmp_path.glob("reports/results/*")).write_text(json.dumps(last_run))
     session = drill(tmp_path, "-n1", "-k", "some")
-    assert [each["name"] for each in session.stored()[-1]["scenarios"]] == [
+    assert [each["name"] for each in session.stored_runs()[-1]["scenarios"]] == [
         "some[follower]",
         "some[leader]",
     ]

@@ -15,7 +15,7 @@ from types import SimpleNamespace
 import pytest
 
 from fakes.workers import FakeWorker, HostLoss, SimulatedRun, by_node_id, load_scheduler, simulate_run, unit_scheduler
-from swarmdrill._internal.pytestplugin.items import LAB_SECONDS
+from swarmdrill._internal.pytestplugin.items import LAB_REPLACEMENT_SECONDS
 from swarmdrill._internal.reports.fleet.grouping import ScenarioEstimate
 
 # Durations in a full drill on 2026-12-19 (26.1.5), by lab shape and including resets; eight scenarios were skipped. A
@@ -77,7 +77,7 @@ def test_full_drill_is_faster_than_the_baseline_with_half_the_boots(workers: int
     baseline = simulate_longest_first(full_drill(), workers)
     run = simulate_unit_scheduler(full_drill(), workers)
     assert run.seconds < max_time_ratio * baseline.seconds
-    assert run.labs < 0.6 * baseline.labs
+    assert run.boot_count < 0.6 * baseline.boot_count
 
 
 @pytest.mark.parametrize("noise", [0.2, 0.4])
@@ -87,7 +87,7 @@ def test_advantage_holds_with_inaccurate_estimates(noise: float) -> None:
         actual = full_drill(seed=seed, noise=noise)
         run = simulate_run(unit_scheduler(10, by_node_id(estimates), BOOT_SECONDS), actual, BOOT_SECONDS)
         assert run.seconds < 0.94 * simulate_longest_first(actual, workers=10).seconds
-        assert run.labs <= 26
+        assert run.boot_count <= 26
 
 
 def test_underestimated_special_shapes_hardly_delay_the_end() -> None:
@@ -101,32 +101,32 @@ def test_underestimated_special_shapes_hardly_delay_the_end() -> None:
 @pytest.mark.parametrize("boot_seconds", [15.0, 30.0])
 def test_overestimated_boot_time_hardly_matters(boot_seconds: float) -> None:
     items = full_drill()
-    overestimated = simulate_run(unit_scheduler(10, by_node_id(items), LAB_SECONDS), items, boot_seconds)
+    overestimated = simulate_run(unit_scheduler(10, by_node_id(items), LAB_REPLACEMENT_SECONDS), items, boot_seconds)
     assert overestimated.seconds < 1.05 * simulate_unit_scheduler(items, workers=10, boot_seconds=boot_seconds).seconds
 
 
 def test_underestimated_boot_time_delays_the_end() -> None:
     items = full_drill()
-    underestimated = simulate_run(unit_scheduler(10, by_node_id(items), BOOT_SECONDS), items, boot=100)
+    underestimated = simulate_run(unit_scheduler(10, by_node_id(items), BOOT_SECONDS), items, boot_seconds=100)
     assert underestimated.seconds > 1.1 * simulate_unit_scheduler(items, workers=10, boot_seconds=100).seconds
 
 
 def test_two_workers_boot_the_minimum_number_of_labs() -> None:
     """Each special shape is booted once, and the default shape once per worker."""
-    booted = [worker.booted for worker in simulate_unit_scheduler(full_drill(), workers=2).workers]
+    booted = [worker.booted_shapes for worker in simulate_unit_scheduler(full_drill(), workers=2).workers]
     assert sorted(shape for each in booted for shape in each) == sorted([*SECONDS_BY_SHAPE, ""])
 
 
 def test_workers_begin_with_the_lab_that_the_longest_units_need() -> None:
-    first = [worker.booted[0] for worker in simulate_unit_scheduler(full_drill(), workers=10).workers]
+    first = [worker.booted_shapes[0] for worker in simulate_unit_scheduler(full_drill(), workers=10).workers]
     assert first[0] == "workers=2"
     assert first.count("") == 5
 
 
 def test_repeated_trials_of_one_scenario_are_spread_over_all_workers() -> None:
     run = simulate_unit_scheduler([ScenarioEstimate("managers=5", 148.7)] * 20, workers=10)
-    assert [len(worker.ran) for worker in run.workers] == [2] * 10
-    assert run.labs == 10
+    assert [len(worker.run_indices) for worker in run.workers] == [2] * 10
+    assert run.boot_count == 10
 
 
 def test_idle_worker_takes_the_tail_of_another_unit_if_that_is_faster() -> None:
@@ -134,24 +134,24 @@ def test_idle_worker_takes_the_tail_of_another_unit_if_that_is_faster() -> None:
     estimates = [*[ScenarioEstimate("managers=5", 600)] * 4, ScenarioEstimate("", 1900)]
     actual = [*[ScenarioEstimate("managers=5", 600)] * 4, ScenarioEstimate("", 10)]
     run = simulate_run(unit_scheduler(2, by_node_id(estimates), BOOT_SECONDS), actual, BOOT_SECONDS)
-    assert [len(worker.ran) for worker in run.workers] == [3, 2]
+    assert [len(worker.run_indices) for worker in run.workers] == [3, 2]
     assert run.seconds < BOOT_SECONDS + 4 * 600
 
 
 def test_idle_worker_takes_nothing_if_that_is_not_faster() -> None:
     run = simulate_unit_scheduler([*[ScenarioEstimate("managers=5", 50)] * 4, ScenarioEstimate("", 300)], workers=2)
-    assert [worker.booted for worker in run.workers] == [["managers=5"], [""]]
+    assert [worker.booted_shapes for worker in run.workers] == [["managers=5"], [""]]
 
 
 def test_a_worker_that_dies_leaves_its_unit_to_the_one_that_replaces_it() -> None:
     items = [*[ScenarioEstimate("managers=5", 100)] * 3, *[ScenarioEstimate("", 100)] * 12]
-    assert simulate_unit_scheduler(items, workers=3).workers[0].ran[:3] == [0, 1, 2]
+    assert simulate_unit_scheduler(items, workers=3).workers[0].run_indices[:3] == [0, 1, 2]
     run = simulate_unit_scheduler(items, workers=3, crashing=[0])
-    assert run.died == ["0"]
+    assert run.crashed_node_ids == ["0"]
     crashed_worker, replacement = run.workers[0], run.workers[3]
-    assert crashed_worker.ran == [0]
-    assert replacement.ran[:2] == [1, 2]
-    assert [worker.booted for worker in run.workers[:3]] == [["managers=5"], [""], [""]]
+    assert crashed_worker.run_indices == [0]
+    assert replacement.run_indices[:2] == [1, 2]
+    assert [worker.booted_shapes for worker in run.workers[:3]] == [["managers=5"], [""], [""]]
 
 
 def test_requeued_item_goes_to_another_shape_if_its_worker_has_shut_down() -> None:
@@ -182,7 +182,7 @@ def test_every_item_starts_once_despite_worker_deaths(workers: int) -> None:
     for _ in range(20):
         crashing = rng.sample(range(len(items)), 5)
         run = simulate_unit_scheduler(items, workers, crashing=crashing)
-        assert sorted(run.died) == sorted(str(index) for index in crashing)
+        assert sorted(run.crashed_node_ids) == sorted(str(index) for index in crashing)
 
 
 @pytest.mark.parametrize("workers", [1, 2, 4, 8, 20])
@@ -196,7 +196,7 @@ def test_items_without_estimates_are_assigned_in_file_order() -> None:
     """The first item of each worker is dealt in the workers' order, and the second in reverse."""
     items = [ScenarioEstimate("", 10)] * 9
     run = simulate_run(unit_scheduler(3, {}, BOOT_SECONDS), items)
-    assert [worker.ran for worker in run.workers] == [[0, 5, 6], [1, 4, 7], [2, 3, 8]]
+    assert [worker.run_indices for worker in run.workers] == [[0, 5, 6], [1, 4, 7], [2, 3, 8]]
 
 
 def ideal_run_time(durations: Sequence[float], workers: int) -> float:
@@ -257,8 +257,8 @@ def test_every_item_finishes_once_whenever_a_host_is_lost(lost_at: int) -> None:
     """`simulate_run` makes the assertion."""
     items = full_drill()
     loss = HostLoss(range(5), at=lost_at)
-    assert not simulate_host_loss(items, workers=10, loss=loss).died
-    assert loss.lost
+    assert not simulate_host_loss(items, workers=10, loss=loss).crashed_node_ids
+    assert loss.lost_workers
 
 
 def test_late_host_loss_adds_detection_boot_and_rerun_time() -> None:
@@ -283,14 +283,14 @@ def test_spare_workers_share_the_unfinished_scenarios_of_a_lost_host(
     items = [ScenarioEstimate("", each) for each in seconds]
     loss = HostLoss(range(3), at=100)
     simulate_host_loss(items, workers=3, loss=loss)
-    assert [[seconds[index] for index in spare.ran] for spare in loss.spare] == expected_by_spare
+    assert [[seconds[index] for index in spare.run_indices] for spare in loss.spare_workers] == expected_by_spare
 
 
 def test_no_work_is_reserved_for_a_spare_worker_that_has_exited() -> None:
     items = [ScenarioEstimate("", 100)] * 2
     exited_spare = FakeWorker(gateway=None, shutting_down=True)
-    loss = HostLoss(range(1), at=10, spare=[exited_spare])
-    assert simulate_host_loss(items, workers=1, loss=loss).workers[-1].ran == [0, 1]
+    loss = HostLoss(range(1), at=10, spare_workers=[exited_spare])
+    assert simulate_host_loss(items, workers=1, loss=loss).workers[-1].run_indices == [0, 1]
 
 
 def test_scheduling_cost_is_not_quadratic_in_the_workers() -> None:

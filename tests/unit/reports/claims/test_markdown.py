@@ -275,7 +275,7 @@ class TestTrackRecord:
             build(list(all_claims().values()), [make_run(record(make_verdict("R10", REFUTED)))])
         )
         assert row_cells(page, "[R10]")[1] == "**refuted** on Debian's 26.1.5, containers (1 of 1)"
-        for id_ in track_record.FIELD_CASES.keys() - {"R10"}:
+        for id_ in track_record.USER_REPORTED_CASES.keys() - {"R10"}:
             assert row_cells(page, f"[{id_}]")[1].startswith("**not tried**")
 
     def test_page_renders_without_known_issues(self) -> None:

@@ -7,7 +7,7 @@ import pytest
 
 from fakes import ROOT
 from swarmdrill._internal.pytestplugin.collecting.precollection import collect_in_subprocess
-from swarmdrill._internal.pytestplugin.items import LAB_SECONDS
+from swarmdrill._internal.pytestplugin.items import LAB_REPLACEMENT_SECONDS
 from swarmdrill._internal.reports.fleet.grouping import ScenarioEstimate
 from swarmdrill._internal.reports.fleet.partition import split_scenarios
 from swarmdrill._internal.reports.results.scenario_durations import shipped_durations
@@ -28,12 +28,12 @@ def test_longest_shard_is_within_10_percent_of_the_ideal_split() -> None:
 
     def total_seconds(part: list[ScenarioEstimate], min_labs: int = 1) -> float:
         lab_count = max(min_labs, len({estimate.shape for estimate in part}))
-        return sum(estimate.seconds for estimate in part) + LAB_SECONDS * lab_count
+        return sum(estimate.seconds for estimate in part) + LAB_REPLACEMENT_SECONDS * lab_count
 
     longest_scenario = max(total_seconds([estimate]) for estimate in estimates)
     excess_by_shard_count = {}
     for shard_count in range(2, 17):
-        shards = split_scenarios([each.name for each in scenarios], estimates, shard_count, LAB_SECONDS)
+        shards = split_scenarios([each.name for each in scenarios], estimates, shard_count, LAB_REPLACEMENT_SECONDS)
         longest_shard = max(total_seconds([estimates[index] for index in indices]) for indices in shards)
         even_share = total_seconds(estimates, min_labs=shard_count) / shard_count
         ideal = max(even_share, longest_scenario)

@@ -27,7 +27,7 @@ def test_shards_together_run_every_scenario_once(tmp_path: Path) -> None:
         directory.mkdir()
         session = drill(directory, f"--shard={number}/2", *PASSING_SCENARIOS, *options)
         assert session.status == 0, session.text
-        (stored_run,) = session.stored()
+        (stored_run,) = session.stored_runs()
         shard = stored_run["run"]["shard"]
         labels_run = sorted(trial_label(each["name"], each["trial"]) for each in stored_run["scenarios"])
         assert labels_run == sorted(shard["planned"][number - 1])
@@ -65,7 +65,7 @@ def test_profile_selects_scenarios_and_is_stored(tmp_path: Path) -> None:
     session = drill(tmp_path, write_profile_and_get_option(tmp_path, "some = 2"))
     assert session.status == 0, session.text
     assert sorted(name for name, _trial in session.scenarios()) == ["some[follower]", "some[leader]"]
-    assert session.stored()[0]["run"]["profile"] == {"name": "weekly", "scenarios": {"some": 2}}
+    assert session.stored_runs()[0]["run"]["profile"] == {"name": "weekly", "scenarios": {"some": 2}}
 
 
 def test_run_fails_if_profile_count_is_not_met(tmp_path: Path) -> None:

@@ -25,7 +25,7 @@ def lab(class_roster: ClassRoster) -> Lab:
         machine={},
         nodes=(Node("manager1", "manager", "10.0.0.1"),),
     )
-    lab.store(plan)
+    lab.store_plan(plan)
     lab.ssh_config.touch()
     return lab
 

@@ -81,7 +81,7 @@ def test_shell_gets_only_new_notices_for_its_own_trainee(
 def test_ready_notice_describes_the_challenge_in_the_shells_language(
     class_roster: ClassRoster, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setenv(locations.SEAT_VARIABLE, "trainee01")
+    monkeypatch.setenv(locations.TRAINEE_VARIABLE, "trainee01")
     lab = class_roster.seats[0].lab
     state = ChallengeState("missing-manager", at=1, held=())
     lab.keep()

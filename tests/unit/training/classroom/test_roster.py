@@ -37,14 +37,14 @@ def test_lab_is_visible_only_to_its_own_seat(class_roster: ClassRoster, monkeypa
     lab.keep()
     lab.ssh_config.touch()
     for seat, is_owner in (("", False), ("trainee02", False), ("trainee01", True)):  # "" is the trainer
-        monkeypatch.setenv(locations.SEAT_VARIABLE, seat)
+        monkeypatch.setenv(locations.TRAINEE_VARIABLE, seat)
         assert (lab in own_labs()) == is_owner
         assert (running_lab() == lab) == is_owner
 
 
 @pytest.mark.usefixtures("class_roster")
 def test_seat_name_with_a_path_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv(locations.SEAT_VARIABLE, "../elsewhere")
+    monkeypatch.setenv(locations.TRAINEE_VARIABLE, "../elsewhere")
     with pytest.raises(UsageProblem, match="invalid seat"):
         default_lab()
 

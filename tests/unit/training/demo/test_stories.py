@@ -68,7 +68,9 @@ def test_every_question_names_an_expectation_that_still_exists() -> None:
 
 
 def test_right_answers_are_spread_over_the_choice_numbers() -> None:
-    positions = Counter(each.solution(Outcome.HELD) for name in STORY_IDS for each in load_story(name).questions)
+    positions = Counter(
+        each.correct_choice_for(Outcome.HELD) for name in STORY_IDS for each in load_story(name).questions
+    )
     assert max(positions.values()) < positions.total() / 2
 
 

@@ -2,7 +2,8 @@
 
 A backup is good if nothing prevents its restore. Its state is the swarm's objects and members, rebuilt from its Raft
 log. A backup is locked if the swarm had autolock on: reading its state needs the unlock key, but its log's length and
-terms are unencrypted. `RaftLog.newness` is the pair (last term, last index), by which Raft decides which log is newer.
+terms are unencrypted. `RaftLog.recency_key` is the pair (last term, last index), by which Raft decides which log is
+newer.
 """
 
 from collections import Counter
@@ -80,7 +81,7 @@ def assess_backup_set(
         return None
     inspections = [backup.inspection for backup in readable]
     logs = [backup.files.log for backup in readable]
-    newest_files, newest = max(readable, key=lambda backup: backup.files.log.newness)
+    newest_files, newest = max(readable, key=lambda backup: backup.files.log.recency_key)
     # Find the managers without a good backup. If the state is locked, only the snapshot's Raft ids show the managers.
     by_node_id = {each.identity.node_id: each for each in inspections if each.identity}
     manager_ids = newest.state.manager_ids if newest.state else set(by_node_id)
@@ -120,7 +121,7 @@ def assess_backup_set(
 
 def _voter_ids(files: StateFiles) -> frozenset[int]:
     """Return the voters' Raft ids from the newest snapshot; empty without one, or if the membership changed later."""
-    snapshots, _ = parse_snapshots(files.below(SNAPSHOTS))
+    snapshots, _ = parse_snapshots(files.files_in(SNAPSHOTS))
     if not snapshots:
         return frozenset()
     later_entries = (each for each in files.log.entries if each.index > snapshots[0].index)
@@ -167,7 +168,9 @@ def _log_positions(backups: Sequence[_Backup], unlock_keys: Sequence[bytes]) -> 
     for backup in backups:
         for group in groups:
             first = group[0]
-            if first.files.log.newness == backup.files.log.newness and _states_match([first, backup], unlock_keys):
+            if first.files.log.recency_key == backup.files.log.recency_key and _states_match(
+                [first, backup], unlock_keys
+            ):
                 group.append(backup)
                 break
         else:
@@ -210,7 +213,7 @@ class ChangedObject:
         assert version is not None, "a difference has one of them"
         return version
 
-    def changed(self) -> tuple[str, ...]:
+    def describe_changes(self) -> tuple[str, ...]:
         """Describe each changed field. The version always differs, even if no other shown field does."""
         if self.before is None or self.after is None:
             return ()

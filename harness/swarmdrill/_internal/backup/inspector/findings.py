@@ -40,7 +40,7 @@ class Finding:
 
 def is_hot_copy(files: StateFiles) -> bool:
     """Whether the copy is of a running or crashed engine. A clean stop removes the preallocated .tmp WAL segment."""
-    return any(name.endswith(".tmp") for name in files.below(WAL))
+    return any(name.endswith(".tmp") for name in files.files_in(WAL))
 
 
 def check_state_files(
@@ -56,10 +56,10 @@ def check_state_files(
     yield from _check_root_ca(files.contents, now)
     if node:
         yield from _check_certificate(files.contents, node, now, unlock_key)
-    if files.inner:
+    if files.nested_directories:
         yield Finding(
             Weight.TROUBLE,
-            message("it contains a nested state directory: {inner:,}", inner=files.inner),
+            message("it contains a nested state directory: {inner:,}", inner=files.nested_directories),
             message("Docker reads only the outer one; a backup was copied into an existing directory"),
         )
     if is_hot_copy(files):

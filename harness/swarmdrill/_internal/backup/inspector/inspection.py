@@ -101,7 +101,7 @@ def inspect(files: StateFiles, now: datetime, *, unlock_keys: Sequence[bytes] = 
     return Inspection(
         name=files.name,
         digest=_fingerprint(files),
-        written=files.written,
+        written=files.modified_at,
         identity=inspector.identity,
         engine=identity.infer_docker_version(inspector.settings),
         address=identity.advertised_address(inspector.settings),
@@ -121,7 +121,7 @@ def state_at(files: StateFiles, log_index: int, *, unlock_keys: Sequence[bytes] 
     """
     try:
         keyring = read_keys(files.contents.get(identity.PRIVATE_KEY_FILE, b""), unlock_keys)
-        snapshots, _ = parse_snapshots(files.below(SNAPSHOTS))
+        snapshots, _ = parse_snapshots(files.files_in(SNAPSHOTS))
         return Replay(files.log, snapshots, keyring).state(log_index) if files.segments else None
     except (DamagedLog, InvalidUnlockKey, DecryptionFailed, InvalidProtobuf):
         return None
@@ -164,7 +164,7 @@ class _Inspector:
         self._is_still_locked = self.keyring.is_locked and not self.keyring.keys
         unlock_key = None if self._is_still_locked else self.keyring.unlock_key
         self.findings += findings.check_state_files(files, self.identity, now, unlock_key)
-        self.snapshots, self._damaged_snapshots = parse_snapshots(files.below(SNAPSHOTS))
+        self.snapshots, self._damaged_snapshots = parse_snapshots(files.files_in(SNAPSHOTS))
         self._snapshot_index = self.snapshots[0].index if self.snapshots else 0
 
     def _add_fatal(self, problem: Message, effect: Message) -> None:

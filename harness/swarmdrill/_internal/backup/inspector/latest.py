@@ -27,21 +27,21 @@ def scan_latest(
         exclusions = Exclusions(exclude)
         old_archives = OldArchives(lambda archive: scan(archive, budget=None, exclude=exclude))
         old_archives.choose_from(each for each in backups if not exclusions.matches(each))
-        to_read = [each for each in backups if each not in old_archives.unread]
+        to_read = [each for each in backups if each not in old_archives.skipped_mtimes]
         results = (each for backup in to_read for each in scan(backup, None, exclude, old_archives))
         selected = list(select_latest(results, now, unlock_keys))
-        if not old_archives.unread:
+        if not old_archives.skipped_mtimes:
             return selected
         managers = [each for each in selected if isinstance(each, StateFiles) and not each.is_worker]
         inspected = [(files, inspect(files, now, unlock_keys=unlock_keys)) for files in managers]
         # The margin allows for a difference between the clocks of the nodes and of the storage.
-        newest_unread_time = max(old_archives.unread.values()) + SAME_RUN_WINDOW.total_seconds()
+        newest_unread_time = max(old_archives.skipped_mtimes.values()) + SAME_RUN_WINDOW.total_seconds()
         if newest_unread_time < _failure_cutoff_time(inspected, unlock_keys):
             note = message(
                 "Older archives not read, because every manager has a newer good backup: {count}",
-                count=len(old_archives.unread),
+                count=len(old_archives.skipped_mtimes),
             )
-            return [SkippedFile(str(min(old_archives.unread)), note), *selected]
+            return [SkippedFile(str(min(old_archives.skipped_mtimes)), note), *selected]
     all_results = (each for backup in backups for each in scan(backup, budget=None, exclude=exclude))
     return select_latest(all_results, now, unlock_keys)
 
@@ -65,24 +65,26 @@ def select_latest(results: Iterable[ScanResult], now: datetime, unlock_keys: Seq
             newest_by_node[node] = result
         else:
             pair = (newest_by_node[node], result)
-            older, newer = sorted(pair, key=lambda files: (files.written, _backup_time_upper_bound(files)))
+            older, newer = sorted(pair, key=lambda files: (files.modified_at, _backup_time_upper_bound(files)))
             newest_by_node[node] = newer
             # A failed backup that lacks its newest files looks older than it is, so check `older` if it may be newer.
-            if not older.is_worker and _backup_time_upper_bound(older) >= newer.written.timestamp():
+            if not older.is_worker and _backup_time_upper_bound(older) >= newer.modified_at.timestamp():
                 failures += _failure_if_fatal(older, now, unlock_keys)
     for node in [node for node, files in newest_by_node.items() if files.is_worker]:
         yield newest_by_node.pop(node)
     # Skip the nodes that the newest backup of all no longer lists as managers.
     manager_backups = []
     if newest_by_node:
-        newest = inspect(max(newest_by_node.values(), key=lambda files: files.written), now, unlock_keys=unlock_keys)
+        newest = inspect(
+            max(newest_by_node.values(), key=lambda files: files.modified_at), now, unlock_keys=unlock_keys
+        )
         manager_ids = newest.state.manager_ids if newest.state and newest.is_good else set(newest_by_node)
         for node, files in newest_by_node.items():
             inspection = inspect(files, now, unlock_keys=unlock_keys)
             identity = inspection.identity
             same_swarm = identity and newest.identity and identity.cluster_id == newest.identity.cluster_id
             # A non-member that was backed up in the same night suggests a split cluster, so it is not skipped.
-            if same_swarm and node not in manager_ids and newest.written - files.written > SAME_RUN_WINDOW:
+            if same_swarm and node not in manager_ids and newest.written - files.modified_at > SAME_RUN_WINDOW:
                 note = message("Skipped the backup of a former manager: {file}", file=files.name)
                 yield SkippedFile(files.name, note)
             else:
@@ -101,13 +103,13 @@ def _failure_cutoff_time(newest: Sequence[tuple[StateFiles, Inspection]], unlock
     """Return the Unix time since which every manager has a good backup, or minus infinity if one has none."""
     backup_set = assess_backup_set(newest, unlock_keys)
     if backup_set and backup_set.managers and not backup_set.without_backup:
-        return min(files.written for files, _ in newest).timestamp()
+        return min(files.modified_at for files, _ in newest).timestamp()
     return -math.inf
 
 
 def _backup_time_upper_bound(files: StateFiles) -> float:
     """Return an upper bound for the time at which the backup was taken, in seconds since the epoch."""
-    source, root = files.place  # the directory or archive, and the state directory's path inside it
+    source, root = files.location  # the directory or archive, and the state directory's path inside it
     if not isinstance(source, Path):
         return math.inf
     # cp -a and rsync -a give a directory the modification time of its original.

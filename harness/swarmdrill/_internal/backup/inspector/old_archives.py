@@ -30,14 +30,14 @@ _Nodes = frozenset[tuple[str, str, str]]
 
 
 class OldArchives:
-    """Chooses the archives to leave unread. `unread` has their modification times, in seconds since the epoch."""
+    """Chooses the archives to leave unread. `skipped_mtimes` has their modification times."""
 
     def __init__(self, scan_archive: Callable[[Path], Iterable[ScanResult]]) -> None:
         self._scan_archive = scan_archive
-        self.unread: dict[Path, float] = {}
+        self.skipped_mtimes: dict[Path, float] = {}
 
     def choose_from(self, paths: Iterable[Path]) -> None:
-        """Add to `unread` those of `paths` that lie between two archives of their job with the same nodes."""
+        """Add to `skipped_mtimes` those of `paths` that lie between two archives of their job with the same nodes."""
         mtimes_by_job: dict[tuple[str, ...], dict[Path, float]] = defaultdict(dict)
         for path in filter(has_definite_archive_name, paths):
             with suppress(OSError):  # the scan reports it
@@ -49,7 +49,7 @@ class OldArchives:
             oldest_first = sorted(mtimes, key=lambda path: (mtimes[path], path))
             # The ends of `candidates` are never skipped, so it ends at the oldest of the `_ALWAYS_READ` newest ones.
             candidates = oldest_first[: -(_ALWAYS_READ - 1)]
-            self.unread |= {path: mtimes[path] for path in _between_same_nodes(candidates, read_nodes)}
+            self.skipped_mtimes |= {path: mtimes[path] for path in _between_same_nodes(candidates, read_nodes)}
 
     def _read_nodes(self, archive: Path) -> _Nodes:
         """Return the nodes backed up in an archive; empty if it is damaged or its mtime is older than its contents."""
@@ -59,7 +59,7 @@ class OldArchives:
                 return frozenset()
             if isinstance(each, StateFiles):
                 node = each.identity
-                if node is None or (each.written - SAME_RUN_WINDOW).timestamp() > archive.stat().st_mtime:
+                if node is None or (each.modified_at - SAME_RUN_WINDOW).timestamp() > archive.stat().st_mtime:
                     return frozenset()
                 nodes.add((node.cluster_id, node.node_id, node.role))
         return frozenset(nodes)

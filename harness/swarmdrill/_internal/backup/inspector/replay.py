@@ -1,7 +1,7 @@
 """Rebuild a swarm's state from a manager's newest snapshot and the committed log entries after it.
 
 SwarmKit does the same at startup (manager/state/raft/storage.go, manager/state/store). An entry is a list of changes,
-each with the complete new version of an object. `LogEntry.sealed` is that list in encrypted form.
+each with the complete new version of an object. `LogEntry.ciphertext` is that list in encrypted form.
 """
 
 import re
@@ -145,7 +145,7 @@ class Replay:
             raise LookupError(f"its log covers only entries {oldest} to {self._log.last_index}")
         encoded, members = self._load_snapshot(snapshot)
         for entry in self._nonempty_entries(snapshot.index if snapshot else 0, end):
-            content = self._keyring.decrypt(entry.sealed)
+            content = self._keyring.decrypt(entry.ciphertext)
             if entry.kind is EntryKind.STATE:
                 for change, kind, message in _store_actions(content):
                     key = kind, _object_id(message)
@@ -172,7 +172,7 @@ class Replay:
         self, entry: LogEntry, members: dict[int, Member]
     ) -> list[tuple[ChangeKind, StoredObject | Member | None]]:
         """Return an entry's changes, and update `members`. Raises DecryptionFailed or InvalidProtobuf."""
-        content = self._keyring.decrypt(entry.sealed)
+        content = self._keyring.decrypt(entry.ciphertext)
         if entry.kind is EntryKind.STATE:
             return [(change, read_object(kind, message)) for change, kind, message in _store_actions(content)]
         before = dict(members)
@@ -184,7 +184,7 @@ class Replay:
 
     def _nonempty_entries(self, begin: int, end: int) -> Iterator[LogEntry]:
         """Return the entries after `begin` up to `end`, except empty ones such as a new leader's first."""
-        return (entry for entry in self._log.entries if begin < entry.index <= end and entry.sealed)
+        return (entry for entry in self._log.entries if begin < entry.index <= end and entry.ciphertext)
 
     def _load_snapshot(self, snapshot: StoredSnapshot | None) -> tuple[_EncodedObjects, dict[int, Member]]:
         if snapshot is None:

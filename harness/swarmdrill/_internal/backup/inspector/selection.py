@@ -41,7 +41,7 @@ def skip_spare_copies(results: Iterable[ScanResult], location: Path) -> Iterator
 
 def _lacks_backup_name(files: StateFiles, location: Path) -> bool:
     """Whether the state came from a file inside `location` that has no archive extension."""
-    source, _ = files.place  # the directory or archive that was read
+    source, _ = files.location  # the directory or archive that was read
     path = Path(str(source))
     has_archive_name = archives.has_archive_name(path) or archives.has_definite_archive_name(path)
     return not (path == location or has_archive_name or path.is_dir())
@@ -59,7 +59,7 @@ def skip_worker_backups(
     if not managers or not any(map(_may_be_worker, results)):
         yield from results
         return
-    state = inspect(max(managers, key=lambda files: files.written), now, unlock_keys=unlock_keys).state
+    state = inspect(max(managers, key=lambda files: files.modified_at), now, unlock_keys=unlock_keys).state
     manager_ids = state.manager_ids if state else set()
     nodes = state.of_kind(ObjectKind.NODE) if state else ()
     # The short host names that belong only to workers.
@@ -90,8 +90,10 @@ def _may_be_worker(result: ScanResult) -> bool:
 
 def _is_later_run(worker: StateFiles, manager: StateFiles) -> bool:
     """Return whether a worker's backup is a later run of the job that used to back up a manager."""
-    is_later = worker.written - manager.written > SAME_RUN_WINDOW
-    return is_later and name_words(worker.name, host_numbers=True) == name_words(manager.name, host_numbers=True)
+    is_later = worker.modified_at - manager.modified_at > SAME_RUN_WINDOW
+    return is_later and name_words(worker.name, keep_host_numbers=True) == name_words(
+        manager.name, keep_host_numbers=True
+    )
 
 
 def _mentions_host(path: str, host: str) -> bool:

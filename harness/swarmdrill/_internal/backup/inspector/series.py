@@ -55,12 +55,14 @@ _VOLUME_ID = re.compile(r"[\da-f]{64}")  # the name that Docker gives an anonymo
 _MIN_RANDOM_LENGTH, _MIN_CLASS_CHANGES = 6, 3
 
 
-def name_words(path: str, *, host_numbers: bool = False) -> Words:
+def name_words(path: str, *, keep_host_numbers: bool = False) -> Words:
     """Return the words of a path without the parts that vary between backup runs, such as dates and hashes.
 
-    With `host_numbers`, a number at the end of a word is kept, so that node1 and node2 differ.
+    With `keep_host_numbers`, a number at the end of a word is kept, so that node1 and node2 differ.
     """
-    return tuple(word for word in _split_words(_EXTENSIONS.sub(" ", path), host_numbers) if word not in _ROTATION_WORDS)
+    return tuple(
+        word for word in _split_words(_EXTENSIONS.sub(" ", path), keep_host_numbers) if word not in _ROTATION_WORDS
+    )
 
 
 def _split_words(text: str, host_numbers: bool = False) -> Iterator[str]:
@@ -96,7 +98,7 @@ class BackupSeries:
         self._stems = set[str]()  # the backups' paths without archive extensions
         # Finds names that differ in one word: the word's context (words before, words after) -> node id -> word -> path
         self._paths_by_context = defaultdict[tuple[Words, Words], dict[str, dict[str, str]]](lambda: defaultdict(dict))
-        # `StateFiles.other_files` (a checksum of file names) -> the time and path of the newest such archive
+        # `StateFiles.other_paths_checksum` (a checksum of file names) -> the time and path of the newest such archive
         self._by_paths_checksum = dict[int, tuple[float, str]]()
 
     def __bool__(self) -> bool:
@@ -108,7 +110,7 @@ class BackupSeries:
 
     def add(self, files: StateFiles) -> None:
         """Add a backup to the indexes. For an archive inside another, both names count."""
-        source, _ = files.place
+        source, _ = files.location
         paths = [str(source), str(source.outer)] if isinstance(source, InnerArchive) else [str(source)]
         for path in paths:
             self._stems.add(_EXTENSIONS.sub("", path))
@@ -122,10 +124,10 @@ class BackupSeries:
             for word, context in zip(words, _word_contexts(words), strict=True):
                 if any(context):  # the name has other words
                     self._paths_by_context[context][files.node_id][word] = path
-        if files.other_files:
-            newest = (files.written.timestamp(), str(source))
-            previous = self._by_paths_checksum.get(files.other_files, newest)
-            self._by_paths_checksum[files.other_files] = max(previous, newest)
+        if files.other_paths_checksum:
+            newest = (files.modified_at.timestamp(), str(source))
+            previous = self._by_paths_checksum.get(files.other_paths_checksum, newest)
+            self._by_paths_checksum[files.other_paths_checksum] = max(previous, newest)
 
     def find_similar_backup(self, file: UnidentifiedFile) -> str:
         """Return the path of a backup from another run of the job that wrote `file`, or "" if there is none."""

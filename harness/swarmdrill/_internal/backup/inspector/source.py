@@ -1,6 +1,6 @@
 """Find the state directories in a backup: a directory, an archive or a pipe. Nothing is written to disk.
 
-A state directory is a copy of /var/lib/docker/swarm. `StateFiles.place` is its backup and its path in there.
+A state directory is a copy of /var/lib/docker/swarm. `StateFiles.location` is its backup and its path in there.
 """
 
 import math
@@ -112,7 +112,7 @@ def scan(
     # If there are backups, judge the files without state by their resemblance to them. Otherwise report an error.
     if series:
         if old_archives and unidentified:
-            for old_archive in old_archives.unread:
+            for old_archive in old_archives.skipped_mtimes:
                 series.add_unread(old_archive)
         classified = (_classify_stateless_file(each, series.find_similar_backup(each)) for each in unidentified)
         yield from filter(None, classified)
@@ -153,7 +153,7 @@ def _no_state_error(backup: Path | str) -> UsageProblem:
 def _path_of(result: _Result) -> Path:
     if not isinstance(result, StateFiles):
         return Path(result.path)
-    source, state_directory = result.place
+    source, state_directory = result.location
     return Path(str(source), state_directory)
 
 
@@ -225,14 +225,14 @@ class _Reader:
         if self.old_archives:
             self.old_archives.choose_from(listing.expected_backups)
         for path in sorted((*listing.expected_backups, *other_files)):
-            if self.old_archives and path in self.old_archives.unread:
+            if self.old_archives and path in self.old_archives.skipped_mtimes:
                 paths_with_backup.update((path, *path.parents))
                 continue
             for each in self.read(path, expect_backup=path not in other_files):
                 if not isinstance(each, UnidentifiedFile):
                     paths_with_backup.update((path, *path.parents))
                 yield each
-        state_roots = {PurePosixPath(each.place[1]) for each in states}  # relative to `top`
+        state_roots = {PurePosixPath(each.location[1]) for each in states}  # relative to `top`
         # A folder without state is a failed backup if it is named like a sibling with state and is not older.
         for folder, sibling in find_stateless_siblings(state_roots, listing.folders).items():
             changed_at = (top / folder).stat().st_ctime
@@ -358,7 +358,7 @@ def _read_archive(
         states = collector.state_directories()
     except UsageProblem as problem:
         return [UnreadableBackup(name, problem, modified_at)]
-    results: list[_Result] = [replace(each, other_files=contents.other_paths_checksum) for each in states]
+    results: list[_Result] = [replace(each, other_paths_checksum=contents.other_paths_checksum) for each in states]
     encrypted_copies = {path + suffix for path in contents.inner_results for suffix in archives.ENCRYPTED_SUFFIXES}
     for path, inner_results in contents.inner_results.items():
         if path.startswith(storage_prefixes):

@@ -103,8 +103,8 @@ class StateFileCollector:
             return
         state = self._state_files_for(match, modified_at)
         state.contents[match["path"]] = target_state.contents[target["path"]]
-        if target["path"] in target_state.long:
-            state.long[match["path"]] = target_state.long[target["path"]]
+        if target["path"] in target_state.partly_kept_files:
+            state.partly_kept_files[match["path"]] = target_state.partly_kept_files[target["path"]]
 
     def add_special_file(self, path: str, description: Message) -> None:
         """Record a link or device that is in the place of a state file, so that `state_directories` reports it."""
@@ -123,7 +123,7 @@ class StateFileCollector:
         state = self._states_by_root.setdefault(root, StateFiles(name=""))
         # Ignore times that are too far off to be real: `datetime` may reject them.
         if 0 <= modified_at < 1 << 37:
-            state.written = max(state.written, datetime.fromtimestamp(modified_at, UTC))
+            state.modified_at = max(state.modified_at, datetime.fromtimestamp(modified_at, UTC))
         return state
 
     def _read(self, state: StateFiles, match: re.Match[str], stream: BinaryIO) -> None:
@@ -137,7 +137,7 @@ class StateFileCollector:
             while chunk := stream.read(_CHUNK_BYTES):
                 digest.update(chunk)
                 size += len(chunk)
-            state.long[path] = PartlyKeptFile(size, digest.hexdigest())
+            state.partly_kept_files[path] = PartlyKeptFile(size, digest.hexdigest())
         else:
             content = bytearray()
             while chunk := stream.read(_CHUNK_BYTES):
@@ -195,9 +195,9 @@ class StateFileCollector:
         outer_roots = [root for root in roots if not any(_is_within(root, other) for other in roots)]
         for root in outer_roots:
             roots[root].name = f"{self._backup_name}/{root}" if len(outer_roots) > 1 else self._backup_name
-            roots[root].place = (self._source, root)
+            roots[root].location = (self._source, root)
             nested = (other for other in sorted(roots) if _is_within(other, root))
-            roots[root].inner = tuple(other.removeprefix(f"{root}/") for other in nested)
+            roots[root].nested_directories = tuple(other.removeprefix(f"{root}/") for other in nested)
         return tuple(roots[root] for root in sorted(outer_roots))
 
 

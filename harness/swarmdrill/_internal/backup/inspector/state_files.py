@@ -31,13 +31,13 @@ class StateFiles:
 
     name: str  # the backup's path as given, plus the directory inside it if there are several
     contents: dict[str, bytes] = field(default_factory=dict, repr=False)
-    written: datetime = _EPOCH  # the modification time of the newest file
-    inner: tuple[str, ...] = ()  # state directories nested in this one, which Docker ignores
-    long: dict[str, PartlyKeptFile] = field(default_factory=dict)  # `contents` has only their start
+    modified_at: datetime = _EPOCH  # the modification time of the newest file
+    nested_directories: tuple[str, ...] = ()  # state directories nested in this one, which Docker ignores
+    partly_kept_files: dict[str, PartlyKeptFile] = field(default_factory=dict)  # `contents` has only their start
     # The backup, and the state directory's path inside it; "" if that is the backup's root.
-    place: tuple[Archive, str] = (Path(), "")
+    location: tuple[Archive, str] = (Path(), "")
     # A checksum of the paths of the other files in its archive; 0 if there are none.
-    other_files: int = field(default=0, compare=False, repr=False)
+    other_paths_checksum: int = field(default=0, compare=False, repr=False)
 
     @property
     def identity(self) -> Identity | None:
@@ -60,13 +60,17 @@ class StateFiles:
 
     def size(self, path: str) -> int:
         """Return a file's size in bytes. A partly kept file counts in full."""
-        return self.long[path].size if path in self.long else len(self.contents[path])
+        return self.partly_kept_files[path].size if path in self.partly_kept_files else len(self.contents[path])
 
     def digest(self, path: str) -> str:
         """Return a file's SHA-256. For a WAL segment, only the used part counts."""
-        return self.long[path].digest if path in self.long else hashlib.sha256(self.contents[path]).hexdigest()
+        return (
+            self.partly_kept_files[path].digest
+            if path in self.partly_kept_files
+            else hashlib.sha256(self.contents[path]).hexdigest()
+        )
 
-    def below(self, folder: str) -> Mapping[str, bytes]:
+    def files_in(self, folder: str) -> Mapping[str, bytes]:
         """Return the files directly in `folder`, by name."""
         files = {PurePosixPath(path): content for path, content in self.contents.items()}
         return {path.name: content for path, content in files.items() if str(path.parent) == folder}
@@ -74,7 +78,7 @@ class StateFiles:
     @property
     def segments(self) -> tuple[Segment, ...]:
         """The WAL segments, oldest first."""
-        files = sorted(self.below(WAL).items())
+        files = sorted(self.files_in(WAL).items())
         return tuple(Segment(name, content) for name, content in files if name.endswith(".wal"))
 
     @property
@@ -101,7 +105,7 @@ class StateFiles:
 
     def _needed_segments(self) -> Sequence[Segment]:
         """Return the segments that an engine reads with its newest snapshot (etcd storage/wal/util.go, searchIndex)."""
-        snapshots, _ = parse_snapshots(self.below(SNAPSHOTS))
+        snapshots, _ = parse_snapshots(self.files_in(SNAPSHOTS))
         snapshot_index = snapshots[0].index if snapshots else 0
         earlier_positions = [at for at, segment in enumerate(self.segments) if segment.index <= snapshot_index]
         return self.segments[max(earlier_positions, default=0) :]

@@ -239,4 +239,4 @@ def format_difference(difference: ChangedObject) -> Iterator[str]:
     stored = difference.object
     mark = "+" if difference.before is None else ("-" if difference.after is None else "~")  # added, removed, changed
     yield f"{mark} {stored.kind} {stored.name or stored.id}"
-    yield from (f"    {localized(change)}" for change in difference.changed())
+    yield from (f"    {localized(change)}" for change in difference.describe_changes())

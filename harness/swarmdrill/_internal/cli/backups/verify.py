@@ -169,11 +169,11 @@ def _check_files(
     arguments: argparse.Namespace, backups: Sequence[Inspection], restore_plan: RestorePlan, now: datetime
 ) -> Iterator[Reason]:
     """Report anything that prevents a restore, and the user's requirements that the backups do not meet."""
-    backup_set = restore_plan.together
+    backup_set = restore_plan.backup_set
     damage = (message("{backup}: {what:,}", backup=each.name, what=each.fatal) for each in backups if each.fatal)
     yield from _as_reasons(Cause.INCOMPLETE_BACKUP, damage)
     # Inconsistent backups (not `of_one_moment`) do not matter if a new cluster is forced from one of them.
-    if backup_set and not backup_set.of_one_moment and not restore_plan.forced:
+    if backup_set and not backup_set.of_one_moment and not restore_plan.forces_cluster:
         text = message("the backups are inconsistent, so the result of a restore is unpredictable")
         yield Reason(Cause.MANAGERS_DISAGREE, text)
     if arguments.policy:
@@ -213,13 +213,13 @@ def _report_notes(
     restore_plan: RestorePlan, backups: Sequence[Inspection], engine: EngineMatch, now: datetime
 ) -> Iterator[Message]:
     """Yield remarks for the report, such as missing managers, an older engine or a certificate that expires soon."""
-    for address in restore_plan.others:
+    for address in restore_plan.missing_addresses:
         yield message("there is no backup of the manager at {address}", address=address)
-    if restore_plan.forced:
+    if restore_plan.forces_cluster:
         source_manager = restore_plan.members[0].name
         yield message("too few backups to elect a leader: forcing a new cluster from {member}", member=source_manager)
-    elif restore_plan.together and not restore_plan.together.of_one_moment:
-        yield message("the newest is {backup}", backup=restore_plan.together.newest)
+    elif restore_plan.backup_set and not restore_plan.backup_set.of_one_moment:
+        yield message("the newest is {backup}", backup=restore_plan.backup_set.newest)
     if engine.warning:
         yield engine.warning
     if is_older_release(engine.name, restore_plan.engine):

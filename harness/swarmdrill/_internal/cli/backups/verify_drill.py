@@ -25,7 +25,7 @@ from swarmdrill._internal.cli.duration_options import parse_max_age
 from swarmdrill._internal.cli.engine_choice import with_custom_engine
 from swarmdrill._internal.cli.hangup import interrupting_on_hangup
 from swarmdrill._internal.commands.certify.certificate.default_key import find_key_directory
-from swarmdrill._internal.commands.certify.certificate.files import signing_key
+from swarmdrill._internal.commands.certify.certificate.files import ensure_signing_key
 from swarmdrill._internal.commands.verify import metrics
 from swarmdrill._internal.commands.verify.drill import layout, report, request
 from swarmdrill._internal.commands.verify.drill.disk_space import describe_shortage
@@ -61,10 +61,10 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     _require_outside_backup(arguments, settings)
     try:
         # Remove the previous result first, so that a failed run cannot leave it behind.
-        owned_files.remove_documents(settings.reports_dir, (report.NAME, report.ENVELOPE, OBSERVATIONS_FILE))
+        owned_files.remove_documents(settings.reports_dir, (report.RESULT_FILE, report.ENVELOPE, OBSERVATIONS_FILE))
         _check_arguments(arguments)
         prepare_state_directory(settings.state_dir)
-        key = signing_key(arguments.key, find_key_directory(settings))
+        key = ensure_signing_key(arguments.key, find_key_directory(settings))
         finished = replace(_verify(arguments, result), seconds=round(time.monotonic() - started, 1))
         report.write_signed(finished, settings.reports_dir, key)
         result = finished
@@ -126,7 +126,7 @@ def _verify(arguments: argparse.Namespace, result: DrillVerification) -> DrillVe
         engine=settings.engine,
         backup_files=size.files,
         backup_bytes=size.bytes,
-        backup_written=datetime.fromtimestamp(size.newest, UTC) if size.files else None,
+        backup_written=datetime.fromtimestamp(size.newest_mtime, UTC) if size.files else None,
         inputs={each.name: each.sha256 for each in inputs.signed_digests},
     )
     if findings := [*_check_files(arguments, size)]:
@@ -166,7 +166,7 @@ def _check_files(arguments: argparse.Namespace, size: layout.BackupSize) -> Iter
     max_age = parse_max_age(arguments.max_age, "26h or 7d") if arguments.max_age else None
     if not size.bytes:
         yield Reason(Cause.NOTHING_BACKED_UP, message("{path} holds no data", path=arguments.backups[0]))
-    elif max_age and time.time() - size.newest > max_age.total_seconds():
+    elif max_age and time.time() - size.newest_mtime > max_age.total_seconds():
         yield Reason(Cause.STALE_BACKUP, message("The backup's newest file is older than {age}", age=arguments.max_age))
 
 
@@ -177,7 +177,7 @@ def _list_old_parts(arguments: argparse.Namespace, parts: Sequence[layout.Backup
     max_age = parse_max_age(arguments.max_age, "26h or 7d")
     for part in parts:
         size = layout.measure_backup(part.source)
-        if size.files and time.time() - size.newest > max_age.total_seconds():
+        if size.files and time.time() - size.newest_mtime > max_age.total_seconds():
             yield message("Every file in {path} is older than {age}.", path=part.source, age=arguments.max_age)
 
 

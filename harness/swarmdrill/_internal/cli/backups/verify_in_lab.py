@@ -86,19 +86,19 @@ def _with_lab_results(offline_result: Verification, lab_result: RestoredBackup) 
         not_checked=tuple(lab_result.not_checked),
         advice=lab_result.advice,
         # `tried`: the outside addresses that the machines tried to reach. `passed`: how many of them were not blocked.
-        tried=tuple(sorted({address for each in lab_result.traffic.tried.values() for address in each})),
-        passed=sum(map(len, lab_result.traffic.passed.values())),
+        tried=tuple(sorted({address for each in lab_result.traffic.attempted.values() for address in each})),
+        passed=sum(map(len, lab_result.traffic.leaked.values())),
     )
     leaks = [
         message("the lab broke: packets escaped from {machine} to {addresses:,}", machine=machine, addresses=addresses)
-        for machine, addresses in lab_result.traffic.passed.items()
+        for machine, addresses in lab_result.traffic.leaked.items()
     ]
     return _with_unknown_verdict(result, leaks) if leaks else result
 
 
 def lab_settings(settings: Settings, plan: RestorePlan, engine: str) -> Settings:
     """Return the settings of a single-use lab for the backed-up managers."""
-    lab = single_use_settings(settings, [*(member.address for member in plan.members), *plan.others])
+    lab = single_use_settings(settings, [*(member.address for member in plan.members), *plan.missing_addresses])
     return dataclasses.replace(
         lab, engine=engine, managers=len(plan.members), workers=0, client=None, even_managers=True
     )

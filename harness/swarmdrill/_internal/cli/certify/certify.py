@@ -202,7 +202,7 @@ def _certify(drill: LoadedDrill, arguments: argparse.Namespace) -> ExitStatus:
     pull_images(drill, checks.stacks, settings, is_quiet=getattr(arguments, "quiet", False))
     inputs = InputDigests(drill, checks.stacks, procedure_paths, settings.daemon_json)
     output.print_warnings([] if arguments.key else default_key.warn_of_key_change(settings))
-    key = files.signing_key(arguments.key, default_key.find_key_directory(settings))
+    key = files.ensure_signing_key(arguments.key, default_key.find_key_directory(settings))
     previous_digest = files.latest_certificate_digest(settings.reports_dir)
     job = Job[DrillRequest, DrillOutcome | FaultOutcome](
         DrillRequest(drill, checks.stacks, arguments.publish_as_host, disasters=disasters, faults=faults)

@@ -30,7 +30,7 @@ from swarmdrill._internal.lab.machines.build import sources
 from swarmdrill._internal.pipeline.request.drill_file import Drill, LoadedDrill, read_drill
 from swarmdrill._internal.pipeline.swarm_snapshot import read_swarm_snapshot
 
-FILE, SCHEMA = "drill.yaml", "drill.schema.json"
+DRILL_FILE, SCHEMA_FILE = "drill.yaml", "drill.schema.json"
 _GITIGNORE = ".gitignore"
 _GIT_IGNORED = ("reports/", f"{locations.STATE_DIRECTORY_NAME}/")
 
@@ -50,8 +50,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace, settings: Settings) -> None:
     """Write the drill, its schema and, unless the user has one, a procedure. Existing files are never changed."""
-    is_schema_current = Path(SCHEMA).is_file() and Path(SCHEMA).read_bytes() == schemas.schema_json().encode()
-    new_files = [FILE] if is_schema_current else [FILE, SCHEMA]
+    is_schema_current = Path(SCHEMA_FILE).is_file() and Path(SCHEMA_FILE).read_bytes() == schemas.schema_json().encode()
+    new_files = [DRILL_FILE] if is_schema_current else [DRILL_FILE, SCHEMA_FILE]
     if conflicts := [file for file in new_files if os.path.lexists(file)]:
         raise UsageProblem(message("{file} already exists. Remove it to start again.", file=conflicts[0]))
     backup, restore = getattr(arguments, "backup", None), getattr(arguments, "restore", None)
@@ -98,15 +98,15 @@ def _write_drill_files(draft: Draft, procedure: Procedure) -> LoadedDrill:
     if procedure.files and os.path.lexists(DIRECTORY) and not Path(DIRECTORY).is_dir():
         raise UsageProblem(message("{file} already exists. Remove it to start again.", file=DIRECTORY))
     try:
-        _create_missing_files({FILE: draft.to_yaml(f"the backup of {Path.cwd().name}", SCHEMA, procedure)})
-        drill = read_drill(Path(FILE), check_files=False)
+        _create_missing_files({DRILL_FILE: draft.to_yaml(f"the backup of {Path.cwd().name}", SCHEMA_FILE, procedure)})
+        drill = read_drill(Path(DRILL_FILE), check_files=False)
     except UsageProblem as problem:
-        Path(FILE).unlink()
+        Path(DRILL_FILE).unlink()
         raise UsageProblem(
             message("No drill was written, because a drill cannot describe these stacks:\n{why}", why=problem.message)
         ) from None
     gitignore_text = "".join(f"/{each}\n" for each in _GIT_IGNORED)
-    _create_missing_files({SCHEMA: schemas.schema_json(), _GITIGNORE: gitignore_text, **procedure.files})
+    _create_missing_files({SCHEMA_FILE: schemas.schema_json(), _GITIGNORE: gitignore_text, **procedure.files})
     return drill
 
 
@@ -120,7 +120,7 @@ def _create_missing_files(files: Mapping[str, str]) -> None:
 
 
 def _summarize_draft(drill: Drill, draft: Draft) -> Iterator[Message]:
-    yield message("Wrote {file} for {files:,}.", file=FILE, files=draft.stack_files)
+    yield message("Wrote {file} for {files:,}.", file=DRILL_FILE, files=draft.stack_files)
     yield from map(quoted, draft.notes)
     if missing := [file for file in draft.stack_files if not Path(file).exists()]:
         yield message("Add the missing stack files: {files:,}", files=missing)
@@ -140,8 +140,10 @@ def _next_steps(procedure: Procedure, existing_files: list[str], *, had_gitignor
     if existing_files:
         yield message("These files exist already, and the drill uses them as they are: {files:,}", files=existing_files)
     if not procedure.files:  # only the recommended procedure has files to write
-        yield message("Your scripts run on every manager. If they belong elsewhere, change `on` in {file}.", file=FILE)
-    yield message("Wrote {file}, which lets editors complete and check {drill}.", file=SCHEMA, drill=FILE)
+        yield message(
+            "Your scripts run on every manager. If they belong elsewhere, change `on` in {file}.", file=DRILL_FILE
+        )
+    yield message("Wrote {file}, which lets editors complete and check {drill}.", file=SCHEMA_FILE, drill=DRILL_FILE)
     if had_gitignore:
         yield message("Commit these files, and make sure that Git ignores {names:,}.", names=_GIT_IGNORED)
     else:

@@ -37,7 +37,7 @@ def format_certificate(certificate: Certificate, directory: Path, language: str 
     else:
         lines = [*_result_lines(certificate, language), f"{_MARKS[certificate.verdict]} {verdict}"]
         details = [*map(quoted, certificate.assumptions), *_transcript_lines(certificate, directory)]
-    details.append(message("certificate: {file}", file=directory / files.PAGE))
+    details.append(message("certificate: {file}", file=directory / files.PAGE_FILE))
     return "\n".join([*lines, *(f"  {collapse_whitespace(translated(each, language))}" for each in details)])
 
 

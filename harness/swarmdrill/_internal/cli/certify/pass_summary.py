@@ -43,11 +43,11 @@ def _list_warnings(certificate: Certificate) -> Iterator[tuple[Message, Message]
     """Yield a short name and a line for each kind of warning, and for the notes."""
     for first, *others in sentences.group_reasons(certificate.reasons):
         other_texts = {each.text for each in others} - {first.text}
-        line = sentences.with_remainder(sentences.describe_reason(first), len(other_texts))
+        line = sentences.append_omitted_count(sentences.describe_reason(first), len(other_texts))
         yield quoted(first.id), message("warning: {reason}", reason=line)
     all_notes = (note for result in certificate.disasters for note in (*result.remarks, *result.docker))
     if notes := list(dict.fromkeys(all_notes)):
-        line = sentences.with_remainder(quoted(notes[0]), len(notes) - 1)
+        line = sentences.append_omitted_count(quoted(notes[0]), len(notes) - 1)
         yield message("notes on the run"), message("note: {note}", note=line)
 
 
@@ -92,4 +92,4 @@ def _describe_gaps(certificate: Certificate) -> Iterator[Message]:
 
 def _abbreviate(names: Sequence[str]) -> Message:
     distinct = [*dict.fromkeys(names)]
-    return sentences.with_remainder(message("{each:,}", each=distinct[:_MAX_NAMES]), len(distinct[_MAX_NAMES:]))
+    return sentences.append_omitted_count(message("{each:,}", each=distinct[:_MAX_NAMES]), len(distinct[_MAX_NAMES:]))

@@ -38,9 +38,9 @@ def fail_jobs_with_removed_disasters(merged: MergedBatch, *directories: Path) ->
     Only `swarmdrill merge` can detect that: the job's earlier certificate may be in another shard's directory.
     """
     certificates = {
-        path: CERTIFICATE_ADAPTER.validate_json((path / files.NAME).read_bytes())
+        path: CERTIFICATE_ADAPTER.validate_json((path / files.CERTIFICATE_FILE).read_bytes())
         for path, job in merged.jobs.items()
-        if job.status is ExitStatus.GOOD and files.NAME in job.documents
+        if job.status is ExitStatus.GOOD and files.CERTIFICATE_FILE in job.documents
     }
     # A killed batch has its certificates only in the directories of its jobs.
     job_directories = [job for directory in directories for job in (directory / batch.JOBS_DIR).glob("*/")]

@@ -17,7 +17,7 @@ from swarmdrill._internal.pipeline.request.drill_file import DisasterName
 def summarize_certificate(
     certificate: Certificate, removed_disasters: Sequence[DisasterName], terminal_text: str
 ) -> CommandResult:
-    verdict = sentences.qualify_verdict(sentences.VERDICTS[certificate.verdict], certificate.unproven)
+    verdict = sentences.qualify_verdict(sentences.VERDICT_LABELS[certificate.verdict], certificate.unproven)
     reasons = [*_failure_lines(certificate), *_caveat_lines(certificate)]
     if removed_disasters:
         reasons.insert(0, removed_disasters_message(removed_disasters))

@@ -22,7 +22,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add_option(parser, "--reports-dir", "DIR", message("reports directory of `certify` (default reports)"))
     envelope_help = message(
         "the signed certificate, or the directory that it is in (default: {envelope} in the reports)",
-        envelope=files.ENVELOPE,
+        envelope=files.ENVELOPE_FILE,
     )
     add_path(parser, "envelope", None, envelope_help, nargs="?")
     add_path(parser, "--key", "FILE", message("public key (default: the one in the work directory)"))
@@ -31,7 +31,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Print what was signed. Fail if the certificate was changed or signed with another key."""
     envelope = Path(arguments.envelope or settings.reports_dir)
-    envelope = envelope / files.ENVELOPE if envelope.is_dir() else envelope
+    envelope = envelope / files.ENVELOPE_FILE if envelope.is_dir() else envelope
     try:
         content = envelope.read_bytes()
     except OSError as problem:

@@ -125,14 +125,14 @@ def _clean_lab(lab: Lab, settings: Settings, *, include_kept_by_others: bool) ->
     """Remove the lab and return "" if that is allowed; otherwise return a line that says why not."""
     try:
         with lab.lock(LockPurpose.REMOVAL):
-            if lab.kept and not include_kept_by_others and not _is_own_lab(lab, settings):
+            if lab.is_kept and not include_kept_by_others and not _is_own_lab(lab, settings):
                 return message(
                     "not removed: {directory} is a kept lab; remove it with `swarmdrill clean --everybody`",
                     directory=lab.directory,
                 )
             if reason := removal.unreachable_reason(lab):
                 return message("not removed: {directory}: {reason}", directory=lab.directory, reason=reason)
-            if lab.kept:
+            if lab.is_kept:
                 removal_phase = trace.phase("remove the kept lab in {directory}", directory=lab.directory)
             else:
                 removal_phase = trace.phase("remove the lab in {directory}", directory=lab.directory)

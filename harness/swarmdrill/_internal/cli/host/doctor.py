@@ -10,7 +10,7 @@ from swarmdrill._internal.base.settings import Settings, suggest_command
 from swarmdrill._internal.base.text import align_columns
 from swarmdrill._internal.host.host import Host
 from swarmdrill._internal.host.setup import doctor as setup_doctor, requirements
-from swarmdrill._internal.host.setup.doctor import MARKS, requirements_table
+from swarmdrill._internal.host.setup.doctor import SYMBOL_BY_SUCCESS, requirements_table
 from swarmdrill._internal.host.setup.requirements import Requirement
 from swarmdrill._internal.host.tools import ToolStatus
 from swarmdrill._internal.lab.faults import loading as faults
@@ -37,9 +37,11 @@ def format_report(
 def providers_table(providers: Sequence[ProviderReport]) -> str:
     rows: list[tuple[str, str, str]] = [("", message("provider"), "")]
     for provider in providers:
-        rows.append((MARKS[provider.usable], provider.name, provider.reason))
+        rows.append((SYMBOL_BY_SUCCESS[provider.usable], provider.name, provider.reason))
         for name, (is_supported, reason) in provider.capabilities.items():
-            rows.append(("", f"{MARKS[is_supported]} {localized(CAPABILITY_LABELS.get(name, name))}", reason))
+            rows.append(
+                ("", f"{SYMBOL_BY_SUCCESS[is_supported]} {localized(CAPABILITY_LABELS.get(name, name))}", reason)
+            )
     return "\n".join(align_columns([*map(localized, row)] for row in rows))
 
 
@@ -50,9 +52,9 @@ def plugins_table(kind: str, names: Sequence[str], load: Callable[[str], object]
         try:
             load(name)
         except UsageProblem as problem:
-            rows.append((MARKS[False], name, message_from_error(problem)))
+            rows.append((SYMBOL_BY_SUCCESS[False], name, message_from_error(problem)))
         else:
-            rows.append((MARKS[True], name, ""))
+            rows.append((SYMBOL_BY_SUCCESS[True], name, ""))
     return "\n".join(align_columns([*map(localized, row)] for row in rows))
 
 

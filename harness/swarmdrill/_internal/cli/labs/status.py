@@ -35,17 +35,17 @@ def _print_lab_status(lab: Lab, clock: Clock) -> ExitStatus:
     name = lab.directory.name
     try:
         plan = lab.plan()
-        state = message("in use") if lab.in_use() else message("kept") if lab.kept else message("idle")
+        state = message("in use") if lab.in_use() else message("kept") if lab.is_kept else message("idle")
         provider = registry.provider_of_lab(lab)
         location = plan.provider
         # Name the Docker Engine that runs the lab's containers if it is not the default one.
-        if not provider.host.is_usual and provider.service == provider.host.engine:
+        if not provider.host.uses_default_socket and provider.service == provider.host.engine:
             location = message("{provider} on {service}", provider=plan.provider, service=provider.service)
         note = message(
             "lab {name}: {where}, Docker {engines:,}, {subnet}, {state}",
             name=name,
             where=location,
-            engines=(plan.engine, *lab.other_engines),
+            engines=(plan.engine, *lab.changed_engines),
             subnet=plan.subnet,
             state=state,
         )

@@ -58,7 +58,9 @@ def _report_drills(merged: merging.MergedRun, settings: Settings) -> ExitStatus:
 def _report_batch(merged: merged_batch.MergedBatch, settings: Settings) -> ExitStatus:
     report = _build_html_report(merged_batch.write(merged, settings.reports_dir), settings)
     lines = [localized(batch.job_status_line(path.name, job.status)) for path, job in merged.jobs.items()]
-    problems = [*map(localized, (*merged.failure_reasons.values(), *merged.missing_jobs, *merged.unmet_requirements))]
+    problems = [
+        *map(localized, (*merged.failure_reasons.values(), *merged.missing_results, *merged.unmet_requirements))
+    ]
     print(*lines, localized(message("  report: {report}", report=report)), sep="\n")
     summary.append_job_summary("".join(f"- {markdown.escape(line)}\n" for line in (*lines, *problems)))
     print_to_stderr(*(f"  {problem}" for problem in problems))

@@ -7,7 +7,7 @@ import pytest
 from swarmdrill._internal.base import locations
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.base.messages import message
-from swarmdrill._internal.base.plugins import REPORTING
+from swarmdrill._internal.base.plugins import REPORTING_PLUGIN
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli.host.remote_hosts import add_host_options
 from swarmdrill._internal.cli.option_types import add_flag, add_repeatable
@@ -74,7 +74,7 @@ class ExitStatusPlugin:
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_unconfigure(self, config: pytest.Config) -> None:
-        reporting = config.pluginmanager.get_plugin(REPORTING)
+        reporting = config.pluginmanager.get_plugin(REPORTING_PLUGIN)
         self._statuses = {record.status for record in getattr(reporting, "records", ())}
 
     def exit_status(self, pytest_exit_code: int) -> ExitStatus:

@@ -28,14 +28,14 @@ class WorkerOptions:
     """The options that are sent to a remote worker."""
 
     settings: Mapping[str, str]  # the non-default settings as command-line text, by name
-    given: tuple[str, ...]  # the user's own pytest arguments
-    wanted: Mapping[str, str]  # the options that select scenarios, as for `arguments.pytest_arguments`
+    user_argv: tuple[str, ...]  # the user's own pytest arguments
+    selection: Mapping[str, str]  # the options that select scenarios, as for `arguments.pytest_arguments`
 
     def to_plain_data(self) -> dict[str, Any]:
         return {
             "settings": dict(self.settings),
-            "given": list(self.given),
-            "wanted": dict(self.wanted),
+            "given": list(self.user_argv),
+            "wanted": dict(self.selection),
             "language": current_language(),
         }
 

@@ -10,11 +10,11 @@ import pytest
 from swarmdrill._internal.base.errors import ExitStatus, UsageProblem
 from swarmdrill._internal.base.events import Outcome
 from swarmdrill._internal.base.messages import Message, message
-from swarmdrill._internal.base.plugins import REPORTING
+from swarmdrill._internal.base.plugins import REPORTING_PLUGIN
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli.scenarios.arguments import paths_in_arguments
 from swarmdrill._internal.host.setup import __main__ as setup, requirements
-from swarmdrill._internal.reports.results.precedence import verdict_on, worst_status
+from swarmdrill._internal.reports.results.precedence import trial_verdict, worst_status
 from swarmdrill._internal.reports.results.records import ScenarioRecord
 
 
@@ -85,7 +85,7 @@ def _answer(question: Question, trials: Sequence[ScenarioRecord]) -> Message:
         return message("Unknown. The scenario was skipped or did not finish.")
     if status == "broken":
         return message("Unknown. The lab broke, so this run says nothing about Docker.")
-    if status == "passed" and all(verdict_on(question.claim, trial) is Outcome.HELD for trial in trials):
+    if status == "passed" and all(trial_verdict(question.claim, trial) is Outcome.HELD for trial in trials):
         return question.answer_if_passed
     return message("Not confirmed. The swarm did not behave as expected; see the report.")
 
@@ -98,7 +98,7 @@ class QuickOutput:
             config.option.verbose = -2  # like -qq
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
-        reporting: Any = session.config.pluginmanager.get_plugin(REPORTING)
+        reporting: Any = session.config.pluginmanager.get_plugin(REPORTING_PLUGIN)
         if reporting is not None:
             reporting.conclusions = conclusions
             reporting.concluding_scenarios = [each.scenario.partition("[")[0] for each in QUESTIONS]

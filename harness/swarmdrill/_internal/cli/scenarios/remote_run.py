@@ -17,7 +17,12 @@ import pytest
 
 from swarmdrill._internal.base.languages import localized
 from swarmdrill._internal.base.messages import Message, message
-from swarmdrill._internal.base.plugins import COLLECTED, HOST, REMOTE_CONTROLLER, REPORTING
+from swarmdrill._internal.base.plugins import (
+    COLLECTED_FILE_KEY,
+    REMOTE_CONTROLLER_PLUGIN,
+    REPORTING_PLUGIN,
+    WORKER_HOST_KEY,
+)
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli.scenarios import remote_worker, worker_entry
 from swarmdrill._internal.cli.scenarios.host_preparation import ReadyHost, WorkerOptions
@@ -40,14 +45,16 @@ class RemoteWorkersPlugin:
         settings: Settings,
         lost_hosts: Mapping[str, str],  # the error of each host that was lost before the workers started
     ) -> None:
-        self.__name__ = REMOTE_CONTROLLER  # pytest registers a plugin object under this name
+        self.__name__ = REMOTE_CONTROLLER_PLUGIN  # pytest registers a plugin object under this name
         self._options = worker_options
         self._reports_dir = settings.reports_dir
         self._heartbeat_seconds = HEARTBEAT_SECONDS * settings.timeout_scale
 
         self._hosts = [each.host for each in hosts]
-        self.places = {each.host.name: each.host_facts for each in hosts}  # as each host reported, for the run file
-        self.given_up = dict(lost_hosts)  # why each host was dropped, by name
+        self.facts_by_host = {
+            each.host.name: each.host_facts for each in hosts
+        }  # as each host reported, for the run file
+        self.dropped_hosts = dict(lost_hosts)  # why each host was dropped, by name
         self._lost_hosts: set[str] = set()
         self._unfit_hosts: set[str] = set()
 
@@ -89,13 +96,13 @@ class RemoteWorkersPlugin:
     def pytest_configure_node(self, node: Any) -> None:
         """Give a worker its options, its heartbeat lease and a channel for its results."""
         channel = node.gateway.newchannel()
-        collection_path = node.workerinput.get(COLLECTED, "")
+        collection_path = node.workerinput.get(COLLECTED_FILE_KEY, "")
         host = node.gateway.spec.via
         # If the host hangs, kill its SSH connection so that it is handled as lost.
         self._leases[node] = WorkerLease(node.gateway._group[host]._io.kill, self._heartbeat_seconds)
         channel.setcallback(partial(self._receive, node, channel, collection_path), endmarker=False)
         node.workerinput |= {
-            HOST: host,
+            WORKER_HOST_KEY: host,
             remote_worker.OPTIONS_KEY: self._options.to_plain_data(),
             remote_worker.RESULTS_KEY: channel,
         }
@@ -155,7 +162,7 @@ class RemoteWorkersPlugin:
 
     def pytest_terminal_summary(self) -> None:
         """List the dropped hosts in the summary, since a run can pass without them."""
-        for name, why in self.given_up.items():
+        for name, why in self.dropped_hosts.items():
             self._print_line(message("host {host} was dropped: {why}", host=name, why=why))
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
@@ -195,7 +202,7 @@ class RemoteWorkersPlugin:
         """Drop an unfit host, and report that once. The results of its remaining workers still count."""
         if name not in self._unfit_hosts:
             self._unfit_hosts.add(name)
-            self.given_up[name] = reason
+            self.dropped_hosts[name] = reason
             note = message(
                 "host {host} cannot continue: {why}; its unfinished scenarios will be restarted", host=name, why=reason
             )
@@ -204,7 +211,7 @@ class RemoteWorkersPlugin:
     def _drop_lost_host(self, name: str, group: Any) -> None:
         """Report a lost host and unregister its gateways, or execnet would wait for them to terminate."""
         self._lost_hosts.add(name)
-        self.given_up.setdefault(name, message("it stopped answering"))
+        self.dropped_hosts.setdefault(name, message("it stopped answering"))
         self._print_line(
             message("host {host} was lost; its unfinished scenarios will be restarted on other hosts", host=name)
         )
@@ -214,7 +221,7 @@ class RemoteWorkersPlugin:
 
     def _next_host(self) -> str | None:
         """Return the next usable host in round-robin order, or None. If no worker is alive either, end the session."""
-        if usable := [name for name in self.places if name not in self._lost_hosts | self._unfit_hosts]:
+        if usable := [name for name in self.facts_by_host if name not in self._lost_hosts | self._unfit_hosts]:
             return usable[len(self._spares) % len(usable)]
         workers = self._dsession()._active_nodes
         if all(each.gateway.spec.via in self._lost_hosts or self.is_lost(each) for each in workers):
@@ -255,7 +262,7 @@ class RemoteWorkersPlugin:
         """Return the spares that are still active."""
         return self._spares.intersection(self._dsession()._active_nodes)
 
-    def begins_again(self, node: object, nodeid: str) -> bool:
+    def prepare_restart(self, node: object, nodeid: str) -> bool:
         """Return whether a lost worker's scenario must be run again, and if so discard its reports.
 
         It is not run again if it has an outcome. A failing verdict that arrived before the loss counts as one.
@@ -266,7 +273,7 @@ class RemoteWorkersPlugin:
         if (node, nodeid) in self._scenarios_with_outcome:
             return False
         self._print_line(message("restarting {scenario}", scenario=nodeid.rpartition("::")[2]))
-        reporting: Any = self._config.pluginmanager.get_plugin(REPORTING)
+        reporting: Any = self._config.pluginmanager.get_plugin(REPORTING_PLUGIN)
         reporting.forget(node, nodeid)
         return True
 

@@ -28,7 +28,7 @@ from swarmdrill._internal.base.errors import LabBroken, UsageProblem
 from swarmdrill._internal.base.events import Event, Outcome, VerdictGiven
 from swarmdrill._internal.base.languages import set_language
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message
-from swarmdrill._internal.base.plugins import COLLECTED, REPORTING
+from swarmdrill._internal.base.plugins import COLLECTED_FILE_KEY, REPORTING_PLUGIN
 from swarmdrill._internal.base.settings import Settings, clear_settings_from_environment
 from swarmdrill._internal.cli.scenarios import arguments
 from swarmdrill._internal.host import resources
@@ -56,7 +56,7 @@ def run_worker(channel: Any) -> None:
     prepare_state_directory(settings.state_dir)
     locations.set_state_directory(settings.state_dir)
     settings.reports_dir.mkdir(parents=True, exist_ok=True)
-    worker_input[COLLECTED] = str(settings.reports_dir / COLLECTED_FILE)
+    worker_input[COLLECTED_FILE_KEY] = str(settings.reports_dir / COLLECTED_FILE)
     user_argv, selection = options["given"], options["wanted"]
     argv = arguments.pytest_arguments(user_argv, selection, settings, locations.scenarios_directory())
     load_this_plugin = ("-p", __name__)
@@ -120,7 +120,9 @@ class _FirstMessageChannel:
 def pytest_configure(config: pytest.Config) -> None:
     worker_input: Mapping[str, Any] = getattr(config, "workerinput", {})
     if RESULTS_KEY in worker_input:
-        config.pluginmanager.register(ResultSender(worker_input[RESULTS_KEY], Path(worker_input[COLLECTED]).parent))
+        config.pluginmanager.register(
+            ResultSender(worker_input[RESULTS_KEY], Path(worker_input[COLLECTED_FILE_KEY]).parent)
+        )
         config.pluginmanager.register(UnfitHostGuard(worker_input[RESULTS_KEY], _read_worker_settings(worker_input)))
 
 
@@ -201,7 +203,7 @@ class ResultSender:
         # A verdict fails if its outcome is not the expected one. A claim expected to be VARIED allows any outcome.
         expected = [expected_claim_outcome(claim) for claim in event.claims] or [Outcome.HELD]
         if any(each not in (event.outcome, Outcome.VARIED) for each in expected):
-            reporting: Any = item.config.pluginmanager.get_plugin(REPORTING)
+            reporting: Any = item.config.pluginmanager.get_plugin(REPORTING_PLUGIN)
             with suppress(OSError):
                 self._channel.send({item.nodeid: reporting.notes.failure_attributes(item, event)})
             self._send()

@@ -144,7 +144,7 @@ def _start(target: str, printer: Printer, settings: Settings, *, is_self_test: b
     show_progress()
     resources.require_temp_space()
     lab, clock = default_lab(), Clock(settings.timeout_scale)
-    if lab.kept and not challenge_state.has_challenge(lab):
+    if lab.is_kept and not challenge_state.has_challenge(lab):
         raise UsageProblem(message("a lab is already running without a challenge: remove it with `swarmdrill down`"))
     if is_self_test and challenge_state.has_challenge(lab):
         raise UsageProblem(message("a challenge is already running: end it with `swarmdrill down`"))
@@ -166,7 +166,7 @@ def _start(target: str, printer: Printer, settings: Settings, *, is_self_test: b
             scores.record_score(lab, state, "started")
         finally:
             cluster.close()
-            if not lab.kept:
+            if not lab.is_kept:
                 removal.destroy_and_remove(lab, clock)
     print(f"\n{redact(briefing.challenge_brief(state, printer.language))}\n")
     printer.print_message(

@@ -113,7 +113,7 @@ def _boot_class(arguments: argparse.Namespace, settings: Settings, language: str
         class_roster, settings={**class_roster.settings, **shared}, challenges={**class_roster.challenges, **offered}
     )
     class_roster = class_roster.with_seats(seat_count)
-    seats_to_boot = [seat for seat in class_roster.seats if not seat.lab.kept and not seat.lab.in_use()]
+    seats_to_boot = [seat for seat in class_roster.seats if not seat.lab.is_kept and not seat.lab.in_use()]
     show_progress()
     stored_values = {each.name: class_roster.settings.get(each.environment_variable) for each in OPTIONS}
     class_settings = Settings.read(stored_values, lambda _: None)  # no ini file

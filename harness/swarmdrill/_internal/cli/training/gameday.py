@@ -55,7 +55,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     stop_progress = show_progress()
     resources.require_temp_space()
     lab, clock = default_lab(), Clock(settings.timeout_scale)
-    if lab.kept:
+    if lab.is_kept:
         raise UsageProblem(message("a lab is already running: remove it with `swarmdrill down`"))
     registry.provider_for_run(lab, lab_settings).require()
     reap_dead_labs(settings)

@@ -27,10 +27,10 @@ from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli.scenarios.arguments import pytest_arguments
 from swarmdrill._internal.cli.scenarios.drill import ExitStatusPlugin
 from swarmdrill._internal.reports.console import REPORTER_PLUGIN
-from swarmdrill._internal.reports.timeline.scenes import Machines, ScenarioTimeline
+from swarmdrill._internal.reports.timeline.scenes import MachineStates, ScenarioTimeline
 
 # A subdirectory of the reports. Pauses and shells affect a demo's times and verdicts, so it is not drill evidence.
-FOLDER = "demo"
+REPORTS_SUBDIRECTORY = "demo"
 _PYTEST_OPTIONS = ("-n0", "-q", "-rs", "--tb=short")
 
 
@@ -44,7 +44,7 @@ class LiveDrill:
     """Runs the first case of a scenario. Create it before starting any thread, because it forks, and `close` it."""
 
     def __init__(self, scenario: str, settings: Settings) -> None:
-        self.reports = settings.reports_dir / FOLDER
+        self.reports = settings.reports_dir / REPORTS_SUBDIRECTORY
         settings = replace(settings, repeat=1, record_states=True, reports_dir=self.reports)
         self._output = TemporaryFile()  # noqa: SIM115  (`close` reads it)
         self._socket, child_socket = socket.socketpair()
@@ -67,7 +67,7 @@ class LiveDrill:
             else:
                 yield each
 
-    def machine_states(self) -> Machines:
+    def machine_states(self) -> MachineStates:
         """Return the machines' current state, regardless of how far the presentation is."""
         while not self._samples.empty():
             self._timeline.add_event(self._samples.get())

@@ -45,8 +45,8 @@ def plan_swarm_copy(arguments: argparse.Namespace, settings: Settings) -> SwarmC
         raise UsageProblem(message("A damaged backup cannot be used for a rehearsal: {why:;}", why=damaged))
     restore = plan_restore(files, inspected, keys)
     # With inconsistent backups the result depends on who is elected, unless the restore uses --force-new-cluster.
-    are_inconsistent = restore.together and not restore.together.of_one_moment
-    if are_inconsistent and not restore.forced:
+    are_inconsistent = restore.backup_set and not restore.backup_set.of_one_moment
+    if are_inconsistent and not restore.forces_cluster:
         raise UsageProblem(message("the backups are inconsistent, so the result of a restore is unpredictable"))
     restore = replace(restore, members=tuple(sorted(restore.members, key=lambda each: each.name)))
     facts = read_backups(files, keys)
@@ -56,13 +56,13 @@ def plan_swarm_copy(arguments: argparse.Namespace, settings: Settings) -> SwarmC
         nodes=assign_nodes(facts, [each.node_id for each in restore.members], workers),
         facts=facts,
         unlock_key=unlock.find_matching_key(key_text, restore.members[0].files) if restore.locked else "",
-        images=verify_in_lab.find_image_archives(arguments),
+        image_archives=verify_in_lab.find_image_archives(arguments),
     )
 
 
 def starting_engine(swarm_copy: SwarmCopy, arguments: argparse.Namespace, settings: Settings) -> str:
     """Return the Docker version to upgrade from: `--from`, else the backup's or a close one. Raises UsageProblem."""
-    original = swarm_copy.restore.engine  # the version that wrote the backup
+    original = swarm_copy.restore_plan.engine  # the version that wrote the backup
     requested = arguments.before  # --from
     match = EngineMatch(requested) if requested else match_engine(original, settings.engine)
     start = match.name
@@ -80,15 +80,15 @@ def starting_engine(swarm_copy: SwarmCopy, arguments: argparse.Namespace, settin
 
 def lab_settings(swarm_copy: SwarmCopy, settings: Settings) -> Settings:
     """Return the settings of the lab that restores the swarm. Raises UsageProblem if its engine is too old for that."""
-    if is_older_release(settings.engine, swarm_copy.restore.engine):
-        raise UsageProblem(describe_older_engine(settings.engine, swarm_copy.restore))
-    verify_settings = verify_in_lab.lab_settings(settings, swarm_copy.restore, settings.engine)
+    if is_older_release(settings.engine, swarm_copy.restore_plan.engine):
+        raise UsageProblem(describe_older_engine(settings.engine, swarm_copy.restore_plan))
+    verify_settings = verify_in_lab.lab_settings(settings, swarm_copy.restore_plan, settings.engine)
     managers = swarm_copy.count_nodes("manager")
     workers = swarm_copy.count_nodes("worker")
     return replace(verify_settings, managers=managers, workers=workers, client=settings.client)
 
 
 def describe_backup(swarm_copy: SwarmCopy) -> dict[str, str]:
-    inspection = swarm_copy.restore.members[0].inspection
+    inspection = swarm_copy.restore_plan.members[0].inspection
     cluster_id = inspection.identity.cluster_id if inspection.identity else ""
     return {"backup": f"{cluster_id} ({inspection.written:%Y-%m-%d %H:%M UTC})", "nodes": swarm_copy.describe_nodes()}

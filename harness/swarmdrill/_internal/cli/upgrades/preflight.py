@@ -29,7 +29,7 @@ from swarmdrill._internal.commands.upgrade.preflight.facts import SwarmFacts
 from swarmdrill._internal.commands.upgrade.preflight.sources.backup import read_backups
 from swarmdrill._internal.commands.upgrade.report.checks import exit_status, format_answer, format_checks
 from swarmdrill._internal.commands.upgrade.request import Depth
-from swarmdrill._internal.commands.upgrade.risks.matching import KNOWN_RISKS, check_risks
+from swarmdrill._internal.commands.upgrade.risks.matching import KNOWN_RISKS_CHECK_ID, check_risks
 from swarmdrill._internal.commands.upgrade.risks.rules import load_rules
 from swarmdrill._internal.lab.machines import daemon_json
 from swarmdrill._internal.lab.machines.build import releases
@@ -89,7 +89,9 @@ def run_checks(
         if current_version:
             results += check_start_version(swarm, current_version)
     if not target_versions:
-        results.append(Check(KNOWN_RISKS, CheckResult.UNKNOWN, message("not checked: add --to=VERSION"), of="Docker"))
+        results.append(
+            Check(KNOWN_RISKS_CHECK_ID, CheckResult.UNKNOWN, message("not checked: add --to=VERSION"), source="Docker")
+        )
     # An empty start version makes the rules use the versions that the user's nodes run.
     start = "" if any(each.nodes for each in swarms) else current_version
     for previous, target in zip((start, *target_versions), target_versions, strict=False):

@@ -60,7 +60,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     lab = dataclasses.replace(drill_settings, engine=versions[0], reuse=False, keep="never", repeat=1)
     lab = from_backup.lab_settings(copy, lab) if copy else lab
     arguments.daemon_json = lab.daemon_json  # the drill file or the environment may name it
-    swarm_size = SwarmSize(lab.managers, lab.workers, passes=len(versions) - 1)
+    swarm_size = SwarmSize(lab.managers, lab.workers, upgrade_count=len(versions) - 1)
     results = UpgradeResults(UpgradePlan(options.build_request(arguments, versions, swarm_size), swarm_size, copy))
     results.notes.not_covered += [
         message("substituted: {what}", what=each)
@@ -87,8 +87,8 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     user_swarms = [copy.facts] if copy else [*map(describe_stack, stacks.values() if arguments.drill else ())]
     checks = preflight.run_checks(arguments, lab, versions[1:], versions[0], user_swarms)
     results.checks = checks if arguments.backup or copy else [*checks, missing_backup_check()]
-    key = files.signing_key(arguments.key, find_key_directory(lab))
-    request = UpgradeJob(drill, stacks, results, as_host=arguments.publish_as_host)
+    key = files.ensure_signing_key(arguments.key, find_key_directory(lab))
+    request = UpgradeJob(drill, stacks, results, publish_as_host=arguments.publish_as_host)
     return _rehearse(arguments, request, lab, key, previous_digest)
 
 
@@ -104,12 +104,12 @@ def _rehearse(
     job = Job[UpgradeJob, UpgradeResults](request)
     status = launcher.run_job(job, SCENARIO, settings, arguments)
     # If no lab booted, only the results of the preflight checks are known.
-    results = job.results[0] if job.results else request.done
+    results = job.results[0] if job.results else request.results
     ending = results.ending
-    refusal = ending.refused  # why the upgrade could not start; empty if it started
+    refusal = ending.refusal  # why the upgrade could not start; empty if it started
     if status is ExitStatus.BAD_REQUEST and not refusal:
         rejected = (each for each in results.checks if each.id == "daemon-json" and each.result is CheckResult.ERROR)
-        refusal = next((message("before the upgrade: {why}", why=each.found) for each in rejected), NO_MESSAGE)
+        refusal = next((message("before the upgrade: {why}", why=each.finding) for each in rejected), NO_MESSAGE)
     # A failed check is a NO-GO by itself, and may explain why the upgrade could not start.
     if refusal and not any(check.result is CheckResult.ERROR for check in results.checks):
         raise UsageProblem(refusal)
@@ -126,8 +126,8 @@ def _rehearse(
     engines = {name: releases.find_release(name).source for name in results.plan.request.versions}
     repeat_command = batches.format_command_line(arguments.command_line)
     lab_description = _describe_lab(settings)
-    if results.plan.copy:
-        lab_description |= from_backup.describe_backup(results.plan.copy)
+    if results.plan.swarm_copy:
+        lab_description |= from_backup.describe_backup(results.plan.swarm_copy)
     observations = write_recordings(settings.reports_dir, [Recording(tuple(results.notes.checkpoints)).dump()])
     seconds = time.monotonic() - started
     metadata = RunMetadata(lab_description, repeat_command, seconds, engines, digests, previous_digest, observations)

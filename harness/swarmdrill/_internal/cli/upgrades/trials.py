@@ -39,7 +39,7 @@ def run(argv: Sequence[str], swarm_size: SwarmSize, seeds: range, settings: Sett
     for seed in seeds:
         directory = settings.reports_dir / f"seed-{seed}"
         outcome = _run_trial([*base_argv, "--order=random", f"--seed={seed}"], directory)
-        results[directory.name] = EXIT_STATUS_BY_DECISION[outcome.verdict], directory / page.JSON
+        results[directory.name] = EXIT_STATUS_BY_DECISION[outcome.verdict], directory / page.JSON_FILE
         lines = (page.verdict_line(outcome), *outcome.reasons, *outcome.assumptions)
         reasons += (message("{what}: {why}", what=directory.name, why=each) for each in lines)
         verdicts[outcome.verdict] += 1
@@ -100,11 +100,11 @@ def _run_trial(argv: Sequence[str], reports_dir: Path) -> UpgradeOutcome:
     """Run one rehearsal. Raises UsageProblem or LabBroken if it writes no report."""
     command = [sys.executable, "-m", "swarmdrill", *argv, f"--reports-dir={reports_dir}"]
     process = programs.run(command, timeout=TRIAL_TIMEOUT_SECONDS)
-    if process.exit_status not in EXIT_STATUS_BY_DECISION.values() or not (reports_dir / page.JSON).exists():
+    if process.exit_status not in EXIT_STATUS_BY_DECISION.values() or not (reports_dir / page.JSON_FILE).exists():
         error_type = UsageProblem if process.exit_status == ExitStatus.BAD_REQUEST else LabBroken
         summary = message("{command} ended without a decision", command=batches.format_command_line(argv))
         raise error_type(summary, process.stderr.strip())
-    outcome = UPGRADE_ADAPTER.validate_json((reports_dir / page.JSON).read_bytes())
-    heading = f"{localized(page.verdict_line(outcome))} {outcome.moves}: {reports_dir / page.HTML}"
+    outcome = UPGRADE_ADAPTER.validate_json((reports_dir / page.JSON_FILE).read_bytes())
+    heading = f"{localized(page.verdict_line(outcome))} {outcome.moves}: {reports_dir / page.HTML_FILE}"
     print(heading, *outcome.reasons, *outcome.assumptions, sep="\n  ", flush=True)
     return outcome

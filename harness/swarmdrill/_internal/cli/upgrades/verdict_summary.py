@@ -16,7 +16,7 @@ _SEVERITIES = (CheckResult.ERROR, CheckResult.WARNING, CheckResult.UNKNOWN)
 def summarize_checks(checks: Sequence[Check], target_version: str, terminal_text: str) -> CommandResult:
     answer = collapse_whitespace(" ".join(format_answer(checks, target_version)))
     reasons = [
-        f"{MARKS[result]} {each.id}, {localized(each.of)}: {localized(each.found)}"
+        f"{MARKS[result]} {each.id}, {localized(each.source)}: {localized(each.finding)}"
         for result in _SEVERITIES
         for each in checks
         if each.result is result
@@ -35,7 +35,7 @@ def summarize_plan(lines: Sequence[str], fields: Mapping[str, object]) -> Comman
 
 def _as_json(check: Check) -> Mapping[str, object]:
     """Return the fields that upgrade.json has for a check, and the names of the objects that a risk affects."""
-    texts = {"found": check.found, "advice": check.advice, "of": check.of}
+    texts = {"found": check.finding, "advice": check.advice, "of": check.source}
     return {
         "id": check.id,
         "result": check.result.value,

@@ -6,7 +6,7 @@ oldest, each after the same disaster. A damaged backup comes last, because its r
 
 A "generation" is a version of the data: at the start of the backup ("attempt"), at the last good backup before that
 ("last-good"), or just before the disaster ("live"). "Doubts" are the reasons for an unknown verdict.
-Each constant such as `AS_NEW_BACKUP` lists the generations that a restore may yield.
+Each constant such as `NEW_BACKUP_GENERATIONS` lists the generations that a restore may yield.
 """
 
 import signal
@@ -21,9 +21,9 @@ from swarmdrill._internal.judge.faults.names import CheckStatus, Fault
 from swarmdrill._internal.judge.faults.observation import FaultRecording, FaultTrial, Generation, RestoreObservation
 from swarmdrill._internal.judge.faults.properties import FaultJudgement, judge_faults
 from swarmdrill._internal.judge.faults.runs import (
-    AS_ANY_BACKUP,
-    AS_DAMAGED_BACKUP,
-    AS_NEW_BACKUP,
+    ANY_BACKUP_GENERATIONS,
+    DAMAGED_BACKUP_GENERATIONS,
+    NEW_BACKUP_GENERATIONS,
     assess_backup,
     assess_restore,
     is_damage_unnoticed,
@@ -137,7 +137,7 @@ class _FaultDrill:
             if fault is not Fault.BACKUP_DAMAGED:
                 self._test_backup_under(fault)
         if not self._backups.is_swarm_running:
-            self.stop_reason = self._backups.blocked
+            self.stop_reason = self._backups.blocked_reason
             return
         good = self._find_restorable_backup(before_faults)
         if not good:
@@ -199,13 +199,13 @@ class _FaultDrill:
         for inject in injectors:
             self._run_trial(fault, inject)
         trials = self.recording.trials[earlier_trial_count:]
-        if fault in _SIGNALS and not self._backups.blocked and all(each.skipped for each in trials):
+        if fault in _SIGNALS and not self._backups.blocked_reason and all(each.skipped for each in trials):
             doubt = message("The fault did not take effect: no signal was delivered")
             self._add_trial(FaultTrial(fault, doubts=(doubt,)))
 
     def _run_trial(self, fault: Fault, inject: Injector) -> None:
         if not self._backups.recover_backup_procedure():
-            self._add_trial(FaultTrial(fault, skipped=self._backups.blocked))
+            self._add_trial(FaultTrial(fault, skipped=self._backups.blocked_reason))
             return
         try:
             trial, pending = self._backups.run_trial(fault, inject)
@@ -226,14 +226,14 @@ class _FaultDrill:
         with trace.phase("restore the last good backup"):
             restore = self._restore_good(newest)
             self.recording = replace(self.recording, final_restore=restore)
-        if not assess_restore(restore, AS_NEW_BACKUP).problems:
+        if not assess_restore(restore, NEW_BACKUP_GENERATIONS).problems:
             return newest
         if newest is before_faults or self._destinations.why_unknown or not self._recover_if_needed(before_faults):
             return None
         with trace.phase("restore the backup from before the faults"):
             restore = self._restore_good(before_faults)
             self.recording = replace(self.recording, first_restore=restore)
-        return None if assess_restore(restore, AS_NEW_BACKUP).problems else before_faults
+        return None if assess_restore(restore, NEW_BACKUP_GENERATIONS).problems else before_faults
 
     def _generations(self, attempt: SwarmContents) -> dict[Generation, SwarmContents]:
         """Return the generations to compare a restore with: the data at the backup's start, and the live data."""
@@ -241,12 +241,16 @@ class _FaultDrill:
 
     def _restore_good(self, backup: GoodBackup) -> RestoreObservation:
         generations = self._generations(backup.contents)
-        self._last_restore = self.restores.restore_after_disaster(backup.files, generations, AS_NEW_BACKUP)
+        self._last_restore = self.restores.restore_after_disaster(backup.files, generations, NEW_BACKUP_GENERATIONS)
         return self._last_restore
 
     def _recover_if_needed(self, good: GoodBackup) -> bool:
         """Recover the swarm from `good` if the last restore failed. Return whether the drill can continue."""
-        if not self.stop_reason and self._last_restore and assess_restore(self._last_restore, AS_ANY_BACKUP).problems:
+        if (
+            not self.stop_reason
+            and self._last_restore
+            and assess_restore(self._last_restore, ANY_BACKUP_GENERATIONS).problems
+        ):
             self._last_restore = None
             if not self.restores.recover(good.files, self._generations(good.contents)):
                 self.stop_reason = message("The swarm could not be recovered after a failed restore")
@@ -255,7 +259,7 @@ class _FaultDrill:
     def _restore_after_fault(self, position: int, pending: PendingRestore) -> None:
         trial = self.recording.trials[position]
         may_be_incomplete = trial.backup and trial.backup.steps.failures and not trial.had_idle_backup
-        accepted = AS_ANY_BACKUP if may_be_incomplete else AS_NEW_BACKUP
+        accepted = ANY_BACKUP_GENERATIONS if may_be_incomplete else NEW_BACKUP_GENERATIONS
         generations = self._generations(pending.expected_contents) | {"last-good": pending.last_good.contents}
         with trace.phase("restore the files that {fault} left", fault=trial.fault.value):
             self._last_restore = self.restores.restore_after_disaster(
@@ -297,8 +301,8 @@ class _FaultDrill:
         live = self.restores.restore_in_place(generations)
         trial = replace(trial, live_restore=live)
         self._update_trial(position, trial)
-        if not assess_restore(live, AS_ANY_BACKUP).problems:
-            restore = self.restores.restore_after_disaster(damaged, generations, AS_DAMAGED_BACKUP)
+        if not assess_restore(live, ANY_BACKUP_GENERATIONS).problems:
+            restore = self.restores.restore_after_disaster(damaged, generations, DAMAGED_BACKUP_GENERATIONS)
             trial = replace(trial, restore=restore)
             self._update_trial(position, trial)
         return trial

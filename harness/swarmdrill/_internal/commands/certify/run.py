@@ -84,7 +84,9 @@ def _run_both_backups(deployment: Deployment) -> bool:
     first = run_backup(deployment, 1, download=False, state_before=deployment.baseline.state)
     if not first.has_leader:
         return False
-    return run_backup(deployment, 2, download=True, earlier=first.findings, state_before=first.state_after).has_leader
+    return run_backup(
+        deployment, 2, download=True, earlier_findings=first.findings, state_before=first.state_after
+    ).has_leader
 
 
 def _wait_for_canary_write(context: DrillContext) -> None:

@@ -42,7 +42,7 @@ NEEDS_FULL_DEPTH = (
     message("restoring a mid-upgrade or post-upgrade backup on the old version (--depth=full)"),
     message("interrupted upgrades (--depth=full)"),
 )
-NO_CONFIGURATION = message("your daemon configuration (--daemon-json)")
+DAEMON_JSON_NOT_COVERED = message("your daemon configuration (--daemon-json)")
 # The advice for each cause of a NO-GO.
 ADVICE = {
     **{cause.value: cause.advice for cause in Cause},
@@ -132,7 +132,7 @@ def build_outcome(results: UpgradeResults, decision: UpgradeVerdict, metadata: R
         crowded=list(results.comparison.unbalanced),
         way_back=results.rollbacks,
         interruptions=results.interruptions,
-        docker=list(notes.docker),
+        docker=list(notes.docker_failures),
         not_covered=[*_coverage_gaps(results), *NEVER_COVERED],
         repeat=metadata.repeat,
         seconds=round(metadata.seconds, 1),
@@ -160,11 +160,11 @@ def _coverage_gaps(results: UpgradeResults) -> Iterator[Message]:
     elif len(results.steps) not in restored_after:  # the last test restores a backup from after the last step
         yield message("the remaining rollbacks and interruptions (the drill ended early)")
     yield from results.notes.not_covered
-    yield from (each.found for each in results.checks if each.id == FROM_VERSION_CHECK_ID)
+    yield from (each.finding for each in results.checks if each.id == FROM_VERSION_CHECK_ID)
     if not any(step.tested_mixed_versions for step in results.steps):
         yield message("management commands on managers with different versions")
     if not request.daemon_json:
-        yield NO_CONFIGURATION
+        yield DAEMON_JSON_NOT_COVERED
     yield from daemon_json.adapt_for_lab(request.daemon_json, request.versions[0]).dropped_keys_message
 
 
@@ -175,7 +175,7 @@ def _no_go_reasons(results: UpgradeResults) -> Iterator[tuple[str, Reason, float
     """
     for check in results.checks:
         if check.result is CheckResult.ERROR:
-            yield "check", difference_finding(message("{check}: {found}", check=check.id, found=check.found)), 0
+            yield "check", difference_finding(message("{check}: {found}", check=check.id, found=check.finding)), 0
     for step in results.steps:
         title = message("{machines:,} to {version}", machines=step.machines, version=step.version)
         lag_seconds = step.requests.late
@@ -256,7 +256,7 @@ def _unknown_causes(results: UpgradeResults) -> Iterator[Message]:
     moves = results.plan.request.moves
     if len(results.steps) < len(moves):
         yield message("only {number} of {planned} steps were completed", number=len(results.steps), planned=len(moves))
-    if not results.plan.roster.is_complete_plan(moves):
+    if not results.plan.swarm_size.is_complete_plan(moves):
         yield message("the plan does not upgrade every node")
     elif len(results.steps) == len(moves):
         # A service command that fails after the last step makes it UNKNOWN: one attempt is too few for a NO-GO.
@@ -270,12 +270,12 @@ def _unknown_causes(results: UpgradeResults) -> Iterator[Message]:
         yield message("monitoring stopped early for {names:,}", names=results.load.unmonitored)
     if not any(each.way is RollbackMethod.BACKUP for each in results.rollbacks):
         yield message("the pre-upgrade backup was not restored")
-    if results.ending.cut_short:
-        yield message("--depth=full ended early: {why}", why=results.ending.cut_short)
+    if results.ending.early_end_reason:
+        yield message("--depth=full ended early: {why}", why=results.ending.early_end_reason)
     if _was_host_overloaded(results):
         yield _overload_message(results.load.requests.late)
     elif _is_near_a_limit(results):
         gap = _unmeasured_seconds(results)
         yield message("no request was sent for {seconds:.1f} s, so the limit could not be checked", seconds=gap)
     unanswered = (each for each in results.checks if each.is_requested_but_unchecked)
-    yield from (message("{check}: {found}", check=each.id, found=each.found) for each in unanswered)
+    yield from (message("{check}: {found}", check=each.id, found=each.finding) for each in unanswered)

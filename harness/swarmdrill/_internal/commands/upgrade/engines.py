@@ -120,7 +120,7 @@ class DockerInstaller:
 
         def find_problem(machine: Machine) -> Message:
             directory = f"{PACKAGE_DIRECTORY}/{engine}"
-            if not machine.shell.quietly(f"mkdir -p {directory}; ls {directory}"):
+            if not machine.shell.run_untraced(f"mkdir -p {directory}; ls {directory}"):
                 scp = ("scp", "-F", str(machine.remote.ssh_config))
                 programs.check_output(*scp, *map(str, files), f"{machine.name}:{directory}", timeout=600)
             current_engine = self.engine_by_node[machine.name]
@@ -199,7 +199,7 @@ class DockerInstaller:
 
     def _wait_for_gossip_port(self, machine: Machine) -> bool:
         def find_problem(each: Machine) -> Message:
-            return NO_MESSAGE if each.shell.quietly(_LIST_GOSSIP_PORT) else message("port 7946 is closed")
+            return NO_MESSAGE if each.shell.run_untraced(_LIST_GOSSIP_PORT) else message("port 7946 is closed")
 
         try:
             what = message("{machine} is listening on the gossip port", machine=machine)
@@ -214,7 +214,7 @@ class DockerInstaller:
         line = f"mkdir -p /etc/docker; cat > {DAEMON_FILE}" if content else f"rm -f {DAEMON_FILE}"
         self.cluster.on_each(lambda each: each.run(line, why=message("configure the engine"), stdin=content), machines)
 
-    def provide(self, engine: str) -> None:
+    def build_replacement_image(self, engine: str) -> None:
         """Build the node image with which nodes are replaced. Raises UsageProblem if the provider cannot do that."""
         can_replace_nodes, _reason = registry.provider_of_lab(self.cluster.lab).can(ENGINE_CHANGE)
         if not can_replace_nodes:
@@ -226,7 +226,7 @@ class DockerInstaller:
         """Replace the nodes, keeping their state, files and configuration."""
         context = self.context
         try:
-            self.provide(engine)
+            self.build_replacement_image(engine)
         except UsageProblem as problem:  # only the upgrade direction was validated, so this is a lab limit
             raise LabBroken(problem.message) from None
         paths = sorted({path for each in machines for path in _kept_paths(each)})
@@ -244,7 +244,7 @@ class DockerInstaller:
                 self.image_tracker.note_engine_change(machines)
             # Provision without images: the node has kept its data root, and its engine may not be running.
             request = context.request
-            provisioning.provision(request.drill, context.roles, machines, images=False, stacks=request.stacks)
+            provisioning.provision(request.drill, context.roles, machines, load_images=False, stacks=request.stacks)
         if self.prepare_replacement:
             self.cluster.stop_docker(machines)
             self.cluster.on_each(self.prepare_replacement, machines)
@@ -258,11 +258,11 @@ def _last_line(text: str) -> str:
 def _kept_paths(machine: Machine) -> list[str]:
     """Return `KEPT_DIRECTORIES` without the data root, which stays on disk and is in use while files are put back."""
     root, paths = PurePosixPath(machine.data_root()), list(KEPT_DIRECTORIES)
-    if not machine.shell.quietly(f"! mountpoint -q {root} || echo mounted"):
+    if not machine.shell.run_untraced(f"! mountpoint -q {root} || echo mounted"):
         return paths
     # Replace each directory that contains the data root by its entries, down to the data root itself.
     for parent in map(str, reversed(root.parents)):
         if parent in paths:
             paths.remove(parent)
-            paths += machine.shell.quietly(f"find {parent} -mindepth 1 -maxdepth 1 -print0").split("\0")[:-1]
+            paths += machine.shell.run_untraced(f"find {parent} -mindepth 1 -maxdepth 1 -print0").split("\0")[:-1]
     return [each for each in paths if each != str(root)]

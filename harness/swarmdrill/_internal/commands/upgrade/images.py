@@ -52,7 +52,7 @@ class NodeImages:
 
 def read_images(machine: Machine, since: str = "0") -> NodeImages | None:
     """List a node's images; None if its engine does not answer. `since` is the previous `read_at`."""
-    answer = machine.shell.quietly(f"since={since}\n{_LIST_IMAGES_SCRIPT}", timeout=_LIST_SECONDS)
+    answer = machine.shell.run_untraced(f"since={since}\n{_LIST_IMAGES_SCRIPT}", timeout=_LIST_SECONDS)
     if not answer:
         return None
     images, info, reload_count, now = json.loads(answer)

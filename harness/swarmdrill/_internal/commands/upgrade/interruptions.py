@@ -65,7 +65,7 @@ class Interrupter:
             yield message("volume data from the loss of a node onwards (test that with certify)")
         if why := self._in_place_obstacle:
             yield message("partly installed packages, with or without a power cut: {why}", why=why)
-        elif not self.installer.cluster.hypervisor.there:  # the lab does not run on VMs
+        elif not self.installer.cluster.hypervisor.is_available:  # the lab does not run on VMs
             yield message("a power cut during the upgrade (requires --provider=libvirt)")
 
     def run_cases(self) -> Iterator[Interruption]:
@@ -89,7 +89,7 @@ class Interrupter:
         if not self._in_place_obstacle:
             half_installed = message("packages are half installed")
             yield _InterruptionCase(half_installed, self._unpack_only, reinstall_advice, self._reinstall)
-            if self.installer.cluster.hypervisor.there:
+            if self.installer.cluster.hypervisor.is_available:
                 yield _InterruptionCase(message("the power is cut"), self._cut_power, reinstall_advice, self._reinstall)
         replace_advice = message(
             "demote and remove the node, join a new one, and restore its volumes before you add its labels"
@@ -154,7 +154,7 @@ class Interrupter:
         return self._describe_partial_install()
 
     def _describe_partial_install(self) -> Message:
-        names = self.machine.shell.quietly(_LIST_UNCONFIGURED_PACKAGES).split()
+        names = self.machine.shell.run_untraced(_LIST_UNCONFIGURED_PACKAGES).split()
         docker_status = message("Docker is running") if dockerd_pids(self.machine) else message("Docker is down")
         return message("dpkg has not configured {packages:,}; {docker}", packages=names, docker=docker_status)
 
@@ -173,7 +173,7 @@ class Interrupter:
 
     def _lose_node(self) -> Message:
         self._switch_engine(self.target_engine)
-        nodes = read_objects(self.installer.context).beginning("node/")
+        nodes = read_objects(self.installer.context).objects_with_prefix("node/")
         (node,) = (each for each in nodes if each.name == self.machine.name)
         self._lost_node_labels = node.fields["Spec"].get("Labels", {})
         engines.destroy_managers(self.installer.cluster, [self.machine])

@@ -29,11 +29,11 @@ QUORUM_SECONDS = 10
 
 @dataclass(frozen=True)
 class UpgradePlan:
-    """An upgrade request and its node counts (`roster`). `copy` is the user's swarm, if restored from a backup."""
+    """An upgrade request and its node counts. `swarm_copy` is the user's swarm, if restored from a backup."""
 
     request: UpgradeRequest
-    roster: SwarmSize
-    copy: SwarmCopy | None = field(default=None, repr=False)
+    swarm_size: SwarmSize
+    swarm_copy: SwarmCopy | None = field(default=None, repr=False)
 
 
 @dataclass(frozen=True)
@@ -66,17 +66,17 @@ class Ending:
     """The way in which a trial upgrade in a lab ended. Each message is empty if it does not apply."""
 
     is_complete: bool = False
-    refused: Message = NO_MESSAGE  # the error that kept the upgrade from starting
+    refusal: Message = NO_MESSAGE  # the error that kept the upgrade from starting
     lab_failure: Message = NO_MESSAGE
-    cut_short: Message = NO_MESSAGE  # why --depth=full ended early
+    early_end_reason: Message = NO_MESSAGE  # why --depth=full ended early
 
 
 @dataclass
 class UpgradeNotes:
-    """Observations that any stage can add. `docker` has Docker's own failures, and the workarounds used."""
+    """Observations that any stage can add. `docker_failures` has Docker's own failures, and the workarounds used."""
 
     not_covered: list[Message] = field(default_factory=list)
-    docker: list[Message] = field(default_factory=list)
+    docker_failures: list[Message] = field(default_factory=list)
     missing_images: list[MissingImage] = field(default_factory=list)
     checkpoints: list[Checkpoint] = field(default_factory=list)
 
@@ -106,14 +106,14 @@ class UpgradeResults:
         # If the leader was upgraded, allow a full election. Otherwise allow only QUORUM_SECONDS, scaled to the lab's
         # speed: `election_seconds` is LEADERLESS_SECONDS times that scale.
         limit = self.speed.election_seconds * (1 if step.led else QUORUM_SECONDS / LEADERLESS_SECONDS)
-        return step.unmanaged > limit and 2 * stopped_managers < self.plan.roster.managers
+        return step.unmanaged > limit and 2 * stopped_managers < self.plan.swarm_size.managers
 
 
 @dataclass
 class UpgradeJob:
-    """The drill and stacks to upgrade. `done` collects the results; `as_host` publishes every port in host mode."""
+    """The drill and stacks to upgrade. `publish_as_host` publishes every port in host mode."""
 
     drill: LoadedDrill
     stacks: Mapping[str, ComposeFile]
-    done: UpgradeResults
-    as_host: bool = False
+    results: UpgradeResults
+    publish_as_host: bool = False

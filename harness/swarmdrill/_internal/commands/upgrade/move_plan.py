@@ -36,14 +36,18 @@ class MemberOrder(StrEnum):
 class Move:
     """One step of a plan, in which some nodes move to the next version together."""
 
-    who: tuple[str, ...]  # the nodes' roles
-    back: bool = False  # move to the previous version instead
-    mixed: bool = False  # then test management commands on the mix of versions
-    pause: int = 0  # the seconds to wait afterwards
+    roles: tuple[str, ...]  # the nodes' roles
+    is_downgrade: bool = False  # move to the previous version instead
+    tests_mixed_versions: bool = False  # then test management commands on the mix of versions
+    pause_seconds: int = 0  # the seconds to wait afterwards
 
     def __str__(self) -> str:
-        suffixes = {"back": self.back, "mixed": self.mixed, f"{self.pause}s": self.pause}
-        return ":".join(["+".join(self.who), *(word for word, is_set in suffixes.items() if is_set)])
+        suffixes = {
+            "back": self.is_downgrade,
+            "mixed": self.tests_mixed_versions,
+            f"{self.pause_seconds}s": self.pause_seconds,
+        }
+        return ":".join(["+".join(self.roles), *(word for word, is_set in suffixes.items() if is_set)])
 
 
 Moves = tuple[Move, ...]
@@ -51,11 +55,11 @@ Moves = tuple[Move, ...]
 
 @dataclass(frozen=True)
 class SwarmSize:
-    """The size of the swarm, and the number of upgrades (`passes`) that each node goes through."""
+    """The size of the swarm, and the number of upgrades (`upgrade_count`) that each node goes through."""
 
     managers: int
     workers: int
-    passes: int = 1
+    upgrade_count: int = 1
 
     @property
     def follower_roles(self) -> tuple[str, ...]:
@@ -73,13 +77,13 @@ class SwarmSize:
         """Return a complete plan in this order. `seed` makes a random order reproducible."""
         if order is MemberOrder.RANDOM:
             rng = random.Random(seed)
-            return tuple(move for _ in range(self.passes) for move in self._random_moves(rng))
+            return tuple(move for _ in range(self.upgrade_count) for move in self._random_moves(rng))
         groups: dict[MemberOrder, list[tuple[str, ...]]] = {
             MemberOrder.FOLLOWERS_FIRST: [(each,) for each in (*self.follower_roles, LEADER, *self.worker_roles)],
             MemberOrder.LEADER_FIRST: [(each,) for each in self.roles],
             MemberOrder.TOGETHER: [(LEADER, *self.follower_roles), self.worker_roles],
         }
-        return tuple(Move(who, mixed=True) for who in groups[order] if who) * self.passes
+        return tuple(Move(who, tests_mixed_versions=True) for who in groups[order] if who) * self.upgrade_count
 
     def _random_moves(self, rng: random.Random) -> Iterator[Move]:
         moves = [Move((each,)) for each in rng.sample(self.roles, len(self.roles))]
@@ -87,10 +91,10 @@ class SwarmSize:
             # Downgrade one node and upgrade it again, before the last move so that versions are still mixed.
             index = rng.randint(1, max(len(moves) - 1, 1))
             repeated_move = rng.choice(moves[:index])
-            moves[index:index] = [replace(repeated_move, back=True), repeated_move]
+            moves[index:index] = [replace(repeated_move, is_downgrade=True), repeated_move]
         for move in moves:
             pause = rng.randint(1, _MAX_PAUSE_SECONDS) if rng.random() < _PAUSE_CHANCE else 0
-            yield replace(move, mixed=rng.random() < _MIXED_CHANCE, pause=pause)
+            yield replace(move, tests_mixed_versions=rng.random() < _MIXED_CHANCE, pause_seconds=pause)
 
     def with_target_versions(self, moves: Sequence[Move]) -> Iterator[tuple[Move, int]]:
         """Yield each move with the index of its target version.
@@ -99,11 +103,11 @@ class SwarmSize:
         """
         version_index = Counter[str]()
         for move in moves:
-            version_index.update(dict.fromkeys(move.who, -1 if move.back else 1))
+            version_index.update(dict.fromkeys(move.roles, -1 if move.is_downgrade else 1))
             # The unpacking raises ValueError if the nodes would reach different versions.
-            (target_index,) = {version_index[each] for each in move.who}
-            has_unknown_or_repeated_role = len({*move.who} & {*self.roles}) < len(move.who)
-            if has_unknown_or_repeated_role or not 0 <= target_index <= self.passes:
+            (target_index,) = {version_index[each] for each in move.roles}
+            has_unknown_or_repeated_role = len({*move.roles} & {*self.roles}) < len(move.roles)
+            if has_unknown_or_repeated_role or not 0 <= target_index <= self.upgrade_count:
                 raise ValueError(move)
             yield move, target_index
 
@@ -115,8 +119,8 @@ class SwarmSize:
 
     def is_complete_plan(self, moves: Sequence[Move]) -> bool:
         """Whether every node ends on the last version."""
-        last = {who: target_index for move, target_index in self.with_target_versions(moves) for who in move.who}
-        return all(last.get(each) == self.passes for each in self.roles)
+        last = {who: target_index for move, target_index in self.with_target_versions(moves) for who in move.roles}
+        return all(last.get(each) == self.upgrade_count for each in self.roles)
 
     def parse_moves(self, text: str) -> Moves:
         """Parse the value of --moves. Raises UsageProblem if it is invalid."""
@@ -155,11 +159,11 @@ def format_moves(moves: Sequence[Move]) -> str:
 
 def _smaller_plans(moves: Moves) -> Iterator[Moves]:
     """Yield smaller plans, the smallest first, because each attempt boots a lab."""
-    without_tests_and_pauses = tuple(Move(each.who, each.back) for each in moves)
+    without_tests_and_pauses = tuple(Move(each.roles, each.is_downgrade) for each in moves)
     yield from (without_tests_and_pauses[:length] for length in range(1, len(moves) + 1))
     # Drop two adjacent moves, such as a downgrade and the upgrade that undoes it, and then single moves.
     for length in (2, 1):
         yield from ((*moves[:index], *moves[index + length :]) for index in reversed(range(len(moves))))
     for index, move in enumerate(moves):
-        for smaller in (replace(move, mixed=False), replace(move, pause=0)):
+        for smaller in (replace(move, tests_mixed_versions=False), replace(move, pause_seconds=0)):
             yield (*moves[:index], smaller, *moves[index + 1 :])

@@ -34,7 +34,7 @@ class StoredCheck:
 
     @classmethod
     def from_check(cls, check: Check) -> "StoredCheck":
-        return cls(check.id, check.result, check.found, check.advice, check.of)
+        return cls(check.id, check.result, check.finding, check.advice, check.source)
 
 
 @dataclass(frozen=True, config=_FORBID_EXTRA)

@@ -58,9 +58,13 @@ def rehearse_upgrade(drill_request: DrillRequest, cluster: Cluster, client: Mach
     request, notes = results.plan.request, results.notes
     results.speed = LabSpeed(cluster.lab.plan().pace, upgrade.max_leaderless_seconds(cluster))
     context = _create_context(drill_request, cluster, client, results)
-    images = ImageTracker(context, notes.missing_images, results.plan.copy.images if results.plan.copy else ())
+    images = ImageTracker(
+        context, notes.missing_images, results.plan.swarm_copy.image_archives if results.plan.swarm_copy else ()
+    )
     engines = dict.fromkeys((each.name for each in cluster.machines), request.versions[0])
-    installer = DockerInstaller(context, engines, cluster.daemon_json, workarounds=notes.docker, image_tracker=images)
+    installer = DockerInstaller(
+        context, engines, cluster.daemon_json, workarounds=notes.docker_failures, image_tracker=images
+    )
     try:
         _fetch_engines(installer, request.versions)
         with _attributing_early_timeouts(cluster):
@@ -82,10 +86,10 @@ def rehearse_upgrade(drill_request: DrillRequest, cluster: Cluster, client: Mach
         if rollback_works and request.depth is Depth.FULL:
             cut_short = _test_full_depth(rollbacks, history, results)
         images.refresh(cluster.machines)  # a restore can change daemon.json too
-        notes.docker += [quoted(each.line) for each in find_bugs_in_logs(read_engine_logs(cluster))]
-        results.ending = Ending(is_complete=True, cut_short=cut_short)
+        notes.docker_failures += [quoted(each.line) for each in find_bugs_in_logs(read_engine_logs(cluster))]
+        results.ending = Ending(is_complete=True, early_end_reason=cut_short)
     except UsageProblem as problem:
-        results.ending = Ending(refused=problem.message)
+        results.ending = Ending(refusal=problem.message)
         raise
     except LabBroken as problem:
         results.ending = Ending(lab_failure=summarize_error(problem))
@@ -113,7 +117,7 @@ def _fetch_engines(installer: DockerInstaller, versions: Sequence[str]) -> None:
     for name in versions[1:]:
         in_place_obstacle = installer.stage_packages(installer.cluster.machines, name)
         if in_place_obstacle:
-            installer.provide(name)
+            installer.build_replacement_image(name)
 
 
 @contextmanager
@@ -129,7 +133,7 @@ def _attributing_early_timeouts(cluster: Cluster) -> Iterator[None]:
 
 def _deploy(installer: DockerInstaller, results: UpgradeResults) -> Deployment:
     """Deploy the workload, after restoring the user's swarm if the plan has a backup of it (`plan.copy`)."""
-    context, copy = installer.context, results.plan.copy
+    context, copy = installer.context, results.plan.swarm_copy
     if copy:
         results.notes.not_covered += restore_swarm_copy(copy, installer)
     mixed_versions.start_spare_engine(context.roles.client)
@@ -145,11 +149,11 @@ def _deploy(installer: DockerInstaller, results: UpgradeResults) -> Deployment:
 def _run_preflight(deployment: Deployment, results: UpgradeResults) -> Sequence[str]:
     """Check the deployed swarm, and return the names of its cluster volumes."""
     facts = read_lab(deployment.context.cluster)
-    if results.plan.copy:  # the backup itself was checked before the lab booted
+    if results.plan.swarm_copy:  # the backup itself was checked before the lab booted
         require_overlay_traffic(deployment.baseline)
     else:
         results.checks = (*results.checks, *run_preflight_checks(facts, *results.plan.request.versions[1:]))
-    return facts.volumes
+    return facts.cluster_volume_names
 
 
 def _back_up(deployment: Deployment) -> RestorePoint:
@@ -182,13 +186,13 @@ def _run_steps(
     machine_by_role: dict[str, Machine] = {}
     history: dict[int, Mapping[str, str]] = {}
     try:
-        for move, version_index in plan.roster.with_target_versions(plan.request.moves):
+        for move, version_index in plan.swarm_size.with_target_versions(plan.request.moves):
             # Assign the roles (leader, follower1, ...) again whenever all nodes have the same version.
             if len(set(installer.engine_by_node.values())) == 1:
                 leader = wait_for_leader(cluster)
                 others = (each for each in cluster.machines if each != leader)
-                machine_by_role = dict(zip(plan.roster.roles, (leader, *others), strict=True))
-            machines = [machine_by_role[each] for each in move.who]
+                machine_by_role = dict(zip(plan.swarm_size.roles, (leader, *others), strict=True))
+            machines = [machine_by_role[each] for each in move.roles]
             engine = plan.request.versions[version_index]
             step = _run_step(installer, deployment, move, machines, engine, results=results)
             if step.problem:
@@ -227,13 +231,15 @@ def _run_step(
     with trace.phase("upgrade {machines:,} to Docker {version}", machines=machines, version=engine):
         change = installer.change_engine(machines, engine)
         if not change.problem:
-            calls = _test_mixed_versions(installer, engine) if move.mixed else ()
-            results.notes.docker += [quoted(each.problem) for each in calls if is_secrets_remount_race(each.problem)]
+            calls = _test_mixed_versions(installer, engine) if move.tests_mixed_versions else ()
+            results.notes.docker_failures += [
+                quoted(each.problem) for each in calls if is_secrets_remount_race(each.problem)
+            ]
             stage = message("{machines:,} to {version}", machines=names, version=engine)
             failures = comparison.check_workload(deployment, stage, began, after_failure=_has_last_step_failed(results))
-            if move.pause:
-                with trace.step("pause for {seconds} s", seconds=move.pause):
-                    time.sleep(move.pause)
+            if move.pause_seconds:
+                with trace.step("pause for {seconds} s", seconds=move.pause_seconds):
+                    time.sleep(move.pause_seconds)
     ended = time.time()
     return UpgradeStep(
         machines=names,
@@ -248,7 +254,7 @@ def _run_step(
         serving=failures.get(Cause.NOT_SERVING, ""),
         moved=comparison.count_moved_tasks(placements, comparison.read_placements(cluster)),
         exchanged=change.replacement_reason,
-        back=move.back,
+        back=move.is_downgrade,
         led=includes_leader,
         failures=failures,
     )

@@ -23,10 +23,10 @@ BLACKHOLE_BRIDGE = "nowhere"
 
 @dataclass(frozen=True)
 class OutboundTraffic:
-    """The external addresses that each machine `tried` to reach, and those to which packets got out (`passed`)."""
+    """The external addresses that each machine `attempted` to reach, and those to which packets got out (`leaked`)."""
 
-    tried: Mapping[str, Sequence[str]]
-    passed: Mapping[str, Sequence[str]]
+    attempted: Mapping[str, Sequence[str]]
+    leaked: Mapping[str, Sequence[str]]
 
 
 def isolate(cluster: Cluster, members: Mapping[Machine, BackedUpManager]) -> None:
@@ -103,4 +103,4 @@ def read_outbound_traffic(cluster: Cluster) -> OutboundTraffic:
                     by_machine.setdefault(name, []).extend(addresses)
         return by_machine
 
-    return OutboundTraffic(tried=addresses_with("tried"), passed=addresses_with("passed"))
+    return OutboundTraffic(attempted=addresses_with("tried"), leaked=addresses_with("passed"))

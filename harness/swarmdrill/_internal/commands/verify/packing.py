@@ -14,7 +14,7 @@ from swarmdrill._internal.backup.inspector.state_files import StateFiles
 
 def repack_state(files: StateFiles) -> bytes:
     """Return an archive of the state directory, without any other files in the backup."""
-    source, root = files.place  # the backup (an archive or directory), and the state directory's path in it
+    source, root = files.location  # the backup (an archive or directory), and the state directory's path in it
     packed = BytesIO()
     hard_link_targets: dict[str, str] = {}
     with tarfile.open(fileobj=packed, mode="w:gz", compresslevel=1) as target:

@@ -41,11 +41,11 @@ class RestorePlan:
     """The managers to restore, and how to restore them."""
 
     members: tuple[BackedUpManager, ...]
-    forced: bool  # whether --force-new-cluster is used, because too few managers are backed up for a quorum
-    others: tuple[str, ...]  # the addresses of the managers without a backup
+    forces_cluster: bool  # whether --force-new-cluster is used, because too few managers are backed up for a quorum
+    missing_addresses: tuple[str, ...]  # the addresses of the managers without a backup
     engine: str  # the newest Docker version among the backed-up managers; empty if unknown
     locked: bool  # whether any backup is from a swarm with autolock, and so needs an unlock key
-    together: BackupSet | None  # the joint assessment of all backups, including those that are not restored
+    backup_set: BackupSet | None  # the joint assessment of all backups, including those that are not restored
 
     @property
     def objects(self) -> tuple[StoredObject, ...]:
@@ -87,11 +87,11 @@ def plan_restore(
     all_addresses = [_without_port(each.address) for each in state.members] if state else []
     return RestorePlan(
         members=chosen,
-        forced=not has_quorum,
-        others=tuple(address for address in all_addresses if address not in backed_up),
+        forces_cluster=not has_quorum,
+        missing_addresses=tuple(address for address in all_addresses if address not in backed_up),
         engine=max((manager_engine_version(member.inspection) for member in chosen), key=parse_version),
         locked=any(inspection.locked for inspection in inspections),
-        together=backup_set,
+        backup_set=backup_set,
     )
 
 

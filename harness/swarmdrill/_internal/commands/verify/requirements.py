@@ -11,7 +11,7 @@ from swarmdrill._internal.backup.inspector.objects import StoredObject
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.commands.verify.report import RequirementKind, UnmetRequirement
 from swarmdrill._internal.lab.swarm.api.lists import Document
-from swarmdrill._internal.pipeline.stacks.constraints import LABEL, ROLE, Constraint
+from swarmdrill._internal.pipeline.stacks.constraints import LABEL_PREFIX, ROLE, Constraint
 
 # Engines use the names of uname(1), and images those of Go.
 _ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
@@ -129,7 +129,7 @@ def _meets_constraint(node: StoredObject, engine: EngineTraits | None, constrain
         must_be_inside = constraint.operator == "=="
         return _is_in_network(str(node.details["address"]), constraint.value) is must_be_inside
     attributes = {"node.id": node.id, ROLE: str(node.details["role"])}
-    attributes |= {LABEL + key: value for key, value in node.labels.items()}
+    attributes |= {LABEL_PREFIX + key: value for key, value in node.labels.items()}
     if engine:
         attributes |= {"node.platform.os": engine.os, "node.platform.arch": engine.architecture}
         attributes |= {f"engine.labels.{key}": value for key, value in engine.labels.items()}

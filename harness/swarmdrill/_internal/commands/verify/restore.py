@@ -51,9 +51,9 @@ class VerifyJob:
     plan: RestorePlan
     images: tuple[Path, ...] = ()  # `docker save` archives
     unlock_keys: Mapping[str, str] = field(default_factory=dict, repr=False)  # by manager address
-    unsettled: Collection[str] = ()  # the ids of the objects that had uncommitted changes at backup time
-    found: "RestoredBackup | None" = None  # set by the run
-    refused: UsageProblem | None = None  # set by the run if it rejects the user's input
+    uncommitted_ids: Collection[str] = ()  # the ids of the objects that had uncommitted changes at backup time
+    result: "RestoredBackup | None" = None  # set by the run
+    usage_error: UsageProblem | None = None  # set by the run if it rejects the user's input
 
 
 class RestoredBackup:
@@ -63,11 +63,11 @@ class RestoredBackup:
         self._plan, self._cluster = job.plan, cluster
         self._image_archives, self._unlock_keys = job.images, job.unlock_keys
         self._members = dict(zip(cluster.managers, job.plan.members, strict=True))
-        self._uncommitted_ids = job.unsettled
+        self._uncommitted_ids = job.uncommitted_ids
         self.findings: list[Reason] = []
         self.notes: list[Message] = []
         self.objects: list[RestoredObject] = []
-        self.traffic = OutboundTraffic(tried={}, passed={})
+        self.traffic = OutboundTraffic(attempted={}, leaked={})
         self.not_checked: list[NotChecked] = []
         self.advice: dict[str, str] = {}
         self.recording = ""
@@ -87,7 +87,7 @@ class RestoredBackup:
             )
             self.notes.append(note)
         # The extra options for `swarm init --force-new-cluster`: () runs it with none, and None skips the command.
-        force_options = () if self._plan.forced else None
+        force_options = () if self._plan.forces_cluster else None
         isolate_machines = partial(isolate, cluster, self._members)
         with restoring_managers(cluster, self._members, isolate_machines, self._start, force_options) as reply:
             if reply is not None and not reply.done:
@@ -216,8 +216,8 @@ def restoring_managers(
 def replace_state_directory(machine: Machine, member: BackedUpManager) -> None:
     packed = b64encode(repack_state(member.files)).decode()
     root = machine.data_root()
-    machine.shell.quietly(f"rm -rf {root}/swarm {root}/network; mkdir -m 700 {root}/swarm")
-    machine.shell.quietly(f"base64 --decode | {_EXTRACT_SPARSE}{root}/swarm", packed, timeout=COPY_SECONDS)
+    machine.shell.run_untraced(f"rm -rf {root}/swarm {root}/network; mkdir -m 700 {root}/swarm")
+    machine.shell.run_untraced(f"base64 --decode | {_EXTRACT_SPARSE}{root}/swarm", packed, timeout=COPY_SECONDS)
 
 
 def force_new_cluster(machine: Machine, member: BackedUpManager, *options: str) -> Reply:

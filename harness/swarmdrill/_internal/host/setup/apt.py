@@ -12,7 +12,7 @@ from swarmdrill._internal.base.settings import suggest_command
 from swarmdrill._internal.host import tools
 from swarmdrill._internal.host.setup import steps
 
-LISTS = Path("/var/lib/apt/lists")
+PACKAGE_LISTS_DIRECTORY = Path("/var/lib/apt/lists")
 _UPDATE_SECONDS = 600
 INSTALL_SECONDS = 1800
 # Recommended packages are skipped, because Vagrant's would install libvirt and QEMU on a containers-only host. The lock
@@ -36,7 +36,7 @@ def root_prefix() -> tuple[str, ...] | None:
 
 def has_package_lists() -> bool:
     """Whether apt knows any package: a fresh machine has no lists before the first update."""
-    return any(LISTS.glob("*_Packages*"))
+    return any(PACKAGE_LISTS_DIRECTORY.glob("*_Packages*"))
 
 
 def candidate_version(package: str, options: Sequence[str] = ()) -> str:

@@ -14,7 +14,7 @@ from swarmdrill._internal.host import tools
 from swarmdrill._internal.host.setup import apt, steps
 from swarmdrill._internal.host.tools import Version
 
-SOURCE_PARTS = Path("/etc/apt/sources.list.d")
+SOURCES_DIRECTORY = Path("/etc/apt/sources.list.d")
 _REMOVE_SECONDS = 60
 # A deb822 field, including its indented continuation lines (sources.list(5)).
 _FIELD_PATTERN = r"(?im)^{name}:.*(?:\n[ \t].*)*"
@@ -81,7 +81,7 @@ def install(packages: Sequence[str], minimum_version: Version, sudo_prefix: Sequ
 def manual_install_command(packages: Sequence[str]) -> str:
     """Return the sudo command line that installs the packages from backports. Raises BackportsUnavailable."""
     backports = backports_source()
-    file = SOURCE_PARTS / f"{backports.suite}{backports.suffix}"
+    file = SOURCES_DIRECTORY / f"{backports.suite}{backports.suffix}"
     return (
         f"printf %s {shlex.quote(backports.text)} | sudo tee {file}"
         f" && {shlex.join(('sudo', *apt.UPDATE_COMMAND))}"
@@ -120,9 +120,9 @@ def _temporary_sources(backports: AptSource, sudo_prefix: Sequence[str]) -> Iter
             (directory / name).mkdir()
         for name in ("only", "both"):
             (directory / name / f"swarmdrill{backports.suffix}").write_text(backports.text, encoding="utf-8")
-        for part in (*SOURCE_PARTS.glob("*.sources"), *SOURCE_PARTS.glob("*.list")):
+        for part in (*SOURCES_DIRECTORY.glob("*.sources"), *SOURCES_DIRECTORY.glob("*.list")):
             (directory / "both" / part.name).symlink_to(part)
-        for part in apt.LISTS.glob("*_*"):
+        for part in apt.PACKAGE_LISTS_DIRECTORY.glob("*_*"):
             (directory / "lists" / part.name).symlink_to(part)
         yield directory
     finally:

@@ -8,7 +8,7 @@ from swarmdrill._internal.base.text import align_columns
 from swarmdrill._internal.host.setup.requirements import Requirement
 from swarmdrill._internal.host.tools import ToolStatus
 
-MARKS = {True: "✓", False: "✗"}
+SYMBOL_BY_SUCCESS = {True: "✓", False: "✗"}
 
 
 def all_requirements_met(required: Sequence[Requirement], statuses: Mapping[str, ToolStatus]) -> bool:
@@ -20,7 +20,7 @@ def requirements_table(required: Sequence[Requirement], statuses: Mapping[str, T
     rows: list[tuple[str, ...]] = [("", message("what"), message("on this machine"), message("purpose"))]
     for each in required:
         status = statuses[each.name]
-        mark = "-" if each.optional and not status.ok else MARKS[status.ok]
+        mark = "-" if each.optional and not status.ok else SYMBOL_BY_SUCCESS[status.ok]
         rows.append((mark, each.name, status.problem or status.version, each.purpose))
     lines = align_columns([*map(localized, row)] for row in rows)
     if not all_requirements_met(required, statuses):

@@ -72,7 +72,7 @@ def start(host: Host, daemon: Daemon | None = None) -> None:
                 message("upgrade this host's Docker Engine: {problem}", problem=check_engine_version(host).problem)
             )
         return
-    if not host.is_usual:  # setup can start only the engine at the default socket
+    if not host.uses_default_socket:  # setup can start only the engine at the default socket
         problem = message(
             "the engine at {address} does not answer ({error}): start it, or select the local engine ({usual})"
             " with --docker-host, DOCKER_HOST or the Docker context",

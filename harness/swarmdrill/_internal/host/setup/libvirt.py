@@ -17,7 +17,7 @@ from swarmdrill._internal.host.setup.daemon import Daemon
 STATE_SUBDIRECTORY = "hypervisor"
 # virtlogd stores QEMU's logs. libvirtd starts no machine without it (libvirt.org/manpages/virtlogd.html).
 VIRTLOGD_SOCKET = Path("/run/libvirt/virtlogd-sock")
-KVM = Path("/dev/kvm")
+KVM_DEVICE = Path("/dev/kvm")
 _STOP_SECONDS = 60
 
 
@@ -101,14 +101,14 @@ def grant_kvm_group_access() -> None:
     """
     try:
         kvm_group = grp.getgrnam("kvm").gr_gid
-        status = KVM.stat()
+        status = KVM_DEVICE.stat()
     except (KeyError, FileNotFoundError):
         return
     if status.st_gid == kvm_group and status.st_mode & 0o060 == 0o060:  # the group can read and write
         return
-    with steps.step("set the group of {device} to kvm", device=KVM):
-        os.chown(KVM, -1, kvm_group)
-        KVM.chmod(0o660)
+    with steps.step("set the group of {device} to kvm", device=KVM_DEVICE):
+        os.chown(KVM_DEVICE, -1, kvm_group)
+        KVM_DEVICE.chmod(0o660)
 
 
 def _listens(path: Path) -> bool:

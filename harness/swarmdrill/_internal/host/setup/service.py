@@ -8,7 +8,7 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.programs import HOST_TIMEOUT_SCALE
 from swarmdrill._internal.host.setup import apt, steps
 
-SYSTEMD = Path("/run/systemd/system")  # exists only if systemd runs
+SYSTEMD_RUN_DIRECTORY = Path("/run/systemd/system")  # exists only if systemd runs
 START_SECONDS = round(90 * HOST_TIMEOUT_SCALE)
 
 
@@ -18,7 +18,7 @@ def start(name: Message, units: Sequence[str], launch: Callable[[], None]) -> No
     Raises UserMustAct with the command to run if the user lacks permission, and StepFailed if the start fails.
     """
     sudo_prefix = apt.root_prefix()
-    if SYSTEMD.exists():
+    if SYSTEMD_RUN_DIRECTORY.exists():
         command = ("systemctl", "start", *units)
         if sudo_prefix is None:  # neither root nor allowed to use sudo
             raise _root_needed_error(name, shlex.join(("sudo", *command)))

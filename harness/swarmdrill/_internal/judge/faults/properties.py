@@ -15,9 +15,9 @@ from swarmdrill._internal.judge.data_model import DataBaseline
 from swarmdrill._internal.judge.faults.names import CheckStatus, Fault, Property
 from swarmdrill._internal.judge.faults.observation import FaultRecording, FaultTrial, RestoreObservation
 from swarmdrill._internal.judge.faults.runs import (
-    AS_ANY_BACKUP,
-    AS_BEFORE,
-    AS_NEW_BACKUP,
+    ANY_BACKUP_GENERATIONS,
+    LIVE_GENERATION_ONLY,
+    NEW_BACKUP_GENERATIONS,
     assess_backup,
     assess_restore,
 )
@@ -125,7 +125,7 @@ def check_honest_exit(trial: FaultTrial, *, restore_works: bool) -> PropertyResu
         return PropertyResult(CheckStatus.NOT_CHECKED, _NOT_REACHED)
     return _restore_result(
         trial.restore,
-        assess_restore(trial.restore, AS_NEW_BACKUP),
+        assess_restore(trial.restore, NEW_BACKUP_GENERATIONS),
         Cause.FALSE_SUCCESS,
         lambda why: message("The backup exited 0, but does not restore: {why}", why=why),
     )
@@ -166,7 +166,7 @@ def check_last_backup_safe(trial: FaultTrial, *, restore_works: bool) -> Propert
         return PropertyResult(CheckStatus.NOT_CHECKED, _NOT_REACHED)
     return _restore_result(
         trial.restore,
-        assess_restore(trial.restore, AS_ANY_BACKUP),
+        assess_restore(trial.restore, ANY_BACKUP_GENERATIONS),
         Cause.LAST_BACKUP_LOST,
         lambda why: message("The last good backup no longer restores: {why}", why=why),
     )
@@ -193,7 +193,7 @@ def check_next_backup_works(trial: FaultTrial) -> PropertyResult:
         return PropertyResult(CheckStatus.NOT_CHECKED, _NOT_REACHED)
     return _restore_result(
         trial.restore,
-        assess_restore(trial.restore, AS_NEW_BACKUP),
+        assess_restore(trial.restore, NEW_BACKUP_GENERATIONS),
         Cause.NEXT_BACKUP_FAILED,
         lambda why: message("The next backup exited 0 without completing the unfinished one: {why}", why=why),
     )
@@ -207,7 +207,7 @@ def check_safe_restore(trial: FaultTrial) -> PropertyResult:
         return PropertyResult(CheckStatus.NOT_CHECKED, _NOT_REACHED)
     if live_restore.steps.failures:
         ignoring_exit_status = replace(live_restore, steps=replace(live_restore.steps, failures=()))
-        harm = assess_restore(ignoring_exit_status, AS_BEFORE)
+        harm = assess_restore(ignoring_exit_status, LIVE_GENERATION_ONLY)
         evidence = (*live_restore.steps.failures, *live_restore.steps.output)
         outages = (Reason(Cause.NOT_SERVING, quoted(each), evidence=evidence) for each in live_restore.stopped)
         return _restore_result(
@@ -223,7 +223,7 @@ def check_safe_restore(trial: FaultTrial) -> PropertyResult:
             return PropertyResult(CheckStatus.NOT_CHECKED, _NOT_REACHED)
         result = _restore_result(
             restore,
-            assess_restore(restore, AS_ANY_BACKUP),
+            assess_restore(restore, ANY_BACKUP_GENERATIONS),
             Cause.UNSAFE_RESTORE,
             lambda why: message("The restore exited 0 without recovering: {why}", why=why),
         )
@@ -269,7 +269,7 @@ def judge_faults(recording: FaultRecording) -> FaultJudgement:
     elif final_result.reason and first_result.status is not CheckStatus.UNKNOWN:
         # No backup restores, or no trial is a suspect, so the failure belongs to the whole drill.
         failed_restore = recording.first_restore if first_result.reason else recording.final_restore
-        failures += assess_restore(failed_restore, AS_NEW_BACKUP).failures if failed_restore else ()
+        failures += assess_restore(failed_restore, NEW_BACKUP_GENERATIONS).failures if failed_restore else ()
     # "attempt" is the comparison with the data that the swarm had when the restored backup was taken.
     restored = recording.final_restore.contents.get("attempt") if recording.final_restore else None
     unproven = tuple(each.subject for each in find_unproven_data([restored] if restored else []))
@@ -289,7 +289,7 @@ def _check_good_restore(restore: RestoreObservation | None) -> PropertyResult:
         return _NOT_APPLICABLE
     return _restore_result(
         restore,
-        assess_restore(restore, AS_NEW_BACKUP),
+        assess_restore(restore, NEW_BACKUP_GENERATIONS),
         Cause.NEXT_BACKUP_FAILED,
         lambda why: message("The backup that was made after the faults does not restore: {why}", why=why),
     )

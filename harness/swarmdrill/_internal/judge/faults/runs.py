@@ -14,13 +14,13 @@ from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.recording import Checkpoint
 
 # Data that survives the disaster and that the restore leaves alone is still the live data.
-AS_NEW_BACKUP: tuple[Generation, ...] = ("attempt", "live")
+NEW_BACKUP_GENERATIONS: tuple[Generation, ...] = ("attempt", "live")
 # A failed backup may have completed some of its parts, so each part may come from either backup.
-AS_ANY_BACKUP: tuple[Generation, ...] = ("last-good", "attempt", "live")
+ANY_BACKUP_GENERATIONS: tuple[Generation, ...] = ("last-good", "attempt", "live")
 # For a damaged backup. The first match counts, and if the drill lists no data, the newer state matches both backups. So
 # "attempt" comes first; otherwise damage to a file that the restore never reads would look like a fallback.
-AS_DAMAGED_BACKUP: tuple[Generation, ...] = ("attempt", "last-good", "live")
-AS_BEFORE: tuple[Generation, ...] = ("live",)  # for a restore that must leave the running swarm as it was
+DAMAGED_BACKUP_GENERATIONS: tuple[Generation, ...] = ("attempt", "last-good", "live")
+LIVE_GENERATION_ONLY: tuple[Generation, ...] = ("live",)  # for a restore that must leave the running swarm as it was
 
 
 def assess_backup(backup: BackupObservation) -> Assessment:
@@ -47,7 +47,7 @@ def is_damage_unnoticed(trial: FaultTrial) -> bool:
     restore = trial.restore
     if restore is None or "attempt" not in restore.contents:
         return False
-    return not assess_restore(restore, AS_NEW_BACKUP).problems
+    return not assess_restore(restore, NEW_BACKUP_GENERATIONS).problems
 
 
 def assess_contents(contents: Mapping[Generation, Checkpoint], accepted: Collection[Generation]) -> Assessment:

@@ -5,7 +5,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
 from swarmdrill._internal.backup.backup import Backup
-from swarmdrill._internal.backup.layout import NAME, RAFT_DIRECTORY, SWARM_DIR, WAL
+from swarmdrill._internal.backup.layout import RAFT_DIRECTORY, STATE_DIR_NAME, SWARM_DIR, WAL
 from swarmdrill._internal.backup.wal import frame_at
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.messages import Message, message
@@ -17,7 +17,7 @@ READ_BYTES = 64 * 1024  # the length of the prefix of a WAL segment that is sear
 
 
 @dataclass(frozen=True)
-class DamagedCopy:
+class DamageTarget:
     """The input of each function in `DAMAGES`: the manager to damage, another to take files from, and their backup."""
 
     victim: Machine
@@ -25,17 +25,17 @@ class DamagedCopy:
     backup: Backup
 
 
-Damage = Callable[[DamagedCopy], None]
+Damage = Callable[[DamageTarget], None]
 
 
 def _damage_by_command(command: str, why: Message) -> Damage:
-    def damage(case: DamagedCopy) -> None:
+    def damage(case: DamageTarget) -> None:
         case.victim.run(case.victim.with_data_root(command), why=why)
 
     return damage
 
 
-def _swap_in_donor_log(case: DamagedCopy) -> None:
+def _swap_in_donor_log(case: DamageTarget) -> None:
     donor_log = f"{case.backup.directory}/{RAFT_DIRECTORY}"
     case.donor.send(donor_log, case.victim)
     victim_log = f"{case.victim.swarm_dir()}/{RAFT_DIRECTORY}"
@@ -123,7 +123,7 @@ def delete_task_db(machine: Machine) -> None:
 
 def delete_all_but_state(machine: Machine) -> None:
     """Delete everything in Docker's data root except the state directory, images and volumes."""
-    exclusions = " ".join(f"! -name {name}" for name in (NAME, "image", "overlay2", "volumes"))
+    exclusions = " ".join(f"! -name {name}" for name in (STATE_DIR_NAME, "image", "overlay2", "volumes"))
     why = message("delete everything except the swarm state, images and volumes")
     machine.run(f"find {machine.data_root()} -mindepth 1 -maxdepth 1 {exclusions} -exec rm -r {{}} +", why=why)
 

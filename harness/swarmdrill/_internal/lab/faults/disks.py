@@ -31,11 +31,11 @@ def free_disk(machine: Machine, directory: str) -> None:
 
 @dataclass(frozen=True)
 class DiskFull(AlwaysAvailable):
-    """A fault that fills the disk of `directory` except for `leaving` megabytes. `free_disk` undoes it."""
+    """A fault that fills the disk of `directory` except for `free_megabytes` megabytes. `free_disk` undoes it."""
 
     directory: str = "/var/lib/docker"
-    leaving: int = 1
+    free_megabytes: int = 1
     name: str = "disk-full"
 
     def inject(self, cluster: Cluster, victims: Sequence[Machine]) -> None:
-        cluster.on_each(lambda machine: fill_disk(machine, self.directory, free_megabytes=self.leaving), victims)
+        cluster.on_each(lambda machine: fill_disk(machine, self.directory, free_megabytes=self.free_megabytes), victims)

@@ -17,12 +17,12 @@ class LabHypervisor:
     lab: Lab
 
     @property
-    def there(self) -> bool:
+    def is_available(self) -> bool:
         return registry.provider_of_lab(self.lab).hypervisor is not None
 
-    def has(self, name: str, machines: Sequence[str]) -> bool:
+    def has_snapshot(self, name: str, machines: Sequence[str]) -> bool:
         """Whether every machine has a snapshot of that name; False without a hypervisor."""
-        return self.there and all(name in names for names in self._snapshots_by_machine(machines).values())
+        return self.is_available and all(name in names for names in self._snapshots_by_machine(machines).values())
 
     def save(self, name: str, machines: Sequence[str]) -> None:
         """Snapshot the machines, replacing any snapshot of that name. Raises LabBroken."""
@@ -34,7 +34,7 @@ class LabHypervisor:
         """Revert all the machines to a snapshot before any of them resumes. Raises LabBroken."""
         self._require_hypervisor().restore(self.lab.id, name, machines)
 
-    def forget_all_but(self, name: str, machines: Sequence[str]) -> None:
+    def delete_snapshots_except(self, name: str, machines: Sequence[str]) -> None:
         """Delete every snapshot of `machines` except those called `name`. Raises LabBroken."""
         snapshots = self._snapshots_by_machine(machines)
         all_names: set[str] = set().union(*snapshots.values())

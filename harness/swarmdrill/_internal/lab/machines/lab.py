@@ -43,7 +43,7 @@ class Lab:
         return ownership.lab_id(self.directory)
 
     @property
-    def of_trainee(self) -> bool:
+    def belongs_to_trainee(self) -> bool:
         return TRAINEE_NAME_PATTERN.fullmatch(self.directory.name) is not None
 
     @property
@@ -60,7 +60,7 @@ class Lab:
         return self.directory / "id_ed25519"
 
     @property
-    def dotfile(self) -> Path:
+    def vagrant_data_directory(self) -> Path:
         """Vagrant's data directory. A checkout's default lab uses .vagrant, where a plain `vagrant` looks."""
         default_lab_path = Path(locations.STATE_DIRECTORY_NAME, LABS_DIRECTORY_NAME, DEFAULT_LAB_NAME)
         if locations.CHECKOUT and self.directory == locations.CHECKOUT / default_lab_path:
@@ -68,23 +68,23 @@ class Lab:
         return self.directory / "vagrant"
 
     @property
-    def log(self) -> Path:
+    def vagrant_log(self) -> Path:
         return self.directory / "vagrant.log"
 
     @property
-    def sockets(self) -> Path:
+    def socket_directory(self) -> Path:
         """The directory of the tunnelled Docker sockets. It is kept short: a socket path has at most 107 bytes."""
         return Path(tempfile.gettempdir()) / f"swarmdrill-{self.id}"
 
     @property
-    def kept(self) -> bool:
+    def is_kept(self) -> bool:
         """Whether the lab is meant to outlive the process that made it."""
         return (self.directory / "keep").exists()
 
     def keep(self) -> None:
         """Let the lab outlive its process, until `down` or `clean`. The `keep` file records the project directory."""
         self.directory.mkdir(parents=True, exist_ok=True)
-        if not self.kept:
+        if not self.is_kept:
             (self.directory / "keep").write_bytes(bytes(locations.project_directory()))
 
     def other_project(self) -> Path | None:
@@ -97,12 +97,12 @@ class Lab:
         project = Path(recorded) if recorded else self.directory.parents[2]
         return project if project != locations.project_directory() and os.access(project, os.F_OK) else None
 
-    def use_up(self) -> None:
+    def mark_not_reusable(self) -> None:
         """Mark the lab as not reusable, after a change that a reset cannot undo."""
         (self.directory / "used-up").touch()
 
     @property
-    def used_up(self) -> bool:
+    def is_not_reusable(self) -> bool:
         return (self.directory / "used-up").exists()
 
     def plan(self) -> Plan:
@@ -130,20 +130,20 @@ class Lab:
                 )
         return message("there is no lab '{lab}': run `swarmdrill up` first", lab=name)
 
-    def plan_engine(self, machines: Sequence[str], version: str, made_from: str) -> None:
+    def plan_engine_change(self, machines: Sequence[str], version: str, made_from: str) -> None:
         """Change the plan so that `machines`, once recreated, boot Docker `version` from image or box `made_from`."""
         plan = self.plan()
         nodes = tuple(
             dataclasses.replace(node, engine=version, made_from=made_from) if node.name in machines else node
             for node in plan.nodes
         )
-        self.store(dataclasses.replace(plan, nodes=nodes))
+        self.store_plan(dataclasses.replace(plan, nodes=nodes))
 
-    def store(self, plan: Plan) -> None:
+    def store_plan(self, plan: Plan) -> None:
         self.plan_file.write_bytes(PLAN_ADAPTER.dump_json(plan, indent=2) + b"\n")
 
     @property
-    def other_engines(self) -> tuple[str, ...]:
+    def changed_engines(self) -> tuple[str, ...]:
         """The machines whose engine was changed, each as `manager1 28.5.2`; empty without a plan.
 
         A machine stays listed after it is changed back, because its disk still holds the other engine's data.
@@ -171,7 +171,7 @@ class Lab:
                 if not self.directory.exists():
                     self.lock_file.unlink()
 
-    def mark(self) -> str:
+    def process_token(self) -> str:
         """Return the random token that identifies this lab's processes, creating it on first use."""
         if not self._process_token_file.exists():
             self.directory.mkdir(parents=True, exist_ok=True)
@@ -180,7 +180,7 @@ class Lab:
         return self._process_token_file.read_text(encoding="ascii")
 
     @property
-    def marked(self) -> bool:
+    def has_process_token(self) -> bool:
         return self._process_token_file.exists()
 
     @property
@@ -196,7 +196,7 @@ class Lab:
 
     def remove_directory(self) -> None:
         """Remove the lab's files and sockets. Raises LabBroken if its ownership cannot be verified."""
-        for directory in (self.sockets, self.dotfile):
+        for directory in (self.socket_directory, self.vagrant_data_directory):
             remove_if_owned(directory)
         ownership.delete_lab_directory(self.id, self.directory)
 
@@ -221,7 +221,7 @@ def own_labs() -> list[Lab]:
     """Return the caller's labs: a trainee's own lab, or otherwise all labs that are not a trainee's."""
     if locations.current_trainee():
         return [lab for lab in list_labs() if lab == default_lab()]
-    return [lab for lab in list_labs() if not lab.of_trainee]
+    return [lab for lab in list_labs() if not lab.belongs_to_trainee]
 
 
 def running_lab() -> Lab:

@@ -9,7 +9,7 @@ from pydantic.dataclasses import dataclass
 from swarmdrill._internal.base.serialization import FORBID_UNKNOWN_FIELDS
 
 # The last address octet of the first manager, the first worker, and the client (the highest).
-FIRST_MANAGER, FIRST_WORKER, CLIENT = 11, 21, 30
+FIRST_MANAGER_OCTET, FIRST_WORKER_OCTET, CLIENT_OCTET = 11, 21, 30
 
 
 @dataclass(frozen=True, config=FORBID_UNKNOWN_FIELDS)

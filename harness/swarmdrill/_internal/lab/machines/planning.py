@@ -17,7 +17,7 @@ from swarmdrill._internal.lab.machines.capabilities import ENGINE_CHANGE
 from swarmdrill._internal.lab.machines.containers import engine_probe
 from swarmdrill._internal.lab.machines.containers.provider import Containers
 from swarmdrill._internal.lab.machines.lab import Lab
-from swarmdrill._internal.lab.machines.plan import CLIENT, FIRST_MANAGER, FIRST_WORKER, Node, Plan
+from swarmdrill._internal.lab.machines.plan import CLIENT_OCTET, FIRST_MANAGER_OCTET, FIRST_WORKER_OCTET, Node, Plan
 from swarmdrill._internal.lab.machines.provider import Provider
 from swarmdrill._internal.lab.machines.vagrant import VAGRANTFILE_DIRECTORY
 
@@ -57,7 +57,7 @@ def make_plan(lab: Lab, settings: Settings) -> Plan:
     )
     hide_from_git(settings.state_dir)
     _ensure_ssh_key(lab)
-    lab.store(plan)
+    lab.store_plan(plan)
     return plan
 
 
@@ -96,10 +96,12 @@ def prepare_engine(provider: Provider, release: EngineRelease) -> str:
 def _plan_nodes(settings: Settings, subnet: str, client_image: str | None) -> tuple[Node, ...]:
     """Return the managers, the workers and the client, an optional machine outside the swarm."""
     prefix = subnet.rsplit(".", 1)[0]
-    nodes = [Node(f"manager{i + 1}", "manager", f"{prefix}.{FIRST_MANAGER + i}") for i in range(settings.managers)]
-    nodes += [Node(f"worker{i + 1}", "worker", f"{prefix}.{FIRST_WORKER + i}") for i in range(settings.workers)]
+    nodes = [
+        Node(f"manager{i + 1}", "manager", f"{prefix}.{FIRST_MANAGER_OCTET + i}") for i in range(settings.managers)
+    ]
+    nodes += [Node(f"worker{i + 1}", "worker", f"{prefix}.{FIRST_WORKER_OCTET + i}") for i in range(settings.workers)]
     if settings.client is not None:
-        nodes.append(Node("client", "client", f"{prefix}.{CLIENT}", made_from=client_image))
+        nodes.append(Node("client", "client", f"{prefix}.{CLIENT_OCTET}", made_from=client_image))
     return tuple(nodes)
 
 
@@ -155,11 +157,11 @@ def require_matching_plan(lab: Lab, settings: Settings) -> None:
             "lab '{lab}' was started with a different --daemon-json: run `swarmdrill down` first", lab=name
         )
         raise UsageProblem(problem)
-    if lab.other_engines:
+    if lab.changed_engines:
         problem = message(
             "the Docker version was changed in lab '{lab}' ({machines:,}): run `swarmdrill down` first",
             lab=name,
-            machines=lab.other_engines,
+            machines=lab.changed_engines,
         )
         raise UsageProblem(problem)
 

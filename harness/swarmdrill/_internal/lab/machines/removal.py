@@ -75,7 +75,7 @@ class LabInventory:
 def destroy_and_remove(lab: Lab, clock: Clock) -> None:
     """Remove the lab, running `vagrant destroy` first if it is registered in a shared Vagrant home."""
     with trace.phase("take the lab down"):
-        if lab.plan_file.exists() and lab.dotfile.exists() and vagrant.uses_shared_home(lab):
+        if lab.plan_file.exists() and lab.vagrant_data_directory.exists() and vagrant.uses_shared_home(lab):
             try:
                 vagrant.destroy(lab, clock)
             except LabBroken as problem:
@@ -92,8 +92,8 @@ def remove_without_vagrant(lab: Lab) -> None:
     require_ownership(lab)
     if reason := unreachable_reason(lab):
         raise LabBroken(message("lab '{lab}' was not removed: {reason}", lab=lab.id, reason=reason))
-    if lab.marked:  # the lab's processes carry this token in their environment
-        terminate_marked_processes(lab.mark())
+    if lab.has_process_token:  # the lab's processes carry this token in their environment
+        terminate_marked_processes(lab.process_token())
     for provider in running_providers(hosts.candidate_hosts(lab)):
         provider.remove_lab(lab.id, str(lab.directory))
     lab.remove_directory()
@@ -153,14 +153,14 @@ def remove_dead_labs(host: Host) -> tuple[SkippedLab, ...]:
         inventory = discover_labs(host)
         skipped = list(inventory.unverified)
         for lab in inventory.labs:
-            if lab.kept or lab.in_use():
+            if lab.is_kept or lab.in_use():
                 continue
             if reason := unreachable_reason(lab):
                 remedy = message("It will be removed once that service is back.")
                 skipped.append(SkippedLab(lab.id, str(lab.directory), resources=(), reason=str(reason), remedy=remedy))
                 continue
             with suppress(UsageProblem), lab.lock(LockPurpose.REMOVAL):
-                if not lab.kept:  # check again: its process may have marked it as kept just before it exited
+                if not lab.is_kept:  # check again: its process may have marked it as kept just before it exited
                     with trace.phase("remove the leftovers of lab '{lab}'", lab=lab.directory.name):
                         remove_without_vagrant(lab)
         _remove_stale_locks()
@@ -186,9 +186,9 @@ def _remove_stale_locks() -> None:
 def _remove_call_records(lab: Lab) -> None:
     """Remove the Docker call records of dead processes, because they may contain tokens."""
     with suppress(OSError):
-        if lab.sockets.lstat().st_uid != os.geteuid() or lab.sockets.is_symlink():
+        if lab.socket_directory.lstat().st_uid != os.geteuid() or lab.socket_directory.is_symlink():
             return
-        for process_directory in lab.sockets.iterdir():
+        for process_directory in lab.socket_directory.iterdir():
             if process_directory.name.isdigit() and not (orphan_processes.PROC / process_directory.name).exists():
                 remove_if_owned(process_directory)
 
@@ -196,7 +196,7 @@ def _remove_call_records(lab: Lab) -> None:
 def _is_kept(lab: Lab) -> bool:
     """Whether the lab is kept. A lab that this user cannot read counts as kept."""
     try:
-        return lab.kept
+        return lab.is_kept
     except PermissionError:
         return True
 

@@ -28,7 +28,7 @@ BOOT_QUEUE_SECONDS = 1800
 VAGRANTFILE_DIRECTORY = Path(__file__).parent
 GRACE_SECONDS = 30  # the time for Vagrant to clean up after SIGINT, before it is killed
 # The plan's key for a Vagrant home that all labs of a provider share.
-SHARED_HOME = "vagrant_home"
+SHARED_HOME_KEY = "vagrant_home"
 # Start Ruby with a large heap: otherwise Vagrant collects garbage for a quarter of its time. Ruby 3.3 renamed the
 # first variable to the second (ruby(1), "GC environment").
 LARGE_HEAP = {"RUBY_GC_HEAP_INIT_SLOTS": "1000000", "RUBY_GC_HEAP_0_INIT_SLOTS": "1000000"}
@@ -72,18 +72,18 @@ def environment(lab: Lab) -> dict[str, str]:
         **LARGE_HEAP,
         **hosts.host_of_lab(lab).environment(),
         "SWARMDRILL_LAB": str(lab.directory),
-        orphan_processes.MARK_VARIABLE: lab.mark(),
+        orphan_processes.MARK_VARIABLE: lab.process_token(),
         locations.STATE_VARIABLE: str(locations.state_directory()),
         "VAGRANT_CWD": str(VAGRANTFILE_DIRECTORY),
         "VAGRANT_VAGRANTFILE": "Vagrantfile",
-        "VAGRANT_HOME": lab.plan().machine.get(SHARED_HOME, str(lab.directory / "vagrant-home")),
-        "VAGRANT_DOTFILE_PATH": str(lab.dotfile),
+        "VAGRANT_HOME": lab.plan().machine.get(SHARED_HOME_KEY, str(lab.directory / "vagrant-home")),
+        "VAGRANT_DOTFILE_PATH": str(lab.vagrant_data_directory),
     }
 
 
 def uses_shared_home(lab: Lab) -> bool:
     """Whether the lab's machines are registered in a shared Vagrant home, outside the lab's directory."""
-    return SHARED_HOME in lab.plan().machine
+    return SHARED_HOME_KEY in lab.plan().machine
 
 
 def up(lab: Lab, clock: Clock) -> None:
@@ -149,7 +149,7 @@ def rebuild(lab: Lab, machines: Sequence[str], plan: Plan, clock: Clock) -> None
     to_boot = [node.name for node in plan.nodes if node.name not in surviving]
     _run_vagrant(lab, clock, DOWN_SECONDS, "destroy", lambda client: client.destroy_machines(machines))
     registry.provider_of_lab(lab).remove_disks(lab.id, machines)
-    lab.store(plan)
+    lab.store_plan(plan)
     with _boot_slot():
         timeout = _boot_timeout_seconds(plan, len(to_boot))
         _run_vagrant(lab, clock, timeout, "up", lambda client: client.boot(to_boot, plan.provider))
@@ -163,18 +163,18 @@ def _run_vagrant(
         raise UsageProblem(message("Vagrant is missing: run `{setup}`", setup=suggest_command("setup")))
     lab.directory.mkdir(parents=True, exist_ok=True)
     try:
-        call(_TimedVagrant(timeout_seconds, lab.log, environment(lab)))
+        call(_TimedVagrant(timeout_seconds, lab.vagrant_log, environment(lab)))
     except ProgramFailed as problem:
-        tail = _log_tail(lab.log.read_text(errors="replace"))
+        tail = _log_tail(lab.vagrant_log.read_text(errors="replace"))
         if problem.returncode in (124, 137):  # timeout(1)'s statuses after its signal and after SIGKILL
             summary = message(
                 "vagrant {verb} timed out after {s:.0f} s; last lines of {log}:",
                 verb=verb,
                 s=timeout_seconds,
-                log=lab.log,
+                log=lab.vagrant_log,
             )
             raise LabBroken(summary, tail) from None
-        summary = message("vagrant {verb} failed; last lines of {log}:", verb=verb, log=lab.log)
+        summary = message("vagrant {verb} failed; last lines of {log}:", verb=verb, log=lab.vagrant_log)
         raise LabBroken(summary, "\n".join([tail, *_exited_machine_logs(lab)])) from None
 
 

@@ -9,7 +9,7 @@ from swarmdrill._internal.lab.machines.lab import Lab
 from swarmdrill._internal.lab.servers import units
 from swarmdrill._internal.lab.swarm.machine import Machine
 
-AUTHORITY = f"{units.DIRECTORY}/ca.crt"
+CA_CERTIFICATE = f"{units.DIRECTORY}/ca.crt"
 CERTIFICATE = f"{units.DIRECTORY}/tls.crt"
 KEY = f"{units.DIRECTORY}/tls.key"
 CA_BUNDLE = "/etc/ssl/certs/ca-certificates.crt"
@@ -36,10 +36,12 @@ def issue_certificate(host: Machine, names: Iterable[str]) -> None:
 
 def configure_name_and_trust(host: Machine, machine: Machine, addresses: Mapping[str, str]) -> None:
     """Add `addresses` (IP by host name) to /etc/hosts on `machine`, and make it trust the CA created on `host`."""
-    machine.shell.quietly("cat >> /etc/hosts", "".join(f"{address} {name}\n" for name, address in addresses.items()))
+    machine.shell.run_untraced(
+        "cat >> /etc/hosts", "".join(f"{address} {name}\n" for name, address in addresses.items())
+    )
     # Also store the CA certificate as a file of its own, so that update-ca-certificates keeps it in the bundle.
     trust = f"tee /usr/local/share/ca-certificates/swarmdrill.crt >> {CA_BUNDLE}"
-    machine.shell.quietly(trust, stdin=host.shell.quietly(f"cat {AUTHORITY}"))
+    machine.shell.run_untraced(trust, stdin=host.shell.run_untraced(f"cat {CA_CERTIFICATE}"))
 
 
 def start_dns(lab: Lab, host: Machine, addresses: Mapping[str, str]) -> None:
@@ -59,6 +61,6 @@ def start_dns(lab: Lab, host: Machine, addresses: Mapping[str, str]) -> None:
 def use_dns(host: Machine, machine: Machine) -> None:
     """Make `host` the first name server of `machine`."""
     first_line = f"nameserver {host.address}"
-    lines = machine.shell.quietly("cat /etc/resolv.conf").splitlines()
+    lines = machine.shell.run_untraced("cat /etc/resolv.conf").splitlines()
     unique_lines = dict.fromkeys([first_line, *lines])
-    machine.shell.quietly("cat > /etc/resolv.conf", stdin="\n".join(unique_lines) + "\n")
+    machine.shell.run_untraced("cat > /etc/resolv.conf", stdin="\n".join(unique_lines) + "\n")

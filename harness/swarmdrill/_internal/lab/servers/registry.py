@@ -42,7 +42,9 @@ class Registry:
 
     def trust_on_node(self, node: Machine) -> None:
         """Make a node's Docker Engine trust the registry, without restarting the engine."""
-        units.write(node, f"/etc/docker/certs.d/{self.name}/ca.crt", self.host.shell.quietly(f"cat {names.AUTHORITY}"))
+        units.write(
+            node, f"/etc/docker/certs.d/{self.name}/ca.crt", self.host.shell.run_untraced(f"cat {names.CA_CERTIFICATE}")
+        )
 
     def push(self, node: Machine) -> None:
         """Push every image on a node that is named after this registry. Raises DaemonError."""
@@ -51,7 +53,7 @@ class Registry:
 
     def read_image_ids(self, images: Iterable[str]) -> dict[str, str]:
         """Return each image's id, or an empty string if its manifest or a layer is unavailable. Raises LabBroken."""
-        output = self.host.shell.quietly(f"{units.DIRECTORY}/read-registry", stdin=json.dumps(list(images)))
+        output = self.host.shell.run_untraced(f"{units.DIRECTORY}/read-registry", stdin=json.dumps(list(images)))
         return dict(json.loads(output))
 
     def wipe(self) -> None:

@@ -82,7 +82,7 @@ class Cluster:
         machines = []
         for node in plan.nodes:
             shell = Shell(node.name, SshConnection(node.name, lab.ssh_config), clock)
-            machines.append(Machine(node, shell, Engine(shell, lab.sockets, docker_client)))
+            machines.append(Machine(node, shell, Engine(shell, lab.socket_directory, docker_client)))
         members = [machine for machine in machines if machine.node.role != "client"]
         outside = next((machine for machine in machines if machine not in members), None)
         hypervisor = LabHypervisor(lab)
@@ -304,7 +304,7 @@ def apply_daemon_json_once(machine: Machine, daemon_json: str) -> None:
 
     Raises UsageProblem if the engine rejects it, and LabBroken if the machine fails.
     """
-    if machine.shell.quietly("[ ! -e /var/lib/swarmdrill-engine/daemon.json ] || echo configured"):
+    if machine.shell.run_untraced("[ ! -e /var/lib/swarmdrill-engine/daemon.json ] || echo configured"):
         return
     machine.run(_RECONFIGURE_SCRIPT, why=message("configure the engine"), stdin=daemon_json, timeout=START_SECONDS)
     machine.start_docker()
@@ -317,7 +317,9 @@ def apply_daemon_json_once(machine: Machine, daemon_json: str) -> None:
 
 def read_start_error(machine: Machine) -> str:
     """Return the last line of the engine's log if its unit has failed, or an empty string."""
-    return machine.shell.quietly(f"! systemctl is-failed --quiet docker || grep . {ENGINE_LOG} | tail -n 1").strip()
+    return machine.shell.run_untraced(
+        f"! systemctl is-failed --quiet docker || grep . {ENGINE_LOG} | tail -n 1"
+    ).strip()
 
 
 def _poll_new_leader(others: Sequence[Machine], former_leader: Machine) -> Answer[str]:

@@ -31,11 +31,11 @@ class LogMark:
     def machines(self) -> tuple[Machine, ...]:
         return tuple(self.positions)
 
-    def since(self) -> dict[str, str]:
+    def read_all(self) -> dict[str, str]:
         """Return each engine's log since the mark, by machine name. The logs are read in parallel."""
-        return on_each(self.on, self.machines)
+        return on_each(self.read_on, self.machines)
 
-    def on(self, machine: Machine) -> str:
+    def read_on(self, machine: Machine) -> str:
         """Return one engine's log since the mark, or its whole log if the machine was not marked."""
         return machine.engine_log(self.positions.get(machine, 0))
 

@@ -5,7 +5,7 @@ import time
 from dataclasses import dataclass, field
 from enum import StrEnum
 
-from swarmdrill._internal.backup.layout import DATA_ROOT, NAME
+from swarmdrill._internal.backup.layout import DATA_ROOT, STATE_DIR_NAME
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
@@ -97,14 +97,14 @@ class Machine:
 
         The path needs no shell quoting. Raises LabBroken if it would, or if the machine cannot be reached.
         """
-        path = self.shell.quietly(f"echo {FIND_DATA_ROOT}").strip()
+        path = self.shell.run_untraced(f"echo {FIND_DATA_ROOT}").strip()
         if not path.startswith("/") or shlex.quote(path) != path:
             raise LabBroken(message("{machine}: unsupported data root {path!r}", machine=self.name, path=path))
         return path
 
     def swarm_dir(self) -> str:
         """Return the path of the swarm state directory. Raises as `data_root` does."""
-        return f"{self.data_root()}/{NAME}"
+        return f"{self.data_root()}/{STATE_DIR_NAME}"
 
     def with_data_root(self, text: str) -> str:
         """Adapt a command that is written for the default data root to this machine."""
@@ -124,7 +124,7 @@ class Machine:
                 "{machine}: Docker did not stop (exit status {status} from: {command})\n{output}",
                 machine=self.name,
                 status=result.exit_status,
-                command=self.shell.pasteable(stop),
+                command=self.shell.ssh_command_line(stop),
                 output=(result.stderr + result.stdout).strip(),
             )
             raise CommandFailed(problem)
@@ -151,8 +151,10 @@ class Machine:
         The content does not pass through the trace: a state directory holds keys.
         """
         started = time.monotonic()
-        archive = self.shell.quietly(f"tar --create --sparse --gzip --file=- {path} | base64")
-        to.shell.quietly(f"rm -rf {path} && base64 --decode | tar --extract --gzip --file=- --directory=/", archive)
+        archive = self.shell.run_untraced(f"tar --create --sparse --gzip --file=- {path} | base64")
+        to.shell.run_untraced(
+            f"rm -rf {path} && base64 --decode | tar --extract --gzip --file=- --directory=/", archive
+        )
         trace.emit_command_finished(
             self.name,
             f"send {path} to {to.name}",
@@ -179,8 +181,8 @@ class Machine:
 
     def saved_log(self) -> str:
         """Return the engine's whole log. If the machine is then replaced, `keep_log` puts the log on the new one."""
-        return self.shell.quietly(CAT_ENGINE_LOGS + " || true")
+        return self.shell.run_untraced(CAT_ENGINE_LOGS + " || true")
 
     def keep_log(self, text: str) -> None:
         """Store `text` on the machine as the log of its previous engine."""
-        self.shell.quietly(f"cat > {PREVIOUS_ENGINE_LOG}", text)
+        self.shell.run_untraced(f"cat > {PREVIOUS_ENGINE_LOG}", text)

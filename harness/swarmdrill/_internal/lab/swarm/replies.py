@@ -49,7 +49,7 @@ REPHRASED_REFUSALS = (
 # Errors that contain "not found" but arise on the client's side.
 CLIENT_SIDE_ERRORS = ("context not found", "executable file not found", "command not found")
 # The client exits with 1 if the daemon refuses, 2 if the Go runtime crashes, and 125 for an unknown option.
-CRASHED, BAD_USAGE = 2, 125
+CRASH_STATUS, BAD_USAGE_STATUS = 2, 125
 # The client reads an object and sends its version with the change. If a manager wrote the object in between, nothing is
 # changed (swarmkit, store.ErrSequenceConflict). The same change can succeed when it is retried.
 OUT_OF_SEQUENCE = "update out of sequence"
@@ -249,14 +249,14 @@ def _client_failed(command: str, exit_status: int, output: str) -> bool:
     """Whether the client itself failed: its output has no error from the daemon, quoted or rephrased."""
     if _is_daemon_error(output):
         return False
-    if exit_status == BAD_USAGE:
+    if exit_status == BAD_USAGE_STATUS:
         return True
     if not _is_client_exit(command, output):
         return False
     is_client_side = any(each in output for each in CLIENT_SIDE_ERRORS)
     is_rephrased_refusal = not is_client_side and any(each in output.lower() for each in REPHRASED_REFUSALS)
     streamed_error = command.startswith(STREAMING_COMMANDS) and bool(output.strip())
-    return exit_status == CRASHED or not (is_rephrased_refusal or is_leaderless_error(output) or streamed_error)
+    return exit_status == CRASH_STATUS or not (is_rephrased_refusal or is_leaderless_error(output) or streamed_error)
 
 
 def _is_client_exit(command: str, output: str) -> bool:

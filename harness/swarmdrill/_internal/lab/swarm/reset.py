@@ -16,9 +16,9 @@ def reset(cluster: Cluster) -> None:
         with trace.phase("reset to an empty swarm"):
             for machine in cluster.machines:
                 machine.taken.clear()  # forget the faults that were injected
-            if cluster.hypervisor.has(GOLDEN_SNAPSHOT, names):
+            if cluster.hypervisor.has_snapshot(GOLDEN_SNAPSHOT, names):
                 roll_back(cluster, GOLDEN_SNAPSHOT)
-                cluster.hypervisor.forget_all_but(GOLDEN_SNAPSHOT, names)
+                cluster.hypervisor.delete_snapshots_except(GOLDEN_SNAPSHOT, names)
                 cluster.wait_ready()
             else:
                 cluster.on_each(Machine.wipe_engine, cluster.machines)

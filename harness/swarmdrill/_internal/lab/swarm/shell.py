@@ -55,17 +55,17 @@ class Shell:
                 "{name}: exit status {exit_status} from: {pasteable}\n{stderr}",
                 name=self,
                 exit_status=result.exit_status,
-                pasteable=self.pasteable(command),
+                pasteable=self.ssh_command_line(command),
                 stderr=(result.stderr or result.stdout).strip(),
             )
             raise CommandFailed(summary)
         return result
 
-    def limited(self, command: str, seconds: float) -> str:
+    def wrap_in_timeout(self, command: str, seconds: float) -> str:
         """Wrap `command` in timeout(1), so that exceeding `seconds` (scaled) is an exit status and not an error."""
         return f"timeout {self.clock.seconds(seconds):g} {command}"
 
-    def quietly(self, command: str, stdin: str = "", *, timeout: float = COMMAND_SECONDS) -> str:
+    def run_untraced(self, command: str, stdin: str = "", *, timeout: float = COMMAND_SECONDS) -> str:
         """Run a command line without recording it, and return its output.
 
         `timeout` is in seconds before scaling. Raises CommandFailed, or LabBroken if the machine is unreachable.
@@ -84,11 +84,11 @@ class Shell:
                 "{name}: exit status {exit_status} from: {pasteable}",
                 name=self,
                 exit_status=result.exit_status,
-                pasteable=self.pasteable(command),
+                pasteable=self.ssh_command_line(command),
             )
             raise CommandFailed(problem)
         return result.stdout
 
-    def pasteable(self, command: str) -> str:
+    def ssh_command_line(self, command: str) -> str:
         """Return an ssh command line that reproduces `command` from the checkout's directory."""
         return f"ssh -F {shlex.quote(str(self.remote.ssh_config))} {self.name} {shlex.quote(command)}"

@@ -14,7 +14,7 @@ GOLDEN_SNAPSHOT = "golden"
 def save_golden_snapshot(cluster: Cluster) -> None:
     """Save the golden snapshot (the state after boot), if the provider has snapshots and it does not exist yet."""
     names = [machine.name for machine in cluster.machines]
-    if cluster.hypervisor.there and not cluster.hypervisor.has(GOLDEN_SNAPSHOT, names):
+    if cluster.hypervisor.is_available and not cluster.hypervisor.has_snapshot(GOLDEN_SNAPSHOT, names):
         with trace.phase("save the golden snapshot"):
             snapshot(cluster, GOLDEN_SNAPSHOT)
 

@@ -60,7 +60,7 @@ class ManagerView:
         """Whether there is a leader and every node is ready and reachable."""
         return self.leader is not None and all(_is_healthy(node) for node in self.nodes)
 
-    def has_well(self, hostname: str) -> bool:
+    def has_healthy_node(self, hostname: str) -> bool:
         """Whether there is a leader and the node `hostname` is ready and reachable, regardless of other nodes."""
         return self.leader is not None and any(_is_healthy(node) for node in self.nodes if node.hostname == hostname)
 

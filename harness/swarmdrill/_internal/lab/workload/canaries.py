@@ -8,7 +8,7 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.workload import services
 from swarmdrill._internal.lab.workload.objects import create_config, create_secret, remove
-from swarmdrill._internal.lab.workload.options import Mounted
+from swarmdrill._internal.lab.workload.options import FileMount
 from swarmdrill._internal.lab.workload.tasks import read_files
 
 SECRET_FILE, CONFIG_FILE = "/run/secrets/canary", "/canary"
@@ -40,8 +40,8 @@ class Canaries:
         services.create(
             cluster.managers[0],
             self.name,
-            secrets=[Mounted(self.name, "canary")],
-            configs=[Mounted(self.name, CONFIG_FILE)],
+            secrets=[FileMount(self.name, "canary")],
+            configs=[FileMount(self.name, CONFIG_FILE)],
             networks=networks,
             constraints=["node.role==manager"],
         )

@@ -16,7 +16,7 @@ PRIVATE_IMAGE = f"{_REGISTRY_NAME}/web:1"
 
 def start_registry(cluster: Cluster, node: Machine) -> Registry:
     """Start a registry that this node trusts. Raises UsageProblem if the host has no Debian mirror."""
-    cluster.lab.use_up()  # a reset does not remove the registry
+    cluster.lab.mark_not_reusable()  # a reset does not remove the registry
     if not cluster.brings_workload:  # the nodes do not come with the built-in image
         node.run("load-workload")
     names.issue_certificate(node, [_REGISTRY_NAME])

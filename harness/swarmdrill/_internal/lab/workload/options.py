@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 
 @dataclass(frozen=True)
-class Mounted:
+class FileMount:
     """The secret or config `source`, mounted as the file `target`, which by default has the same name."""
 
     source: str
@@ -20,7 +20,7 @@ class MountReplacement:
     """The replacement of the secret or config named `old_name` with a `new` one."""
 
     old_name: str
-    new: Mounted
+    new: FileMount
 
 
 def mode_options(replicas: int | None, *, is_global: bool = False) -> tuple[str, ...]:

@@ -36,7 +36,7 @@ class ServingTask:
     """A task's container: its machine, the host PID of its first process, and its overlay address."""
 
     machine: str
-    process: int
+    pid: int
     address: str
 
 
@@ -72,11 +72,11 @@ class ProbeProblems:
 class ProbeSuccess:
     """When each machine's probes began to pass, and what was wrong at first. A successful wait returns this.
 
-    `since` is in Unix time. `at_first` is NO_MESSAGE if the first poll found no problem.
+    `passing_since` is in Unix time. `initial_problems` is NO_MESSAGE if the first poll found no problem.
     """
 
-    since: Mapping[str, float]
-    at_first: Message
+    passing_since: Mapping[str, float]
+    initial_problems: Message
 
 
 # Runs inside one machine's task, given all tasks, and returns the addresses that it resolves or reaches.
@@ -113,11 +113,11 @@ class ProbeService:
         services.wait_for_no_orphans(cluster, first)
         objects.remove(first.engine, "network", self.network)
 
-    def wait_whole(self, cluster: Cluster) -> None:
+    def wait_healthy(self, cluster: Cluster) -> None:
         """Wait until every machine runs a task, resolves every task by name and gets an answer from each."""
         self.wait_running(cluster)
-        self.wait_found(cluster)
-        self.wait_served(cluster)
+        self.wait_dns_exact(cluster)
+        self.wait_reachable(cluster)
 
     def wait_running(
         self, cluster: Cluster, seconds: float = PROBE_WAIT_SECONDS, give_up: Callable[[], bool] | None = None
@@ -126,12 +126,12 @@ class ProbeService:
         what = message("{name} runs on every machine", name=self)
         return self._wait(cluster, what, _pass_without_probing, seconds, give_up)
 
-    def wait_found(self, cluster: Cluster) -> ProbeSuccess:
+    def wait_dns_exact(self, cluster: Cluster) -> ProbeSuccess:
         """Wait until DNS inside every machine's task resolves `tasks.NAME` to exactly the tasks' addresses."""
         what = message("every node resolves all tasks of {name} by name", name=self)
         return self._wait(cluster, what, self._resolve_tasks)
 
-    def wait_named(self, cluster: Cluster, seconds: float) -> ProbeSuccess:
+    def wait_dns_complete(self, cluster: Cluster, seconds: float) -> ProbeSuccess:
         """Wait for `seconds` (scaled) until DNS on every machine returns all tasks. Stale addresses are tolerated."""
 
         def resolve_live_tasks(machine: Machine, task: ServingTask, tasks: Sequence[ServingTask]) -> Collection[str]:
@@ -140,7 +140,7 @@ class ProbeService:
         what = message("every node resolves all tasks of {name} by name", name=self)
         return self._wait(cluster, what, resolve_live_tasks, seconds)
 
-    def wait_served(self, cluster: Cluster) -> ProbeSuccess:
+    def wait_reachable(self, cluster: Cluster) -> ProbeSuccess:
         """Wait until every machine reaches every task, and also the VIP and ingress port if there is IPVS."""
         what = message("every node can reach each task of {name}", name=self)
         success = self._wait(cluster, what, _reachable_addresses)
@@ -148,17 +148,19 @@ class ProbeService:
             PublishedService(self.name, self.network, self.port).wait_reachable(cluster)
         return success
 
-    def blind(self, cluster: Cluster, limit: float = 0) -> Message:
+    def find_network_problems(self, cluster: Cluster, timeout_seconds: float = 0) -> Message:
         """Probe once, and describe the machines, if any, that cannot resolve or reach a task.
 
-        `limit` is an optional timeout per probe in seconds. Raises LabBroken.
+        `timeout_seconds` is an optional timeout per probe in seconds. Raises LabBroken.
         """
         for probe in (self._resolve_tasks, _reachable_addresses):
-            if problems := _describe_problems(self._probe_all(cluster, partial(probe, timeout_seconds=limit))):
+            if problems := _describe_problems(
+                self._probe_all(cluster, partial(probe, timeout_seconds=timeout_seconds))
+            ):
                 return problems
         return NO_MESSAGE
 
-    def unresolved(self, cluster: Cluster) -> Message:
+    def find_dns_problems(self, cluster: Cluster) -> Message:
         """Probe once, and describe the machines, if any, that cannot resolve every task. Raises LabBroken."""
         return _describe_problems(self._probe_all(cluster, self._resolve_tasks))
 
@@ -309,9 +311,9 @@ def _run_in_task(
     Raises CommandFailed if the container cannot be entered, as after it has exited, or the command was killed. Raises
     HarnessError if the image lacks the program. Neither is evidence about the network.
     """
-    line = f"nsenter --target {task.process} --mount --net {command}"
+    line = f"nsenter --target {task.pid} --mount --net {command}"
     if timeout_seconds:
-        line = machine.shell.limited(line, timeout_seconds)
+        line = machine.shell.wrap_in_timeout(line, timeout_seconds)
     with trace.polling():
         result = machine.run(line, why=why, check=False)
     timed_out = bool(timeout_seconds) and result.exit_status in TIMEOUT_STATUSES

@@ -19,7 +19,7 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import InjectedFault, Machine
 from swarmdrill._internal.lab.swarm.replies import DaemonError, Reply
 from swarmdrill._internal.lab.workload import options
-from swarmdrill._internal.lab.workload.options import Mounted, MountReplacement
+from swarmdrill._internal.lab.workload.options import FileMount, MountReplacement
 
 PLACEMENT_SECONDS = 90
 # The number of a service's containers by machine name. Machines with none are left out.
@@ -35,8 +35,8 @@ def create(
     networks: Sequence[str] = (),
     port: int | None = None,
     environment: Mapping[str, str] | None = None,
-    secrets: Sequence[Mounted] = (),
-    configs: Sequence[Mounted] = (),
+    secrets: Sequence[FileMount] = (),
+    configs: Sequence[FileMount] = (),
     constraints: Sequence[str] = (),
     restarted: bool = True,
     restart_delay: int | None = None,

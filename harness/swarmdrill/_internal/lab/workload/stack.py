@@ -36,30 +36,35 @@ class StackView:
 
     manager: str
     services: tuple[str, ...] = ()
-    running: tuple[str, ...] = ()  # the services that have a running task
+    running_services: tuple[str, ...] = ()  # the services that have a running task
     configs: tuple[str, ...] = ()
-    listed: bool = False  # whether `docker stack ls` shows the stack
+    is_listed: bool = False  # whether `docker stack ls` shows the stack
     networks: tuple[str, ...] = ()
     error: str = ""
 
     @property
-    def gone(self) -> bool:
-        return not (self.error or self.listed or self.services or self.configs or self.networks)
+    def is_gone(self) -> bool:
+        return not (self.error or self.is_listed or self.services or self.configs or self.networks)
 
     @property
-    def present(self) -> bool:
-        return not self.error and self.listed and bool(self.services) and set(self.services) == set(self.running)
+    def is_running(self) -> bool:
+        return (
+            not self.error
+            and self.is_listed
+            and bool(self.services)
+            and set(self.services) == set(self.running_services)
+        )
 
     def describe(self) -> Message:
         if self.error:
             return message("{manager} reports: {error}", manager=self.manager, error=self.error)
-        if self.gone:
+        if self.is_gone:
             return message("{manager} no longer lists the stack", manager=self.manager)
         summary = message(
             "{manager} lists services {services:,} (running: {running:,})",
             manager=self.manager,
             services=self.services,
-            running=self.running,
+            running=self.running_services,
         )
         if self.configs:
             summary = message("{seen}, configs {configs:,}", seen=summary, configs=self.configs)
@@ -135,15 +140,15 @@ class Stack:
         if services:
             running_ids = {task["ServiceID"] for task in filter_running_tasks(list_objects(TASKS))}
             running = _sorted_names(service for service in services if service["ID"] in running_ids)
-            view = StackView(engine.name, services=_sorted_names(services), running=running)
+            view = StackView(engine.name, services=_sorted_names(services), running_services=running)
         else:
             view = StackView(engine.name, networks=_sorted_names(list_objects(NETWORKS)))
         # The stack is neither running nor gone, so skip the remaining queries.
-        if view.services != view.running or view.networks:
+        if view.services != view.running_services or view.networks:
             return view
         configs = _sorted_names(list_objects(CONFIGS))
         stacks = _sorted_names(list_rows(engine, "stack", "ls", why=why))
-        return replace(view, configs=configs, listed=self.name in stacks)
+        return replace(view, configs=configs, is_listed=self.name in stacks)
 
     @property
     def _label_filter(self) -> Filters:
@@ -160,7 +165,7 @@ class Stack:
         restore. Returns a description of the views and the containers. Raises ConditionNotMet after 90 s (scaled).
         """
         what = message("stack {name} runs", name=self)
-        views_summary = self._wait_for_views(cluster, what, RUNNING_SECONDS, lambda view: view.present)
+        views_summary = self._wait_for_views(cluster, what, RUNNING_SECONDS, lambda view: view.is_running)
         what = message("containers of stack {name} run", name=self)
         placement = cluster.wait(what, partial(self._poll_containers_run, cluster), seconds=RUNNING_SECONDS)
         return join_messages([views_summary, placement])
@@ -171,7 +176,7 @@ class Stack:
         Returns a description of the managers' views. Raises ConditionNotMet with them after 60 s (scaled).
         """
         what = message("stack {name} is gone", name=self)
-        views_summary = self._wait_for_views(cluster, what, GONE_SECONDS, lambda view: view.gone)
+        views_summary = self._wait_for_views(cluster, what, GONE_SECONDS, lambda view: view.is_gone)
         what = message("containers of stack {name} are gone", name=self)
         cluster.wait(what, partial(self._poll_containers_gone, cluster), seconds=GONE_SECONDS)
         return views_summary
@@ -195,7 +200,7 @@ class Stack:
             views = cluster.ask_managers(self.view, holds)
             return done_if(join_messages(view.describe() for view in views), holds=all(map(holds, views)))
 
-        return cluster.wait(what, poll_views, seconds=seconds, last_words=lambda: describe(self.views(cluster)))
+        return cluster.wait(what, poll_views, seconds=seconds, last_words=lambda: describe_views(self.views(cluster)))
 
     def _poll_containers_run(self, cluster: Cluster) -> Answer[Message]:
         """Return `Done` once each service has a running container for a task that should run."""
@@ -220,5 +225,5 @@ def _sorted_names(objects: Iterable[Row]) -> tuple[str, ...]:
     return tuple(sorted(row["Name"] for row in objects))
 
 
-def describe(views: Sequence[StackView]) -> str:
+def describe_views(views: Sequence[StackView]) -> str:
     return "\n".join(f"  {view.describe()}" for view in views)

@@ -20,7 +20,7 @@ from swarmdrill._internal.lab.swarm.replies import DaemonError, DaemonSilent, En
 from swarmdrill._internal.lab.workload.objects import describe_if_leaderless, try_with_leader
 
 # The time allowed for a task to start and for the program in it to answer.
-ANSWER_SECONDS = 120
+EXEC_TIMEOUT_SECONDS = 120
 WATCH_SECONDS = 30
 # The scheduler's error for a task that fits no node (swarmkit manager/scheduler).
 UNSCHEDULABLE_ERROR = "no suitable node"
@@ -64,7 +64,7 @@ def list_tasks_with_retry(machine: Machine, name: str) -> tuple[TaskView, ...]:
     return machine.engine.wait(what, poll, seconds=ELECTION_SECONDS)
 
 
-def describe(tasks: Sequence[TaskView]) -> Message:
+def describe_tasks(tasks: Sequence[TaskView]) -> Message:
     states = [message("{state} (desired: {desired})", state=task.state, desired=task.desired_state) for task in tasks]
     return message("{tasks:,}", tasks=states) if tasks else message("no task")
 
@@ -104,7 +104,7 @@ def poll_tasks_stopped(via_manager: Machine, name: str, task_ids: Collection[str
         tasks = [task for task in list_service_tasks(via_manager, name) if task.id in task_ids]
     except DaemonError as problem:
         return NotYet(problem.message)
-    return done_if(describe(tasks), holds=not has_running_task(tasks))
+    return done_if(describe_tasks(tasks), holds=not has_running_task(tasks))
 
 
 def wait_not_running(cluster: Cluster, via_manager: Machine, name: str, task_ids: Collection[str]) -> Message:
@@ -161,7 +161,9 @@ def exec_in_service(
     otherwise or the service does not exist.
     """
     what = message("{program} works in {service}", program=command.split(maxsplit=1)[0], service=service)
-    return cluster.wait(what, partial(_try_command, cluster, service, command, retry_statuses), seconds=ANSWER_SECONDS)
+    return cluster.wait(
+        what, partial(_try_command, cluster, service, command, retry_statuses), seconds=EXEC_TIMEOUT_SECONDS
+    )
 
 
 def _try_command(cluster: Cluster, service: str, command: str, retry_statuses: frozenset[int]) -> Answer[str]:

@@ -11,19 +11,21 @@ from swarmdrill._internal.lab.swarm.api.lists import CONFIGS
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 
-PREFIX = "load"
-STARTED_SECONDS = 30
+CONFIG_NAME_PREFIX = "load"
+START_TIMEOUT_SECONDS = 30
 _MIN_INITIAL_CONFIGS = 5
-LARGE_BATCH = 100
+LARGE_CONFIGS_PER_BATCH = 100
 # A timeout per batch distinguishes a hung manager from a busy host, where 600 configs can take more than 300 s.
-LARGE_SECONDS = 300
+BATCH_TIMEOUT_SECONDS = 300
 _STOP_FILE = "/run/swarmdrill-load-stop"
 _LARGE_FILE = "/root/large"
 
 
 def written_config_ids(machine: Machine) -> frozenset[str]:
     """Return the ids of the configs that the load has created. Raises EngineRefused if there is no leader."""
-    rows = machine.engine.listed(CONFIGS, {"name": PREFIX}, why=message("count the completed writes")).rows()
+    rows = machine.engine.listed(
+        CONFIGS, {"name": CONFIG_NAME_PREFIX}, why=message("count the completed writes")
+    ).rows()
     return frozenset(row["ID"] for row in rows)
 
 
@@ -31,18 +33,18 @@ def write_configs(machine: Machine, count: int) -> None:
     """Create `count` configs in sequence. Raises EngineRefused if there is no leader."""
     with trace.step("{machine} creates {count} configs", machine=machine, count=count):
         for number in range(1, count + 1):
-            machine.engine.typed(f"config create {PREFIX}{number} -", stdin=str(number)).or_raise()
+            machine.engine.typed(f"config create {CONFIG_NAME_PREFIX}{number} -", stdin=str(number)).or_raise()
 
 
 def write_large_configs(machine: Machine, count: int, size_bytes: int) -> None:
     """Create `count` configs of `size_bytes` bytes each. Raises EngineRefused if the manager refuses one."""
     why = message("create a file of {size} bytes", size=size_bytes)
     machine.run(f"head --bytes={size_bytes} /dev/zero | tr '\\0' x > {_LARGE_FILE}", why=why)
-    for start in range(0, count, LARGE_BATCH):
-        batch_size = min(LARGE_BATCH, count - start)
+    for start in range(0, count, LARGE_CONFIGS_PER_BATCH):
+        batch_size = min(LARGE_CONFIGS_PER_BATCH, count - start)
         line = f"config create large{start}-$n {_LARGE_FILE}"  # `type_often` repeats it, with $n counting from 1
         why = message("create {count} configs from the file", count=batch_size)
-        machine.engine.type_often(batch_size, line, why=why, timeout=LARGE_SECONDS).or_raise()
+        machine.engine.type_often(batch_size, line, why=why, timeout=BATCH_TIMEOUT_SECONDS).or_raise()
     machine.run(f"rm {_LARGE_FILE}", why=message("release the disk space"))
 
 
@@ -51,9 +53,11 @@ def continuous_writes(cluster: Cluster, machine: Machine) -> Iterator[None]:
     """Create configs as fast as possible during the block, which begins once the first few exist."""
     with trace.step("{machine} creates configs continuously", machine=machine):
         # Repeats the command in the background until the stop file appears, and then deletes that file.
-        machine.engine.type_until(_STOP_FILE, f"config create {PREFIX}$n -", why=message("start the load"))
+        machine.engine.type_until(_STOP_FILE, f"config create {CONFIG_NAME_PREFIX}$n -", why=message("start the load"))
         try:
-            cluster.wait(message("the load has begun"), partial(_poll_load_begun, machine), seconds=STARTED_SECONDS)
+            cluster.wait(
+                message("the load has begun"), partial(_poll_load_begun, machine), seconds=START_TIMEOUT_SECONDS
+            )
             yield
         finally:
             stop_and_wait = f"touch {_STOP_FILE}; while [ -e {_STOP_FILE} ]; do sleep 0.05; done"

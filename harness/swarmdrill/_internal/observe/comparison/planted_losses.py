@@ -7,7 +7,7 @@ from functools import partial
 from swarmdrill._internal.base.messages import Message, join_messages, message
 from swarmdrill._internal.base.waiting import Answer, Done, NotYet
 from swarmdrill._internal.judge.state import VXLAN_ID_OPTION, ClusterState
-from swarmdrill._internal.judge.volatile import Field
+from swarmdrill._internal.judge.volatile import IgnoredField
 from swarmdrill._internal.lab.swarm.engine import Engine
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.observe import state
@@ -25,7 +25,7 @@ class PlantedLoss:
     fields: tuple[str, ...]
     plant_commands: tuple[str, ...]
     undo_commands: tuple[str, ...] = ()
-    unrestorable_fields: tuple[Field, ...] = ()
+    unrestorable_fields: tuple[IgnoredField, ...] = ()
 
     @classmethod
     def combine(cls, losses: Sequence["PlantedLoss"]) -> "PlantedLoss":
@@ -127,7 +127,7 @@ SERVICE_LOSSES = (
     PlantedLoss(
         ("service/addressed Endpoint.VirtualIPs",),
         tuple(f"service update --detach --no-resolve-image --network-{do} mesh addressed" for do in ("rm", "add")),
-        unrestorable_fields=(Field("service", "Endpoint.VirtualIPs", "is allocated again"),),
+        unrestorable_fields=(IgnoredField("service", "Endpoint.VirtualIPs", "is allocated again"),),
     ),
 )
 
@@ -139,7 +139,7 @@ def _recreation_loss(kind: str, fields: Sequence[str], create_altered: str) -> P
         tuple(f"{kind}/spare {field}" for field in fields),
         (f"{kind} rm spare", create_altered),
         (f"{kind} rm spare", _CREATE_SPARE[kind]),
-        tuple(Field(kind, each, "belongs to a recreated object") for each in regenerated_fields),
+        tuple(IgnoredField(kind, each, "belongs to a recreated object") for each in regenerated_fields),
     )
 
 
@@ -169,7 +169,7 @@ CLUSTER_LOSSES = (
     PlantedLoss(
         ("cluster JoinTokens.Worker",),
         ("swarm join-token --rotate --quiet worker",),
-        unrestorable_fields=(Field("cluster", "JoinTokens", "is generated again"),),
+        unrestorable_fields=(IgnoredField("cluster", "JoinTokens", "is generated again"),),
     ),
 )
 
@@ -222,7 +222,7 @@ def expect_detected(machine: Machine, loss: PlantedLoss) -> Message:
     return description
 
 
-def require_same_state(machine: Machine, before: ClusterState, ignored_fields: Sequence[Field] = ()) -> None:
+def require_same_state(machine: Machine, before: ClusterState, ignored_fields: Sequence[IgnoredField] = ()) -> None:
     """Wait until the state equals `before`, ignoring `ignored_fields`. Raises ConditionNotMet with the differences."""
 
     def comparable(cluster_state: ClusterState) -> ClusterState:

@@ -37,7 +37,7 @@ class AvailabilityProbe:
         """
         with trace.phase("create a service on every node to measure availability"):
             service = ProbeService.create(cluster, "web", "mesh")
-            service.wait_whole(cluster)
+            service.wait_healthy(cluster)
         return cls(cluster, service)
 
     @contextmanager

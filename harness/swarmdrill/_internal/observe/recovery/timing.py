@@ -143,7 +143,7 @@ class RestartTimer:
         """Return the time of the engine's last event of this kind, or None if there is none or its clock was moved."""
         if InjectedFault.CLOCK in machine.taken:
             return None
-        events = events_since_last_start(parse_raft_events(self.log_mark.on(machine)))
+        events = events_since_last_start(parse_raft_events(self.log_mark.read_on(machine)))
         times = [event.time for event in events if event.kind == kind]
         start_began, _ = self._commands[START_REASON][machine.name]
         # Clamp the time, because a virtual machine's clock can differ a little from this host's.
@@ -259,8 +259,8 @@ class Recovery:
             RecoveryPhase.ELECT: cluster.leader,
             RecoveryPhase.READY: cluster.wait_ready,
             RecoveryPhase.RUN: self._wait_running,
-            RecoveryPhase.FOUND: partial(service.wait_found, cluster),
-            RecoveryPhase.SERVED: partial(service.wait_served, cluster),
+            RecoveryPhase.FOUND: partial(service.wait_dns_exact, cluster),
+            RecoveryPhase.SERVED: partial(service.wait_reachable, cluster),
         }
         try:
             # The restart itself ends once Raft runs on every manager that was started.
@@ -295,7 +295,7 @@ class Recovery:
             return False
         success = result if isinstance(result, ProbeSuccess) else None
         if success and phase is RecoveryPhase.FOUND:
-            self.initial_problems = success.at_first
+            self.initial_problems = success.initial_problems
         self._record_phase(phase, success)
         return True
 
@@ -326,7 +326,7 @@ class Recovery:
         """
         if any(InjectedFault.CLOCK in machine.taken for machine in self._cluster.machines):
             return
-        joins = parse_gossip_joins(self._cluster, self._restart_timer.log_mark.since())
+        joins = parse_gossip_joins(self._cluster, self._restart_timer.log_mark.read_all())
         lines = [join.describe(self._started_at) for join in joins]
         trace.observe(message("when nodes joined the gossip cluster"), message("{lines:lines}", lines=lines))
         if joins:
@@ -343,7 +343,7 @@ class Recovery:
         """
         began, what = self._ended_at, as_message(phase)
         if success:
-            self.spans += [Span(what, began, max(ended, began), name) for name, ended in success.since.items()]
+            self.spans += [Span(what, began, max(ended, began), name) for name, ended in success.passing_since.items()]
         ended = self._restart_timer.elected_at(time.time()) if phase is RecoveryPhase.ELECT else time.time()
         self.spans.append(Span(what, began, max(ended, began)))
 

@@ -81,12 +81,14 @@ def _parse_mount(mount: Document) -> ContainerMount:
 def data_directory_in_layer(machine: Machine, container: str, pid: int) -> str:
     """Return the directory of a container's writable layer that holds most data files; empty if there are none."""
     changes = machine.engine.docker("diff", container, why=message("read the data")).stdout.splitlines()
-    mount_points = machine.shell.quietly(f"cut -d' ' -f5 /proc/{pid}/mountinfo 2>/dev/null || true").splitlines()
+    mount_points = machine.shell.run_untraced(f"cut -d' ' -f5 /proc/{pid}/mountinfo 2>/dev/null || true").splitlines()
     added = (line.removeprefix("A ") for line in changes if line.startswith("A "))
     paths = [each for each in added if not _TEMPORARY_FILE.fullmatch(each) and each not in mount_points][:_MAX_PATHS]
     # Keep the paths that are regular files with content.
     test = f'[ ! -f "/proc/{pid}/root$path" ] || [ ! -s "/proc/{pid}/root$path" ] || echo "$path"'
-    files = machine.shell.quietly(f"for path in {shlex.join(paths)}; do {test}; done").splitlines() if paths else []
+    files = (
+        machine.shell.run_untraced(f"for path in {shlex.join(paths)}; do {test}; done").splitlines() if paths else []
+    )
     # Keep only three path components, because deeper names may reveal the user's data.
     directories = Counter("/".join(os.path.dirname(each).split("/")[:4]) for each in files)  # noqa: PTH120
     return max(directories, key=directories.__getitem__, default="")

@@ -74,7 +74,7 @@ def matches_template(name: str, template: str) -> bool:
     return name == template or ("{{" in template and fnmatchcase(name, re.sub("{{.*?}}", "*", template)))
 
 
-def mounts_of(stacks: Mapping[str, ComposeFile]) -> Iterator[Mount]:
+def list_mounts(stacks: Mapping[str, ComposeFile]) -> Iterator[Mount]:
     for stack, compose in stacks.items():
         for service, settings in compose.services.items():
             for mount in (each for each in settings.get("volumes") or () if isinstance(each, dict)):
@@ -98,7 +98,7 @@ class DeclaredData:
 
     def __init__(self, drill: LoadedDrill, stacks: Mapping[str, ComposeFile]) -> None:
         self.drill, self.stacks, self.data = drill, stacks, drill.drill.data
-        self.mounts = [*mounts_of(stacks)]
+        self.mounts = [*list_mounts(stacks)]
         self._mounts_by_name = {each.name: each for each in self.mounts}
         self._mounts_by_service: dict[str, list[Mount]] = {}
         self._names_by_alias: dict[str, set[str]] = {}

@@ -33,7 +33,10 @@ _GENERATED_NAME = re.compile("[0-9a-f]{64}")
 
 def take_inventory(state: ClusterState, declared: DeclaredData, cluster: Cluster) -> DataBaseline:
     """Return the images, and the stores that containers mount or that services without a task would mount."""
-    specs = {s.name: section(s.fields, "Spec", "TaskTemplate", "ContainerSpec") for s in state.beginning("service/")}
+    specs = {
+        s.name: section(s.fields, "Spec", "TaskTemplate", "ContainerSpec")
+        for s in state.objects_with_prefix("service/")
+    }
     running = [each for on_node in cluster.on_each(running_containers, cluster.machines).values() for each in on_node]
     mounts = [each for spec in specs.values() for each in spec.get("Mounts") or () if each.get("Source")]
     mounts = [each for each in mounts if each["Type"] in ("bind", "volume", "cluster")]

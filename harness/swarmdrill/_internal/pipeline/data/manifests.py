@@ -36,13 +36,13 @@ class _Entry(NamedTuple):
 class ReferenceManifests:
     """The manifests that a restored volume is compared with, from earlier scans of that volume on one node.
 
-    `until_disaster` are the later scans of the intact volume, which show the files that the application changes.
+    `later_scans` are the later scans of the intact volume, which show the files that the application changes.
     `after_damage` is the scan after a custom disaster.
     """
 
     before_last_backup: Path
     before_previous_backup: Path | None = None
-    until_disaster: tuple[Path, ...] = ()
+    later_scans: tuple[Path, ...] = ()
     after_damage: Path | None = None
 
     def linked_into(self, directory: Path) -> "ReferenceManifests":
@@ -56,7 +56,7 @@ class ReferenceManifests:
         return ReferenceManifests(
             before_last_backup=link(self.before_last_backup),
             before_previous_backup=link(self.before_previous_backup) if self.before_previous_backup else None,
-            until_disaster=tuple(map(link, self.until_disaster)),
+            later_scans=tuple(map(link, self.later_scans)),
             after_damage=link(self.after_damage) if self.after_damage else None,
         )
 
@@ -90,7 +90,7 @@ def compare(reference: ReferenceManifests, manifest: Path, tasks_created_at: flo
     counts, sizes = Counter[FileGroup](), dict[FileGroup, int]()
     absent_by_family, added_by_family = Counter[str](), Counter[str]()  # to recognise rotation
     columns = [reference.before_last_backup, manifest, reference.before_previous_backup, reference.after_damage]
-    rows = _join_by_name([*columns, *reference.until_disaster])
+    rows = _join_by_name([*columns, *reference.later_scans])
     for backed_up, current, previous_backup, after_damage, *later_scans in rows:
         if backed_up is None and current and current.modified_at >= tasks_created_at:
             added_by_family[current.family] += 1

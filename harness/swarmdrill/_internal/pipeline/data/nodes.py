@@ -39,15 +39,15 @@ _OK_STATUSES = ("ok", "absent", "unmounted")
 class Scan:
     """The result of reading a store on one node. Its file list, `manifest`, is stored on this host.
 
-    `owners` has the container ids of the copy's owners, and `started` is the Unix time of their earliest start.
+    `owner_ids` has the container ids of the copy's owners, and `started_at` is the Unix time of their earliest start.
     `tasks_created_at` is when the oldest task that mounts the copy was created.
     """
 
     copy: NodeCopy
     manifest: Path | None = None
     tasks_created_at: float = math.inf
-    owners: frozenset[str] = frozenset()
-    started: float = math.inf
+    owner_ids: frozenset[str] = frozenset()
+    started_at: float = math.inf
 
 
 class _ContainerDetails(NamedTuple):
@@ -66,15 +66,15 @@ class Scanner:
     manifest_directory: Path
     _details_by_container: dict[str, _ContainerDetails] = field(default_factory=dict)
 
-    def scan(self, machine: Machine, marked: Collection[str] | None = None) -> list[Scan]:
+    def scan(self, machine: Machine, stores_to_mark: Collection[str] | None = None) -> list[Scan]:
         """Read the stores on a machine. An anonymous volume is read only where its task runs. Errors are returned in
         the scans, not raised.
 
         With `marked=None`, nothing is written. Otherwise, the stores that are checked by their files first get a new
-        marker: those that a task mounts, and those that `marked` names.
+        marker: those that a task mounts, and those that `stores_to_mark` names.
         """
         try:
-            return [*self._scan(machine, marked)]
+            return [*self._scan(machine, stores_to_mark)]
         except (LabBroken, ConditionNotMet) as error:
             return [Scan(NodeCopy(each.name, machine.name, error=summarize_error(error))) for each in self.stores]
 
@@ -104,16 +104,16 @@ class Scanner:
                 copy=replace(copy, volume=mount.source if mount else "", late=status == "unmounted"),
                 manifest=None if error else manifest,
                 tasks_created_at=min((self._details_of(each.id).created for each in users[store]), default=math.inf),
-                owners=frozenset(owners[store]),
-                started=min((self._details_of(each).started for each in owners[store]), default=math.inf),
+                owner_ids=frozenset(owners[store]),
+                started_at=min((self._details_of(each).started for each in owners[store]), default=math.inf),
             )
 
     def _details_of(self, container: str) -> _ContainerDetails:
         return self._details_by_container.get(container, _ContainerDetails())
 
-    def directories_in_layers(self, machine: Machine, scan: Scan) -> list[str]:
+    def find_layer_data_directories(self, machine: Machine, scan: Scan) -> list[str]:
         """Return where the copy's owners keep data in their containers' writable layers. Raises LabBroken."""
-        pids = {id_: self._details_of(id_).pid for id_ in scan.owners}
+        pids = {id_: self._details_of(id_).pid for id_ in scan.owner_ids}
         paths = (containers.data_directory_in_layer(machine, id_, pid) for id_, pid in pids.items())
         return sorted({*filter(None, paths)})
 
@@ -228,7 +228,7 @@ def describe_originals(scans: Sequence[tuple[Store, Scan]], scanner: Scanner, cl
     summaries = {scan.manifest: summarise(scan.manifest) for _, scan in scans}
 
     def is_written_since_start(scan: Scan) -> bool:
-        return summaries[scan.manifest].last_write_at >= scan.started
+        return summaries[scan.manifest].last_write_at >= scan.started_at
 
     def places_with_data(empty: Scan) -> Iterator[str]:
         # Skip the stores that drill.yaml lists: data is expected there, so it does not suggest a wrong mount.
@@ -236,9 +236,9 @@ def describe_originals(scans: Sequence[tuple[Store, Scan]], scanner: Scanner, cl
             is_candidate = store.kind == "volume" and (store.inside or not store.is_listed)
             # An anonymous volume starts with the image's files, so it counts only if a task wrote to it.
             has_data = summaries[scan.manifest].file_count and (is_written_since_start(scan) or not store.is_anonymous)
-            if is_candidate and scan.owners & empty.owners and has_data:
+            if is_candidate and scan.owner_ids & empty.owner_ids and has_data:
                 yield str(store)
-        for directory in scanner.directories_in_layers(cluster.machine(empty.copy.machine), empty):
+        for directory in scanner.find_layer_data_directories(cluster.machine(empty.copy.machine), empty):
             yield message("{path} in its container", path=directory)
 
     def describe(store: Store, scan: Scan) -> NodeCopy:

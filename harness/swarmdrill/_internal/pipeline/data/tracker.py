@@ -82,13 +82,13 @@ class DataTracker:
         self._scanner = replace(self._scanner, stores=stores, services=long_running)
         self._is_active = bool(stores or self._declared.data.queries)
 
-    def fork(self, expecting: "DataTracker | None" = None) -> "DataTracker":
+    def fork(self, expected_from: "DataTracker | None" = None) -> "DataTracker":
         """Return an independent tracker, so that an earlier backup can be restored after later ones were made.
 
-        With `expecting`, the result takes the expected data from that tracker's last backup. It always takes the record
-        of the disaster's damage from this tracker.
+        With `expected_from`, the result takes the expected data from that tracker's last backup. It always takes the
+        record of the disaster's damage from this tracker.
         """
-        source = expecting or self
+        source = expected_from or self
         directory = self._scanner.manifest_directory.with_name(f"manifests-{uuid4().hex}")
         directory.mkdir(mode=0o700)
         forked = copying.copy(self)
@@ -146,15 +146,15 @@ class DataTracker:
             raise LabBroken(message("These volumes could not be emptied: {names:,}", names=names))
         self._wiped = {(store.name, machine.name) for store in stores for machine in cluster.machines}
 
-    def damage(self, cast: MachineRoles, name: str) -> None:
+    def damage(self, roles: MachineRoles, name: str) -> None:
         """Run the custom disaster `name` on the machines. Raises UsageProblem if a step fails."""
         drill = self._declared.drill.drill
         with _private_read_step():
-            self._scan(cast.cluster)
+            self._scan(roles.cluster)
         self.after_backup()  # keep this last scan of the intact data too
         self._is_damaged_by_steps = True
         key_path = "disasters", drill.disaster_names.index(CustomName(name))
-        commands.run_private_steps(self._declared, drill.custom_disasters[name], key_path, cast, _LAST_BACKUP_NUMBER)
+        commands.run_private_steps(self._declared, drill.custom_disasters[name], key_path, roles, _LAST_BACKUP_NUMBER)
 
     def listed_paths(self) -> list[str]:
         """Return the paths of the stores listed under `data:`. On a new machine, only the restore may fill them."""
@@ -167,7 +167,7 @@ class DataTracker:
             with _private_read_step():
                 self._scan(roles.cluster)
                 results = commands.run_queries(self._declared, roles.cluster, self.baseline.stores)
-        self._running_before_restore = frozenset(id_ for each in self._latest_scans.values() for id_ in each.owners)
+        self._running_before_restore = frozenset(id_ for each in self._latest_scans.values() for id_ in each.owner_ids)
         old_names = {new: old for new, (old, _) in roles.predecessors.items()}
         # Find each baseline query's current result. That needs only the data and the renamed machines' old names.
         baseline = Baseline(Observation({}), former=old_names, data=self.baseline)
@@ -257,7 +257,7 @@ class DataTracker:
             return
         needed = set[Path | None]()
         for each in self._references.values():
-            needed |= {each.before_last_backup, each.before_previous_backup, each.after_damage, *each.until_disaster}
+            needed |= {each.before_last_backup, each.before_previous_backup, each.after_damage, *each.later_scans}
         for path in {*self._scanner.manifest_directory.glob("*")} - needed:
             path.unlink()
 
@@ -275,8 +275,8 @@ class DataTracker:
             for (store, node), reference in self._references.items()
             if store == scan.copy.store and scan.manifest
         }
-        predates_restore = scan.owners & self._running_before_restore
-        is_late = bool(predates_restore) or summarise(scan.manifest).marker_created_at >= scan.started
+        predates_restore = scan.owner_ids & self._running_before_restore
+        is_late = bool(predates_restore) or summarise(scan.manifest).marker_created_at >= scan.started_at
         return replace(scan.copy, files=files, late=scan.copy.late or is_late)
 
     def _find_originals(self, store: Store) -> list[_Place]:
@@ -292,7 +292,7 @@ class DataTracker:
 
     def _add_later_manifest(self, place: _Place) -> None:
         if (reference := self._references.get(place)) and (manifest := self._latest_scans[place].manifest):
-            self._references[place] = replace(reference, until_disaster=(*reference.until_disaster, manifest))
+            self._references[place] = replace(reference, later_scans=(*reference.later_scans, manifest))
 
     def _is_supplied_by_lab(self, store: Store, old_machine: str, new_machine: str) -> bool:
         """Whether the lab put a destroyed copy back itself, as a backup destination (`keep`) or by provisioning."""

@@ -40,8 +40,8 @@ class TrackedData(Protocol):
     def wipe(self, cluster: Cluster) -> None:
         """Empty every local volume, and the bind mounts that `data:` lists."""
 
-    def damage(self, cast: MachineRoles, name: str) -> None:
-        """Run the steps of the custom disaster `name` on `cast`, the machines by role."""
+    def damage(self, roles: MachineRoles, name: str) -> None:
+        """Run the steps of the custom disaster `name` on `roles`, the machines by role."""
 
 
 @dataclass(frozen=True)
@@ -70,7 +70,7 @@ class DisasterTarget:
 
     def object_names(self, kind: str) -> tuple[str, ...]:
         """The user's objects of one kind, without the built-in networks."""
-        return tuple(each.name for each in self.state.beginning(f"{kind}/") if each.name != "ingress")
+        return tuple(each.name for each in self.state.objects_with_prefix(f"{kind}/") if each.name != "ingress")
 
 
 def cause_disaster(disaster: DisasterName, target: DisasterTarget) -> MachineRoles:
@@ -114,7 +114,7 @@ def _remove_stack(target: DisasterTarget) -> MachineRoles:
 def _remove_secrets(target: DisasterTarget) -> MachineRoles:
     if not target.object_names("secret"):
         raise UsageProblem(message("the disaster secrets-removed needs a swarm with secrets"))
-    tasks = {each.name: each.fields["Spec"]["TaskTemplate"] for each in target.state.beginning("service/")}
+    tasks = {each.name: each.fields["Spec"]["TaskTemplate"] for each in target.state.objects_with_prefix("service/")}
     services_with_secrets = [name for name, task in tasks.items() if task.get("ContainerSpec", {}).get("Secrets")]
     _remove_objects(target, "service", services_with_secrets)
     wait_for_no_orphans(target.running_machines, target.manager)
@@ -141,7 +141,7 @@ def _apply_bad_update(target: DisasterTarget) -> MachineRoles:
     engine, why, names = target.manager.engine, message("the disaster"), target.object_names("service")
     # Update all tasks at once, without an automatic rollback.
     at_once = ("--update-parallelism=0", "--update-order=stop-first", "--update-failure-action=pause")
-    modes = {each.name: each.fields["Spec"]["Mode"] for each in target.state.beginning("service/")}
+    modes = {each.name: each.fields["Spec"]["Mode"] for each in target.state.objects_with_prefix("service/")}
     for name in names:
         is_job = not {"Replicated", "Global"} & modes[name].keys()
         rollout_options = () if is_job else at_once

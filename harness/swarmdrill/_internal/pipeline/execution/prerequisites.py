@@ -26,14 +26,14 @@ from swarmdrill._internal.pipeline.stacks.images import TRANSFER_SECONDS, name_o
 from swarmdrill._internal.pipeline.stacks.loading import interpolated_externals, interpolated_nodes
 from swarmdrill._internal.pipeline.stacks.placement import EMULATED_LABEL_PREFIX
 from swarmdrill._internal.pipeline.stacks.resolved import section
-from swarmdrill._internal.pipeline.stacks.substitutes import STAND_IN
+from swarmdrill._internal.pipeline.stacks.substitutes import STAND_IN_IMAGE
 
 LOAD_SECONDS = 300
 PLACEHOLDER = "swarmdrill-placeholder"
 _DEB_DIR = "/var/cache/swarmdrill-tools"
 
 
-def pack(files: Iterable[tuple[Path, str]], *, follow_links: bool = True) -> str:
+def pack_files(files: Iterable[tuple[Path, str]], *, follow_links: bool = True) -> str:
     """Return a base64 tar of (path, name in archive) pairs. `follow_links` also recurses into directories."""
     packed = io.BytesIO()
     with tarfile.open(fileobj=packed, mode="w", dereference=follow_links) as archive:
@@ -42,10 +42,10 @@ def pack(files: Iterable[tuple[Path, str]], *, follow_links: bool = True) -> str
     return b64encode(packed.getvalue()).decode()
 
 
-def unpack(machine: Machine, encoded_archive: str, directory: str) -> None:
-    """Extract the result of `pack` on a machine. Modes and times are kept, and root owns the files."""
+def unpack_files(machine: Machine, encoded_archive: str, directory: str) -> None:
+    """Extract the result of `pack_files` on a machine. Modes and times are kept, and root owns the files."""
     line = f"mkdir -p {directory}; base64 --decode | tar --extract --no-same-owner --directory={directory}"
-    machine.shell.quietly(line, encoded_archive, timeout=LOAD_SECONDS)
+    machine.shell.run_untraced(line, encoded_archive, timeout=LOAD_SECONDS)
 
 
 def install_packages(names: Sequence[str], cluster: Cluster, nodes: Sequence[Machine]) -> None:
@@ -55,12 +55,12 @@ def install_packages(names: Sequence[str], cluster: Cluster, nodes: Sequence[Mac
 
     def install(node: Machine) -> None:
         if files[node.name]:
-            unpack(node, pack((each, each.name) for each in files[node.name]), _DEB_DIR)
+            unpack_files(node, pack_files((each, each.name) for each in files[node.name]), _DEB_DIR)
             line = f"DEBIAN_FRONTEND=noninteractive apt-get install --yes {_DEB_DIR}/*.deb && rm -r {_DEB_DIR}"
             node.run(line, timeout=LOAD_SECONDS)
 
     with trace.phase("install the packages {names:,}", names=names):
-        installed = cluster.on_each(lambda node: node.shell.quietly("cat /var/lib/dpkg/status"), nodes)
+        installed = cluster.on_each(lambda node: node.shell.run_untraced("cat /var/lib/dpkg/status"), nodes)
         files = {
             name: packages.download_tool_packages(engines[name], names, status) for name, status in installed.items()
         }
@@ -112,7 +112,7 @@ def create_binds(
         cluster.on_each(lambda node: node.run("mount --make-shared /"), nodes)
     if not binds:
         return
-    content = pack({path: str(path) for bind in binds for path in bind.content}.items(), follow_links=False)
+    content = pack_files({path: str(path) for bind in binds for path in bind.content}.items(), follow_links=False)
     lines = ["set -e"]
     for bind in sorted(binds, key=lambda each: each.path):
         path = shlex.quote(str(bind.path))
@@ -120,7 +120,7 @@ def create_binds(
         lines.append(f"[ -e {path} ] || {{ rm -f {path}; install {options} {path}; }}")
 
     def create(node: Machine) -> None:
-        unpack(node, content, "/")
+        unpack_files(node, content, "/")
         result = node.run("\n".join(lines), check=False)
         if result.exit_status:
             text = message("{name}: {why}", name=node, why=result.stderr.strip())
@@ -154,7 +154,7 @@ def load_images_and_volumes(
         if (drill.drill.lab.is_isolated or has_stand_ins) and cluster.lab.plan().registry:
             node.run("load-workload", why=why, timeout=LOAD_SECONDS)
         if has_stand_ins:
-            node.engine.docker("tag", WORKLOAD_IMAGE, STAND_IN, why=why).or_raise()
+            node.engine.docker("tag", WORKLOAD_IMAGE, STAND_IN_IMAGE, why=why).or_raise()
         for file, image in archives.items():
             is_pinned_by_digest = "@" in image
             if drill.drill.servers.hosts_image(image) and not is_pinned_by_digest and node != publisher:

@@ -21,9 +21,9 @@ from swarmdrill._internal.pipeline.request.python_procedure import ProcedureClas
 class UserProcedure(Protocol):
     """A backup and a restore; `cast` has the machines' roles. Each returns its steps' results, or raises LabBroken."""
 
-    def backup(self, cast: MachineRoles) -> tuple[StepRun, ...]: ...
+    def backup(self, roles: MachineRoles) -> tuple[StepRun, ...]: ...
 
-    def restore(self, cast: MachineRoles) -> tuple[StepRun, ...]: ...
+    def restore(self, roles: MachineRoles) -> tuple[StepRun, ...]: ...
 
 
 class StepsProcedure:
@@ -32,11 +32,11 @@ class StepsProcedure:
     def __init__(self, drill: Drill, runner: StepRunner) -> None:
         self._drill, self._runner = drill, runner
 
-    def backup(self, cast: MachineRoles) -> tuple[StepRun, ...]:
-        return self._runner.run("backup", self._drill.backup, cast)
+    def backup(self, roles: MachineRoles) -> tuple[StepRun, ...]:
+        return self._runner.run("backup", self._drill.backup, roles)
 
-    def restore(self, cast: MachineRoles) -> tuple[StepRun, ...]:
-        return self._runner.run("restore", self._drill.restore, cast)
+    def restore(self, roles: MachineRoles) -> tuple[StepRun, ...]:
+        return self._runner.run("restore", self._drill.restore, roles)
 
 
 class PythonProcedure:
@@ -49,19 +49,19 @@ class PythonProcedure:
         self._name, self._procedure, self._runner = name, procedure, runner
         self._backups: list[object] = []
 
-    def backup(self, cast: MachineRoles) -> tuple[StepRun, ...]:
+    def backup(self, roles: MachineRoles) -> tuple[StepRun, ...]:
         def back_up() -> None:
-            self._backups.append(_call_allowing_clean_exit(partial(self._procedure.backup, cast.cluster)))
+            self._backups.append(_call_allowing_clean_exit(partial(self._procedure.backup, roles.cluster)))
 
         return self._run("backup", back_up)
 
-    def restore(self, cast: MachineRoles) -> tuple[StepRun, ...]:
+    def restore(self, roles: MachineRoles) -> tuple[StepRun, ...]:
         def restore_last() -> None:
             if not self._backups:
                 raise errors.ConditionNotMet(message("no backup succeeded"))
             last = self._backups[-1]
-            backup = _rekey_for_replacements(last, cast) if isinstance(last, Backup) else last
-            self._procedure.restore(cast.cluster, backup)
+            backup = _rekey_for_replacements(last, roles) if isinstance(last, Backup) else last
+            self._procedure.restore(roles.cluster, backup)
 
         return self._run("restore", restore_last)
 

@@ -13,7 +13,7 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.workload.stack import quote_compose_path
 from swarmdrill._internal.pipeline.execution import network, prerequisites, servers, steps
 from swarmdrill._internal.pipeline.execution.background import WATCHERS, install_units, start_watcher
-from swarmdrill._internal.pipeline.execution.prerequisites import pack, unpack
+from swarmdrill._internal.pipeline.execution.prerequisites import pack_files, unpack_files
 from swarmdrill._internal.pipeline.execution.roles import MachineRoles
 from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
 from swarmdrill._internal.pipeline.request.drill_file import Drill, LoadedDrill
@@ -40,7 +40,7 @@ def provision(
     roles: MachineRoles,
     machines: Sequence[Machine],
     *,
-    images: bool = True,
+    load_images: bool = True,
     stacks: Mapping[str, ComposeFile] | None = None,
     excluded_paths: Sequence[str] = (),
 ) -> None:
@@ -51,15 +51,15 @@ def provision(
     `excluded_paths`. Raises UsageProblem if the drill is at fault, and LabBroken otherwise.
     """
     with trace.phase("prepare {machines:,} for the procedure", machines=machines):
-        carried = pack([(drill.resolve_path(each), carried_path(each)) for each in drill.drill.carry])
+        carried = pack_files([(drill.resolve_path(each), carried_path(each)) for each in drill.drill.carry])
         hosts = "".join(f"{machine.address} {machine.name}\\n" for machine in roles.all_machines)
 
         def prepare(machine: Machine) -> None:
             install_units(machine)
-            if roles.cluster.hypervisor.there:  # the lab runs on VMs
+            if roles.cluster.hypervisor.is_available:  # the lab runs on VMs
                 # A VM's clock stood still while it was a snapshot. Set it before the watcher scripts log any times.
                 clock.sync_with_host(machine)
-            unpack(machine, carried, steps.PROCEDURE_DIRECTORY)
+            unpack_files(machine, carried, steps.PROCEDURE_DIRECTORY)
             network.configure_name_resolution(roles.cluster.lab, machine)
             if machine != roles.client:
                 for watcher in WATCHERS:
@@ -68,7 +68,7 @@ def provision(
         roles.cluster.on_each(prepare, machines)
         # The suffix `# lab` marks these entries, so that the next call replaces them.
         write_hosts = f"sed -i '/ # lab$/d' /etc/hosts; printf '{hosts}' | sed 's/$/ # lab/' >> /etc/hosts"
-        roles.cluster.on_each(lambda machine: machine.shell.quietly(write_hosts), roles.all_machines)
+        roles.cluster.on_each(lambda machine: machine.shell.run_untraced(write_hosts), roles.all_machines)
         _configure_client(roles)
         spec, nodes = drill.drill, [each for each in machines if each != roles.client]
         registry = servers.registry_of(spec, roles.client)
@@ -79,7 +79,7 @@ def provision(
             prerequisites.install_packages(spec.client.packages, roles.cluster, [roles.client])
         servers.provide_servers(spec, roles, machines)
         prerequisites.create_binds(drill, stacks or {}, roles.cluster, nodes, excluded_paths)
-        if images:
+        if load_images:
             # Images are pushed once. After that, nodes get them only from the registry.
             publisher = nodes[0] if roles.client in machines else None
             prerequisites.load_images_and_volumes(drill, stacks or {}, roles.cluster, nodes, publisher)
@@ -108,7 +108,7 @@ def _configure_client(roles: MachineRoles) -> None:
         ("/root/.ssh/config", _SSH_CONFIG, "600"),
         ("/etc/ansible/hosts", "\n".join(inventory), "644"),
     ):
-        roles.client.shell.quietly(f"mkdir -p $(dirname {path}); cat > {path}; chmod {mode} {path}", text)
+        roles.client.shell.run_untraced(f"mkdir -p $(dirname {path}); cat > {path}; chmod {mode} {path}", text)
 
 
 def _absolute(path: Path) -> str:
@@ -135,9 +135,11 @@ def deploy(drill: Drill, stacks: Mapping[str, ComposeFile], roles: MachineRoles,
 def _copy_stack(drill: Drill, compose: ComposeFile, client: Machine, *, host_mode_ports: bool) -> list[str]:
     """Copy a stack's files to the client, and return the Compose files to deploy there."""
     paths = {path: _absolute(path) for path in compose.referenced_files()}
-    unpack(client, pack((path, name) for path, name in paths.items() if path.is_file()), STACKS_DIRECTORY)
+    unpack_files(client, pack_files((path, name) for path, name in paths.items() if path.is_file()), STACKS_DIRECTORY)
     # Files named by an absolute path must also exist at that path.
-    unpack(client, pack((path, _absolute(path)) for path in compose.absolute_files() if path.is_file()), "/")
+    unpack_files(
+        client, pack_files((path, _absolute(path)) for path in compose.absolute_files() if path.is_file()), "/"
+    )
     # A missing file gets a placeholder that starts with `#`: secrets must not be empty, and env files ignore it.
     missing = {name: path for path, name in paths.items() if not path.is_file()}
     generated = {STACKS_DIRECTORY + name: f"#{prerequisites.PLACEHOLDER}-{path.name}" for name, path in missing.items()}
@@ -153,5 +155,5 @@ def _copy_stack(drill: Drill, compose: ComposeFile, client: Machine, *, host_mod
         generated[files[0]] = compose.to_host_mode_yaml()
     for name, text in generated.items():
         directory = shlex.quote(str(PurePosixPath(name).parent))
-        client.shell.quietly(f"mkdir -p {directory}; cat > {shlex.quote(name)}", text)
+        client.shell.run_untraced(f"mkdir -p {directory}; cat > {shlex.quote(name)}", text)
     return files

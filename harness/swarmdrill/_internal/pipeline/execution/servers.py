@@ -7,7 +7,7 @@ from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import LabBroken, UsageProblem
 from swarmdrill._internal.base.messages import Message, join_messages, message
 from swarmdrill._internal.lab.machines.build import packages, releases
-from swarmdrill._internal.lab.machines.plan import CLIENT
+from swarmdrill._internal.lab.machines.plan import CLIENT_OCTET
 from swarmdrill._internal.lab.servers import names, s3, sftp, units
 from swarmdrill._internal.lab.servers.registry import Registry
 from swarmdrill._internal.lab.swarm.cluster import Cluster
@@ -81,7 +81,7 @@ def provide_servers(drill: Drill, roles: MachineRoles, machines: Sequence[Machin
     hosts = sorted({name for name, _ in servers.endpoints.values()})
     prefix = client.address.rpartition(".")[0]
     # Each server name gets a further address on the client, numbered on from the client's own.
-    addresses = {name: f"{prefix}.{number}" for number, name in enumerate(hosts, CLIENT + 1)}
+    addresses = {name: f"{prefix}.{number}" for number, name in enumerate(hosts, CLIENT_OCTET + 1)}
     if not addresses:
         return
     if client in machines:

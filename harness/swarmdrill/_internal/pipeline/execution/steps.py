@@ -197,10 +197,10 @@ def _lacks_a_tool(result: CommandExit) -> bool:
 
 def title_of(step: Step) -> str:
     """Return what progress and reports call a step: its name on one line, or else its first command."""
-    return " ".join((step.name or "").split()) or step_title(step.run)
+    return " ".join((step.name or "").split()) or first_command(step.run)
 
 
-def step_title(line: str) -> str:
+def first_command(line: str) -> str:
     """Return the first command of a shell script, skipping any `set` lines and comments."""
     first, *others = re.sub(r"\A((set -[\w -]+|#.*)\n\s*)+", "", line.strip()).splitlines()
     return f"{first} ..." if others else first

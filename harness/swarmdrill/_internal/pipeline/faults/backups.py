@@ -32,7 +32,7 @@ from swarmdrill._internal.pipeline.faults.destinations import (
 from swarmdrill._internal.pipeline.faults.injection import Injection, Injector
 from swarmdrill._internal.pipeline.faults.repair import Operator
 from swarmdrill._internal.pipeline.faults.swarm_checks import check_running, find_lab_failures, summarize_steps
-from swarmdrill._internal.pipeline.faults.watcher import Activity, Point, Trigger, watching
+from swarmdrill._internal.pipeline.faults.watcher import Activity, Trigger, TriggerPoint, watching
 from swarmdrill._internal.pipeline.restore import RestorePoint, read_restore_point
 from swarmdrill._internal.pipeline.settle_wait import wait_for_reactions
 
@@ -47,7 +47,7 @@ _MAX_SIGNAL_ATTEMPTS = 3
 class SwarmContents:
     """The swarm's objects and data at the start of a backup, which a restore of that backup must bring back."""
 
-    point: RestorePoint
+    restore_point: RestorePoint
     data: DataTracker
 
 
@@ -75,7 +75,7 @@ class BackupRunner:
 
     `good_backups` has those that worked, oldest first. While `needs_triggers` is set, backups are watched, and
     `triggers` collects the moments at which a later one can be signalled, such as its first deletion.
-    If the `operator`, which repairs the swarm between faults, cannot undo the damage, `blocked` says so.
+    If the `operator`, which repairs the swarm between faults, cannot undo the damage, `blocked_reason` says so.
     """
 
     def __init__(self, deployment: Deployment, destinations: Destinations, operator: Operator) -> None:
@@ -85,10 +85,10 @@ class BackupRunner:
         self._last_backup_ended_at = time.time()
         self._listing = destinations.list_files()  # as the last backup left them
         self.good_backups: list[GoodBackup] = []
-        self.triggers: dict[Point, Trigger] = {}
+        self.triggers: dict[TriggerPoint, Trigger] = {}
         self.needs_triggers = False
         self._backup_before_faults: GoodBackup | None = None
-        self.blocked: Message = NO_MESSAGE
+        self.blocked_reason: Message = NO_MESSAGE
         self.is_swarm_running = True
         self._is_last_backup_good = False
         self._last_fault: Fault | None = None
@@ -148,18 +148,18 @@ class BackupRunner:
             self._operator.repair(backup.swarm.observation)
             self.is_swarm_running = not check_running(self._deployment, time.time()).assess().problems
         if not self.is_swarm_running:
-            self.blocked = message("The swarm could not be repaired after {fault}", fault=trial.fault.value)
+            self.blocked_reason = message("The swarm could not be repaired after {fault}", fault=trial.fault.value)
 
     def recover_backup_procedure(self) -> bool:
         """After a failed backup, put the last good files back and retry. Return whether more faults can be tested."""
-        if self._last_fault and not self.blocked and not self._is_last_backup_good:
+        if self._last_fault and not self.blocked_reason and not self._is_last_backup_good:
             self._destinations.put_back(self.good_backups[-1].files)
             self._listing = self._destinations.list_files()
             backup = self._run_normal_backup(self.change_data())
             if not self._is_last_backup_good:
-                self.blocked = message("The backup has not worked since {fault}", fault=self._last_fault.value)
+                self.blocked_reason = message("The backup has not worked since {fault}", fault=self._last_fault.value)
                 self.repair_swarm(FaultTrial(self._last_fault, backup=backup))
-        return not self.blocked
+        return not self.blocked_reason
 
     @property
     def live_contents(self) -> SwarmContents:

@@ -63,7 +63,7 @@ def find_new_files(listing: Listing, earlier: Listing) -> list[StoredFile]:
 
 def _resolve_paths(machine: Machine, paths: Sequence[str]) -> list[str]:
     """Return the paths without symbolic links, and without those that lie inside another."""
-    resolved = machine.shell.quietly(f"readlink -mz -- {shlex.join(paths)}").split("\0")[:-1] if paths else []
+    resolved = machine.shell.run_untraced(f"readlink -mz -- {shlex.join(paths)}").split("\0")[:-1] if paths else []
     unique = set(resolved)
     return sorted(path for path in unique if unique.isdisjoint(map(str, PurePosixPath(path).parents)))
 
@@ -81,7 +81,7 @@ class Destinations:
         if drill.keep:
             paths["keep"] = drill.keep
         if drill.servers.sftp:
-            home = context.roles.client.shell.quietly(f"echo ~{drill.servers.sftp.user}").strip()
+            home = context.roles.client.shell.run_untraced(f"echo ~{drill.servers.sftp.user}").strip()
             directories = [str(PurePosixPath(home, each)) for each in drill.servers.sftp.directories]
             # Root's home also holds the keys and caches of the steps that run on this machine.
             paths["sftp"] = directories if directories and drill.servers.sftp.user == "root" else [home, *directories]
@@ -130,7 +130,7 @@ class Destinations:
         def put_back_on(machine: Machine) -> None:
             # Directories are emptied, not replaced, because containers may have them mounted.
             empty = '[ ! -e "$path" ] || find "$path" -mindepth "$([ -d "$path" ] && echo 1 || echo 0)" -delete'
-            machine.shell.quietly(f"for path in {shlex.join(self.paths_on(machine))}; do {empty}; done")
+            machine.shell.run_untraced(f"for path in {shlex.join(self.paths_on(machine))}; do {empty}; done")
             for copies in (saved.keep, saved.servers):
                 if copy := copies.get(self._original_name(machine)):
                     transfer.upload(machine, copy, ())
@@ -177,4 +177,4 @@ def _why_unknown(context: DrillContext) -> Message:
 def _run_files_script(machine: Machine, *arguments: str) -> str:
     program = (files("swarmdrill._internal.pipeline") / "on_machines" / "backup-files").read_text(encoding="utf-8")
     command = f"cat > {_PROGRAM} && python3 -IS {_PROGRAM} {shlex.join(arguments)}"
-    return machine.shell.quietly(command, program, timeout=transfer.COPY_SECONDS)
+    return machine.shell.run_untraced(command, program, timeout=transfer.COPY_SECONDS)

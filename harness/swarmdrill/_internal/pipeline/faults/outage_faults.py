@@ -17,7 +17,7 @@ from swarmdrill._internal.pipeline.data.containers import running_containers
 from swarmdrill._internal.pipeline.execution.roles import wait_for_members
 from swarmdrill._internal.pipeline.faults.injection import Injection, Injector, NotApplicable
 from swarmdrill._internal.pipeline.faults.repair import Operator
-from swarmdrill._internal.pipeline.stacks.constraints import LABEL, Constraint
+from swarmdrill._internal.pipeline.stacks.constraints import LABEL_PREFIX, Constraint
 
 _DOWN_SECONDS = 90
 _MIN_MANAGERS_TO_LOSE_ONE = 3
@@ -91,11 +91,11 @@ def _is_pinned(deployment: Deployment, service: str) -> bool:
     """Whether a service's tasks can only run where they run now."""
     state = deployment.baseline.state
     assert state, "a baseline is complete"
-    spec = next(each for each in state.beginning("service/") if each.name == service).fields["Spec"]
+    spec = next(each for each in state.objects_with_prefix("service/") if each.name == service).fields["Spec"]
     constraints = [*map(Constraint.parse, spec["TaskTemplate"].get("Placement", {}).get("Constraints") or ())]
     eligible_node_count = 0
-    for node in state.beginning("node/"):
-        labels = {LABEL + key: value for key, value in (node.fields["Spec"].get("Labels") or {}).items()}
+    for node in state.objects_with_prefix("node/"):
+        labels = {LABEL_PREFIX + key: value for key, value in (node.fields["Spec"].get("Labels") or {}).items()}
         if all(each.is_satisfied_by(node.name, {"node.id": node.id, **labels}) for each in constraints):
             eligible_node_count += 1
     return "Global" in spec["Mode"] or eligible_node_count <= 1
@@ -138,12 +138,12 @@ def _service_down(deployment: Deployment, operator: Operator, service: str) -> I
         return [each.id for each in running_containers(machine) if each.service == service]
 
     def keep_down(machine: Machine) -> None:
-        runc = machine.shell.quietly("command -v runc").strip()
+        runc = machine.shell.run_untraced("command -v runc").strip()
         if runc == _RUNC_WRAPPER:
             raise LabBroken(message("{path} exists already on {machine}", path=runc, machine=machine))
         label = shlex.quote(f'"com.docker.swarm.service.name":"{service}"')
         script = _RUNC_SCRIPT.format(label=label, data_root=machine.data_root(), runc=shlex.quote(runc))
-        machine.shell.quietly(f"cat | install /dev/stdin {_RUNC_WRAPPER}", script)
+        machine.shell.run_untraced(f"cat | install /dev/stdin {_RUNC_WRAPPER}", script)
         if containers := containers_on(machine):
             # A task that exits 0 would count as finished work, and no longer be checked.
             machine.engine.docker("kill", *containers, why=why)
@@ -158,7 +158,7 @@ def _service_down(deployment: Deployment, operator: Operator, service: str) -> I
     effect = message("{service} had no running task before and after the backup", service=service)
     yield Injection(effect, stopped_services=[service])
     still_running = [*filter(None, cluster.on_each(why_running, cluster.machines).values())]
-    cluster.on_each(lambda machine: machine.shell.quietly(f"rm {_RUNC_WRAPPER}"), cluster.machines)
+    cluster.on_each(lambda machine: machine.shell.run_untraced(f"rm {_RUNC_WRAPPER}"), cluster.machines)
     operator.restart_abandoned([service])
     if still_running:
         raise LabBroken(still_running[0])

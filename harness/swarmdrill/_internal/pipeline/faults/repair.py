@@ -53,8 +53,8 @@ class Operator:
                 update = ("service", "update", "--detach", "--force", "--no-resolve-image", name)
                 cluster.machine(leader).engine.docker(*update, why=message("restart the service"))
 
-    def repair(self, seen: Observation) -> None:
-        """Start Docker, and undo pauses, drains and scaling. `seen` is the last observation of the damaged swarm.
+    def repair(self, observation: Observation) -> None:
+        """Start Docker, and undo pauses, drains and scaling. `observation` shows the damaged swarm.
 
         Gives up if an engine stays down, so the caller must check the result.
         """
@@ -68,7 +68,9 @@ class Operator:
             for name, service in (baseline.services or {}).items():
                 if service.mode == "replicated":
                     engine.docker("service", "scale", "--detach", f"{name}={service.wanted}", why=why)
-            running = {name for name, each in (seen.services or {}).items() if len(each.running) >= each.wanted > 0}
+            running = {
+                name for name, each in (observation.services or {}).items() if len(each.running) >= each.wanted > 0
+            }
             self.restart_abandoned({*(baseline.services or {})} - running)
 
 

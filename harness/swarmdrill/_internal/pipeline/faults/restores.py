@@ -2,7 +2,7 @@
 
 A generation is a version of the swarm's objects and data: "attempt" is the version in the backup under test,
 "last-good" the one in the good backup before it, and "live" the one just before the disaster. A restore must yield one
-of the `accepted` generations. `AS_ANY_BACKUP` accepts all three, and `AS_BEFORE` only "live".
+of the `accepted` generations. `ANY_BACKUP_GENERATIONS` accepts all three, and `LIVE_GENERATION_ONLY` only "live".
 """
 
 import time
@@ -18,10 +18,15 @@ from swarmdrill._internal.judge import checks
 from swarmdrill._internal.judge.data import check_data
 from swarmdrill._internal.judge.data_model import DataState
 from swarmdrill._internal.judge.faults.observation import Generation, RestoreObservation, StepResults
-from swarmdrill._internal.judge.faults.runs import AS_ANY_BACKUP, AS_BEFORE, assess_contents, assess_restore
+from swarmdrill._internal.judge.faults.runs import (
+    ANY_BACKUP_GENERATIONS,
+    LIVE_GENERATION_ONLY,
+    assess_contents,
+    assess_restore,
+)
 from swarmdrill._internal.judge.images import check_registry
 from swarmdrill._internal.judge.observation import STABLE_SECONDS, Baseline, Observation
-from swarmdrill._internal.judge.queries import QUERY_SECONDS
+from swarmdrill._internal.judge.queries import QUERY_SETTLE_SECONDS
 from swarmdrill._internal.judge.recording import Checkpoint
 from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS, wait_for_recovery
 from swarmdrill._internal.pipeline.backups.transfer import TakenBackup
@@ -99,7 +104,9 @@ class RestoreRunner:
         damaged_data = self._cause_disaster(generations["live"])
         with trace.phase("copy the backup back to the nodes"):
             # Pass the saved files as the journal's last backup. Its times are not used.
-            backup = TakenBackup(generations["live"].point.state, started_at=0, ended_at=0, machine_backups=files.keep)
+            backup = TakenBackup(
+                generations["live"].restore_point.state, started_at=0, ended_at=0, machine_backups=files.keep
+            )
             restore_context = replace(context, journal=Journal(backups=[backup]), data_tracker=damaged_data)
             assumptions = prepare_machines_for_restore(restore_context)
         if self.assumptions is None:
@@ -117,8 +124,10 @@ class RestoreRunner:
         first_run, began = len(self._context.step_runner.runs), time.time()
         with watching(self._deployment, self._destinations) as activity:
             steps = self._run_steps()
-        accepted = AS_BEFORE if steps.failures else AS_ANY_BACKUP  # a failed restore must change nothing
-        restore = replace(self._observe(steps, began, expected, accepted), stopped=activity.stops())
+        accepted = (
+            LIVE_GENERATION_ONLY if steps.failures else ANY_BACKUP_GENERATIONS
+        )  # a failed restore must change nothing
+        restore = replace(self._observe(steps, began, expected, accepted), stopped=activity.describe_stops())
         return self._add_lab_failures(restore, accepted, first_run)
 
     def recover(self, files: SavedFiles, generations: _Generations) -> bool:
@@ -127,11 +136,11 @@ class RestoreRunner:
             self._destinations.put_back(files)
             self._operator.start_damaged_engines()
             if self._disaster in (Disaster.EVERYTHING_LOST, Disaster.ALL_MANAGERS_LOST, Disaster.NEW_MACHINES):
-                restore = self.restore_after_disaster(files, generations, AS_ANY_BACKUP)
+                restore = self.restore_after_disaster(files, generations, ANY_BACKUP_GENERATIONS)
             else:
                 expected, began = self._build_expectations(generations, generations["live"].data), time.time()
-                restore = self._observe(self._run_steps(), began, expected, AS_ANY_BACKUP)
-        return not assess_restore(replace(restore, steps=StepResults()), AS_ANY_BACKUP).problems
+                restore = self._observe(self._run_steps(), began, expected, ANY_BACKUP_GENERATIONS)
+        return not assess_restore(replace(restore, steps=StepResults()), ANY_BACKUP_GENERATIONS).problems
 
     def _cause_disaster(self, live: SwarmContents) -> DataTracker:
         """Cause the disaster, and return a tracker that knows which data it destroyed."""
@@ -140,7 +149,9 @@ class RestoreRunner:
         if current_leader(context.cluster):  # replacing machines needs no leader
             context.refresh_roles()
         registry = servers.registry_of(context.drill, context.roles.client)
-        target = DisasterTarget(context.roles, tuple(context.request.stacks), live.point.state, damaged_data, registry)
+        target = DisasterTarget(
+            context.roles, tuple(context.request.stacks), live.restore_point.state, damaged_data, registry
+        )
         roles = cause_disaster(self._disaster, target)
         # Machines that were renamed by an earlier disaster keep their new names.
         context.assign_roles(replace(roles, predecessors=earlier_renames or roles.predecessors))
@@ -151,12 +162,15 @@ class RestoreRunner:
         context = self._context
         by_point: dict[int, tuple[Baseline, DataTracker]] = {}
         for contents in generations.values():
-            if id(contents.point) not in by_point:
-                tracker = damaged_data.fork(expecting=contents.data)
+            if id(contents.restore_point) not in by_point:
+                tracker = damaged_data.fork(expected_from=contents.data)
                 deployed, same_ids = self._deployment.baseline, context.requires_same_ids
-                baseline = build_restore_baseline(contents.point, deployed, context.roles, same_ids=same_ids)
-                by_point[id(contents.point)] = replace(baseline, data=tracker.before_restore(context.roles)), tracker
-        return {name: by_point[id(contents.point)] for name, contents in generations.items()}
+                baseline = build_restore_baseline(contents.restore_point, deployed, context.roles, same_ids=same_ids)
+                by_point[id(contents.restore_point)] = (
+                    replace(baseline, data=tracker.before_restore(context.roles)),
+                    tracker,
+                )
+        return {name: by_point[id(contents.restore_point)] for name, contents in generations.items()}
 
     def _run_steps(self) -> StepResults:
         with trace.phase("restore"):
@@ -200,7 +214,7 @@ class RestoreRunner:
             return NotYet(join_messages(problems))
 
         with suppress(ConditionNotMet):
-            cluster.wait(message("the objects and data are back"), poll, seconds=QUERY_SECONDS)
+            cluster.wait(message("the objects and data are back"), poll, seconds=QUERY_SETTLE_SECONDS)
         return contents
 
     def _add_lab_failures(

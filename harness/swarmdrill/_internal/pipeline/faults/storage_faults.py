@@ -56,10 +56,10 @@ class _MountTargets(NamedTuple):
 
 
 def plan_full_destinations(
-    context: DrillContext, destinations: Destinations, newest: Sequence[StoredFile]
+    context: DrillContext, destinations: Destinations, last_files: Sequence[StoredFile]
 ) -> list[Injector]:
-    """Return the injectors that fill each destination. `newest` has the last backup's files. Raises NotApplicable."""
-    room = _ROOM_BYTES if max((each.size for each in newest), default=0) > _SMALL_BACKUP_BYTES else 0
+    """Return the injectors that fill each destination. `last_files` are the last backup's. Raises NotApplicable."""
+    room = _ROOM_BYTES if max((each.size for each in last_files), default=0) > _SMALL_BACKUP_BYTES else 0
     injectors: list[Injector] = []
     for kind in _destination_kinds(destinations):
         if kind == "s3":
@@ -103,7 +103,7 @@ def _find_mount_targets(context: DrillContext, destinations: Destinations, kind:
     for machine in context.roles.all_machines:
         paths = shlex.join(destinations.paths_on(machine, kind))
         test = 'if [ -d "$path" ]; then printf "%s\\0" "$path"; elif [ -e "$path" ]; then dirname -z "$path"; fi'
-        for path in sorted({*machine.shell.quietly(f"for path in {paths}; do {test}; done").split("\0")[:-1]}):
+        for path in sorted({*machine.shell.run_untraced(f"for path in {paths}; do {test}; done").split("\0")[:-1]}):
             if reason := _why_unmountable(machine, PurePosixPath(path), has_engine=machine != context.roles.client):
                 skipped.append(reason)
             else:
@@ -144,7 +144,7 @@ def _mount_over(directories: _Directories, mount: str, expected_error: str) -> I
     """Run the `mount` script on each directory, and confirm that writes fail. Yield a description of each place."""
     with ExitStack() as mounts:
         for machine, paths in directories.items():
-            mounts.callback(machine.shell.quietly, _CLEAN_UP)
+            mounts.callback(machine.shell.run_untraced, _CLEAN_UP)
             for path in paths:
                 _run_on_path(machine, path, mount)
                 mounts.callback(_run_on_path, machine, path, _UNMOUNT)

@@ -1,4 +1,4 @@
-"""Watch a backup or restore on every machine, and signal a backup at a `Point` that an earlier backup reached."""
+"""Watch a backup or restore on every machine, and signal a backup at a point that an earlier backup reached."""
 
 import json
 import signal
@@ -21,7 +21,7 @@ from swarmdrill._internal.pipeline.faults.destinations import S3_MIRROR, Destina
 from swarmdrill._internal.pipeline.faults.injection import Injection, Injector, NotApplicable
 
 # What a backup was seen to do: stop a service, stop an engine, write a file, or delete an old backup.
-Point = Literal["service", "engine", "write", "delete"]
+TriggerPoint = Literal["service", "engine", "write", "delete"]
 _WATCHER = "watch-backup"
 _ANSWER_SECONDS = 30
 # How long a signalled backup's traps and remote commands may go on. In production they have until the next night.
@@ -32,7 +32,7 @@ _SURVIVOR_SECONDS = 60
 class Trigger:
     """The point of a backup at which to send `signal`. The last two fields apply only to the point "write"."""
 
-    point: Point
+    point: TriggerPoint
     signal: int = 0
     machine: str | None = None  # the address of the machine that writes
     ordinal: int = 0  # the position, among the files that the machine writes, of the one that sets off the signal
@@ -47,21 +47,21 @@ class Activity:
     def of_kind(self, *kinds: str) -> list[Mapping[str, Any]]:
         return sorted((each for each in self.events if each["event"] in kinds), key=lambda each: each["at"])
 
-    def triggers(self) -> dict[Point, Trigger]:
+    def triggers(self) -> dict[TriggerPoint, Trigger]:
         """Return a trigger for each point that was reached. "write" targets the largest file, not a lock or a log."""
-        points: tuple[Point, ...] = ("service", "engine", "delete")
+        points: tuple[TriggerPoint, ...] = ("service", "engine", "delete")
         triggers = {each: Trigger(each) for each in points if self.of_kind(each)}
         if written := [each for each in self.of_kind("summary") if each["ordinal"]]:
             largest = max(written, key=lambda each: each["size"])
             triggers["write"] = Trigger("write", machine=largest["address"], ordinal=largest["ordinal"])
         return triggers
 
-    def stops(self) -> tuple[Message, ...]:
+    def describe_stops(self) -> tuple[Message, ...]:
         """Describe each engine and service that was stopped."""
         return tuple(_describe(each["event"], each) for each in self.of_kind("engine", "service"))
 
 
-def _describe(point: Point, event: Mapping[str, Any]) -> Message:
+def _describe(point: TriggerPoint, event: Mapping[str, Any]) -> Message:
     machine = event["machine"]
     match point:
         case "engine":
@@ -104,7 +104,7 @@ def watching(deployment: Deployment, destinations: Destinations, trigger: Trigge
 
     def why_busy(machine: Machine) -> Message:
         text = message("the backup's processes still run on {machine}", machine=machine)
-        has_job = machine.shell.quietly("systemctl list-jobs --no-legend docker.service").strip()
+        has_job = machine.shell.run_untraced("systemctl list-jobs --no-legend docker.service").strip()
         return text if has_job or _events_with_summary(machine)[-1].get("survivors") else NO_MESSAGE
 
     roles.cluster.on_each(start, roles.all_machines)
@@ -124,7 +124,7 @@ def _read_events(machine: Machine) -> list[Mapping[str, Any]]:
 def _events_with_summary(machine: Machine) -> Sequence[Mapping[str, Any]]:
     """Ask a watcher for a summary, and return its events, ending in that summary and without earlier ones."""
     earlier_summaries = [each for each in _read_events(machine) if each["event"] == "summary"]
-    machine.shell.quietly(f"systemctl kill --kill-who=main --signal=USR1 swarmdrill-watch@{_WATCHER}")
+    machine.shell.run_untraced(f"systemctl kill --kill-who=main --signal=USR1 swarmdrill-watch@{_WATCHER}")
     events = _wait_for_event(machine, "summary", count=len(earlier_summaries) + 1)
     summaries = [each for each in events if each["event"] == "summary"]
     return [*(each for each in events if each["event"] != "summary"), summaries[-1]]
@@ -141,20 +141,23 @@ def _wait_for_event(machine: Machine, kind: str, count: int) -> Sequence[Mapping
 
 
 def plan_signals(
-    deployment: Deployment, destinations: Destinations, triggers: Mapping[Point, Trigger], number: signal.Signals
+    deployment: Deployment,
+    destinations: Destinations,
+    triggers: Mapping[TriggerPoint, Trigger],
+    signal_to_send: signal.Signals,
 ) -> list[Injector]:
     """Return an injector for each point that a good backup was seen to reach. Raises NotApplicable."""
     if not triggers:
         raise NotApplicable(message("The backup was not seen to stop anything, or to write to a known destination"))
-    return [partial(_signal_at_point, deployment, destinations, triggers, point, number) for point in triggers]
+    return [partial(_signal_at_point, deployment, destinations, triggers, point, signal_to_send) for point in triggers]
 
 
 @contextmanager
 def _signal_at_point(
     deployment: Deployment,
     destinations: Destinations,
-    triggers: Mapping[Point, Trigger],
-    point: Point,
+    triggers: Mapping[TriggerPoint, Trigger],
+    point: TriggerPoint,
     number: signal.Signals,
 ) -> Iterator[Injection]:
     injection = Injection()

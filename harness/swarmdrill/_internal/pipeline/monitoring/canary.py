@@ -11,11 +11,11 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.workload.objects import create_config, create_secret
-from swarmdrill._internal.lab.workload.options import Mounted
+from swarmdrill._internal.lab.workload.options import FileMount
 from swarmdrill._internal.lab.workload.probes import ProbeService
 from swarmdrill._internal.pipeline.monitoring.monitor import OWN_NAME_PREFIX
 
-CANARY = Mounted(f"{OWN_NAME_PREFIX}canary")
+CANARY = FileMount(f"{OWN_NAME_PREFIX}canary")
 # Docker's default mount paths.
 _PATHS = {"secret": f"/run/secrets/{CANARY.source}", "config": f"/{CANARY.source}"}
 
@@ -38,10 +38,10 @@ class CanaryObjects:
             kinds = []
             for task in service.tasks_on(machine):
                 for kind, path in _PATHS.items():
-                    root = f"/proc/{task.process}/root"
+                    root = f"/proc/{task.pid}/root"
                     # " lives" is appended if the task still exists after the read. Without it, the output is ignored.
                     command = f"cat {root}{path} 2>/dev/null; [ ! -d {root}/etc ] || echo ' lives'"
-                    output = machine.shell.quietly(command)
+                    output = machine.shell.run_untraced(command)
                     if output.endswith(" lives\n") and output != f"{self.contents[kind]} lives\n":
                         kinds.append(kind)
             return kinds

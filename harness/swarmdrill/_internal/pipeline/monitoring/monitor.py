@@ -50,7 +50,7 @@ _TASK_FILTER = {"label": "com.docker.swarm.task.id"}
 LATE_SECONDS, ANSWER_SECONDS = 1.0, 2.0
 # The total rate of the network probes, and the most seconds between two requests to one target.
 REQUESTS_PER_SECOND = 20
-LONGEST_INTERVAL = 0.5
+MAX_INTERVAL_SECONDS = 0.5
 # Network probes count as stopped after this long without a sample. A response may take 2 s, or more on a busy client.
 SILENCE_SECONDS = 20
 # The same for exec probes, which try the machines in turn and can hang on one that is being replaced.
@@ -220,7 +220,7 @@ class Monitor:
         self._network_probe_names = [name for name, _, _ in pages]
         self._network_samples = {name: [] for name in self._network_probe_names}
         if pages:
-            interval = min(len(pages) / self.requests_per_second, LONGEST_INTERVAL) * self.interval_factor
+            interval = min(len(pages) / self.requests_per_second, MAX_INTERVAL_SECONDS) * self.interval_factor
             checks = [
                 [address, probe.contains, probe.equals, self.baseline_statuses.get(probe, probe.status), probe.headers]
                 for _, probe, address in pages

@@ -112,7 +112,7 @@ def expected_responses(
     return expected
 
 
-def raise_required_responses(samples: Samples, required_responses: Mapping[str, int]) -> dict[str, int]:
+def increase_required_responses(samples: Samples, required_responses: Mapping[str, int]) -> dict[str, int]:
     """Return, for each probe, the higher of `required_responses` and its number of currently passing responses."""
     return {name: max(each.good, each.wanted) for name, each in probe_results(samples, required_responses).items()}
 

@@ -65,19 +65,19 @@ class ComposeFile:
 
     def _parse_port(self, service: str, port: object) -> PublishedPort | None:
         if isinstance(port, Mapping):
-            published = self.filled(port.get("published", ""))
+            published = self.expand_variables(port.get("published", ""))
             first, _, last = published.partition("-")
             if not (first.isdecimal() and (last or first).isdecimal()):
                 return None
             mesh, udp = port.get("mode", "ingress") != "host", port.get("protocol") == "udp"
             return PublishedPort(service, int(first), int(last or first), mesh, udp)
-        match = _SHORT_PORT.fullmatch(self.filled(port))
+        match = _SHORT_PORT.fullmatch(self.expand_variables(port))
         if not match:
             return None
         first, last, _target, protocol = match.groups(default="")
         return PublishedPort(service, int(first), int(last or first), mesh=True, udp=protocol.lower() == "udp")
 
-    def filled(self, value: object) -> str:
+    def expand_variables(self, value: object) -> str:
         """Return the value as text, with the stack's variables interpolated."""
         return interpolate(str(value), self.variables)
 
@@ -99,11 +99,11 @@ class ComposeFile:
         for kind in kinds:
             for each in (data.get(kind) or {}).values():
                 if isinstance(each, Mapping) and each.get("file"):
-                    yield Path(self.filled(each["file"]))
+                    yield Path(self.expand_variables(each["file"]))
         for service in self.services.values():
             env_files = (service or {}).get("env_file") or ()
             for each in [env_files] if isinstance(env_files, str) else env_files:
-                yield Path(self.filled(each["path"] if isinstance(each, Mapping) else each))
+                yield Path(self.expand_variables(each["path"] if isinstance(each, Mapping) else each))
 
     def to_host_mode_yaml(self) -> str:
         """Return the file as YAML, with every port published in host mode."""
@@ -115,7 +115,7 @@ class ComposeFile:
 
     def _port_in_host_mode(self, port: object) -> Iterator[object]:
         try:
-            entries = expand_port_entry(port if isinstance(port, Mapping) else self.filled(port))
+            entries = expand_port_entry(port if isinstance(port, Mapping) else self.expand_variables(port))
             yield from [{**each, "mode": "host"} for each in entries]
         except ValueError:
             yield port

@@ -26,10 +26,10 @@ class ProcedureClass(Protocol):
 
 
 # Creates a procedure from its entry point's name: `procedures.loading.load_procedure`.
-ByName = Callable[[str], ProcedureClass]
+ProcedureLoader = Callable[[str], ProcedureClass]
 
 
-def load_python_procedure(drill: LoadedDrill, by_name: ByName) -> ProcedureClass | None:
+def load_python_procedure(drill: LoadedDrill, by_name: ProcedureLoader) -> ProcedureClass | None:
     """Create the drill's Python procedure; None if the drill has steps. Its module runs on this host.
 
     Raises UsageProblem, with the drill's line, if the class does not exist or cannot be instantiated.

@@ -14,7 +14,9 @@ _VARIABLE = re.compile(
     r"\$(?:\$|\{(?P<braced>[A-Za-z_]\w*)(?:(?P<operator>:?[-?])(?P<default>[^}]*))?\}|(?P<bare>[A-Za-z_]\w*))", re.ASCII
 )
 # Docker accepts any text below these keys, including an empty one.
-FREE_TEXT = frozenset({"environment", "labels", "command", "entrypoint", "test", "build", "options", "driver_opts"})
+FREE_TEXT_KEYS = frozenset(
+    {"environment", "labels", "command", "entrypoint", "test", "build", "options", "driver_opts"}
+)
 _FIRST_PORT = 18000
 
 
@@ -40,7 +42,7 @@ class VariableUse:
     @property
     def is_free_text(self) -> bool:
         """Whether any value will do here."""
-        return bool(FREE_TEXT & {*self.key_path[2:]}) or str(self.key_path[0]).startswith("x-")
+        return bool(FREE_TEXT_KEYS & {*self.key_path[2:]}) or str(self.key_path[0]).startswith("x-")
 
 
 def interpolate(text: str, values: Mapping[str, str]) -> str:

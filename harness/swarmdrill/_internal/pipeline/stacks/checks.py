@@ -13,7 +13,7 @@ from swarmdrill._internal.pipeline.stacks import binds, placement
 from swarmdrill._internal.pipeline.stacks.constraints import Constraint
 from swarmdrill._internal.pipeline.stacks.images import ImageSources, Source
 from swarmdrill._internal.pipeline.stacks.loading import interpolated_externals
-from swarmdrill._internal.pipeline.stacks.needs import Need, bind_sources, needs_of, referenced_keys
+from swarmdrill._internal.pipeline.stacks.needs import Need, bind_sources, find_needs, referenced_keys
 from swarmdrill._internal.pipeline.stacks.resolved import OBJECT_KINDS, KeyPath, Model, ResolvedStack, section
 from swarmdrill._internal.pipeline.stacks.substitutes import LabTraits, needs_remote_storage
 
@@ -208,7 +208,7 @@ def _missing_externals(drill: LoadedDrill, stacks: Mapping[str, ResolvedStack]) 
     for kind in ("binds", "files"):
         provided[kind] = [str(binds.entry_to_path(each, project)) for each in provided[kind]]
     provided = {kind: set(names) for kind, names in provided.items()}
-    for need in needs_of(stacks):
+    for need in find_needs(stacks):
         # Docker creates a missing volume by itself, and setup steps can create anything but a file on this host.
         if need.name in provided[need.kind] or need.kind == "volumes":
             continue

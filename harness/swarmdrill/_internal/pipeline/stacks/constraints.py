@@ -4,7 +4,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-LABEL, HOSTNAME, ROLE = "node.labels.", "node.hostname", "node.role"
+LABEL_PREFIX, HOSTNAME, ROLE = "node.labels.", "node.hostname", "node.role"
 _PLATFORM = {"node.platform.os": "linux", "node.platform.arch": "x86_64"}
 # The attributes that drill.yaml can give a lab node.
 SETTABLE_KEYS = re.compile(r"(node|engine)\.labels\..+|node\.(id|ip|hostname|platform\.(os|arch))")

@@ -45,7 +45,7 @@ class ImageSources:
 
     archived_names: Collection[str]  # the canonical names of the images in the drill's archives
     host: Host
-    registry: bool = False  # whether the nodes may pull from a registry
+    allows_pulls: bool = False  # whether the nodes may pull from a registry
     use_stand_ins: bool = False  # whether a stub server replaces each image that is in no archive
     archived_volumes: Mapping[str, Sequence[str]] = field(default_factory=dict)  # the archived images' VOLUME paths
 
@@ -59,7 +59,7 @@ class ImageSources:
             return Source.LAB
         if canonical_image(image) in job_images(self.host):
             return Source.HOST
-        if self.registry:
+        if self.allows_pulls:
             return Source.REGISTRY
         if canonical_image(image) == WORKLOAD_IMAGE:
             return Source.BUILT_IN

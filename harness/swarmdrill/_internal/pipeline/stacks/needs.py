@@ -52,7 +52,7 @@ def _used_keys(stack: ResolvedStack, kind: str) -> set[str]:
     return {key for service in stack.services.values() for key in referenced_keys(service, kind)}
 
 
-def needs_of(stacks: Mapping[str, ResolvedStack]) -> list[Need]:
+def find_needs(stacks: Mapping[str, ResolvedStack]) -> list[Need]:
     """Return each need once, leaving out what an earlier stack creates."""
     needs, known = [], {("networks", name) for name in _BUILT_IN_NETWORKS}
     for name, stack in stacks.items():

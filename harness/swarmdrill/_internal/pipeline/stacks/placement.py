@@ -4,7 +4,7 @@ import math
 from collections.abc import Iterable, Mapping
 
 from swarmdrill._internal.pipeline.request.drill_file import NodeSection
-from swarmdrill._internal.pipeline.stacks.constraints import HOSTNAME, LABEL, SETTABLE_KEYS, Constraint
+from swarmdrill._internal.pipeline.stacks.constraints import HOSTNAME, LABEL_PREFIX, SETTABLE_KEYS, Constraint
 from swarmdrill._internal.pipeline.stacks.resolved import Model, section
 
 # Attributes by node name and constraint key, such as {"worker1": {"node.labels.zone": "a"}}.
@@ -24,7 +24,7 @@ def lab_nodes(managers: int, workers: int, declared: Mapping[str, NodeSection]) 
     nodes: Nodes = {f"{role}{number + 1}": {} for role, count in counts.items() for number in range(count)}
     for name in nodes.keys() & declared.keys():
         node = declared[name]
-        nodes[name] = {LABEL + key: value for key, value in node.labels.items()} | node.attributes
+        nodes[name] = {LABEL_PREFIX + key: value for key, value in node.labels.items()} | node.attributes
         if node.hostname:
             nodes[name][HOSTNAME] = node.hostname
     return nodes
@@ -32,8 +32,8 @@ def lab_nodes(managers: int, workers: int, declared: Mapping[str, NodeSection]) 
 
 def to_node_entry(node: Mapping[str, str]) -> NodeSection:
     """Convert a node's attributes to its `lab.nodes` entry in drill.yaml."""
-    labels = {key.removeprefix(LABEL): value for key, value in node.items() if key.startswith(LABEL)}
-    others = {key: value for key, value in node.items() if not key.startswith(LABEL) and key != HOSTNAME}
+    labels = {key.removeprefix(LABEL_PREFIX): value for key, value in node.items() if key.startswith(LABEL_PREFIX)}
+    others = {key: value for key, value in node.items() if not key.startswith(LABEL_PREFIX) and key != HOSTNAME}
     return NodeSection(hostname=node.get(HOSTNAME), labels=labels, attributes=others)
 
 
@@ -107,8 +107,8 @@ def rewrite_constraint(text: str, nodes: Nodes) -> str:
     constraint = Constraint.parse(text)
     value = constraint.value.casefold()
     names = [name for name, node in nodes.items() if value and node.get(constraint.key, "").casefold() == value]
-    if not names or constraint.key.startswith(LABEL):
+    if not names or constraint.key.startswith(LABEL_PREFIX):
         return text
     if constraint.key == HOSTNAME:
         return f"{HOSTNAME} {constraint.operator} {names[0]}"
-    return f"{LABEL}{EMULATED_LABEL_PREFIX}{constraint.key} {constraint.operator} {constraint.value}"
+    return f"{LABEL_PREFIX}{EMULATED_LABEL_PREFIX}{constraint.key} {constraint.operator} {constraint.value}"

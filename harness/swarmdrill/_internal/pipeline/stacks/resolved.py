@@ -19,7 +19,7 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.lab.machines import hosts
 from swarmdrill._internal.lab.workload.stack import quote_compose_path
 from swarmdrill._internal.pipeline.request.compose_file import ComposeFile, expand_port_entry
-from swarmdrill._internal.pipeline.request.variables import FREE_TEXT, choose_placeholders, find_uses, interpolate
+from swarmdrill._internal.pipeline.request.variables import FREE_TEXT_KEYS, choose_placeholders, find_uses, interpolate
 
 # A stack, or a part of one, as parsed YAML.
 Model = dict[str, Any]
@@ -49,7 +49,7 @@ class ResolvedStack(ComposeFile):
         super().__init__(replace(sources[0], data=model, root=None), variables)
         self.sources, self.errors = tuple(sources), errors
 
-    def filled(self, value: object) -> str:
+    def expand_variables(self, value: object) -> str:
         return str(value)  # the model is already interpolated
 
     def absolute_files(self) -> Iterator[Path]:
@@ -208,7 +208,7 @@ def _resolve_without_docker(file: YamlFile, variables: Mapping[str, str]) -> Mod
             # Docker reads a number with a leading zero, such as the file mode 0440, as octal.
             return int(file.texts[where], 8) if re.fullmatch("0[0-7]+", file.texts.get(where, "")) else value
         text = interpolate(value, variables)
-        is_free_text = FREE_TEXT.intersection(where[2:])  # below a key whose values always stay text
+        is_free_text = FREE_TEXT_KEYS.intersection(where[2:])  # below a key whose values always stay text
         is_typed = text != value and _TYPED_KEYS.fullmatch(str(where[-1])) and not is_free_text
         return json.loads(text) if is_typed and re.fullmatch(r"true|false|-?(0|[1-9]\d*)(\.\d+)?", text) else text
 

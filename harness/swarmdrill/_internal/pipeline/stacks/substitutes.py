@@ -20,7 +20,7 @@ from swarmdrill._internal.pipeline.stacks.needs import is_bound_volume
 from swarmdrill._internal.pipeline.stacks.resolved import Model, ResolvedStack, section
 
 # A second tag of the built-in nginx, which survives the loading of another `nginx:latest`.
-STAND_IN = "swarmdrill/stand-in:latest"
+STAND_IN_IMAGE = "swarmdrill/stand-in:latest"
 SSH_PORT = 22
 _LOCAL_LOG_DRIVERS = ("json-file", "local", "none")
 # A stand-in drops these settings: only the real program needs them, and a lab node may be unable to grant them.
@@ -118,7 +118,7 @@ def _use_stand_in(service: Model) -> Iterator[Message]:
     serve = f"echo {shlex.quote(config)} > {_TEMP_PATH}.conf && exec /usr/sbin/nginx -c {_TEMP_PATH}.conf"
     exits_at_once = is_batch_job(service)
     script = "exit 0" if exits_at_once else serve
-    service.update(image=STAND_IN, entrypoint=["/bin/sh", "-c"], command=[script], healthcheck={"disable": True})
+    service.update(image=STAND_IN_IMAGE, entrypoint=["/bin/sh", "-c"], command=[script], healthcheck={"disable": True})
     yield message("a stand-in replaces the image, entrypoint, command and health check")
     if exits_at_once:
         yield message("the stand-in exits 0 at once, like a job or a periodic task")

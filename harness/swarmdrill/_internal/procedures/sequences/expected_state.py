@@ -13,7 +13,7 @@ from swarmdrill._internal.base.messages import Message, message
 
 # A Raft model predicts the outcomes of starting the managers, from their log positions. It is normally
 # `backup.raft.model.predict`; a test may pass a deliberately wrong one.
-Model = Callable[[Mapping[str, LogPosition]], Prediction]
+RaftModel = Callable[[Mapping[str, LogPosition]], Prediction]
 
 
 @dataclass(frozen=True)
@@ -103,7 +103,7 @@ class ExpectedStates:
         bounds = [self.directories[name].mark_bounds for name in state_owners]
         self._accept_leader_state(observation, bounds, followers_in_sync=self.is_consistent)
 
-    def predict(self, logs: Mapping[str, LogPosition], model: Model) -> Prediction:
+    def predict(self, logs: Mapping[str, LogPosition], model: RaftModel) -> Prediction:
         """Predict the outcome of a start with these Raft logs. Each log's state is named after its expected marks."""
         state_names = {name: self.directories[name].mark_bounds.describe() for name in logs}
         return model({name: replace(log, state_name=state_names[name]) for name, log in logs.items()})

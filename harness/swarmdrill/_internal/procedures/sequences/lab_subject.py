@@ -57,7 +57,7 @@ class ClusterSubject:
     def names(self) -> tuple[str, ...]:
         return tuple(machine.name for machine in self._cluster.managers)
 
-    def look(self) -> LeaderState:
+    def observe_leader(self) -> LeaderState:
         """Wait until all managers agree, and return the leader and the names of the marker configs.
 
         After a restore of all managers, also check the swarm's objects against the backups.
@@ -72,7 +72,7 @@ class ClusterSubject:
         markers = frozenset(name.split("_")[0] for name in wait_for_same_configs(self._cluster))
         return LeaderState(leader.name, markers)
 
-    def make(self, step: Action) -> None:
+    def apply_change(self, step: Action) -> None:
         """Apply a change: deploy a stack, or create a config, with the name `step.mark`."""
         if step.kind is ActionKind.DEPLOY:
             Stack(step.mark, self._compose_file).deploy(self._cluster)
@@ -114,11 +114,11 @@ class ClusterSubject:
         positions = restart_analysis.wait_for_raft_starts(self._cluster, self._logs_at_start).positions
         return {name: position.to_log_position(state_name="") for name, position in positions.items()}
 
-    def panicked(self) -> str:
+    def read_panics(self) -> str:
         """Return the panics in the dockerd logs since all managers were last started."""
         panics = {
             name: [event.message for event in parse_raft_events(text) if event.kind is ElectionKind.PANIC]
-            for name, text in self._logs_at_start.since().items()
+            for name, text in self._logs_at_start.read_all().items()
         }
         return "\n".join(f"{name} panicked: {lines[0]}" for name, lines in panics.items() if lines)
 

@@ -11,7 +11,7 @@ from swarmdrill._internal.base.errors import ClaimRefuted, ConditionNotMet, LabB
 from swarmdrill._internal.base.messages import Message, message, message_from_error, quoted
 from swarmdrill._internal.observe.assertions import require_conclusive_result
 from swarmdrill._internal.procedures.sequences.actions import Action, ActionKind, describe_steps
-from swarmdrill._internal.procedures.sequences.expected_state import ExpectedStates, LeaderState, Model
+from swarmdrill._internal.procedures.sequences.expected_state import ExpectedStates, LeaderState, RaftModel
 
 
 class SequenceSubject(Protocol):
@@ -24,10 +24,10 @@ class SequenceSubject(Protocol):
     def names(self) -> tuple[str, ...]:
         """The names of all managers."""
 
-    def look(self) -> LeaderState:
+    def observe_leader(self) -> LeaderState:
         """Wait until all managers are ready and agree; return the leader and the marks in their state."""
 
-    def make(self, step: Action) -> None:
+    def apply_change(self, step: Action) -> None:
         """Create the object named by the step's mark, by deploying a stack or making a simple change."""
 
     def back_up(self, names: Sequence[str], running: bool) -> None:
@@ -42,7 +42,7 @@ class SequenceSubject(Protocol):
     def start(self) -> Mapping[str, LogPosition]:
         """Start all managers without waiting for a leader. Return their log positions, with `state_name` empty."""
 
-    def panicked(self) -> str:
+    def read_panics(self) -> str:
         """Return the managers' panic messages since the start, or an empty string."""
 
     def restart_leader(self) -> None:
@@ -61,7 +61,7 @@ class _EarlyEnd(SwarmdrillError):
     """The cluster is in a state that the model allows, but in which the sequence cannot continue."""
 
 
-def run_sequence(steps: Sequence[Action], subject: SequenceSubject, model: Model) -> int | None:
+def run_sequence(steps: Sequence[Action], subject: SequenceSubject, model: RaftModel) -> int | None:
     """Run the steps, checking the cluster against the model after each one that starts managers.
 
     If the cluster stops working in a way that the model allows, returns the number of that step, from 1. Returns None
@@ -84,10 +84,10 @@ def run_sequence(steps: Sequence[Action], subject: SequenceSubject, model: Model
 
 
 class _StepRunner:
-    def __init__(self, subject: SequenceSubject, model: Model) -> None:
+    def __init__(self, subject: SequenceSubject, model: RaftModel) -> None:
         self._subject, self._model = subject, model
         try:
-            self._expected_states = ExpectedStates(subject.names, subject.look().leader)
+            self._expected_states = ExpectedStates(subject.names, subject.observe_leader().leader)
         except ConditionNotMet as problem:  # no step has run yet
             raise LabBroken(message("the cluster is not ready to begin: {problem}", problem=problem)) from problem
         self._is_running = True
@@ -106,13 +106,13 @@ class _StepRunner:
         subject, expected = self._subject, self._expected_states
         match step.kind:
             case ActionKind.CHANGE | ActionKind.DEPLOY:
-                subject.make(step)
-                expected.record_change(step.mark, subject.look())
+                subject.apply_change(step)
+                expected.record_change(step.mark, subject.observe_leader())
             case ActionKind.BACK_UP:
                 expected.record_backup(step.managers)
                 subject.back_up(step.managers, self._is_running)
                 if self._is_running:
-                    expected.check_after_election(subject.look())
+                    expected.check_after_election(subject.observe_leader())
             case ActionKind.STOP:
                 subject.stop()
                 self._is_running = False
@@ -124,15 +124,17 @@ class _StepRunner:
                 self._start()
             case ActionKind.RESTART_LEADER:
                 subject.restart_leader()
-                expected.check_after_election(subject.look(), stopped_manager=expected.last_observation.leader)
+                expected.check_after_election(
+                    subject.observe_leader(), stopped_manager=expected.last_observation.leader
+                )
 
     def _start(self) -> None:
         prediction = self._expected_states.predict(self._subject.start(), self._model)
         trace.observe(message("what the model allows"), prediction.reasoning)
         try:
-            observed = self._subject.look()
+            observed = self._subject.observe_leader()
         except ConditionNotMet as problem:
-            if panic := self._subject.panicked():
+            if panic := self._subject.read_panics():
                 raise ConditionNotMet(quoted(panic), str(problem)) from problem
             # The model may predict that the leader can commit nothing. A timeout is then no contradiction.
             if ReplicaFate.STUCK in {outcome.fate for outcome in prediction.possible_outcomes}:

@@ -22,7 +22,7 @@ from swarmdrill._internal.procedures.sequences.actions import (
     plan_steps,
     rolls_back_changes,
 )
-from swarmdrill._internal.procedures.sequences.expected_state import Model
+from swarmdrill._internal.procedures.sequences.expected_state import RaftModel
 from swarmdrill._internal.procedures.sequences.runner import Contradiction, SequenceSubject, run_sequence
 
 # By default Hypothesis writes its cache to the working directory.
@@ -89,7 +89,7 @@ def search(
     manager_names: Sequence[str],
     *,
     examples: int,
-    model: Model = predict,
+    model: RaftModel = predict,
     database: Path | None = None,
     required_passes: int = 3,
     max_shrink_runs: int = 60,
@@ -165,7 +165,7 @@ class _SequenceRunner:
 
     _cluster_factory: Callable[[], SequenceSubject]
     _manager_names: Sequence[str]
-    _model: Model
+    _model: RaftModel
     _max_examples: int
     _required_passes: int
     _max_shrink_runs: int

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 COLLECT_SECONDS = 60
 # Names the output file for a collect-only pytest process. Workers get the path from their controller instead.
-VARIABLE = "SWARMDRILL_COLLECTED"
+COLLECTION_FILE_VARIABLE = "SWARMDRILL_COLLECTED"
 _PRECOLLECTED: "pytest.StashKey[list[CollectedScenario] | None]" = pytest.StashKey()
 # The settings that select scenarios. An error about the selection starts with one of their names (`_ERROR_PREFIXES`).
 _SELECTING_OPTIONS = [option for option in OPTIONS if option.name in ("shard", "profile")]
@@ -79,7 +79,9 @@ def collect_in_subprocess(arguments: Sequence[str], directory: Path) -> "list[Co
     command = [sys.executable, "-m", "pytest", *arguments, "-n0", "--collect-only", "-p", "no:cacheprovider"]
     with TemporaryDirectory(prefix="swarmdrill-") as temporary:
         output = Path(temporary) / "collected.json"
-        process = programs.run(command, cwd=directory, more={VARIABLE: str(output)}, timeout=COLLECT_SECONDS)
+        process = programs.run(
+            command, cwd=directory, more={COLLECTION_FILE_VARIABLE: str(output)}, timeout=COLLECT_SECONDS
+        )
         if process.exit_status is None:
             return None
         _, _, error = process.stderr.partition("ERROR: ")

@@ -6,12 +6,12 @@ from pathlib import Path
 
 import pytest
 
-CONFTEST = "swarmdrill_conftest"
+CONFTEST_INI_KEY = "swarmdrill_conftest"
 
 
 def load(config: pytest.Config) -> None:
     """Register the conftest.py as a plugin whose fixtures override ours. Raises UsageError if its import fails."""
-    if not (path := config.getini(CONFTEST)):
+    if not (path := config.getini(CONFTEST_INI_KEY)):
         return
     file = Path(path)
     spec = spec_from_file_location("conftest", file)

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from swarmdrill._internal.base.messages import Message, message
-from swarmdrill._internal.pytestplugin.items import LAB_SECONDS, needs_cluster, trial_of
+from swarmdrill._internal.pytestplugin.items import LAB_REPLACEMENT_SECONDS, needs_cluster, trial_of
 from swarmdrill._internal.pytestplugin.session import settings_of, usage_error
 
 if TYPE_CHECKING:
@@ -58,7 +58,7 @@ def _partition(
         ScenarioEstimate(each.shape, measured_seconds.get(each.name, each.seconds) if each.seconds else 0.0)
         for each in scenarios
     ]
-    indexes_by_shard = partition.split_scenarios(labels, estimates, shard_count, LAB_SECONDS)
+    indexes_by_shard = partition.split_scenarios(labels, estimates, shard_count, LAB_REPLACEMENT_SECONDS)
     labels_by_shard = tuple(tuple(labels[index] for index in indexes) for indexes in indexes_by_shard)
     return ShardRecord(number, partition.partition_digest(labels_by_shard), labels_by_shard), indexes_by_shard
 

@@ -32,7 +32,7 @@ from swarmdrill._internal.pipeline.request.python_procedure import load_python_p
 from swarmdrill._internal.procedures import loading
 from swarmdrill._internal.pytestplugin.jobs.channel import job_of
 from swarmdrill._internal.pytestplugin.markers import scenario
-from swarmdrill._internal.pytestplugin.options import AS_HOST, DRILL_FILE
+from swarmdrill._internal.pytestplugin.options import AS_HOST_INI_KEY, DRILL_FILE_INI_KEY
 from swarmdrill._internal.pytestplugin.record.timeline_sampler import SAMPLER, TimelineSampler
 from swarmdrill._internal.pytestplugin.session import settings_of, worker_id
 from swarmdrill._internal.reports.transcript import transcript_name
@@ -48,8 +48,8 @@ def _request(config: pytest.Config) -> DrillRequest:
     if job := job_of(config):
         request: DrillRequest = job.request
         return request
-    drill = read_drill(Path(config.getini(DRILL_FILE)))
-    as_host = config.getini(AS_HOST) == "yes"
+    drill = read_drill(Path(config.getini(DRILL_FILE_INI_KEY)))
+    as_host = config.getini(AS_HOST_INI_KEY) == "yes"
     preflight = check_drill(drill, settings_of(config), process_environment(), host_mode_ports=as_host)
     preflight.raise_if_problems()
     return DrillRequest(drill, preflight.stacks, as_host, disasters=drill.drill.disaster_names)
@@ -83,7 +83,7 @@ def test_disaster(
 ) -> None:
     """Deploys the user's stack, runs the backup twice, causes the disaster, runs the restore and checks the result."""
     drill_request = _request(pytestconfig)
-    cluster.lab.use_up()  # a procedure can change anything on a machine
+    cluster.lab.mark_not_reusable()  # a procedure can change anything on a machine
     # `outside` is the client: the machine outside the swarm from which the swarm is managed.
     assert cluster.outside is not None, "the lab was booted without a client"
     python_procedure = load_python_procedure(drill_request.drill, loading.load_procedure)

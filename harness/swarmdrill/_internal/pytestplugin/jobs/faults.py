@@ -25,7 +25,7 @@ def test_faults(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     job = job_of(pytestconfig)
     assert job, "only `swarmdrill certify` starts this scenario"
     assert cluster.outside is not None, "the lab was booted without a client"
-    cluster.lab.use_up()  # a procedure can change anything on a machine, so the lab is never reused
+    cluster.lab.mark_not_reusable()  # a procedure can change anything on a machine, so the lab is never reused
     procedure = load_python_procedure(job.request.drill, loading.load_procedure)
     request = replace(job.request, coded=procedure, environment=process_environment())
     disaster = choose_disaster(request)

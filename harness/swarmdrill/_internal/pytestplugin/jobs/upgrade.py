@@ -30,14 +30,18 @@ def test_upgrade(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     job = job_of(pytestconfig) or Job(pytestconfig.pluginmanager.get_plugin(PLUGIN_NAME))
     request = job.request
     assert isinstance(request, UpgradeJob)
-    cluster.lab.use_up()  # a reset cannot undo an upgrade
+    cluster.lab.mark_not_reusable()  # a reset cannot undo an upgrade
     assert cluster.outside is not None, "the lab was booted without a client"
     python_procedure = load_python_procedure(request.drill, loading.load_procedure)
     drill_request = DrillRequest(
-        request.drill, request.stacks, request.as_host, coded=python_procedure, environment=process_environment()
+        request.drill,
+        request.stacks,
+        request.publish_as_host,
+        coded=python_procedure,
+        environment=process_environment(),
     )
     # The run fills in these results. Add them first, so that the findings so far survive a lab failure.
-    results = request.done
+    results = request.results
     job.results.append(results)
     try:
         rehearse_upgrade(drill_request, cluster, cluster.outside, results)
@@ -45,13 +49,13 @@ def test_upgrade(cluster: Cluster, pytestconfig: pytest.Config) -> None:
         blocked_notes = network.describe_blocked_connections(cluster.lab, drill_request.stacks)
         # A swarm that was restored from a real backup (`plan.copy`) calls production addresses, and has no drill file
         # that could allow them. So drop that advice.
-        if results.plan.copy:
+        if results.plan.swarm_copy:
             blocked_notes = [each for each in blocked_notes if each != network.HOW_TO_ALLOW]
         results.notes.not_covered += blocked_notes
-        refusal = results.ending.refused
+        refusal = results.ending.refusal
         if refusal and blocked_notes:  # the blocked connections may explain the refusal
             explained_refusal = message("{lines:lines}", lines=[refusal, *blocked_notes])
-            results.ending = replace(results.ending, refused=explained_refusal)
+            results.ending = replace(results.ending, refusal=explained_refusal)
     substitutions = (each for stack in drill_request.stacks.values() for each in stack.adaptation.substitutions)
     # What the lab changes in swarmdrill's own stack is of no interest to the user.
     if not drill_request.drill.file.path.is_relative_to(locations.PACKAGE_DIRECTORY):

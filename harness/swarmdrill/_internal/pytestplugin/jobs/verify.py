@@ -18,13 +18,13 @@ def test_backup(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     job = job_of(pytestconfig) or Job(pytestconfig.pluginmanager.get_plugin(PLUGIN_NAME))
     request = job.request
     assert isinstance(request, VerifyJob)
-    cluster.lab.use_up()  # the machines get the backup's identities
+    cluster.lab.mark_not_reusable()  # the machines get the backup's identities
     restored = RestoredBackup(request, cluster)
     # Add the result before the run, so that the findings so far survive a lab failure.
     job.results.append(restored)
     try:
         restored.run()
     except UsageProblem as problem:
-        request.refused = problem
+        request.usage_error = problem
         raise
-    request.found = restored
+    request.result = restored

@@ -17,7 +17,7 @@ def test_real_backup(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     job = job_of(pytestconfig)
     assert job, "only `swarmdrill verify --drill` starts this scenario"
     assert cluster.outside is not None, "the lab was booted without a client"
-    cluster.lab.use_up()  # it will hold production data, so it is never reused
+    cluster.lab.mark_not_reusable()  # it will hold production data, so it is never reused
     outcome = restore_real_backup(job.request, cluster, cluster.outside)
     job.results.append(outcome)
     if outcome.bad_request:

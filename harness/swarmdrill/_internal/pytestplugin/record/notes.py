@@ -12,7 +12,7 @@ from pydantic import TypeAdapter
 
 from swarmdrill._internal.base.events import Event, Timed, TrialObserved, VerdictGiven
 from swarmdrill._internal.base.messages import message
-from swarmdrill._internal.base.plugins import HOST
+from swarmdrill._internal.base.plugins import WORKER_HOST_KEY
 from swarmdrill._internal.base.redaction import redact
 from swarmdrill._internal.base.serialization import extract_messages, restore_messages, sanitize_json
 from swarmdrill._internal.base.statistics import Trial
@@ -110,7 +110,7 @@ def _metadata(item: pytest.Item) -> dict[str, Any]:
             notes["engine"] = engine
     if procedure := items.procedure_of(item, settings_of(item.config).procedure):
         notes["procedure"] = procedure
-    if host := session.worker_input_of(item.config).get(HOST):
+    if host := session.worker_input_of(item.config).get(WORKER_HOST_KEY):
         notes["host"] = host
     return notes
 

@@ -9,16 +9,17 @@ from swarmdrill._internal.reports import owned_files
 
 
 def redact_session_files(
-    results: Path, reports: Path, junit_path: str | None, preexisting_results: Set[Path] = frozenset()
+    allure_dir: Path, reports_dir: Path, junit_path: str | None, preexisting_results: Set[Path] = frozenset()
 ) -> None:
     """Redact the session's Allure results, transcripts and JUnit file, in case a secret got past the first redaction.
 
-    Other files in `reports` are skipped, because another session's JUnit file may have keys as test names. `results`
-    may be a user's directory (`--alluredir`); `preexisting_results` are the results that were already in it.
+    Other files in `reports_dir` are skipped, because another session's JUnit file may have keys as test names.
+    `allure_dir` may be a user's directory (`--alluredir`); `preexisting_results` are the results that were already in
+    it.
     """
-    redaction.redact_files(path for path in owned_files.allure_files(results) if path not in preexisting_results)
+    redaction.redact_files(path for path in owned_files.allure_files(allure_dir) if path not in preexisting_results)
     junit_files = [Path(junit_path)] if junit_path else []
-    for path in (*owned_files.list_streams(reports), *junit_files):
+    for path in (*owned_files.list_streams(reports_dir), *junit_files):
         if path.is_file():
             redaction.redact_file(path)
 

@@ -17,7 +17,7 @@ from threading import Event as Flag, Lock, Thread
 import allure
 import pytest
 
-from swarmdrill._internal.backup.layout import NAME
+from swarmdrill._internal.backup.layout import STATE_DIR_NAME
 from swarmdrill._internal.backup.log_entries import RaftLog
 from swarmdrill._internal.backup.raft import elections
 from swarmdrill._internal.base import trace
@@ -36,8 +36,8 @@ SAMPLE_INTERVAL_SECONDS = 2.0
 # Actions that the engine's log omits or does not date. A script that hides its `cp` or `tar` gets no timeline mark.
 _ACTION_PATTERNS = {
     "killed": re.compile(f"echo '{KILLED_BY_DRILL_LINE}'"),
-    "backup": re.compile(rf"\bcp -\w+ \S+/{NAME} /|\btar (-C \S+ )?-?c\w*f .*\b{NAME}\b"),
-    "restore": re.compile(rf"\bcp -\w+ \S+ \S+/{NAME}(?![\w/-])|\btar (-C \S+ )?-?x\w*f "),
+    "backup": re.compile(rf"\bcp -\w+ \S+/{STATE_DIR_NAME} /|\btar (-C \S+ )?-?c\w*f .*\b{STATE_DIR_NAME}\b"),
+    "restore": re.compile(rf"\bcp -\w+ \S+ \S+/{STATE_DIR_NAME}(?![\w/-])|\btar (-C \S+ )?-?x\w*f "),
 }
 _LOG_MARKERS = {
     "up": node_status.STARTUP_LINE,
@@ -148,7 +148,7 @@ class TimelineSampler:
             step=0,
             machine=machine.name,
             runs=None if status.role is SwarmRole.UNREACHABLE else status.role is not SwarmRole.STOPPED,
-            log=logs.pop(NAME, None),  # the Raft log in the state directory; the others are in copies of it
+            log=logs.pop(STATE_DIR_NAME, None),  # the Raft log in the state directory; the others are in copies of it
             copies=tuple(logs.values()),
             tasks=status.container_count,
             probes=status.probe_counts,

@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from swarmdrill._internal.base.languages import localized
-from swarmdrill._internal.base.plugins import COLLECTED
+from swarmdrill._internal.base.plugins import COLLECTED_FILE_KEY
 from swarmdrill._internal.base.settings import process_environment
 from swarmdrill._internal.pytestplugin.collecting import last_junit, precollection, sharding
 from swarmdrill._internal.pytestplugin.collecting.sharding import SHARD
-from swarmdrill._internal.pytestplugin.items import LAB_SECONDS, needs_cluster, stored_name_of, trial_of
+from swarmdrill._internal.pytestplugin.items import LAB_REPLACEMENT_SECONDS, needs_cluster, stored_name_of, trial_of
 from swarmdrill._internal.pytestplugin.session import (
     IS_DRILL_KEY,
     is_drill,
@@ -72,7 +72,7 @@ def pytest_configure_node(node: Any) -> None:
     """Tell each worker whether the session is a drill, and where to write its collection."""
     node.workerinput[IS_DRILL_KEY] = is_drill(node.config)
     if _COLLECTION_PATH in node.config.stash:
-        node.workerinput[COLLECTED] = str(node.config.stash[_COLLECTION_PATH])
+        node.workerinput[COLLECTED_FILE_KEY] = str(node.config.stash[_COLLECTION_PATH])
 
 
 # Run before xdist's own hook sends the node ids, because scheduling starts once they have all arrived.
@@ -81,7 +81,9 @@ def pytest_collection_finish(session: pytest.Session) -> None:
     """Write the collected scenarios to the file that the controller, or a pre-collecting parent process, named."""
     config = session.config
     config.stash[_SELECTED_ITEMS] = session.items
-    if path := worker_input_of(config).get(COLLECTED) or process_environment().get(precollection.VARIABLE):
+    if path := worker_input_of(config).get(COLLECTED_FILE_KEY) or process_environment().get(
+        precollection.COLLECTION_FILE_VARIABLE
+    ):
         from swarmdrill._internal.pytestplugin.collecting import collected  # noqa: PLC0415  (it loads pydantic)
 
         last_junit.preserve(config)  # that other process writes the JUnit file
@@ -112,7 +114,7 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> "UnitSchedul
         prepare_engines(config)
         return estimate_scenarios(config)
 
-    return UnitScheduling(config, log, prepare_and_estimate, LAB_SECONDS, remote_workers_of(config))
+    return UnitScheduling(config, log, prepare_and_estimate, LAB_REPLACEMENT_SECONDS, remote_workers_of(config))
 
 
 def _read_collection(config: pytest.Config) -> "Collection":

@@ -13,7 +13,7 @@ from swarmdrill._internal.base.languages import current_language
 from swarmdrill._internal.base.messages import Message, message, quoted
 from swarmdrill._internal.base.settings import suggest_command
 from swarmdrill._internal.reports.allure import conclusions
-from swarmdrill._internal.reports.allure.preloaded_generator import ARGUMENTS, PreloadedGenerator
+from swarmdrill._internal.reports.allure.preloaded_generator import GENERATOR_ARGUMENTS, PreloadedGenerator
 from swarmdrill._internal.reports.allure.session import build_categories
 
 # Relative to the state directory, where `swarmdrill setup` installs it.
@@ -124,7 +124,7 @@ def _generate_html(
     (work_dir / "allurerc.json").write_text(json.dumps(build_generator_config(results, history)), encoding="utf-8")
     if history is not None:
         history.parent.mkdir(parents=True, exist_ok=True)
-    command = [str(generator), *ARGUMENTS]
+    command = [str(generator), *GENERATOR_ARGUMENTS]
     page = work_dir / "report" / "index.html"
     # If the preloaded generator fails, the ordinary run below reports why.
     if preloaded and preloaded.run(work_dir, timeout) and page.is_file():

@@ -7,7 +7,7 @@ from pathlib import Path
 from swarmdrill._internal.base import programs
 
 # The generator's arguments, which are relative to its working directory.
-ARGUMENTS = ("generate", "results", "--config", "allurerc.json", "--output", "report")
+GENERATOR_ARGUMENTS = ("generate", "results", "--config", "allurerc.json", "--output", "report")
 # Loads the commands (allure 3.18, dist/index.js), then runs the generator in the directory that stdin names.
 # It exits at the end of stdin, so it cannot outlive this process.
 _SCRIPT = """
@@ -26,7 +26,7 @@ class PreloadedGenerator:
     """A process of the generator that waits for its input, and runs once. Raises OSError if it cannot start."""
 
     def __init__(self, generator: Path) -> None:
-        command = ["node", "--input-type=module", "--eval", _SCRIPT, str(generator.absolute()), *ARGUMENTS]
+        command = ["node", "--input-type=module", "--eval", _SCRIPT, str(generator.absolute()), *GENERATOR_ARGUMENTS]
         reader, writer = os.pipe()
         self._stdin = os.fdopen(writer, "wb", buffering=0)
         with os.fdopen(reader, "rb"), Path(os.devnull).open("wb") as log:

@@ -95,16 +95,18 @@ def detect_executor(environ: Mapping[str, str]) -> dict[str, Any]:
     return executor
 
 
-def write_session(results: Path, environment: Mapping[str, str], environ: Mapping[str, str] | None = None) -> None:
+def write_session(results: Path, environment: Mapping[str, str], ci_variables: Mapping[str, str] | None = None) -> None:
     """Write `environment.properties`, `executor.json` and `categories.json` into the results directory.
 
-    `environment` has the values that the report shows (engine, provider, managers). `environ` has the CI's variables
-    and defaults to those of this process.
+    `environment` has the values that the report shows (engine, provider, managers). `ci_variables` has the CI's
+    variables and defaults to those of this process.
     """
     mark_results_dir(results)
     lines = [f"{_escape_property(name, key=True)}={_escape_property(value)}" for name, value in environment.items()]
     (results / "environment.properties").write_text("".join(f"{line}\n" for line in lines), encoding="latin-1")
-    _write_json(results / "executor.json", detect_executor(process_environment() if environ is None else environ))
+    _write_json(
+        results / "executor.json", detect_executor(process_environment() if ci_variables is None else ci_variables)
+    )
 
 
 def mark_results_dir(results: Path) -> None:

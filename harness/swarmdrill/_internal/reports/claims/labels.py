@@ -79,9 +79,9 @@ def format_counts(kind: str, counts: TrialCounts) -> str:
     return message("seen in {held} of {seen}", held=counts.held, seen=counts.seen)
 
 
-def format_interval(share: tuple[float, float]) -> str:
+def format_interval(interval: tuple[float, float]) -> str:
     """Format a 95 % confidence interval with non-breaking spaces."""
-    low, high = (round(100 * end) for end in share)
+    low, high = (round(100 * end) for end in interval)
     return message(
         "95\N{NO-BREAK SPACE}%:\N{NO-BREAK SPACE}{low}\N{EN DASH}{high}\N{NO-BREAK SPACE}%", low=low, high=high
     )
@@ -192,7 +192,11 @@ def _join_nonempty(*parts: str) -> Message:
 
 def engine_label(engine: str) -> str:
     """Return an engine's label. Every engine is Debian's `docker.io` build, which uses Debian's own libraries."""
-    return message("across versions") if engine == cells.VERSION_CHANGE else message("Debian's {engine}", engine=engine)
+    return (
+        message("across versions")
+        if engine == cells.VERSION_CHANGE_HEADING
+        else message("Debian's {engine}", engine=engine)
+    )
 
 
 def column_subheading(column: Column) -> str:

@@ -12,12 +12,12 @@ INTRODUCTION = (
     "known issue shows that a drill can detect it. k of n: in k of n trials. Outdated: seen only with an earlier "
     "revision of the scenario. All observations are in [claims.md](claims.md)."
 )
-FIELD_INTRODUCTION = (
+USER_CASES_INTRODUCTION = (
     "Cases from tutorials, threads and runbooks that the registry has as claims. Each says what happens, good or bad. "
     "One more case is about swarmdrill and not about Docker: `make fresh` drills in a path with a space."
 )
 # Cases that users reported from the field, by the id of the claim that states their outcome.
-FIELD_CASES = {
+USER_REPORTED_CASES = {
     "R10": "discovery after a restart",
     "R11": "workers restarted together with the managers",
     "R13": "a tutorial's paths",
@@ -35,8 +35,8 @@ def as_markdown(matrix: Matrix) -> str:
     rows = [[_describe_issue(row), _describe_results(row), _command(row)] for row in matrix.rows_of_kind("trouble")]
     lines = ["# Track record", "", escaping.GENERATED_NOTICE, "", INTRODUCTION, ""]
     lines += table(["known issue", "seen", "command that reproduces it"], rows) if rows else ["There are none yet."]
-    if cases := [_field_case_row(row) for row in matrix.rows_of_kind("claim") if row.claim.id in FIELD_CASES]:
-        lines += ["", "## Reported cases registered as claims", "", FIELD_INTRODUCTION, ""]
+    if cases := [_field_case_row(row) for row in matrix.rows_of_kind("claim") if row.claim.id in USER_REPORTED_CASES]:
+        lines += ["", "## Reported cases registered as claims", "", USER_CASES_INTRODUCTION, ""]
         lines += table(["case", "found", "command that drills it"], cases)
     return "\n".join(lines) + "\n"
 
@@ -47,7 +47,7 @@ def _field_case_row(row: ClaimRow) -> list[str]:
     findings = [_describe_finding(cell, cell.counts) for cell in row.cells if cell.counts.seen]
     outdated = (cell for cell in row.cells if cell.differs_from_outdated)
     findings += [f"outdated: {_describe_finding(cell, cell.outdated)}" for cell in outdated]
-    case = f"{claim_link(id_, 'claims.md')} {FIELD_CASES[id_]}: {escape_prose(row.claim.text)}"
+    case = f"{claim_link(id_, 'claims.md')} {USER_REPORTED_CASES[id_]}: {escape_prose(row.claim.text)}"
     scenarios = [scenario for cell in row.cells for scenario in (*cell.scenarios, *cell.outdated_scenarios)]
     with_verdicts = [scenario for scenario in scenarios if scenario.counts.seen]
     most_tried = max(with_verdicts, key=lambda scenario: scenario.counts.seen, default=None)

@@ -28,7 +28,7 @@ EXECUTED_STATUSES: Collection[records.ScenarioStatus] = (*FAILED_STATUSES, "pass
 PAGE, TRANSCRIPT, EVENTS = "index.html", "transcript.txt", "events.jsonl"
 MAX_ARCHIVE_BYTES = 20_000_000
 CLOCK_TOLERANCE_SECONDS = 2.0  # between event times and the stored run's, which are whole seconds of the same clock
-Scenario = tuple[str, int | None]  # its name and trial number
+ScenarioKey = tuple[str, int | None]  # its name and trial number
 _SCENARIO_STARTED_PREFIX = '{"event": "ScenarioStarted"'
 
 
@@ -49,7 +49,7 @@ class Archive:
 class ScenarioEvents:
     """The events from the start of one scenario to the start of the next, or to the end of the stream."""
 
-    scenario: Scenario
+    scenario: ScenarioKey
     events: tuple[Event, ...]
 
     @property
@@ -57,7 +57,7 @@ class ScenarioEvents:
         return self.events[0].at
 
 
-def read_scenario_events(reports: Path, run_id: str, scenarios: Collection[Scenario]) -> Iterator[ScenarioEvents]:
+def read_scenario_events(reports: Path, run_id: str, scenarios: Collection[ScenarioKey]) -> Iterator[ScenarioEvents]:
     """Yield the events of each of `scenarios`. Event files whose names have a run id other than `run_id` are skipped.
 
     Only `swarmdrill merge` puts ids into the names. A truncated last line, as a killed process leaves it, is ignored.
@@ -66,7 +66,7 @@ def read_scenario_events(reports: Path, run_id: str, scenarios: Collection[Scena
         if stream.suffix != ".jsonl" or owned_files.stream_run_id(stream) not in ("", run_id):
             continue
         lines: list[str] = []
-        scenario: Scenario | None = None  # None while the lines are of a scenario that was not asked for
+        scenario: ScenarioKey | None = None  # None while the lines are of a scenario that was not asked for
         with stream.open(encoding="utf-8", errors="replace") as file:
             for line in file:
                 if not line.endswith("\n"):
@@ -84,7 +84,7 @@ def read_scenario_events(reports: Path, run_id: str, scenarios: Collection[Scena
             yield _parse_scenario_events(scenario, lines)
 
 
-def _parse_scenario_events(scenario: Scenario, lines: list[str]) -> ScenarioEvents:
+def _parse_scenario_events(scenario: ScenarioKey, lines: list[str]) -> ScenarioEvents:
     events = (parse_event(json.loads(line)) for line in lines)
     return ScenarioEvents(scenario, tuple(event for event in events if event))
 
@@ -201,7 +201,7 @@ def _write_atomically(content: bytes, target: Path) -> None:
         os.link(f"/proc/self/fd/{fd}", target, src_dir_fd=fd)
 
 
-def _archive_name(number: int, scenario: Scenario) -> str:
+def _archive_name(number: int, scenario: ScenarioKey) -> str:
     """Return a file name of only letters, digits, dashes and dots, so that it never needs quoting."""
     name = re.sub(r"[^A-Za-z0-9.]+", "-", trial_label(*scenario)).strip("-.")[:100]
     return f"{number:02}-{name}.zip"

@@ -18,8 +18,8 @@ from swarmdrill._internal.reports.timeline.scenes import ScenarioTimeline
 
 MAX_TEXT_LENGTH = 200_000  # characters of one text on the page; the transcript has the full text
 # The scenario ids of `certify`, `verify` and `upgrade`. Only `RunRecord.command` can rerun them, and old runs lack it.
-USER_DRILLS = ("procedure", "backup", "upgrade")
-MARKS = {"ok": "✓", "refused": "✓", "failed": "✗", "broken": "!"}
+USER_DRILL_IDS = ("procedure", "backup", "upgrade")
+STATUS_SYMBOLS = {"ok": "✓", "refused": "✓", "failed": "✗", "broken": "!"}
 
 
 @dataclass(frozen=True)
@@ -29,7 +29,7 @@ class NestedPhase:
 
     @property
     def status_symbol(self) -> str:
-        return MARKS[self.step.status]
+        return STATUS_SYMBOLS[self.step.status]
 
 
 def as_html(
@@ -68,7 +68,7 @@ def _messages_by_text(events: Sequence[Event]) -> dict[str, Message]:
 def build_rerun_command(record: ScenarioRecord, run: RunRecord) -> list[str]:
     """Return the command that reruns the scenario on the same lab setup. Empty for a user's own drill."""
     id_ = scenario_id_of(record.name)
-    if id_ in USER_DRILLS:
+    if id_ in USER_DRILL_IDS:
         return []
     is_pytest_node_id = "::" in id_
     return [

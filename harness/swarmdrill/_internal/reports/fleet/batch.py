@@ -22,7 +22,7 @@ from swarmdrill._internal.reports import owned_files
 from swarmdrill._internal.reports.fleet import partition
 from swarmdrill._internal.reports.results.run_plan import ShardRecord
 
-FILE = "batch.json"
+RECORD_FILE = "batch.json"
 JOBS_DIR = "jobs"
 _EXPECTED_DRILLS_FILE = "expected-drills.json"
 _DOCUMENT = re.compile(r"(certificate|upgrade)\.(dsse\.json|json|html|svg|md)")
@@ -121,7 +121,7 @@ def plan_batch(jobs: Sequence[BatchJob], shard: Shard, version: str, profile: tu
 
 
 def write(record: BatchRecord, reports: Path) -> None:
-    _store(reports / FILE, _RECORD_ADAPTER.dump_json(record, indent=1))
+    _store(reports / RECORD_FILE, _RECORD_ADAPTER.dump_json(record, indent=1))
 
 
 def _store(path: Path, content: bytes) -> None:
@@ -133,7 +133,7 @@ def _store(path: Path, content: bytes) -> None:
 
 def read(reports: Path) -> BatchRecord:
     """Read the record in a reports directory. Raises UsageProblem if it is damaged."""
-    return _load(reports / FILE, _RECORD_ADAPTER)
+    return _load(reports / RECORD_FILE, _RECORD_ADAPTER)
 
 
 def _load(path: Path, adapter: TypeAdapter[_Content]) -> _Content:
@@ -164,7 +164,7 @@ def read_expected_drills(reports: Path) -> Mapping[str, str]:
 
 def remove_last_batch(reports: Path) -> None:
     """Remove the previous batch's record, documents and test results, so they are not mistaken for this one's."""
-    owned_files.remove_documents(reports, [FILE])
+    owned_files.remove_documents(reports, [RECORD_FILE])
     owned_files.remove_test_reports(reports)
     for job in (reports / JOBS_DIR).glob("*/"):
         owned_files.remove_documents(job, document_digests(job))

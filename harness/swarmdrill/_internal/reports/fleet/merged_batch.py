@@ -23,26 +23,26 @@ from swarmdrill._internal.reports.results.records import read_run
 class MergedBatch:
     """The job results of all shards, by job directory, and messages about the jobs without a result.
 
-    `missing_jobs` were planned, while `unmet_requirements` are jobs that only the profile names. `plan` is any one
+    `missing_results` were planned, while `unmet_requirements` are jobs that only the profile names. `plan` is any one
     shard's record. `failure_reasons` explains why the merge fails a job that passed in its shard.
     """
 
     jobs: Mapping[Path, batch.JobRecord]
-    missing_jobs: Sequence[Message]
+    missing_results: Sequence[Message]
     unmet_requirements: Sequence[Message]
     plan: batch.BatchRecord
     failure_reasons: Mapping[Path, Message] = field(default_factory=dict)
 
     @property
     def status(self) -> ExitStatus:
-        missing = [ExitStatus.LAB_BROKE for _ in self.missing_jobs]
+        missing = [ExitStatus.LAB_BROKE for _ in self.missing_results]
         unmet = [ExitStatus.BAD_REQUEST for _ in self.unmet_requirements]
         return batch.worst_exit_status([*(job.status for job in self.jobs.values()), *missing, *unmet])
 
 
 def is_batch_shard(directory: Path) -> bool:
     """Whether a reports directory was last used by a batch: it has a batch record, and no later transcript."""
-    if not (directory / batch.FILE).exists():
+    if not (directory / batch.RECORD_FILE).exists():
         return False
     try:
         began = batch.read(directory).began
@@ -54,7 +54,7 @@ def is_batch_shard(directory: Path) -> bool:
 def _died_early(directory: Path) -> bool:
     """Whether a shard died before it wrote its record. False if the newest stored run was not a job of a batch."""
     run_ids = attempts.stored_run_ids(directory)
-    if (directory / batch.FILE).exists():
+    if (directory / batch.RECORD_FILE).exists():
         return False
     try:
         return not run_ids or bool(read_run(directory / "results" / f"{run_ids[-1]}.json").run.job)
@@ -173,7 +173,7 @@ def collect_job_results(merged: MergedBatch, reports: Path) -> Path:
         for job_dir, job in merged.jobs.items()
         if job.status not in (ExitStatus.GOOD, ExitStatus.FAILED)
     ]
-    run = merging.MergedRun(tuple(job_runs), (*merged.missing_jobs, *undecided), tuple(merged.unmet_requirements))
+    run = merging.MergedRun(tuple(job_runs), (*merged.missing_results, *undecided), tuple(merged.unmet_requirements))
     results = merged_files.write(run, reports)
     for job_run in job_runs:
         for path in (job_run.directory / merged_files.ALLURE_RESULTS_DIR).glob("*-result.json"):

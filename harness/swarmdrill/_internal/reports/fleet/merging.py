@@ -143,8 +143,8 @@ def _require_same_in_runs(shards: Sequence[ShardRun], what: str, value: Callable
     require_same(what, [(shard.directory, value(shard.stored.run)) for shard in shards])
 
 
-def require_same(what: str, values: Sequence[tuple[Path, str]]) -> None:
-    """Raise UsageProblem unless all directories have the same value. `what` names it in the error."""
+def require_same(label: str, values: Sequence[tuple[Path, str]]) -> None:
+    """Raise UsageProblem unless all directories have the same value. `label` names it in the error."""
     (first_directory, first_value), *others = values
     for directory, value in others:
         if value != first_value:
@@ -152,7 +152,7 @@ def require_same(what: str, values: Sequence[tuple[Path, str]]) -> None:
                 "{first} and {other} are from different runs ({what}: {one} versus {another})",
                 first=first_directory,
                 other=directory,
-                what=what,
+                what=label,
                 one=first_value,
                 another=value,
             )

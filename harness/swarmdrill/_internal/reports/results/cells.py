@@ -15,7 +15,7 @@ from swarmdrill._internal.reports.results.claims import Claim
 from swarmdrill._internal.reports.results.evidence import ScenarioEvidence, TrialCounts
 
 # The heading of all columns in which the machines changed their engine version. `labels.engine_label` displays it.
-VERSION_CHANGE = "exchanged"
+VERSION_CHANGE_HEADING = "exchanged"
 
 
 class CellFinding(StrEnum):
@@ -54,7 +54,7 @@ class Column:
     @property
     def heading(self) -> str:
         """The column's heading: its engine version. All version changes share one, since few claims concern them."""
-        return VERSION_CHANGE if self.is_version_change else self.engine
+        return VERSION_CHANGE_HEADING if self.is_version_change else self.engine
 
     @property
     def sort_key(self) -> tuple[object, ...]:

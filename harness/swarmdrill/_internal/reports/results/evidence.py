@@ -11,14 +11,14 @@ from swarmdrill._internal.base import locations
 from swarmdrill._internal.base.events import Outcome
 from swarmdrill._internal.base.settings import OPTIONS
 from swarmdrill._internal.base.statistics import fisher_p_value, wilson_interval
-from swarmdrill._internal.reports.results.precedence import verdict_on, workarounds_before
+from swarmdrill._internal.reports.results.precedence import find_workarounds_used, trial_verdict
 from swarmdrill._internal.reports.results.records import RunRecord, ScenarioRecord
 
 MAX_OBSERVATIONS_SHOWN = 3  # distinct ones per outcome, newest first; the rest are only counted
 SIGNIFICANCE_LEVEL = 0.05  # for comparing two shares; a cell has up to two comparisons
 # A fixed reference set, the "first campaign": all runs that started between these times, whatever they found.
 REFERENCE_FROM, REFERENCE_UNTIL = "2026-12-25T18:00:00Z", "2026-12-27T00:00:00Z"
-Records = Sequence[tuple[RunRecord, ScenarioRecord]]
+RunRecordPairs = Sequence[tuple[RunRecord, ScenarioRecord]]
 _DEFAULTS = {option.name: option.default for option in OPTIONS}
 
 
@@ -92,7 +92,9 @@ class ScenarioEvidence:
     workarounds: Mapping[str, int] = field(default_factory=dict)
 
 
-def share_differs(claim: str, current: Records, stored: Records, reference_ids: Sequence[str]) -> bool | None:
+def share_differs(
+    claim: str, current: RunRecordPairs, stored: RunRecordPairs, reference_ids: Sequence[str]
+) -> bool | None:
     """Whether the claim's share in the `current` trials differs significantly from its share in earlier trials.
 
     The earlier trials are picked from `stored`, which has both outdated and current ones. There are two comparisons:
@@ -107,7 +109,7 @@ def share_differs(claim: str, current: Records, stored: Records, reference_ids: 
     return None if results == {None} else any(results)
 
 
-def _compare_shares(claim: str, earlier: Records, later: Records) -> bool | None:
+def _compare_shares(claim: str, earlier: RunRecordPairs, later: RunRecordPairs) -> bool | None:
     """Whether the claim's two shares differ by Fisher's exact test. None if the trials are too few to ever differ.
 
     The earlier confidence interval would be no test: one trial's share is 0 or 1, outside that of any varying claim.
@@ -125,17 +127,17 @@ def _compare_shares(claim: str, earlier: Records, later: Records) -> bool | None
     return is_significant(after.held) if has_enough_trials else None
 
 
-def collect_evidence(claim: str, records: Records) -> ScenarioEvidence:
+def collect_evidence(claim: str, records: RunRecordPairs) -> ScenarioEvidence:
     """Combine one scenario's records into evidence for `claim`. `records` must be non-empty and oldest first."""
     counts = TrialCounts()
     observations: dict[tuple[Outcome, tuple[Comparison, ...]], DistinctObservation] = {}
     reasons: list[str] = []
     workarounds = Counter[str]()
     for run, record in records:
-        outcome = verdict_on(claim, record, run.engine)
+        outcome = trial_verdict(claim, record, run.engine)
         counts += _count_one_trial(record, outcome)
         if outcome is Outcome.HELD:
-            workarounds.update(workarounds_before(claim, record))
+            workarounds.update(find_workarounds_used(claim, record))
         if outcome is None or outcome is Outcome.UNKNOWN:
             reasons.append(_reason_without_verdict(claim, record))
         if outcome is not None:

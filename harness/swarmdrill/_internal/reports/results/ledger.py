@@ -95,11 +95,11 @@ class LedgerEntry:
         return replace(self.stored, scenarios=tuple(record for record, status in pairs if status in statuses))
 
 
-def classify_runs(stored: Iterable[StoredRun], digests: CurrentSources) -> tuple[LedgerEntry, ...]:
+def classify_runs(stored: Iterable[StoredRun], sources: CurrentSources) -> tuple[LedgerEntry, ...]:
     """Classify the records of every run, oldest run first. Runs with the same id appear once."""
     unique = {each.run.id: each for each in stored}
     return tuple(
-        LedgerEntry(each, tuple(digests.classify(each.run, record) for record in each.scenarios))
+        LedgerEntry(each, tuple(sources.classify(each.run, record) for record in each.scenarios))
         for each in sorted(unique.values(), key=lambda each: (each.run.started, each.run.id))
     )
 

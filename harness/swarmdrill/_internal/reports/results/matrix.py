@@ -11,9 +11,9 @@ from dataclasses import dataclass, replace
 from swarmdrill._internal.base.settings import PROCEDURES
 from swarmdrill._internal.reports.results.cells import Cell, ClaimRow, Column
 from swarmdrill._internal.reports.results.claims import Claim
-from swarmdrill._internal.reports.results.evidence import Records, collect_evidence, share_differs
+from swarmdrill._internal.reports.results.evidence import RunRecordPairs, collect_evidence, share_differs
 from swarmdrill._internal.reports.results.ledger import EvidenceStatus, LedgerEntry
-from swarmdrill._internal.reports.results.precedence import verdict_on
+from swarmdrill._internal.reports.results.precedence import trial_verdict
 from swarmdrill._internal.reports.results.records import RunRecord, ScenarioRecord, StoredRun
 
 
@@ -38,7 +38,7 @@ class Matrix:
         return tuple(row for row in self.rows if row.claim.kind == kind)
 
     @property
-    def failures(self) -> Records:
+    def failures(self) -> RunRecordPairs:
         """The current trials that failed or broke, oldest first. Cells show only their verdicts."""
         records = ((stored.run, record) for stored in self.runs for record in stored.scenarios)
         return [(run, record) for run, record in records if record.status in ("failed", "broken")]
@@ -49,9 +49,9 @@ class Matrix:
         return tuple(dict.fromkeys(column.heading for column in self.columns))
 
 
-def build_matrix(claims: Iterable[Claim], stored: Iterable[LedgerEntry], procedure: str = PROCEDURES[0]) -> Matrix:
+def build_matrix(claims: Iterable[Claim], ledger: Iterable[LedgerEntry], procedure: str = PROCEDURES[0]) -> Matrix:
     """Build the matrix of one backup procedure, by default the built-in one. Trials of others are left out."""
-    entries = tuple(stored)
+    entries = tuple(ledger)
     runs = _select_runs(entries, procedure, EvidenceStatus.TODAY)
     outdated_runs = _select_runs(entries, procedure, EvidenceStatus.OUTDATED, EvidenceStatus.UNKNOWN)
     custom_procedure = procedure if procedure != PROCEDURES[0] else ""
@@ -80,7 +80,7 @@ def build_matrix(claims: Iterable[Claim], stored: Iterable[LedgerEntry], procedu
     return Matrix(columns, rows, runs, outdated_runs, unregistered, entries, procedure)
 
 
-def _by_column(runs: Iterable[StoredRun], procedure: str) -> Mapping[Column, Records]:
+def _by_column(runs: Iterable[StoredRun], procedure: str) -> Mapping[Column, RunRecordPairs]:
     by_column: Mapping[Column, list[tuple[RunRecord, ScenarioRecord]]] = defaultdict(list)
     for each in runs:
         for record in each.scenarios:
@@ -119,7 +119,7 @@ def _scenarios_by_claim(records: Iterable[ScenarioRecord]) -> Mapping[str, set[s
     }
 
 
-def _records_by_scenario(claim: Claim, records: Records, names: set[str]) -> Mapping[str, Records]:
+def _records_by_scenario(claim: Claim, records: RunRecordPairs, names: set[str]) -> Mapping[str, RunRecordPairs]:
     """Group by scenario the records that have a verdict on the claim or explain why there is none.
 
     `names` are the scenarios that check the claim in any column. Their broken, skipped and early-failing trials are
@@ -129,12 +129,14 @@ def _records_by_scenario(claim: Claim, records: Records, names: set[str]) -> Map
     for run, record in records:
         if record.name in names:
             has_no_verdict = record.status in ("broken", "skipped")
-            if has_no_verdict or verdict_on(claim.id, record, run.engine) is not None:
+            if has_no_verdict or trial_verdict(claim.id, record, run.engine) is not None:
                 by_name[record.name].append((run, record))
     return dict(sorted(by_name.items()))
 
 
-def _build_cell(claim: Claim, column: Column, current: Mapping[str, Records], outdated: Mapping[str, Records]) -> Cell:
+def _build_cell(
+    claim: Claim, column: Column, current: Mapping[str, RunRecordPairs], outdated: Mapping[str, RunRecordPairs]
+) -> Cell:
     differs = {
         name: share_differs(claim.id, records, [*outdated.get(name, ()), *records], claim.written.runs)
         for name, records in current.items()

@@ -21,7 +21,7 @@ def worst_status(statuses: Iterable[ScenarioStatus]) -> ScenarioStatus:
     return next(status for status in _STATUS_PRECEDENCE if status in present)
 
 
-def verdict_on(claim: str, record: ScenarioRecord, engine: str = "") -> Outcome | None:
+def trial_verdict(claim: str, record: ScenarioRecord, engine: str = "") -> Outcome | None:
     """Return one trial's verdict on `claim`, or None. `engine` is the run's version, which the record may override.
 
     Three kinds of verdict count even if the trial failed or broke later, because every machine was healthy when they
@@ -41,7 +41,7 @@ def verdict_on(claim: str, record: ScenarioRecord, engine: str = "") -> Outcome 
     return Outcome.UNKNOWN if record.status == "failed" and checks_claim else None
 
 
-def workarounds_before(claim: str, record: ScenarioRecord) -> frozenset[str]:
+def find_workarounds_used(claim: str, record: ScenarioRecord) -> frozenset[str]:
     """Return the known issues that a trial worked around before its last verdict on `claim`.
 
     Verdicts are stored in order, and a scenario reports a known issue before the verdicts that its workaround enabled.

@@ -15,7 +15,7 @@ from swarmdrill._internal.base.messages import Message, from_stored_text, messag
 from swarmdrill._internal.base.statistics import Distribution, Trial, count_outcomes
 from swarmdrill._internal.base.text import collapse_whitespace
 from swarmdrill._internal.reports.results.claims import outcome_word
-from swarmdrill._internal.reports.results.precedence import verdict_on, worst_status
+from swarmdrill._internal.reports.results.precedence import trial_verdict, worst_status
 from swarmdrill._internal.reports.results.records import ScenarioRecord, ScenarioStatus, Timing, Verdict
 
 STATUS_WORDS: dict[ScenarioStatus, Message] = {
@@ -171,7 +171,7 @@ def _describe_verdict(verdict: Verdict) -> str:
 
 def _summarize_verdicts(claim: str, records: Sequence[ScenarioRecord]) -> str:
     """Return `D6 varies: held 13 of 20, refuted 7 of 20`, or `D6 held in 20 of 20: ...` and the last observation."""
-    results = [(verdict_on(claim, record), record) for record in records]
+    results = [(trial_verdict(claim, record), record) for record in records]
     judged = [(outcome, record) for outcome, record in results if outcome is not None]
     if not judged:
         return message("{claim} unknown: the lab broke in every trial that checked it", claim=claim)

@@ -14,12 +14,12 @@ from swarmdrill._internal.reports import timing_chart
 from swarmdrill._internal.reports.timeline import scenes
 from swarmdrill._internal.reports.timeline.captions import caption_scenes, describe_probes
 from swarmdrill._internal.reports.timeline.drawing import SvgBox, state_colour, text_width
-from swarmdrill._internal.reports.timeline.scenes import DOWN_ROLES, EngineRole, Machines, ScenarioTimeline
+from swarmdrill._internal.reports.timeline.scenes import DOWN_ROLES, EngineRole, MachineStates, ScenarioTimeline
 
 T = TypeVar("T")
 # All sizes are in pixels. END_WIDTH is the room after the last event, in which the final state is shown.
 LEFT_X, END_WIDTH = 120, 36
-ROW_HEIGHT, THIN_HEIGHT, MARKS_HEIGHT, GAP = 20, 16, 12, 8
+ROW_HEIGHT, THIN_ROW_HEIGHT, MARKS_HEIGHT, GAP = 20, 16, 12, 8
 RIGHT_X = timing_chart.WIDTH - 10 - END_WIDTH
 _MARK_LABELS = {"backup": message("backup"), "restore": message("restore"), "candidate": message("stands for election")}
 _CAPTIONED_KINDS = ("backup", "restore", "leader", "panic", "killed", "conflict", scenes.SAMPLE_KIND)
@@ -94,14 +94,14 @@ class _Canvas:
                 short_title = f"{truncate_to_width(title, max(box_columns - 4, 6))}..."
                 # Only a procedure's numbered steps have `who` in their title's message. Their number is a label too.
                 number = str(step.what.args.get("number", "")) if "who" in step.what.args else ""
-                self._add_box(left, right, THIN_HEIGHT, "step", title, short_title, number)
+                self._add_box(left, right, THIN_ROW_HEIGHT, "step", title, short_title, number)
         if steps:
-            self._end_row(message("steps"), THIN_HEIGHT)
+            self._end_row(message("steps"), THIN_ROW_HEIGHT)
 
     def add_leader_row(self) -> None:
         """Add a row with the leader's state, which is what API calls to any manager return."""
 
-        def leader_state(machines: Machines) -> str:
+        def leader_state(machines: MachineStates) -> str:
             states = {machines[name].state_letter for name in scenes.find_raft_leaders(machines)}
             return states.pop() if len(states) == 1 else ""
 
@@ -112,7 +112,7 @@ class _Canvas:
     def add_machine_lane(self, name: str) -> None:
         """Add a machine's lane: event marks, its state, and its Raft role."""
 
-        def entries_at_startup(machines: Machines) -> int:
+        def entries_at_startup(machines: MachineStates) -> int:
             """Return the log length that the engine reported at startup, until the first sample; otherwise 0."""
             machine = machines[name]
             is_starting = not machine.sample and machine.role not in DOWN_ROLES
@@ -135,8 +135,8 @@ class _Canvas:
         for left, right, (role, term) in self._segments(lambda machines: _role_and_term(machines, name)):
             role_and_term = message("{role}, term {term}", role=role, term=term)
             labels = [role_and_term, message("term {term}", term=term), str(term)] if term else [as_message(role)]
-            self._add_box(left, right, THIN_HEIGHT, role.name.lower(), *labels)
-        self.top += THIN_HEIGHT + GAP
+            self._add_box(left, right, THIN_ROW_HEIGHT, role.name.lower(), *labels)
+        self.top += THIN_ROW_HEIGHT + GAP
 
     def add_recovery_rows(self) -> None:
         """Add rows for the time until service discovery worked and until users were served, if those were timed."""
@@ -149,14 +149,14 @@ class _Canvas:
             ]
             for began, ended in intervals:
                 label = message("{what} after {seconds:.0f} s", what=phase, seconds=ended - began)
-                self._add_box(self._x_position(began), self._x_position(ended), THIN_HEIGHT, "leaderless", label)
+                self._add_box(self._x_position(began), self._x_position(ended), THIN_ROW_HEIGHT, "leaderless", label)
             if intervals:
-                self._end_row(row_label, THIN_HEIGHT)
+                self._end_row(row_label, THIN_ROW_HEIGHT)
 
     def add_probe_row(self) -> None:
         """Add a row of how many tasks answer probes, summed over all machines."""
 
-        def count_answering_and_probed(machines: Machines) -> tuple[int, int] | None:
+        def count_answering_and_probed(machines: MachineStates) -> tuple[int, int] | None:
             probes = [each.sample.probes for each in machines.values() if each.sample]
             return (sum(answering for answering, _ in probes), sum(probed for _, probed in probes)) if probes else None
 
@@ -168,8 +168,8 @@ class _Canvas:
                     if answering < probed:
                         style = "crashed"  # borrowed from the role, for its colour
                     short_label = f"{answering}/{probed}" if probed else ""
-                    self._add_box(left, right, THIN_HEIGHT, style, describe_probes(answering, probed), short_label)
-            self._end_row(message("probes"), THIN_HEIGHT)
+                    self._add_box(left, right, THIN_ROW_HEIGHT, style, describe_probes(answering, probed), short_label)
+            self._end_row(message("probes"), THIN_ROW_HEIGHT)
 
     def add_legend(self) -> None:
         """Add a key to the roles that occur and to the marks, then a line for each state letter."""
@@ -183,17 +183,17 @@ class _Canvas:
             if style in _MARK_LABELS:
                 self.marks.append((left + 12, self.top + 8, style))
             else:
-                self._add_box(left, left + 18, THIN_HEIGHT, style)
+                self._add_box(left, left + 18, THIN_ROW_HEIGHT, style)
             self.texts.append((left + 23, self.top + 12, self.translate(meaning)))
             left += round(text_width(self.translate(meaning))) + 38
-        self.top += THIN_HEIGHT + GAP
+        self.top += THIN_ROW_HEIGHT + GAP
         for letter, meaning in self.state_captions.items():
             self._add_state_box(10, 28, letter)
             self.texts.append((33, self.top + 14, self.translate(meaning)))
             self.top += ROW_HEIGHT + 3
         self.top += GAP
 
-    def _segments(self, value: Callable[[Machines], T]) -> Iterator[tuple[float, float, T]]:
+    def _segments(self, value: Callable[[MachineStates], T]) -> Iterator[tuple[float, float, T]]:
         """Yield (left, right, value) for each stretch in which `value` stays the same, in pixels."""
         grouped = groupby(self._timeline.scenes, lambda scene: value(scene.machines))
         starts = [(self._x_position(next(group).at), current) for current, group in grouped]
@@ -215,7 +215,7 @@ class _Canvas:
         self.top += height + GAP
 
 
-def _role_and_term(machines: Machines, name: str) -> tuple[EngineRole, int]:
+def _role_and_term(machines: MachineStates, name: str) -> tuple[EngineRole, int]:
     """Return the role and term (0: none) to draw. A candidate is drawn as leaderless, since it has its own mark."""
     machine = machines[name]
     if machine.role in (EngineRole.LEADER, EngineRole.FOLLOWER):

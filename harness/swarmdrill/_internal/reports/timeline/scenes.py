@@ -79,7 +79,7 @@ class MachineState:
         return EngineRole.UNKNOWN if is_lost else self.engine_role
 
 
-Machines = Mapping[str, MachineState]
+MachineStates = Mapping[str, MachineState]
 
 
 @dataclass(frozen=True)
@@ -94,14 +94,14 @@ class RunScene:
     machine: str
     peer: str
     before: MachineState
-    machines: Machines
+    machines: MachineStates
 
     @property
     def after(self) -> MachineState:
         return self.machines[self.machine]
 
 
-def find_raft_leaders(machines: Machines) -> list[str]:
+def find_raft_leaders(machines: MachineStates) -> list[str]:
     """Return the machines that consider themselves leader: several if the swarm has split or a leader is stale."""
     return [name for name, each in machines.items() if each.role is EngineRole.LEADER]
 
@@ -149,7 +149,7 @@ class ScenarioTimeline:
         return self._scenes
 
     @property
-    def machines(self) -> Machines:
+    def machines(self) -> MachineStates:
         """The latest state of each machine, by name. Empty before the first sample."""
         return self.scenes[-1].machines if self.scenes else {}
 

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 
-from swarmdrill._internal.backup.layout import NAME
+from swarmdrill._internal.backup.layout import STATE_DIR_NAME
 from swarmdrill._internal.backup.log_comparison import common_entries, extends_log
 from swarmdrill._internal.backup.log_entries import RaftLog
 from swarmdrill._internal.backup.raft.elections import ElectionEvent, ElectionKind
@@ -21,12 +21,13 @@ ACTIVE_ROLES = (SwarmRole.LEADS, SwarmRole.FOLLOWS, SwarmRole.LEADERLESS)
 class BoardRow:
     """One labelled line in a machine's column.
 
-    A row about a Raft log is drawn with a bar. `share` is then its length relative to the newest log, from 0 to 1.
+    A row about a Raft log is drawn with a bar. `bar_fraction` is then its length relative to the newest log, from 0 to
+    1.
     """
 
     name: Message
     text: Message
-    share: float | None = None
+    bar_fraction: float | None = None
     is_newest: bool = False
 
 
@@ -43,7 +44,7 @@ class Board:
     def newest_log(self) -> RaftLog | None:
         """The live log with the highest (last term, last index) of all managers. Backups do not count."""
         logs = [status.log for status in self.statuses.values() if status.log]
-        return max(logs, key=lambda log: log.newness, default=None)
+        return max(logs, key=lambda log: log.recency_key, default=None)
 
     def name_of_raft_id(self, raft_id: str) -> str:
         """Return the name of the machine with this hex Raft id, or the id itself if no machine has it."""
@@ -61,8 +62,8 @@ class Board:
             return
         if status.term:
             yield BoardRow(message("term"), message("{number}", number=status.term))
-        # `NAME` is the live state directory. It comes first, then its backups.
-        for directory in sorted(status.logs, key=lambda name: name != NAME):
+        # `STATE_DIR_NAME` is the live state directory. It comes first, then its backups.
+        for directory in sorted(status.logs, key=lambda name: name != STATE_DIR_NAME):
             yield self._log_row(status, directory, status.logs[directory])
         if status.log:
             yield BoardRow(message("committed"), message("{number}", number=status.log.state.commit))
@@ -79,16 +80,16 @@ class Board:
         entries = log.last_index
         newest = self.newest_log
         if newest is None:
-            return BoardRow(name, message("{entries} entries", entries=entries), share=1.0)
+            return BoardRow(name, message("{entries} entries", entries=entries), bar_fraction=1.0)
         share = min(entries / max(newest.last_index, 1), 1.0)
-        if log.newness > newest.newness:
+        if log.recency_key > newest.recency_key:
             return BoardRow(name, message("{entries} entries, ahead of all managers", entries=entries), share)
         if not extends_log(newest, _committed_entries(log)):
             return BoardRow(name, message("{entries} entries, diverged", entries=entries), share)
         # Count from the last entry on which both logs agree, because an uncommitted tail may differ.
         last_shared = max((one.index for one, other in common_entries(log, newest) if one == other), default=entries)
         missing = newest.last_index - last_shared
-        is_growing = directory == NAME and status.role in ACTIVE_ROLES
+        is_growing = directory == STATE_DIR_NAME and status.role in ACTIVE_ROLES
         if missing <= (MAX_LAG_ENTRIES if is_growing else 0):
             return BoardRow(name, message("{entries} entries, the newest", entries=entries), share, is_newest=True)
         return BoardRow(name, message("{entries} entries, {missing} behind", entries=entries, missing=missing), share)
@@ -116,8 +117,8 @@ class Board:
                 log_text = self._log_row(now, directory, log).text
                 yield message("{directory}/ appeared: {log}", directory=directory, log=log_text)
         if before.log and now.log and not extends_log(now.log, _committed_entries(before.log)):
-            log_text = self._log_row(now, NAME, now.log).text
-            yield message("{directory}/ changed: {log}", directory=NAME, log=log_text)
+            log_text = self._log_row(now, STATE_DIR_NAME, now.log).text
+            yield message("{directory}/ changed: {log}", directory=STATE_DIR_NAME, log=log_text)
 
     def _describe_event(self, event: ElectionEvent) -> Message | None:
         """Describe a Raft event, or return None if it is too detailed for an audience."""
@@ -147,7 +148,7 @@ class Board:
 
     def _to_log_position(self, log: RaftLog, members: frozenset[str]) -> LogPosition:
         """Convert a log for the Raft model. Its state is named after the managers whose logs end at the same entry."""
-        holders = [name for name, each in self.statuses.items() if each.log and each.log.newness == log.newness]
+        holders = [name for name, each in self.statuses.items() if each.log and each.log.recency_key == log.recency_key]
         state_name = message("the state of {names}", names=holders)
         return LogPosition(log.state.term, log.last_term, log.last_index, log.state.commit, state_name, members)
 

@@ -18,7 +18,7 @@ from swarmdrill._internal.backup.inspector.identity import PRIVATE_KEY_FILE
 from swarmdrill._internal.backup.inspector.keys import DecryptionFailed, read_keys
 from swarmdrill._internal.backup.inspector.objects import ObjectKind, StoredObject
 from swarmdrill._internal.backup.inspector.replay import Replay, parse_snapshots
-from swarmdrill._internal.backup.layout import DATA_ROOT, NAME, SNAPSHOTS, WAL
+from swarmdrill._internal.backup.layout import DATA_ROOT, SNAPSHOTS, STATE_DIR_NAME, WAL
 from swarmdrill._internal.backup.log_entries import RaftLog
 from swarmdrill._internal.backup.protobuf import InvalidProtobuf
 from swarmdrill._internal.backup.raft.elections import ElectionEvent, ElectionKind, parse_raft_events
@@ -110,7 +110,7 @@ class NodeStatus:
     @property
     def log(self) -> RaftLog | None:
         """The Raft log in the machine's live state directory, or None."""
-        return self.logs.get(NAME)
+        return self.logs.get(STATE_DIR_NAME)
 
 
 class _RaftStatus(NamedTuple):
@@ -167,7 +167,9 @@ class NodePoller:
     def poll(self) -> NodeStatus:
         """Poll the machine now. If it does not answer, its status is UNREACHABLE and nothing is raised."""
         try:
-            output = self.machine.shell.quietly(_STATUS_SCRIPT % (self._bytes_read or 0), timeout=POLL_TIMEOUT_SECONDS)
+            output = self.machine.shell.run_untraced(
+                _STATUS_SCRIPT % (self._bytes_read or 0), timeout=POLL_TIMEOUT_SECONDS
+            )
             engine_state, container_line, log_digests, size_and_time, *lines = output.splitlines()
             logs = dict(self._read_log(*each.split("=")) for each in log_digests.split())
         except LabBroken:
@@ -180,7 +182,7 @@ class NodePoller:
         role, leader, term = self._raft_status
         if engine_state != "runs":
             role, leader = SwarmRole.STOPPED, ""
-        elif NAME not in logs:  # only a manager has a Raft log in its live state directory, `NAME`
+        elif STATE_DIR_NAME not in logs:  # only a manager has a Raft log in its live state directory, `STATE_DIR_NAME`
             role, leader = SwarmRole.WORKS, ""
         return NodeStatus(
             self.machine.name,

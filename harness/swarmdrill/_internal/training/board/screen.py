@@ -148,7 +148,9 @@ class BoardScreen(App[str]):
 
     def _render_row(self, row: BoardRow, width: int) -> Text:
         text = Text.assemble((f"{self._translate(row.name)} ", "dim"), self._translate(row.text))
-        if row.share is None:
+        if row.bar_fraction is None:
             return text
-        bar = Text("-" * max(round(width * row.share), 1), style=_NEWEST_STYLE if row.is_newest else _OTHER_STYLE)
+        bar = Text(
+            "-" * max(round(width * row.bar_fraction), 1), style=_NEWEST_STYLE if row.is_newest else _OTHER_STYLE
+        )
         return Text("\n").join([text, bar])

@@ -89,7 +89,7 @@ def remove_class() -> int:
         mark = roster.load_roster().mark  # a random value in the environment of the trainees' processes
         roster.roster_file().unlink()
         terminate_marked_processes(mark)
-    labs = [lab for lab in list_labs() if lab.of_trainee]
+    labs = [lab for lab in list_labs() if lab.belongs_to_trainee]
     with ThreadPoolExecutor(MAX_PARALLEL) as pool:
         for future in [pool.submit(_remove, lab) for lab in labs]:
             future.result()

@@ -33,7 +33,7 @@ def host_commands_for(line: str, lab: Lab, custom_challenges: Mapping[str, str])
             return [_build_ssh_command(lab, parsed["machine"] or "manager1", parsed["command"])]
         case ["challenge", "start", name]:
             # A trainee's initial swarm belongs to no challenge, so `start` would refuse to replace it.
-            cleanup = [(*SWARMDRILL_COMMAND, "down")] if lab.kept and not challenge_state.has_challenge(lab) else []
+            cleanup = [(*SWARMDRILL_COMMAND, "down")] if lab.is_kept and not challenge_state.has_challenge(lab) else []
             return [*cleanup, (*SWARMDRILL_COMMAND, "challenge", "start", resolve_challenge(name, custom_challenges))]
         case _ if _PASSED_UNCHANGED.fullmatch(" ".join(argv)) or _GAME_DAY.fullmatch(" ".join(argv)):
             return [(*SWARMDRILL_COMMAND, *argv)]

@@ -69,7 +69,7 @@ class ClassRoster:
     def environment_for(self, seat: Seat) -> dict[str, str]:
         seat_variables = {
             locations.STATE_VARIABLE: str(locations.state_directory()),
-            locations.SEAT_VARIABLE: seat.name,
+            locations.TRAINEE_VARIABLE: seat.name,
             MARK_VARIABLE: self.mark,
         }
         return {**self.settings, **seat_variables}

@@ -21,7 +21,9 @@ QUESTION_PAUSE_SECONDS = 4.0
 def _page_times(pages: Sequence[Page]) -> list[float]:
     """Return each page's start time, followed by the end time of the last page, in seconds."""
     durations = (
-        PAGE_SECONDS + LINE_SECONDS * len(list(page.text(WIDTH))) + (QUESTION_PAUSE_SECONDS if page.choices else 0)
+        PAGE_SECONDS
+        + LINE_SECONDS * len(list(page.render_lines(WIDTH)))
+        + (QUESTION_PAUSE_SECONDS if page.choices else 0)
         for page in pages
     )
     return [round(each, 3) for each in accumulate(durations, initial=0.0)]
@@ -34,7 +36,7 @@ def render_asciicast(title: str, pages: Sequence[Page]) -> str:
         if page.kind is PageKind.STEP:
             # Event types: "m" is a chapter marker, and "o" is terminal output.
             rows.append([at, "m", page.heading])
-        rows.append([at, "o", "".join(f"{line}\r\n" for line in page.text(WIDTH))])
+        rows.append([at, "o", "".join(f"{line}\r\n" for line in page.render_lines(WIDTH))])
     return "".join(json.dumps(row, ensure_ascii=False) + "\n" for row in rows)
 
 

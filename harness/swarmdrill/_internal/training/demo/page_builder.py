@@ -30,7 +30,7 @@ from swarmdrill._internal.reports.results.claims import Claim, describe_verdict
 from swarmdrill._internal.reports.timeline.captions import caption_scenes
 from swarmdrill._internal.reports.timeline.scenes import (
     EngineRole,
-    Machines,
+    MachineStates,
     ScenarioTimeline,
     find_raft_leaders,
     last_log_position,
@@ -85,7 +85,7 @@ class _ElectionQuestion(NamedTuple):
 
     number: int
     state_letters: list[str]  # the states to choose from
-    machines_before: Machines
+    machines_before: MachineStates
 
 
 class _PageBuilder:
@@ -321,7 +321,7 @@ def is_worth_showing(verdict: VerdictGiven, claims: Mapping[str, Claim]) -> bool
     return not (is_consistency_check and verdict.outcome is Outcome.HELD)
 
 
-def explain_election(leader: str, before: Machines, after: Machines) -> Message:
+def explain_election(leader: str, before: MachineStates, after: MachineStates) -> Message:
     """Explain the election's result from the logs that the managers had before the step."""
     if before[leader].role is EngineRole.LEADER and before[leader].term == after[leader].term:
         return message("There was no election: a manager that starts does not unseat a leader.")

@@ -7,7 +7,7 @@ from enum import StrEnum
 from swarmdrill._internal.base.messages import Message, as_message, message
 from swarmdrill._internal.base.text import align_columns, wrap_to_width
 from swarmdrill._internal.reports.timeline.captions import describe_probes
-from swarmdrill._internal.reports.timeline.scenes import DOWN_ROLES, EngineRole, Machines, MachineState
+from swarmdrill._internal.reports.timeline.scenes import DOWN_ROLES, EngineRole, MachineState, MachineStates
 
 INDENT, TABLE_PREFIX = "   ", "   | "
 _EMPTY_CELL = "-"
@@ -51,11 +51,11 @@ class Page:
     choices: tuple[str, ...] = ()
     correct_choice: int = 0
     step: int = 0
-    machines: Machines = field(default_factory=dict)
+    machines: MachineStates = field(default_factory=dict)
     state_descriptions: Mapping[str, Message] = field(default_factory=dict)
     question_number: int = 0
 
-    def text(self, width: int) -> Iterator[str]:
+    def render_lines(self, width: int) -> Iterator[str]:
         """Yield the page's lines for a terminal of `width` columns."""
         text_width = max(width - len(INDENT), 20)
         if self.heading:

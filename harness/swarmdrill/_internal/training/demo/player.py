@@ -10,7 +10,7 @@ from itertools import islice
 
 from swarmdrill._internal.base.languages import localized
 from swarmdrill._internal.base.messages import Message, message
-from swarmdrill._internal.reports.timeline.scenes import Machines
+from swarmdrill._internal.reports.timeline.scenes import MachineStates
 from swarmdrill._internal.training.demo.pages import INDENT, Page, PageKind
 
 KEY_HELP = message("Enter: next   1, 2, ...: answer   b: back   s12: go to [s12]   q: quit")
@@ -20,7 +20,7 @@ KEY_HELP = message("Enter: next   1, 2, ...: answer   b: back   s12: go to [s12]
 class LiveLab:
     """The lab behind a live demo: callbacks that read the machines' states and, optionally, open a shell on one."""
 
-    read_machines: Callable[[], Machines]
+    read_machines: Callable[[], MachineStates]
     open_shell: Callable[[str], Message] | None
 
 
@@ -65,16 +65,16 @@ class PageCursor:
             self._answers[self.position] = number
         return is_option
 
-    def text(self, place: int, width: int) -> list[str]:
-        """Return the lines of the page at index `place`. An answer page also says whether the viewer was right."""
-        page = self.pages[place]
+    def text(self, page_index: int, width: int) -> list[str]:
+        """Return the lines of the page at index `page_index`. An answer page also says whether the viewer was right."""
+        page = self.pages[page_index]
         choice = None
-        for earlier_index, earlier in enumerate(self.pages[:place]):
+        for earlier_index, earlier in enumerate(self.pages[:page_index]):
             if earlier.kind is PageKind.QUESTION and earlier.question_number == page.question_number:
                 choice = self._answers.get(earlier_index, 0)  # 0 if the viewer skipped the question
         feedback = None if choice is None else page.feedback_for(choice)
         feedback_lines = [INDENT + localized(feedback)] if feedback else []
-        return [*page.text(width), *feedback_lines]
+        return [*page.render_lines(width), *feedback_lines]
 
 
 def play(cursor: PageCursor, seconds_per_page: float | None, first_step: int = 0) -> None:

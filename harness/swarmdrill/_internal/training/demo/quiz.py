@@ -49,7 +49,7 @@ class Quiz:
             return None
         question = self._unanswered.pop(number)
         prose = [self._translate(message("observed: {observed}", observed=verdict.observed))]
-        correct_choice = question.solution(verdict.outcome)
+        correct_choice = question.correct_choice_for(verdict.outcome)
         if correct_choice:
             heading = f"{correct_choice}) {question.choices[correct_choice - 1].in_language(self._language)}"
             prose = [question.why.in_language(self._language), *prose, *self._describe_frequency(verdict)]

@@ -23,7 +23,7 @@ from swarmdrill._internal.reports.results.records import ScenarioStatus
 
 RECORDINGS_DIR = Path(__file__).with_name("runs")
 RECORDING_SUFFIX = ".jsonl.gz"
-FORMAT = 2
+FORMAT_VERSION = 2
 MAX_OUTPUT_LINES = 40
 # Prefixes of commands that the harness runs only to observe; an operator would not type them.
 _OBSERVING_COMMANDS = (
@@ -117,15 +117,15 @@ def _read_runs(file: Path) -> Iterator[tuple[str, RecordedRun]]:
 def _read_recording(file: Path) -> tuple[Message, list[Event]]:
     with gzip.open(file, "rt", encoding="utf-8") as lines:
         header, *records = map(json.loads, lines)
-    if header["format"] > FORMAT:
+    if header["format"] > FORMAT_VERSION:
         raise UsageProblem(message("{file} requires a newer version of swarmdrill", file=file))
     description = message("Drilled with Docker {engine}, {day}.", engine=header["engine"], day=header["recorded"])
     return description, [event for record in records if (event := parse_event(record))]
 
 
-def write_recording(file: Path, about: Mapping[str, Any], records: Iterable[Mapping[str, Any]]) -> None:
-    """Write a recording with `about` in its header. `records` are a transcript's events, which are already redacted."""
-    lines = [json.dumps({"format": FORMAT, **about}, ensure_ascii=False)]
+def write_recording(file: Path, metadata: Mapping[str, Any], records: Iterable[Mapping[str, Any]]) -> None:
+    """Write a recording with `metadata` in its header. `records` are a transcript's redacted events."""
+    lines = [json.dumps({"format": FORMAT_VERSION, **metadata}, ensure_ascii=False)]
     lines += [json.dumps(record, ensure_ascii=False) for record in select_demo_records(list(records))]
     with gzip.GzipFile(file, "wb", mtime=0) as packed:
         packed.write("\n".join([*lines, ""]).encode())

@@ -16,7 +16,7 @@ from textual.widgets import Static
 from swarmdrill._internal.base.languages import current_language, localized
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
 from swarmdrill._internal.reports.timeline.drawing import state_colour
-from swarmdrill._internal.reports.timeline.scenes import EngineRole, Machines, MachineState, last_log_position
+from swarmdrill._internal.reports.timeline.scenes import EngineRole, MachineState, MachineStates, last_log_position
 from swarmdrill._internal.training.demo.pages import TABLE_PREFIX, PageKind, status_cells
 from swarmdrill._internal.training.demo.player import LiveLab, PageCursor
 
@@ -51,7 +51,7 @@ class DemoScreen(App[None]):
         self._pending_move: Future[bool] | None = None
         self._page_shown_at = monotonic()
         self._shell_notice = NO_MESSAGE
-        self._drawn_machines: Machines | None = None
+        self._drawn_machines: MachineStates | None = None
 
     @property
     def is_waiting(self) -> bool:
@@ -128,7 +128,7 @@ class DemoScreen(App[None]):
             self._drawn_machines = machines
             self.query_one("#machines", Static).update(_machine_table(machines) if machines else "")
 
-    def _machines_to_show(self) -> Machines:
+    def _machines_to_show(self) -> MachineStates:
         """Return the machine states to show: current ones on a live demo's latest page, recorded ones elsewhere."""
         if self._lab and self.cursor.position + 1 == len(self.cursor.pages):
             return self._lab.read_machines()
@@ -167,7 +167,7 @@ class DemoScreen(App[None]):
         ]
 
 
-def _machine_table(machines: Machines) -> Table:
+def _machine_table(machines: MachineStates) -> Table:
     table = Table(box=box.ASCII if current_language() == "ja" else box.SQUARE, expand=True)
     table.add_column(no_wrap=True)
     for name in machines:

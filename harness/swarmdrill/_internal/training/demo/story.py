@@ -50,7 +50,7 @@ class Question(BaseModel):
         matches = [bool(re.search(self.before, title)) for title in step_titles]
         return matches[-1] and sum(matches) == self.occurrence
 
-    def solution(self, outcome: Outcome) -> int:
+    def correct_choice_for(self, outcome: Outcome) -> int:
         """Return the number of the right choice, from 1; 0 if the outcome confirms none of them."""
         return next((number for number, each in enumerate(self.choices, 1) if each.correct_if == outcome), 0)
 

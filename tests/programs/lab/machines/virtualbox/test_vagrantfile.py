@@ -65,7 +65,7 @@ class TestVagrantfile:
             **os.environ,
             "SWARMDRILL_LAB": str(lab.directory),
             "VAGRANT_HOME": str(lab.directory / "home"),
-            "VAGRANT_DOTFILE_PATH": str(lab.dotfile),
+            "VAGRANT_DOTFILE_PATH": str(lab.vagrant_data_directory),
             "LANG": "C.UTF-8",
             **overrides,
         }

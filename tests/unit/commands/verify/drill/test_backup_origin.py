@@ -94,13 +94,13 @@ def test_backup_size_counts_hard_links_once_and_ignores_future_times(tmp_path):
         (tmp_path / name).write_text("four")
         os.utime(tmp_path / name, (0, modified))
     (tmp_path / "link").hardlink_to(tmp_path / "old")
-    assert measure_backup(tmp_path) == BackupSize(files=3, bytes=8, newest=1000)
+    assert measure_backup(tmp_path) == BackupSize(files=3, bytes=8, newest_mtime=1000)
 
 
 def test_identity_is_read_from_an_archive_but_not_from_other_files(tmp_path):
-    archive = pack_state(BackupBuilder(days=36500).put(tmp_path / "state"))
+    archive = pack_state(BackupBuilder(days=36500).write_to(tmp_path / "state"))
     (node,) = read_backed_up_nodes([BackupPart("keep", archive, "manager2", "/b")], [])
-    assert (node.role, node.found_on) == ("manager", "manager2")
+    assert (node.role, node.holding_machine) == ("manager", "manager2")
     assert node.identity.address
     archive.write_bytes(b"encrypted" * 100)
     assert read_backed_up_nodes([BackupPart("keep", archive, "manager2", "/b")], []) == []
@@ -109,7 +109,7 @@ def test_identity_is_read_from_an_archive_but_not_from_other_files(tmp_path):
 def test_node_identities_come_from_the_backup_and_missing_values_from_the_drill():
     backed_up = [
         BackedUpNode("manager", Identity("a", "192.0.2.1")),
-        BackedUpNode("manager", Identity("b", "192.0.2.2"), found_on="manager1"),
+        BackedUpNode("manager", Identity("b", "192.0.2.2"), holding_machine="manager1"),
         BackedUpNode("worker", Identity("w", "")),
     ]
     declared = {

@@ -18,7 +18,7 @@ from swarmdrill._internal.lab.machines.containers.provider import Containers
 NODE_IMAGE = "swarmdrill/node:26.1.5-3eabc6e2d967"
 FRESH_IMAGE = "swarmdrill/fresh:bookworm-b4ffd5c46962"
 # The history comments of an image that swarmdrill imported. An image derived from it has more entries.
-IMPORT_HISTORY = [built_images.IMPORTED]
+IMPORT_HISTORY = [built_images.IMPORT_COMMENT]
 NODE_CONTAINER = "swarmdrill-run-1-manager1"
 
 

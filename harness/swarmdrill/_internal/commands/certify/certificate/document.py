@@ -14,7 +14,7 @@ import swarmdrill
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.serialization import Text
 from swarmdrill._internal.base.statistics import wilson_interval
-from swarmdrill._internal.commands.certify.certificate.faults import NO_FAULTS_CAVEAT, PROVES_FAULTS
+from swarmdrill._internal.commands.certify.certificate.faults import FAULTS_STATEMENT, NO_FAULTS_CAVEAT
 from swarmdrill._internal.judge.coverage import worst_rows
 from swarmdrill._internal.judge.faults.names import Fault
 from swarmdrill._internal.judge.reasons import DrillVerdict, worst_verdict
@@ -29,12 +29,12 @@ from swarmdrill._internal.pipeline.request.faults import expand_faults
 from swarmdrill._internal.pipeline.signature import CERTIFICATE_PREDICATE
 
 _FORBID_EXTRA = ConfigDict(extra="forbid", use_attribute_docstrings=True)
-PROVES = (
+PROVEN_STATEMENTS = (
     message("The procedure restored this stack after each listed disaster, in a lab of this size."),
     message("Swarm objects, nodes, tasks and networks match the baseline, except for items listed as not checked."),
 )
 _NOT_DRILLED = message("the run ended before this disaster was tested")
-PROVES_PROBES = message("Your probes pass on as many nodes as before.")
+PROBES_STATEMENT = message("Your probes pass on as many nodes as before.")
 # A stand-in is a built-in image that a service runs in the lab instead of its own.
 STAND_IN_CAVEAT = message("Whether your own programs work after the restore. Stand-ins ran in their place.")
 # These apply if the procedure recreates the swarm's objects, with new ids, instead of restoring the state.
@@ -42,7 +42,7 @@ RECREATION_CAVEATS = (
     message("The contents of recreated secrets that no container uses."),
     message("Network subnets, service addresses and join tokens, which are allocated again."),
 )
-DOES_NOT_PROVE = (
+GENERAL_CAVEATS = (
     message("Whether your real backups run and are readable. Test one with `swarmdrill verify`."),
     message("Volumes, bind mounts and images that the coverage table does not show as restored."),
     message("Cluster volumes (CSI)."),
@@ -179,8 +179,8 @@ def build_certificate(
     reasons = dict.fromkeys(reason for each in outcomes for reason in each.reasons)
     results = [_summarize_trials(disaster, outcomes, trial_count, errors) for disaster in disasters]
     verdict = worst_verdict(each.verdict for each in results)
-    probe_statements = [PROVES_PROBES] if drill.drill.probes and not has_stand_ins else []
-    proven = (*PROVES, *probe_statements) if verdict is DrillVerdict.RESTORES else ()
+    probe_statements = [PROBES_STATEMENT] if drill.drill.probes and not has_stand_ins else []
+    proven = (*PROVEN_STATEMENTS, *probe_statements) if verdict is DrillVerdict.RESTORES else ()
     recreation_caveats = () if drill.drill.judge.ids == "same" else RECREATION_CAVEATS
     return Certificate(
         format=CERTIFICATE_PREDICATE,
@@ -193,7 +193,7 @@ def build_certificate(
         disasters=tuple(results),
         reasons=tuple(reasons),
         proves=tuple(proven),
-        does_not_prove=(*DOES_NOT_PROVE, *recreation_caveats, *([STAND_IN_CAVEAT] if has_stand_ins else [])),
+        does_not_prove=(*GENERAL_CAVEATS, *recreation_caveats, *([STAND_IN_CAVEAT] if has_stand_ins else [])),
         repeat=repeat_command,
         previous=previous_digest,
         left_out=tuple(each for each in drill.drill.disaster_names if each not in disasters),
@@ -213,7 +213,7 @@ def add_faults(certificate: Certificate, drill: LoadedDrill, report: FaultReport
     if report is None:
         return replace(certificate, does_not_prove=(*certificate.does_not_prove, NO_FAULTS_CAVEAT))
     verdict = worst_verdict([report.verdict, *(each.verdict for each in certificate.disasters)])
-    proves = (*(certificate.proves if certificate.disasters else ()), PROVES_FAULTS)
+    proves = (*(certificate.proves if certificate.disasters else ()), FAULTS_STATEMENT)
     return replace(
         certificate,
         verdict=verdict,

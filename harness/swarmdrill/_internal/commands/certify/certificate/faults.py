@@ -11,7 +11,7 @@ from swarmdrill._internal.pipeline.job import JobError
 from swarmdrill._internal.pipeline.request.drill_file import DisasterName
 
 NO_FAULTS_CAVEAT = message("What happens when a backup goes wrong. No faults were tested: add `--fault=all`.")
-PROVES_FAULTS = message("Under each fault, the procedure kept the properties that the table marks with ✓.")
+FAULTS_STATEMENT = message("Under each fault, the procedure kept the properties that the table marks with ✓.")
 STATUS_LABELS = {
     CheckStatus.NOT_APPLICABLE: "\N{EN DASH}",
     CheckStatus.HOLDS: "✓",

@@ -20,10 +20,10 @@ from swarmdrill._internal.pipeline import signature
 from swarmdrill._internal.pipeline.request.drill_file import DisasterName
 from swarmdrill._internal.reports import owned_files
 
-NAME = "certificate.json"
-ENVELOPE = "certificate.dsse.json"  # the signature, as a DSSE envelope
-PAGE = "certificate.html"
-BADGE = "certificate.svg"
+CERTIFICATE_FILE = "certificate.json"
+ENVELOPE_FILE = "certificate.dsse.json"  # the signature, as a DSSE envelope
+PAGE_FILE = "certificate.html"
+BADGE_FILE = "certificate.svg"
 SIGNATURE_SUFFIX = ".dsse.json"
 HISTORY_DIRECTORY = "certificates"
 DEFAULT_KEY_PATH = "keys/certificate.key"  # relative to the state directory
@@ -34,10 +34,12 @@ def remove(directory: Path) -> None:
 
     Raises UsageProblem if one of its files was not written by swarmdrill.
     """
-    owned_files.remove_documents(directory, (NAME, ENVELOPE, PAGE, BADGE, recording.OBSERVATIONS_FILE))
+    owned_files.remove_documents(
+        directory, (CERTIFICATE_FILE, ENVELOPE_FILE, PAGE_FILE, BADGE_FILE, recording.OBSERVATIONS_FILE)
+    )
 
 
-def signing_key(key_path: str | Path | None, state_dir: Path) -> Path:
+def ensure_signing_key(key_path: str | Path | None, state_dir: Path) -> Path:
     """Return `key_path`, or else the state directory's key, which is created if needed. Raises UsageProblem."""
     if key_path is not None:
         signature.read_private_key(Path(key_path))  # only to validate it
@@ -59,16 +61,16 @@ def write(certificate: Certificate, directory: Path, key: Path, language: str = 
     directory.mkdir(parents=True, exist_ok=True)
     content = CERTIFICATE_ADAPTER.dump_json(certificate, indent=2) + b"\n"
     html = page.render(certificate, language).encode()
-    parts = {NAME: content, PAGE: html, BADGE: page.render_badge(certificate).encode()}
+    parts = {CERTIFICATE_FILE: content, PAGE_FILE: html, BADGE_FILE: page.render_badge(certificate).encode()}
     envelope = signature.sign_envelope(json.loads(content), parts, signature.read_private_key(key))
-    for name, part in (*parts.items(), (ENVELOPE, envelope)):
+    for name, part in (*parts.items(), (ENVELOPE_FILE, envelope)):
         (directory / name).write_bytes(part)
     history = directory / HISTORY_DIRECTORY
     history.mkdir(exist_ok=True)
     name = f"{certificate.issued:%Y%m%dT%H%M%SZ}-{hashlib.sha256(content).hexdigest()[:8]}"
     (history / f"{name}.json").write_bytes(content)
     (history / f"{name}{SIGNATURE_SUFFIX}").write_bytes(envelope)
-    return directory / PAGE
+    return directory / PAGE_FILE
 
 
 def read_certificate_history(
@@ -94,8 +96,8 @@ def read_certificate_history(
             why = describe_validation_error(invalid)
             problems.append(message("{file} is not a certificate: {problem}", file=path, problem=why))
         else:
-            digests.add(statement.digests.get(NAME, ""))
-            if json_digest not in (None, statement.digests.get(NAME)):
+            digests.add(statement.digests.get(CERTIFICATE_FILE, ""))
+            if json_digest not in (None, statement.digests.get(CERTIFICATE_FILE)):
                 problems.append(message("{file} does not match its signature", file=json_file))
     unsigned = [path for path in _history_files(directory) if not path.with_suffix(SIGNATURE_SUFFIX).exists()]
     problems += [message("{file} has no signature file", file=path) for path in unsigned]

@@ -48,7 +48,7 @@ def render(certificate: Certificate, language: str = "en") -> str:
         certificate=certificate,
         properties=list(Property),
         status_labels=STATUS_LABELS,
-        signs=sentences.VERDICTS,
+        signs=sentences.VERDICT_LABELS,
         qualified=sentences.qualify_verdict,
         findings=sentences.group_findings,
         with_machine=sentences.prefix_with_machine,
@@ -104,7 +104,7 @@ def _main_reasons(certificate: Certificate) -> Iterator[MainReason]:
         name = result.disaster.value
         yield from (MainReason(name, name, from_stored_text(each)) for each in result.unknown_causes)
         for first, *others in sentences.group_findings(certificate, result):
-            text = sentences.with_remainder(sentences.describe_reason(first), len(others))
+            text = sentences.append_omitted_count(sentences.describe_reason(first), len(others))
             yield MainReason(section=name, subject=name, text=text, is_warning=first.severity is Severity.WARNING)
     if report := certificate.faults:
         yield from _first_fault_reasons(message("Faults"), report)
@@ -118,7 +118,7 @@ def _first_fault_reasons(subject: str, result: FaultReport | TrialResult) -> Ite
     if result.findings:
         first, *others = result.findings
         text = message("{what}: {why}", what=first.id, why=first.text)
-        yield MainReason("faults", subject, sentences.with_remainder(text, len(others)))
+        yield MainReason("faults", subject, sentences.append_omitted_count(text, len(others)))
 
 
 def _quorum_notes(certificate: Certificate, result: DisasterResult) -> Iterator[Message]:

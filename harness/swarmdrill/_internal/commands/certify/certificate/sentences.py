@@ -8,7 +8,7 @@ from swarmdrill._internal.judge.reasons import INHERENT_CAUSES, DrillVerdict, Se
 from swarmdrill._internal.pipeline.measurements import Measurement, longest_outage, median_and_range, rpo, rto
 from swarmdrill._internal.pipeline.outcome import Outage, StepErrors, StoredReason
 
-VERDICTS = {
+VERDICT_LABELS = {
     DrillVerdict.RESTORES: message("✓ restores"),
     DrillVerdict.WITH_LOSSES: message("✗ restores, with losses"),
     DrillVerdict.DOES_NOT: message("✗ does not restore"),
@@ -74,7 +74,7 @@ def describe_reason(reason: StoredReason) -> Message:
     return message("{what}: {why}", what=reason.id, why=prefix_with_machine(reason))
 
 
-def with_remainder(text: Message, count: int) -> Message:
+def append_omitted_count(text: Message, count: int) -> Message:
     """Return `text`, with the number of similar items that are not shown."""
     return message("{text} (and {count} more)", text=text, count=count) if count else text
 

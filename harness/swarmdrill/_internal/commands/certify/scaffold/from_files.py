@@ -13,7 +13,7 @@ from swarmdrill._internal.commands.certify.scaffold.draft import Draft, data_sec
 from swarmdrill._internal.pipeline.request.compose_file import read_services
 from swarmdrill._internal.pipeline.request.variables import VariableUse, choose_placeholders, find_uses, interpolate
 from swarmdrill._internal.pipeline.stacks import binds, checks, placement
-from swarmdrill._internal.pipeline.stacks.needs import Need, needs_of, objects_created_by
+from swarmdrill._internal.pipeline.stacks.needs import Need, find_needs, objects_created_by
 from swarmdrill._internal.pipeline.stacks.resolved import ResolvedStack, resolve, section
 from swarmdrill._internal.pipeline.stacks.substitutes import SSH_PORT
 
@@ -34,7 +34,7 @@ def draft_from_files(file_groups: Sequence[Sequence[Path]], environment: Mapping
     stacks = _in_deployment_order(dict(zip(names, resolved, strict=True)))
     restorer = _VariableRestorer(list(find_uses(files)), exported | placeholders)
     external: dict[str, Any] = {}
-    for need in needs_of(stacks):
+    for need in find_needs(stacks):
         external.setdefault(need.kind, []).append(_external_entry(need, restorer))
     lab = _lab_section(stacks, restorer)
     draft = Draft({**_stacks_section(stacks), "lab": lab, "external": external, "probes": []})
@@ -101,7 +101,7 @@ def _bind_data(stacks: Mapping[str, ResolvedStack], restorer: _VariableRestorer)
     # Leave out the paths that a node may have anyway, because a disaster empties the listed ones.
     entries = [
         _external_entry(need, restorer).rstrip("/")
-        for need in needs_of(stacks)
+        for need in find_needs(stacks)
         if need.kind == "binds" and need.name in mounted and is_data_path(need.name)
         if not (binds.may_exist_on_nodes(need.name) or binds.may_exist_on_some_nodes(need.name))
     ]
@@ -146,7 +146,7 @@ def _stack_names(files: Sequence[Path]) -> Iterator[str]:
 def _in_deployment_order(stacks: Mapping[str, ResolvedStack]) -> dict[str, ResolvedStack]:
     """Put each stack after those that create its external objects."""
     creates = {name: objects_created_by(name, stack) for name, stack in stacks.items()}
-    needs = {name: {(each.kind, each.name) for each in needs_of({name: stack})} for name, stack in stacks.items()}
+    needs = {name: {(each.kind, each.name) for each in find_needs({name: stack})} for name, stack in stacks.items()}
     ordered: dict[str, ResolvedStack] = {}
     while remaining := [name for name in stacks if name not in ordered]:
         ready = (name for name in remaining if not any(needs[name] & creates[other] for other in remaining))

@@ -67,9 +67,9 @@ class Check:
 
     id: str
     result: CheckResult
-    found: Message
+    finding: Message
     advice: Message = NO_MESSAGE
-    of: str = ""  # the name of what was checked, such as "backup" or a Docker version
+    source: str = ""  # the name of what was checked, such as "backup" or a Docker version
     risk: RiskMatch | None = None
 
     @property
@@ -81,7 +81,7 @@ class Check:
 def run_preflight_checks(facts: SwarmFacts, *targets: str) -> Iterator[Check]:
     """Run every check that the source of `facts` has data for. `targets` are the Docker versions to upgrade to."""
     if facts.is_unreadable:
-        return iter([replace(_check_backups(facts), of=facts.of)])
+        return iter([replace(_check_backups(facts), source=facts.source)])
     if facts.nodes:
         results = [_check_quorum(facts), _check_same_versions(facts), _check_availability(facts)]
     else:
@@ -95,12 +95,12 @@ def run_preflight_checks(facts: SwarmFacts, *targets: str) -> Iterator[Check]:
         results.append(_check_pinned_services(facts))
         if facts.nodes:
             results.append(_check_updates(facts))
-    if facts.asked is not None:
-        results += [_check_live_restore(facts.asked), _certificates_not_checked()]
+    if facts.docker_info is not None:
+        results += [_check_live_restore(facts.docker_info), _certificates_not_checked()]
     if targets:
         oldest = min(targets, key=parse_version)
         results += [*_check_downgrade(facts, oldest), _check_options(facts, oldest)]
-    return (replace(each, of=facts.of) for each in results)
+    return (replace(each, source=facts.source) for each in results)
 
 
 def check_start_version(facts: SwarmFacts, start_version: str) -> Iterator[Check]:
@@ -113,7 +113,7 @@ def check_start_version(facts: SwarmFacts, start_version: str) -> Iterator[Check
             drilled=start_version,
         )
         advice = message("Pass the path to their packages as --from.")
-        yield Check(FROM_VERSION_CHECK_ID, CheckResult.WARNING, finding, advice, facts.of)
+        yield Check(FROM_VERSION_CHECK_ID, CheckResult.WARNING, finding, advice, facts.source)
 
 
 def missing_backup_check() -> Check:
@@ -130,7 +130,7 @@ def _check_backups(facts: SwarmFacts) -> Check:
         if any(each.locked and each.fatal for each in facts.backups):
             advice = message("Check the unlock key. If it is right, take a new backup: a rollback depends on it.")
         return Check("backup", CheckResult.ERROR, join_messages(damaged), advice)
-    if not facts.agree:
+    if not facts.backups_agree:
         finding = message("the backups are from different times or swarms")
         advice = message("Run `swarmdrill inspect` to see the effect of restoring them.")
         return Check("backup", CheckResult.WARNING, finding, advice)
@@ -180,7 +180,7 @@ def _check_options(facts: SwarmFacts, target: str) -> Check:
     specs = [each["Spec"] for each in facts.services]
     unsupported = [f"{spec['Name']} ({path})" for spec in specs for path in newer_options if _is_field_set(spec, path)]
     if version < parse_version(_CLUSTER_VOLUMES_SINCE):
-        unsupported += [f"volume/{name}" for name in facts.volumes]
+        unsupported += [f"volume/{name}" for name in facts.cluster_volume_names]
     if unsupported:
         finding = message("Docker {version} does not support {things:,}", version=target, things=unsupported)
         advice = message("choose a version that supports these features; an older engine discards them (moby#38014)")
@@ -312,8 +312,8 @@ def _compose_file_limitations(facts: SwarmFacts) -> Iterator[Check]:
             "If this is an override file, pass the output of docker stack config with all the stack's files."
         )
         yield Check("images", CheckResult.UNKNOWN, finding, advice)
-    if facts.unresolved:
-        finding = message("these settings use unset variables: {names:,}", names=facts.unresolved)
+    if facts.unresolved_settings:
+        finding = message("these settings use unset variables: {names:,}", names=facts.unresolved_settings)
         advice = message("Export the variables as for docker stack deploy.")
         yield Check("variables", CheckResult.UNKNOWN, finding, advice)
 

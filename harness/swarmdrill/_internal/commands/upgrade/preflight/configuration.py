@@ -42,8 +42,8 @@ def check_without_engine(
     source = f"Docker {version}"
     if config is not None:
         yield from check_live_restore(config, source)
-        yield Check("daemon-json", CheckResult.UNKNOWN, skip_reason, of=source)
+        yield Check("daemon-json", CheckResult.UNKNOWN, skip_reason, source=source)
     if clients:
         min_api = effective_min_api(default_min_api, version, config or {})
         error = check_client_min_api(clients, min_api, source)
-        yield error or Check("clients", CheckResult.UNKNOWN, skip_reason, of=source)
+        yield error or Check("clients", CheckResult.UNKNOWN, skip_reason, source=source)

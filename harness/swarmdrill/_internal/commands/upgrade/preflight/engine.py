@@ -32,9 +32,9 @@ def check_with_engine(
             yield Check("daemon-json", CheckResult.ERROR, finding, advice, source)
         else:
             finding = message("the engine starts with it and initialises a swarm")
-            yield Check("daemon-json", CheckResult.PASSING, finding, of=source)
+            yield Check("daemon-json", CheckResult.PASSING, finding, source=source)
         for line in adapt_for_lab(daemon_json, release.version).dropped_keys_message:
-            yield Check("host-settings", CheckResult.UNKNOWN, line, of=source)
+            yield Check("host-settings", CheckResult.UNKNOWN, line, source=source)
     if clients:
         components = engine_probe.probe_components(containers.prepare(release), containers.host)
         min_api = configuration.effective_min_api(components.oldest_api, release.version, config or {})
@@ -47,4 +47,4 @@ def _check_client_max_api(clients: Sequence[str], min_api: str, max_api: str, so
     if too_new := [each for each in clients if parse_version(each.rpartition("=")[2]) > parse_version(max_api)]:
         advice = message("Check that {clients:,} can negotiate an older API version.", clients=too_new)
         return Check("clients", CheckResult.WARNING, finding, advice, source)
-    return Check("clients", CheckResult.PASSING, finding, of=source)
+    return Check("clients", CheckResult.PASSING, finding, source=source)

@@ -6,7 +6,7 @@ from typing import Any
 
 from swarmdrill._internal.backup.inspector.inspection import Inspection
 from swarmdrill._internal.base.messages import message
-from swarmdrill._internal.pipeline.stacks.constraints import HOSTNAME, LABEL, ROLE, Constraint
+from swarmdrill._internal.pipeline.stacks.constraints import HOSTNAME, LABEL_PREFIX, ROLE, Constraint
 
 Document = Mapping[str, Any]
 Documents = Sequence[Document]
@@ -20,12 +20,12 @@ class SwarmFacts:
     nodes: Documents
     services: Documents
     networks: Documents
-    asked: Document | None = None  # the `/info` response, if the source is a Docker context
-    of: str = _LAB_SOURCE  # the source's name, for reports
-    volumes: Sequence[str] = ()  # the names of the cluster volumes
+    docker_info: Document | None = None  # the `/info` response, if the source is a Docker context
+    source: str = _LAB_SOURCE  # the source's name, for reports
+    cluster_volume_names: Sequence[str] = ()  # the names of the cluster volumes
     backups: Sequence[Inspection] = ()  # empty unless the source is a set of backups
-    agree: bool = True  # whether those backups can be restored together
-    unresolved: Sequence[str] = ()  # the Compose settings that depend on an unset variable
+    backups_agree: bool = True  # whether those backups can be restored together
+    unresolved_settings: Sequence[str] = ()  # the Compose settings that depend on an unset variable
     cluster_volumes: Documents = ()
     state_bytes: int | None = None  # the size of the swarm's objects in a Raft snapshot; known only from backups
 
@@ -74,7 +74,7 @@ def satisfies_constraints(node: Document, required: Sequence[str]) -> bool:
 def _satisfies_constraint(node: Document, constraint: Constraint) -> bool:
     path = {"node.id": "ID", HOSTNAME: "Description.Hostname", ROLE: "Spec.Role"}.get(constraint.key)
     actual = lookup(node, path) if path else None
-    for prefix, labels_path in ((LABEL, "Spec.Labels"), ("engine.labels.", "Description.Engine.Labels")):
+    for prefix, labels_path in ((LABEL_PREFIX, "Spec.Labels"), ("engine.labels.", "Description.Engine.Labels")):
         if constraint.key.startswith(prefix):
             actual = (lookup(node, labels_path) or {}).get(constraint.key.removeprefix(prefix), "")
     # Take other constraints (platform, IP address) as met, so that they never make a service look pinned.

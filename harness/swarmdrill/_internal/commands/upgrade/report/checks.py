@@ -9,7 +9,7 @@ from swarmdrill._internal.base.languages import localized
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.redaction import redact
 from swarmdrill._internal.commands.upgrade.preflight.checks import Check, CheckResult, RiskMatch
-from swarmdrill._internal.commands.upgrade.risks.matching import COVERAGE
+from swarmdrill._internal.commands.upgrade.risks.matching import COVERAGE_CHECK_ID
 
 MARKS = {CheckResult.PASSING: "✓", CheckResult.UNKNOWN: "?", CheckResult.WARNING: "!", CheckResult.ERROR: "✗"}
 _MAX_COLUMNS = 100
@@ -22,7 +22,7 @@ def exit_status(checks: Sequence[Check]) -> ExitStatus:
     """Return FAILED on an error; LAB_BROKE if a requested check did not run or the rules do not cover the target."""
     if any(each.result is CheckResult.ERROR for each in checks):
         return ExitStatus.FAILED
-    is_unknown = any(each.is_requested_but_unchecked or each.id == COVERAGE for each in checks)
+    is_unknown = any(each.is_requested_but_unchecked or each.id == COVERAGE_CHECK_ID for each in checks)
     return ExitStatus.LAB_BROKE if is_unknown else ExitStatus.GOOD
 
 
@@ -52,8 +52,8 @@ def _answer(checks: Sequence[Check], version: str) -> Message:
         )
     if not version:
         return message("✓ The general checks found nothing that blocks an upgrade.")
-    if coverage := next((each for each in checks if each.id == COVERAGE), None):
-        return message("? Docker {version} may have unknown risks: {reason}.", version=version, reason=coverage.found)
+    if coverage := next((each for each in checks if each.id == COVERAGE_CHECK_ID), None):
+        return message("? Docker {version} may have unknown risks: {reason}.", version=version, reason=coverage.finding)
     if unchecked := [each.id for each in checks if each.is_requested_but_unchecked]:
         return message(
             "? No answer for Docker {version}, because these checks could not run: {checks:,}.",
@@ -91,11 +91,11 @@ def _format_risk(check: Check, risk: RiskMatch) -> Iterator[str]:
 
 
 def _format_general_check(check: Check) -> list[str]:
-    return [*_format_title(check, check.found), *_wrap(check.advice)]
+    return [*_format_title(check, check.finding), *_wrap(check.advice)]
 
 
 def _format_title(check: Check, title: str) -> list[str]:
-    return _wrap(f"{MARKS[check.result]} {localized(title)} ({check.id}, {localized(check.of)})", "  ", "    ")
+    return _wrap(f"{MARKS[check.result]} {localized(title)} ({check.id}, {localized(check.source)})", "  ", "    ")
 
 
 def _wrap(text: str, first_indent: str = "      ", indent: str = "      ") -> list[str]:

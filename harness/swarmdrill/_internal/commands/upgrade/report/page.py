@@ -17,13 +17,13 @@ from swarmdrill._internal.commands.upgrade.outcome import (
 )
 from swarmdrill._internal.commands.upgrade.preflight.checks import CheckResult
 from swarmdrill._internal.commands.upgrade.report.checks import MARKS
-from swarmdrill._internal.commands.upgrade.risks.matching import KNOWN_RISKS
+from swarmdrill._internal.commands.upgrade.risks.matching import KNOWN_RISKS_CHECK_ID
 from swarmdrill._internal.judge.results import Coverage
 from swarmdrill._internal.judge.wording import advice_lines, coverage_lines, not_checked_lines
 from swarmdrill._internal.pipeline import signature
 from swarmdrill._internal.reports import markdown, owned_files, templates
 
-JSON, HTML, MARKDOWN, ENVELOPE = "upgrade.json", "upgrade.html", "upgrade.md", "upgrade.dsse.json"
+JSON_FILE, HTML_FILE, MARKDOWN_FILE, ENVELOPE_FILE = "upgrade.json", "upgrade.html", "upgrade.md", "upgrade.dsse.json"
 DECISION_LABELS = {
     Decision.GO: message("✓ GO"),
     Decision.NO_GO: message("✗ NO-GO"),
@@ -47,8 +47,8 @@ def remove(directory: Path) -> str:
 
     Raises UsageProblem if a file with one of the report's file names was not written by swarmdrill.
     """
-    previous_report = (directory / JSON).read_bytes() if (directory / JSON).is_file() else b""
-    owned_files.remove_documents(directory, (JSON, HTML, MARKDOWN, ENVELOPE))
+    previous_report = (directory / JSON_FILE).read_bytes() if (directory / JSON_FILE).is_file() else b""
+    owned_files.remove_documents(directory, (JSON_FILE, HTML_FILE, MARKDOWN_FILE, ENVELOPE_FILE))
     return hashlib.sha256(previous_report).hexdigest() if previous_report else ""
 
 
@@ -67,14 +67,14 @@ def write(outcome: UpgradeOutcome, directory: Path, signing_key: Path) -> None:
         "no_return": rollback_summary(outcome),
     }
     files = {
-        JSON: UPGRADE_ADAPTER.dump_json(outcome, indent=2) + b"\n",
-        HTML: environment.get_template("upgrade.html").render(outcome=outcome, style=style, **variables).encode(),
-        MARKDOWN: "\n".join([*map(localized, _markdown(outcome)), ""]).encode(),
+        JSON_FILE: UPGRADE_ADAPTER.dump_json(outcome, indent=2) + b"\n",
+        HTML_FILE: environment.get_template("upgrade.html").render(outcome=outcome, style=style, **variables).encode(),
+        MARKDOWN_FILE: "\n".join([*map(localized, _markdown(outcome)), ""]).encode(),
     }
     private_key = signature.read_private_key(signing_key)
-    signed = signature.sign_envelope(json.loads(files[JSON]), files, private_key, signature.UPGRADE_PREDICATE)
+    signed = signature.sign_envelope(json.loads(files[JSON_FILE]), files, private_key, signature.UPGRADE_PREDICATE)
     directory.mkdir(parents=True, exist_ok=True)
-    for name, content in (*files.items(), (ENVELOPE, signed)):
+    for name, content in (*files.items(), (ENVELOPE_FILE, signed)):
         (directory / name).write_bytes(content)
 
 
@@ -211,7 +211,9 @@ def _interruption_lines(outcome: UpgradeOutcome) -> Iterator[str]:
 
 def terminal_summary(outcome: UpgradeOutcome, directory: Path) -> Iterator[str]:
     yield message("upgrade: {name}, {order}", name=outcome.name, order=outcome.order)
-    shown = (each for each in outcome.checks if each.result is not CheckResult.PASSING or each.id == KNOWN_RISKS)
+    shown = (
+        each for each in outcome.checks if each.result is not CheckResult.PASSING or each.id == KNOWN_RISKS_CHECK_ID
+    )
     yield from (f"  {format_check(each)}" for each in shown)
     for render in (_step_lines, _failed_call_lines, _comparison_lines, _rollback_lines, _interruption_lines):
         yield from (f"  {localized(line)}" for line in render(outcome))
@@ -224,7 +226,9 @@ def terminal_summary(outcome: UpgradeOutcome, directory: Path) -> Iterator[str]:
         yield f"  {localized(rollback_summary(outcome))}"
     yield from (f"  {localized(each)}" for each in outcome.assumptions)
     yield from (f"  {localized(line)}" for line in advice_lines(outcome.advice))
-    yield message("  report: {page}; for a change ticket: {ticket}", page=directory / HTML, ticket=directory / MARKDOWN)
+    yield message(
+        "  report: {page}; for a change ticket: {ticket}", page=directory / HTML_FILE, ticket=directory / MARKDOWN_FILE
+    )
 
 
 def _markdown(outcome: UpgradeOutcome) -> Iterator[str]:

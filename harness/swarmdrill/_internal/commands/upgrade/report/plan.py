@@ -69,22 +69,22 @@ def _describe_steps(request: UpgradeRequest, size: SwarmSize) -> Iterator[Messag
         if len(set(version_index_by_role.values())) == 1:
             leader_is_known = True
         after = [_describe_elections(move, size, leader_is_known=leader_is_known)]
-        if move.mixed:
+        if move.tests_mixed_versions:
             after.append(message("then test management commands"))
-        if move.pause:
-            after.append(message("a pause of {seconds} s", seconds=move.pause))
+        if move.pause_seconds:
+            after.append(message("a pause of {seconds} s", seconds=move.pause_seconds))
         version = request.versions[version_index]
-        if move.back:
-            yield message("{who:,} back to {version}: {after:;}", who=move.who, version=version, after=after)
+        if move.is_downgrade:
+            yield message("{who:,} back to {version}: {after:;}", who=move.roles, version=version, after=after)
         else:
-            yield message("{who:,} to {version}: {after:;}", who=move.who, version=version, after=after)
-        version_index_by_role |= dict.fromkeys(move.who, version_index)
-        if LEADER in move.who:
+            yield message("{who:,} to {version}: {after:;}", who=move.roles, version=version, after=after)
+        version_index_by_role |= dict.fromkeys(move.roles, version_index)
+        if LEADER in move.roles:
             leader_is_known = False
 
 
 def _describe_elections(move: Move, size: SwarmSize, *, leader_is_known: bool) -> Message:
-    managers = [each for each in move.who if each not in size.worker_roles]
+    managers = [each for each in move.roles if each not in size.worker_roles]
     if managers and 2 * len(managers) >= size.managers:  # the others are too few for a quorum
         return message("one election, with a management outage")
     if managers and not leader_is_known:

@@ -41,7 +41,7 @@ def restore_swarm_copy(swarm_copy: SwarmCopy, installer: DockerInstaller) -> lis
     Raises ConditionNotMet if the backup does not start, and LabBroken if the lab fails.
     """
     context, cluster = installer.context, installer.cluster
-    restored = dict(zip(cluster.managers, swarm_copy.restore.members, strict=False))
+    restored = dict(zip(cluster.managers, swarm_copy.restore_plan.members, strict=False))
     managers = [*restored]
     # Isolate through the provider, outside the machines, so that replacement machines are isolated too.
     network.isolate(context.drill.lab, cluster.lab)
@@ -56,7 +56,7 @@ def restore_swarm_copy(swarm_copy: SwarmCopy, installer: DockerInstaller) -> lis
 
     cluster.on_each(Machine.wipe_engine, cluster.machines)
     # Pass the data path address again, because `swarm init` overwrites what `use_lab_data_path_address` has set.
-    force_options = [f"--data-path-addr={managers[0].address}"] if swarm_copy.restore.forced else None
+    force_options = [f"--data-path-addr={managers[0].address}"] if swarm_copy.restore_plan.forces_cluster else None
     start_managers = partial(installer.start, managers)
     with restoring_managers(cluster, restored, adapt_network, start_managers, force_options) as reply:
         if reply is not None:
@@ -76,8 +76,8 @@ def use_lab_data_path_address(machine: Machine) -> None:
     """Make a restored, stopped manager use its lab address for overlay traffic."""
     # The kernel drops VXLAN packets that do not come from the address that their sender advertises.
     file = shlex.quote(f"{machine.swarm_dir()}/docker-state.json")
-    settings = json.loads(machine.shell.quietly(f"cat {file}"))
-    machine.shell.quietly(f"cat > {file}", json.dumps({**settings, "DataPathAddr": machine.address}))
+    settings = json.loads(machine.shell.run_untraced(f"cat {file}"))
+    machine.shell.run_untraced(f"cat > {file}", json.dumps({**settings, "DataPathAddr": machine.address}))
 
 
 def route_backup_addresses(machine: Machine, backup_addresses: Mapping[Machine, str]) -> None:
@@ -94,9 +94,9 @@ def route_backup_addresses(machine: Machine, backup_addresses: Mapping[Machine, 
     for other, backup_address in backup_addresses.items():
         if other != machine:
             lines.append(f"ip route replace {backup_address}/32 via {other.address}")
-    machine.shell.quietly(f"cat > {_ROUTE_SCRIPT_PATH} && sh -e {_ROUTE_SCRIPT_PATH}", "\n".join(lines))
+    machine.shell.run_untraced(f"cat > {_ROUTE_SCRIPT_PATH} && sh -e {_ROUTE_SCRIPT_PATH}", "\n".join(lines))
     unit = f"[Service]\nExecStartPre=/bin/sh -e {_ROUTE_SCRIPT_PATH}\n"
-    machine.shell.quietly(f"cat > {_SYSTEMD_DROP_IN} && systemctl daemon-reload", unit)
+    machine.shell.run_untraced(f"cat > {_SYSTEMD_DROP_IN} && systemctl daemon-reload", unit)
 
 
 def require_overlay_traffic(baseline: Observation) -> None:
@@ -116,7 +116,7 @@ def _poll_restored_managers(managers: Sequence[Machine], swarm_copy: SwarmCopy) 
 
 def _remove_absent_nodes(cluster: Cluster, swarm_copy: SwarmCopy) -> None:
     manager = cluster.managers[0]
-    restored_ids = {each.node_id for each in swarm_copy.restore.members}
+    restored_ids = {each.node_id for each in swarm_copy.restore_plan.members}
     for node in (each for each in wait_for_members(cluster) if each.id not in restored_ids):
         what = message("{machine} is removed after its demotion", machine=node.hostname)
         if node.reachability:  # only managers have one
@@ -148,11 +148,11 @@ class AutoStartingProcedure:
     installer: DockerInstaller
     baseline: Observation
 
-    def backup(self, cast: MachineRoles) -> tuple[StepRun, ...]:  # `cast` says which machine has which role
-        return self._resume_swarm(self.steps.backup(cast))
+    def backup(self, roles: MachineRoles) -> tuple[StepRun, ...]:  # `roles` says which machine has which role
+        return self._resume_swarm(self.steps.backup(roles))
 
-    def restore(self, cast: MachineRoles) -> tuple[StepRun, ...]:
-        return self._resume_swarm(self.steps.restore(cast))
+    def restore(self, roles: MachineRoles) -> tuple[StepRun, ...]:
+        return self._resume_swarm(self.steps.restore(roles))
 
     def _resume_swarm(self, runs: tuple[StepRun, ...]) -> tuple[StepRun, ...]:
         cluster, services = self.installer.cluster, self.baseline.services or {}

@@ -25,11 +25,11 @@ MAX_MANAGERS, MAX_WORKERS = 7, 8
 class SwarmCopy:
     """The plan to copy a backed-up swarm into a lab."""
 
-    restore: RestorePlan
+    restore_plan: RestorePlan
     nodes: Mapping[str, Document]  # the backed-up node that each lab machine represents, restored managers first
     facts: SwarmFacts = field(repr=False)
     unlock_key: str = field(default="", repr=False)
-    images: tuple[Path, ...] = ()  # `docker save` archives with the services' images
+    image_archives: tuple[Path, ...] = ()  # `docker save` archives with the services' images
 
     def count_nodes(self, role: str) -> int:
         return sum(name.startswith(role) for name in self.nodes)
@@ -46,7 +46,7 @@ class SwarmCopy:
     def coverage_notes(self) -> Iterator[Message]:
         """Yield a note on the nodes that the lab replaces with stand-ins, and on those that it omits."""
         hostnames = [hostname(node) for node in self.nodes.values()]
-        if stand_ins := hostnames[len(self.restore.members) :]:
+        if stand_ins := hostnames[len(self.restore_plan.members) :]:
             yield message("the local state of {nodes:,} (new nodes with the same labels stand in)", nodes=stand_ins)
         if absent := [hostname(each) for each in self.facts.nodes if each not in self.nodes.values()]:
             yield message("nodes without a stand-in: {nodes:,}", nodes=sorted(absent))

@@ -94,10 +94,10 @@ def _update_service(cluster: Cluster, service: Document, change: Callable[[Docum
 def _read_lab_resources(cluster: Cluster, swarm_copy: SwarmCopy, services: Sequence[Document]) -> specs.LabResources:
     """Load the user's image archives, and return which of the services' images, paths and networks the lab has."""
     manager = cluster.managers[0]
-    cluster.on_each(partial(load_archives, archives=swarm_copy.images), cluster.machines)
+    cluster.on_each(partial(load_archives, archives=swarm_copy.image_archives), cluster.machines)
     # The lab's own nginx is not the user's image of that name.
     ignored = {"", WORKLOAD_IMAGE, WORKLOAD_IMAGE.partition(":")[0]}
-    image_names = {*map(specs.image_name, services)} - ignored if swarm_copy.images else ()
+    image_names = {*map(specs.image_name, services)} - ignored if swarm_copy.image_archives else ()
     inspect = partial(manager.engine.docker, "image", "inspect", "--format={{.Id}}", "--", why=_WHY)
     mounts = (one for each in services for one in lookup(each, "Spec.TaskTemplate.ContainerSpec.Mounts") or ())
     paths = {each["Source"] for each in mounts if each.get("Type", "bind") == "bind"}
@@ -105,8 +105,8 @@ def _read_lab_resources(cluster: Cluster, swarm_copy: SwarmCopy, services: Seque
     return specs.LabResources(
         nodes=swarm_copy.nodes,
         images=[name for name in image_names if inspect(name).done],
-        bind_paths=manager.shell.quietly(list_existing).splitlines(),
-        network_ids={each.id for each in swarm_copy.restore.objects if each.details.get("driver") in _LAB_DRIVERS},
+        bind_paths=manager.shell.run_untraced(list_existing).splitlines(),
+        network_ids={each.id for each in swarm_copy.restore_plan.objects if each.details.get("driver") in _LAB_DRIVERS},
     )
 
 

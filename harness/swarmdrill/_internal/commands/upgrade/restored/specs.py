@@ -9,7 +9,7 @@ from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
 from swarmdrill._internal.commands.upgrade.preflight.facts import Document, constraints, lookup, satisfies_constraints
 from swarmdrill._internal.commands.upgrade.restored.plan import is_active
 from swarmdrill._internal.lab.swarm.cluster import WORKLOAD_IMAGE
-from swarmdrill._internal.pipeline.stacks.constraints import LABEL, ROLE, Constraint
+from swarmdrill._internal.pipeline.stacks.constraints import LABEL_PREFIX, ROLE, Constraint
 
 Spec = dict[str, Any]
 # The ports of the nodes' SSH server and of the probe service (workload/probe.yaml).
@@ -91,7 +91,7 @@ def _translate_placement(spec: Spec, service: Document, lab: LabResources) -> It
     """Keep the constraints on labels and roles, which the lab shares, and turn the others into lab host names."""
     placement = spec["TaskTemplate"].setdefault("Placement", {})
     eligible = lab.eligible_machines(service)
-    portable = [each for each in constraints(service) if Constraint.parse(each).key.startswith((LABEL, ROLE))]
+    portable = [each for each in constraints(service) if Constraint.parse(each).key.startswith((LABEL_PREFIX, ROLE))]
     matching = (name for name, node in lab.nodes.items() if satisfies_constraints(node, portable))
     excluded = [name for name in matching if name not in eligible]
     placement["Constraints"] = [*portable, *(f"node.hostname!={name}" for name in excluded)]

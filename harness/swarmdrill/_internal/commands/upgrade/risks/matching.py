@@ -22,7 +22,7 @@ from swarmdrill._internal.commands.upgrade.risks.subjects import (
     whole_swarm_subject,
 )
 
-COVERAGE, KNOWN_RISKS = "rules-coverage", "known-risks"
+COVERAGE_CHECK_ID, KNOWN_RISKS_CHECK_ID = "rules-coverage", "known-risks"
 # Descriptions of the attributes that a source can leave undetermined. Others are shown as the rule names them.
 _ATTRIBUTE_DESCRIPTIONS = {
     "api_too_old": message("whether its DOCKER_API_VERSION is supported"),
@@ -66,10 +66,10 @@ def check_risks(
         # Skip swarm-wide rules here if another source has the nodes, because that one reports them.
         if known_nodes and not facts.nodes:
             subjects = [each for each in subjects if each.kind != "swarm"]
-        yield from match_rules(subjects, facts.of, facts.nodes or known_nodes, config_values)
-        if facts.asked:
+        yield from match_rules(subjects, facts.source, facts.nodes or known_nodes, config_values)
+        if facts.docker_info:
             # Pass no config: daemon.json is reported once, below.
-            daemon = Subject("daemon", facts.asked["Name"], {"storage_driver": facts.asked.get("Driver")})
+            daemon = Subject("daemon", facts.docker_info["Name"], {"storage_driver": facts.docker_info.get("Driver")})
             yield from match_rules(
                 [daemon], message("storage driver of {node}", node=daemon.name), facts.nodes, config={}
             )
@@ -80,12 +80,17 @@ def check_risks(
         yield from match_rules([daemon], "daemon.json", known_nodes, config_values)
     else:
         text = message("daemon settings were not checked; add --daemon-json")
-        yield Check(KNOWN_RISKS, CheckResult.UNKNOWN, text, of=engine)
+        yield Check(KNOWN_RISKS_CHECK_ID, CheckResult.UNKNOWN, text, source=engine)
     if not readable:
         yield from (each for each in match_rules([whole_swarm_subject()], engine, (), config_values) if each.risk)
         yield _services_not_checked(rule_set, target_version)
     if disabled := [name for name, rule in rule_set.rules.items() if not rule.when]:
-        yield Check(KNOWN_RISKS, CheckResult.UNKNOWN, message("disabled rules: {names:,}", names=disabled), of=engine)
+        yield Check(
+            KNOWN_RISKS_CHECK_ID,
+            CheckResult.UNKNOWN,
+            message("disabled rules: {names:,}", names=disabled),
+            source=engine,
+        )
     yield from _check_coverage(rule_set, target_version)
 
 
@@ -96,7 +101,7 @@ def _services_not_checked(rule_set: RuleSet, target_version: str) -> Check:
         "add a readable --backup, --check-context or --stack",
         number=len([rule for rule in in_range if rule.when and rule.kind not in ("daemon", "swarm")]),
     )
-    return Check(KNOWN_RISKS, CheckResult.UNKNOWN, text, of=f"Docker {target_version}")
+    return Check(KNOWN_RISKS_CHECK_ID, CheckResult.UNKNOWN, text, source=f"Docker {target_version}")
 
 
 def _check_coverage(rule_set: RuleSet, target_version: str) -> Iterator[Check]:
@@ -117,7 +122,7 @@ def _check_coverage(rule_set: RuleSet, target_version: str) -> Iterator[Check]:
     advice = message("Update swarmdrill, or read the release notes of the other versions and add your own --rules.")
     if is_covered is None:
         advice = message("Give the full version, with all three numbers.")
-    yield Check(COVERAGE, CheckResult.UNKNOWN, text, advice, f"Docker {target_version}")
+    yield Check(COVERAGE_CHECK_ID, CheckResult.UNKNOWN, text, advice, f"Docker {target_version}")
 
 
 def _check_source(
@@ -130,7 +135,7 @@ def _check_source(
     if checks or not matches(target, rule_set.covered_versions):
         return checks
     text = message("no known risk of Docker {version} applies", version=target)
-    return [Check(KNOWN_RISKS, CheckResult.PASSING, text, of=source)]
+    return [Check(KNOWN_RISKS_CHECK_ID, CheckResult.PASSING, text, source=source)]
 
 
 def _check_rule(rule: Rule, target: str, subjects: Sequence[Subject], source: str) -> Iterator[Check]:

@@ -135,7 +135,7 @@ class DataReader:
         total = 0
         for name, path in self._contents:
             command = f"du --summarize --bytes --dereference-args {shlex.quote(path)} 2>/dev/null | cut -f1"
-            total += int(self._cluster.machine(name).shell.quietly(command, timeout=READ_SECONDS) or 0)
+            total += int(self._cluster.machine(name).shell.run_untraced(command, timeout=READ_SECONDS) or 0)
         return total
 
     def _read_volume(
@@ -164,7 +164,7 @@ class DataReader:
 
     def _holds_volume(self, machine_name: str, volume: str) -> bool:
         machine = self._cluster.machine(machine_name)
-        path = machine.shell.quietly(f"echo {FIND_DATA_ROOT}").strip() + f"/volumes/{volume}/_data"
+        path = machine.shell.run_untraced(f"echo {FIND_DATA_ROOT}").strip() + f"/volumes/{volume}/_data"
         return self._classify(machine, path, _inspect_containers(machine)) is VolumeContent.RESTORED_FILES
 
     def _classify(self, machine: Machine, path: str, containers: Sequence[Document]) -> VolumeContent:
@@ -175,7 +175,7 @@ class DataReader:
             # Files from before the copy of the backup were not restored either, so treat that time as a lifetime.
             lifetimes += [(0.0, self._copy_began), *_removed_task_lifetimes(machine, path)]
             command = classify_files_command(path, lifetimes, self._declared.data.ignore)
-            code = int(machine.shell.quietly(command, timeout=READ_SECONDS))
+            code = int(machine.shell.run_untraced(command, timeout=READ_SECONDS))
             self._contents[machine.name, path] = _CONTENT_BY_CODE[code]
         return self._contents[machine.name, path]
 
@@ -210,8 +210,8 @@ class DataReader:
         reply = machine.engine.typed(
             line, why=message("read the data"), timeout=_QUERY_TIMEOUT_SECONDS, stdin=query.exec
         )
-        output = machine.shell.quietly(f"cat {_QUERY_FILE}.out")
-        error = machine.shell.quietly(f"head --bytes={_MAX_OUTPUT_BYTES} {_QUERY_FILE}.err")
+        output = machine.shell.run_untraced(f"cat {_QUERY_FILE}.out")
+        error = machine.shell.run_untraced(f"head --bytes={_MAX_OUTPUT_BYTES} {_QUERY_FILE}.err")
         self._log.write(f"{name} on {task.machine} (exit {reply.stdout.strip()})", output + error)
         return int(reply.stdout), output, error
 

@@ -32,7 +32,7 @@ class BackedUpNode:
 
     role: str
     identity: Identity
-    found_on: str = ""  # the lab machine whose part of the backup holds this node's own state directory, if any
+    holding_machine: str = ""  # the lab machine whose part of the backup holds this node's own state directory, if any
     engine: str = ""  # its Docker version
 
 
@@ -55,7 +55,7 @@ def read_backed_up_nodes(parts: Sequence[BackupPart], unlock_keys: Sequence[byte
         BackedUpNode(
             role=str(node.details["role"]),
             identity=Identity(node.name, _usable_address(advertised.get(node.id) or str(node.details["address"]))),
-            found_on=machine_by_node_id.get(node.id, ""),
+            holding_machine=machine_by_node_id.get(node.id, ""),
             engine=str(node.details["engine"]).partition("+")[0],
         )
         for node in newest.state.of_kind(ObjectKind.NODE)
@@ -95,7 +95,7 @@ def assign_identities(
     matched: dict[str, Identity] = {}
     # Match in three passes: by whose state the machine's backup holds, then by host name, then by role alone.
     for is_match in (
-        lambda name, node: node.found_on == name,
+        lambda name, node: node.holding_machine == name,
         lambda name, node: node.identity.hostname == (sections[name].hostname or name),
         lambda name, node: not sections[name].hostname and name.startswith(node.role),
     ):

@@ -27,11 +27,11 @@ class BackupPart:
 
 @dataclass(frozen=True)
 class BackupSize:
-    """The regular files of a backup. `newest` is the latest modification, in seconds since the epoch."""
+    """The regular files of a backup. `newest_mtime` is the latest modification, in seconds since the epoch."""
 
     files: int = 0
     bytes: int = 0
-    newest: float = 0.0
+    newest_mtime: float = 0.0
 
 
 def find_parts(root: Path, drill: Drill, node_names: Mapping[str, str]) -> list[BackupPart]:

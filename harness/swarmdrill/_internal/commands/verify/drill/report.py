@@ -17,7 +17,7 @@ from swarmdrill._internal.judge.results import NotChecked
 from swarmdrill._internal.judge.wording import advice_lines, not_checked_lines
 from swarmdrill._internal.pipeline import signature
 
-NAME, ENVELOPE = "verification.json", "verification.dsse.json"
+RESULT_FILE, ENVELOPE = "verification.json", "verification.dsse.json"
 _FORBID_EXTRA = ConfigDict(extra="forbid")
 
 
@@ -85,9 +85,9 @@ def write_signed(result: DrillVerification, directory: Path, key: Path) -> None:
     """Write the result and its signature, which `verify-certificate` checks."""
     content, private_key = result.to_json(), signature.read_private_key(key)
     predicate = signature.VERIFICATION_PREDICATE
-    envelope = signature.sign_envelope(json.loads(content), {NAME: content}, private_key, predicate)
+    envelope = signature.sign_envelope(json.loads(content), {RESULT_FILE: content}, private_key, predicate)
     directory.mkdir(parents=True, exist_ok=True)
-    (directory / NAME).write_bytes(content)
+    (directory / RESULT_FILE).write_bytes(content)
     (directory / ENVELOPE).write_bytes(envelope)
 
 
@@ -104,7 +104,7 @@ def format_result(result: DrillVerification, reports_dir: Path) -> Iterator[str]
     yield from (f"? {localized(each)}" for each in result.unknown_causes)
     if result.private_log:
         yield message("private log, which may hold your data: {file}", file=result.private_log)
-    yield message("signed result: {file}", file=reports_dir / NAME)
+    yield message("signed result: {file}", file=reports_dir / RESULT_FILE)
     yield {
         BackupVerdict.GOOD: message("✓ {name}: the backup restores the application", name=result.name),
         BackupVerdict.FAILED: message("✗ {name}: the backup failed the restore test", name=result.name),

@@ -21,11 +21,11 @@ from swarmdrill._internal.base.messages import message
 
 FORMAT = 1
 INDEX_FILE = "bundle.json"
-WHEELS, DEBS, IMAGES, GENERATOR = "wheels", "debs", "images", "generator"  # directories in a bundle
+WHEELS, DEBS, IMAGES, ALLURE_DIRECTORY = "wheels", "debs", "images", "generator"  # directories in a bundle
 # The packages for upgrading nodes, laid out as in the state directory.
 ENGINES_DIRECTORY = "engines"
 _ALLOWED_NAME = re.compile(
-    rf"__main__\.py|({WHEELS}|{DEBS}|{IMAGES}|{GENERATOR}|{ENGINES_DIRECTORY}/packages-[0-9a-f]+)/\w[^/]*"
+    rf"__main__\.py|({WHEELS}|{DEBS}|{IMAGES}|{ALLURE_DIRECTORY}|{ENGINES_DIRECTORY}/packages-[0-9a-f]+)/\w[^/]*"
 )
 _LOCK_SECONDS = 1800
 

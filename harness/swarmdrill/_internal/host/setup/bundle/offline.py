@@ -44,7 +44,7 @@ def bundle_requirements(file: Path, index: BundleIndex, docker_host: str) -> lis
             # Clear `packages`, which setup would download with apt.
             adapted.append(replace(each, packages=(), custom_installer=partial(_install_debs, file, index, each)))
         elif each.custom_installer is allure_install.install:
-            has_allure = any(name.startswith(contents.GENERATOR) for name in index.files)
+            has_allure = any(name.startswith(contents.ALLURE_DIRECTORY) for name in index.files)
             # Allure needs Node.js (`depends_on`), which comes earlier in the list unless it was omitted.
             if has_allure and each.depends_on in (other.name for other in adapted):
                 adapted.append(replace(each, custom_installer=partial(_install_allure, file)))
@@ -103,7 +103,7 @@ def _install_debs(file: Path, index: BundleIndex, requirement: Requirement) -> N
 def _install_allure(file: Path) -> None:
     target = locations.state_directory() / allure_install.TARGET_SUBDIRECTORY
     with contents.work_directory() as directory, steps.step("install the Allure generator"):
-        (archive,) = contents.extract_files(file, contents.GENERATOR, directory)
+        (archive,) = contents.extract_files(file, contents.ALLURE_DIRECTORY, directory)
         steps.run(["tar", "--no-same-owner", "-xf", str(archive), "-C", str(directory)], timeout=LOAD_SECONDS)
         shutil.rmtree(target, ignore_errors=True)
         (directory / allure_install.TARGET_SUBDIRECTORY).rename(target)

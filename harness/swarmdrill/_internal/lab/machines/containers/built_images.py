@@ -15,10 +15,10 @@ from swarmdrill._internal.host.host import Host
 from swarmdrill._internal.lab.machines.containers.image import LABEL
 
 # The label's values: "node" for a node's image (`image.node_image_tag`), "fresh" for that of a simulated new host.
-KINDS = ("node", "fresh")
+IMAGE_KINDS = ("node", "fresh")
 IMAGE_NAME_PATTERN = re.compile(r"swarmdrill/(node:\d+\.\d+\.\d+|fresh:[a-z]+)-[0-9a-f]{12}")
 # The history comment that `docker import` writes for a file or standard input (docker/cli).
-IMPORTED = "Imported from -"
+IMPORT_COMMENT = "Imported from -"
 _UNTAGGED = "<none>:<none>"
 
 
@@ -56,4 +56,4 @@ def _is_swarmdrill_image(name: str, image_id: str, host: Host) -> bool:
         return IMAGE_NAME_PATTERN.fullmatch(name) is not None
     kind = host.docker("image", "inspect", "--format", f'{{{{index .Config.Labels "{LABEL}"}}}}', image_id)
     steps = host.docker("history", "--no-trunc", "--format", "{{json .Comment}}", image_id).splitlines()
-    return kind in KINDS and [json.loads(step) for step in steps] == [IMPORTED]
+    return kind in IMAGE_KINDS and [json.loads(step) for step in steps] == [IMPORT_COMMENT]

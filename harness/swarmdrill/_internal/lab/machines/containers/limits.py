@@ -49,4 +49,4 @@ def load_class_limits() -> MachineLimits:
 
 def limits_for_lab(directory: Path) -> MachineLimits | None:
     """Return the limits of the lab in that directory, or None if the lab does not belong to a trainee."""
-    return load_class_limits() if Lab(directory).of_trainee else None
+    return load_class_limits() if Lab(directory).belongs_to_trainee else None

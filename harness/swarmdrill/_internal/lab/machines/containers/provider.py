@@ -102,7 +102,7 @@ class Containers:
         engine = query_engine(self.host)
         problem = f"missing: {', '.join(missing)}" if missing else engine.error
         # `is_usual`: the engine is at Docker's default socket.
-        location = "" if self.host.is_usual else f" at {redact_address(self.host.engine)}"
+        location = "" if self.host.uses_default_socket else f" at {redact_address(self.host.engine)}"
         summary = (problem or f"Docker Engine {engine.version}") + location
         return ProviderReport(self.name, usable=not problem, reason=summary, capabilities=capabilities.abilities(self))
 
@@ -127,7 +127,7 @@ class Containers:
             raise UsageProblem(self._unreachable_message(error))
 
     def _unreachable_message(self, error: str) -> Message:
-        if not self.host.is_usual:
+        if not self.host.uses_default_socket:
             return message(
                 "{host}'s Docker Engine at {engine} does not answer ({error}): start it",
                 host=self.host.name,
@@ -222,7 +222,7 @@ class Containers:
         """Return the engine's data root, which does not exist locally if the engine is remote."""
         return Path(self.host.docker("info", "--format", "{{.DockerRootDir}}"))
 
-    def engine_rights(self, image_name: str) -> tuple[str, ...]:
+    def engine_run_arguments(self, image_name: str) -> tuple[str, ...]:
         """Return the `docker run` arguments that let a container of any image run a Docker Engine."""
         return (*privilege_probe.node_run_arguments(image_name, self.host), *CGROUP_RUN_ARGS)
 
@@ -251,7 +251,7 @@ class Containers:
                 doubt = NO_MESSAGE
                 if kind == "container" and not resource_name.startswith(_name_prefix(lab)):
                     doubt = message("it is not a lab node; it only inherited the labels from a node's image")
-                labels.append(Label(lab, directory, what=f"{kind} {resource_name}", doubt=doubt))
+                labels.append(Label(lab, directory, f"{kind} {resource_name}", doubt=doubt))
         return labels
 
     def last_words(self, lab: str) -> dict[str, str]:

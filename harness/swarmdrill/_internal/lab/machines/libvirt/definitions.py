@@ -4,13 +4,13 @@ import hashlib
 import xml.etree.ElementTree as ET
 from pathlib import Path
 
-from swarmdrill._internal.lab.machines.plan import CLIENT, FIRST_MANAGER
+from swarmdrill._internal.lab.machines.plan import CLIENT_OCTET, FIRST_MANAGER_OCTET
 
 # The XML namespace of the network metadata that records the lab's directory.
 NAMESPACE = "urn:swarmdrill:lab"
 ET.register_namespace("swarmdrill", NAMESPACE)
 # The possible last octets of a machine's IPv4 address.
-MACHINE_OCTETS = range(FIRST_MANAGER, CLIENT + 1)
+MACHINE_OCTETS = range(FIRST_MANAGER_OCTET, CLIENT_OCTET + 1)
 
 
 def network_xml(name: str, lab: str, directory: Path, subnet: str) -> str:

@@ -45,15 +45,15 @@ class ListEndpoint:
         values = {name: [each] if isinstance(each, str) else list(each) for name, each in filters.items()}
         return f"{self.resource}?{urlencode({'filters': json.dumps(values)})}"
 
-    def of(self, answer: Any) -> list[Document]:
+    def extract_documents(self, response: Any) -> list[Document]:
         """Return the objects in an API response that satisfy `predicate`."""
-        documents = (answer[self.list_key] or ()) if self.list_key else answer
+        documents = (response[self.list_key] or ()) if self.list_key else response
         documents = [documents] if isinstance(documents, Mapping) else documents
         return [each for each in documents if self.predicate(each)]
 
     def format_output(self, response: Any) -> str:
         """Format an API response as `command` would: one line of JSON per object."""
-        return "".join(f"{json.dumps(self._row(each))}\n" for each in self.of(response))
+        return "".join(f"{json.dumps(self._row(each))}\n" for each in self.extract_documents(response))
 
     def _row(self, document: Document) -> Document:
         return {name: read(document) for name, read in self.columns.items()} if self.columns else document

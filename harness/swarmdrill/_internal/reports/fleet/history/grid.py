@@ -194,7 +194,7 @@ def _row(name: str, results: Sequence[IndexedResult], columns: Sequence[GridColu
     column_of = {run.path: column for column in columns for run in column.runs}
     for each in results:
         outcome = str(outcome_word(name, Outcome(each.outcome))) if each.kind == "claim" else each.outcome
-        counts.setdefault(column_of[each.run], Counter())[outcome] += each.times
+        counts.setdefault(column_of[each.run_path], Counter())[outcome] += each.trial_count
     cells = tuple(GridCell(counts[column]) if column in counts else None for column in columns)
     if results[0].kind == "claim":
         claim = all_claims().get(name)
@@ -215,7 +215,7 @@ def _group_lab_failures(results: Sequence[IndexedResult]) -> list[FailureGroup]:
             by_pattern.setdefault(_VARIABLE_PARTS.sub("#", each.reason), []).append(each)
     groups = []
     for similar in by_pattern.values():
-        newest = max(similar, key=lambda result: Path(result.run).name)
+        newest = max(similar, key=lambda result: Path(result.run_path).name)
         names = tuple(sorted({result.name for result in similar}))
-        groups.append(FailureGroup(newest.reason, sum(result.times for result in similar), names))
+        groups.append(FailureGroup(newest.reason, sum(result.trial_count for result in similar), names))
     return sorted(groups, key=lambda group: (-group.occurrences, group.example))

@@ -7,7 +7,7 @@ from swarmdrill._internal.reports.fleet.history.grid import Grid, RowKind
 from swarmdrill._internal.reports.results.trial_groups import translatable_title
 
 # Each outcome has a symbol, for readers who cannot tell the colours apart.
-SIGNS = {
+OUTCOME_SYMBOLS = {
     "held": "✓",
     "passed": "✓",
     "refuted": "✗",
@@ -25,4 +25,6 @@ TITLE = message("swarmdrill: run history")
 def as_html(grid: Grid) -> str:
     environment = templates.create_environment("swarmdrill._internal.reports.fleet.history", "page", current_language())
     page = environment.get_template("history.html")
-    return page.render(grid=grid, kinds=list(RowKind), signs=SIGNS, title=TITLE, recalled_title=translatable_title)
+    return page.render(
+        grid=grid, kinds=list(RowKind), signs=OUTCOME_SYMBOLS, title=TITLE, recalled_title=translatable_title
+    )

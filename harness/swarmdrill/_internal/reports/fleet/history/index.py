@@ -9,7 +9,7 @@ from pathlib import Path
 
 from pydantic import TypeAdapter, ValidationError
 
-from swarmdrill._internal.reports.results.precedence import verdict_on
+from swarmdrill._internal.reports.results.precedence import trial_verdict
 from swarmdrill._internal.reports.results.records import SCHEMA, RunRecord, StoredRun, read_run
 
 _SCHEMA_VERSION = 4  # an index with any other version is rebuilt
@@ -55,13 +55,13 @@ class IndexedResult:
     failed, broken or skipped scenario.
     """
 
-    run: str
+    run_path: str
     kind: str
     name: str
     title: str
     outcome: str
     reason: str
-    times: int
+    trial_count: int
 
 
 @dataclass(frozen=True)
@@ -155,7 +155,7 @@ def _result_rows(stored: StoredRun) -> Iterator[tuple[str, str, str, str, str]]:
         name = f"{record.name}[{stored.run.job}]" if stored.run.job else record.name
         yield "scenario", name, record.title, record.status, record.reason
         for claim in dict.fromkeys((*record.claims, *(verdict.claim for verdict in record.verdicts))):
-            if (outcome := verdict_on(claim, record, stored.run.engine)) is not None:
+            if (outcome := trial_verdict(claim, record, stored.run.engine)) is not None:
                 yield "claim", claim, "", outcome.value, ""
 
 

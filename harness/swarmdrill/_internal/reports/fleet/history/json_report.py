@@ -13,8 +13,8 @@ from swarmdrill._internal.reports.fleet.history.grid import Grid, GridCell, Grid
 
 SCHEMA = 1
 SCHEMA_FILE = Path(__file__).with_name("history.schema.json")
-Times = Annotated[int, Field(ge=1)]
-OutcomeCounts = Annotated[Mapping[Text, Times], Field(description="how often, by outcome or status")]
+PositiveCount = Annotated[int, Field(ge=1)]
+OutcomeCounts = Annotated[Mapping[Text, PositiveCount], Field(description="how often, by outcome or status")]
 
 
 @dataclass(frozen=True, config=IGNORE_UNKNOWN_FIELDS)
@@ -57,7 +57,7 @@ class BrokenReason:
     """A group of lab failures whose reasons differ only in numbers and names."""
 
     example: Text
-    times: Times
+    times: PositiveCount
     scenarios: tuple[Text, ...]
 
 

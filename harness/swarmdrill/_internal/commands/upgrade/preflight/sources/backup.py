@@ -39,7 +39,7 @@ def read_backups(directories: Sequence[StateFiles], unlock_keys: Sequence[bytes]
         return facts_for_unreadable_backups(backups)
     files, state = max(readable, key=lambda files_and_state: files_and_state[1].index)
     keys = read_keys(files.contents.get(PRIVATE_KEY_FILE, b""), unlock_keys)
-    intact_snapshots, _ = parse_snapshots(files.below(SNAPSHOTS))
+    intact_snapshots, _ = parse_snapshots(files.files_in(SNAPSHOTS))
     encoded_objects = Replay(files.log, intact_snapshots, keys).protobuf_messages()
 
     def decode(stored: StoredObject) -> Any:
@@ -53,10 +53,10 @@ def read_backups(directories: Sequence[StateFiles], unlock_keys: Sequence[bytes]
         nodes=[node_document(each, decode(each)) for each in state.of_kind(ObjectKind.NODE)],
         services=[service_document(each, decode(each)) for each in state.of_kind(ObjectKind.SERVICE)],
         networks=[_network_document(each, decode(each)) for each in state.of_kind(ObjectKind.NETWORK)],
-        of=message("backup"),
-        volumes=[each.name for each in state.of_kind(ObjectKind.VOLUME)],
+        source=message("backup"),
+        cluster_volume_names=[each.name for each in state.of_kind(ObjectKind.VOLUME)],
         backups=backups,
-        agree=backup_set is None or backup_set.is_restorable_together,
+        backups_agree=backup_set is None or backup_set.is_restorable_together,
         cluster_volumes=[_volume_document(each, decode(each)) for each in state.of_kind(ObjectKind.VOLUME)],
         state_bytes=sum(map(len, encoded_objects.values())),
     )
@@ -65,7 +65,7 @@ def read_backups(directories: Sequence[StateFiles], unlock_keys: Sequence[bytes]
 def facts_for_unreadable_backups(backups: Sequence[Inspection]) -> SwarmFacts:
     """Return empty facts if a backup is damaged. Raise UsageProblem if the backups are unreadable for other reasons."""
     if any(each.fatal for each in backups):
-        return SwarmFacts(nodes=(), services=(), networks=(), of=message("backup"), backups=backups)
+        return SwarmFacts(nodes=(), services=(), networks=(), source=message("backup"), backups=backups)
     if any(each.locked for each in backups):
         raise UsageProblem(message("the swarm is locked: give its unlock key (--unlock-key-file, --ask-unlock-key)"))
     why = [message("{backup}: {why:,}", backup=each.name, why=[one.what for one in each.findings]) for each in backups]

@@ -55,9 +55,9 @@ class Setting:
         spellings = self.compose.file.texts if self.compose.file.root else {}
         text = "" if self.value is None else spellings.get(self.path, str(self.value))
         # `filled` replaces an unset variable with an empty string.
-        if any(not self.compose.filled(variable) for variable in _VARIABLE_WITHOUT_DEFAULT.findall(text)):
+        if any(not self.compose.expand_variables(variable) for variable in _VARIABLE_WITHOUT_DEFAULT.findall(text)):
             self.unresolved_settings.add(self.name)
-        return self.compose.filled(text)
+        return self.compose.expand_variables(text)
 
     def as_bool(self) -> bool:
         return self.as_text().lower() in ("true", "yes", "on", "y")

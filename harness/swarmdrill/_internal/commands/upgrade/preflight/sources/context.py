@@ -11,13 +11,13 @@ from swarmdrill._internal.pipeline.swarm_snapshot import query_context
 def read_context(docker: str, context: str) -> SwarmFacts:
     """Query the context's manager, with GET requests only. Raises UsageProblem."""
     get = partial(query_context, docker, context)
-    volumes = CLUSTER_VOLUMES.of(get(CLUSTER_VOLUMES.resource))
+    volumes = CLUSTER_VOLUMES.extract_documents(get(CLUSTER_VOLUMES.resource))
     return SwarmFacts(
         nodes=get("/nodes"),
         services=get("/services"),
         networks=get("/networks"),
-        asked=get("/info"),
-        of=message("context {context}", context=context),
-        volumes=[each["Name"] for each in volumes],
+        docker_info=get("/info"),
+        source=message("context {context}", context=context),
+        cluster_volume_names=[each["Name"] for each in volumes],
         cluster_volumes=volumes,
     )

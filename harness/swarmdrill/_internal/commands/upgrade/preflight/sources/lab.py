@@ -16,7 +16,7 @@ def read_lab(cluster: Cluster) -> SwarmFacts:
         nodes, services, networks = (
             leader.engine.listed(kind.full_documents, why=why).documents() for kind in (NODES, SERVICES, NETWORKS)
         )
-    return SwarmFacts(nodes, services, networks, volumes=cluster_volumes(leader))
+    return SwarmFacts(nodes, services, networks, cluster_volume_names=cluster_volumes(leader))
 
 
 def cluster_volumes(manager: Machine) -> list[str]:

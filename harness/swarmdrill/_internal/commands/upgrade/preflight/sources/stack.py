@@ -39,7 +39,9 @@ def describe_stack(compose: ComposeFile) -> SwarmFacts:
     attached = {each["Target"] for service in services for each in service["Spec"]["TaskTemplate"]["Networks"]}
     networks = [_network_document(name, root["networks"][name]) for name in sorted(attached)]
     unresolved = sorted(root.unresolved_settings)
-    return SwarmFacts(nodes=(), services=services, networks=networks, of=file.path.name, unresolved=unresolved)
+    return SwarmFacts(
+        nodes=(), services=services, networks=networks, source=file.path.name, unresolved_settings=unresolved
+    )
 
 
 def _service_document(name: str, service: Setting, volumes: Setting) -> Document:
@@ -109,7 +111,9 @@ def _api_version_env(environment: Setting) -> list[str]:
     name, compose = _API_VERSION, environment.compose
     if isinstance(environment.value, list):
         # Either the name or the whole entry can come from a variable.
-        entries = [each for each in environment.as_sequence() if compose.filled(each.value).partition("=")[0] == name]
+        entries = [
+            each for each in environment.as_sequence() if compose.expand_variables(each.value).partition("=")[0] == name
+        ]
         values = [(each, each.as_text().partition("=")[2]) for each in entries]
     else:
         values = [(each, each.as_text()) for key, each in environment.as_mapping().items() if key == name]
