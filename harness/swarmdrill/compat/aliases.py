@@ -1,6 +1,6 @@
 """Keep renamed attributes, methods and parameters working under their old names from earlier releases.
 
-The code calls an old name "released". The aliases are set on the classes themselves, so that instances which current
+In this module, "released" means old. The aliases are set on the classes themselves, so that instances which current
 code creates have them too.
 """
 
@@ -28,8 +28,8 @@ def with_released_keywords(function: Callable[..., Any], renamed: tuple[tuple[st
     @wraps(function)
     def wrapper(*args: object, **kwargs: object) -> Any:
         # Old names come last and win, because `dataclasses.replace` also passes the current name's old value.
-        arguments = sorted(kwargs.items(), key=lambda each: each[0] in new_by_old)
-        return function(*args, **{new_by_old.get(name, name): value for name, value in arguments})
+        names = sorted(kwargs, key=lambda name: name in new_by_old)
+        return function(*args, **{new_by_old.get(name, name): kwargs[name] for name in names})
 
     new_signature = signature(function)
     parameters = [each.replace(name=old_by_new.get(each.name, each.name)) for each in new_signature.parameters.values()]
@@ -93,7 +93,8 @@ class _AliasingFinder:
 
 def _wrap_method(owner: type, name: str, renamed: Mapping[str, str]) -> None:
     """Replace a method of any kind by one that also accepts the old keywords."""
-    method, pairs = getattr_static(owner, name), tuple(renamed.items())
+    method = getattr_static(owner, name)
+    pairs = tuple(renamed.items())
     if isinstance(method, _PatchableMethod):  # inherited from a class that has its aliases already
         method = method.__wrapped__
     if isinstance(method, classmethod | staticmethod):
@@ -132,7 +133,8 @@ def _adapt_override(override: Any, overridden: object) -> Any:
     renamed = getattr(overridden, "_released_keywords", ())
     if not renamed or not isfunction(override):
         return override
-    return with_released_keywords(override, tuple((current, released) for released, current in renamed))
+    reverse_renames = tuple((current, released) for released, current in renamed)
+    return with_released_keywords(override, reverse_renames)
 
 
 class _Alias:

@@ -11,11 +11,10 @@ from swarmdrill._internal.pipeline.swarm_snapshot import SwarmSnapshot
 
 
 class Draft(draft.Draft):
-    """A new drill.yaml with an inline procedure."""
-
     def text(self, name: str, schema: str) -> str:
         """Return the YAML text of the drill called `name`. `schema` is the name of its JSON Schema file."""
-        return f"{self.to_yaml(name, schema, Procedure({}, {}))}\n{procedure(with_volumes=self.has_data)}"
+        without_steps = self.to_yaml(name, schema, Procedure(sections={}, comments={}))
+        return f"{without_steps}\n{procedure(with_volumes=self.has_data)}"
 
 
 def procedure(*, with_volumes: bool) -> str:

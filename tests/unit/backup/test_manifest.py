@@ -100,13 +100,15 @@ class TestKinds:
         self, restored: Manifest, backup_now: Manifest, kind: CopyKind, evidence: str
     ) -> None:
         finding = classify_restored(restored, backup_now)
-        assert (finding.machine, finding.kind) == ("manager1", kind)
+        assert finding.machine == "manager1"
+        assert finding.kind == kind
         assert evidence in finding.detail
 
-    def test_every_kind_is_in_the_table(self) -> None:
+    def test_every_kind_has_a_classification_case(self) -> None:
         (parametrize_mark,) = self.test_copy_is_classified_with_evidence.pytestmark
         _, rows = parametrize_mark.args
-        tested_kinds = {kind for _, _, kind, _ in (row.values for row in rows)}
+        row_values = [row.values for row in rows]
+        tested_kinds = {kind for _, _, kind, _ in row_values}
         assert tested_kinds == set(CopyKind)
 
 
@@ -144,12 +146,9 @@ class TestPriorities:
     def test_copy_without_certificates_is_stale_rather_than_swapped(self) -> None:
         own_without_certificate = without(OWN, CERTIFICATE)
         backups = {"manager1": own_without_certificate, "manager2": without(OTHER, CERTIFICATE)}
-        assert (
-            classify_restored_copy(
-                "manager1", without(LIVE_STATE, CERTIFICATE), backups, own_without_certificate, "swarm-bk"
-            ).kind
-            is CopyKind.STALE
-        )
+        restored = without(LIVE_STATE, CERTIFICATE)
+        finding = classify_restored_copy("manager1", restored, backups, own_without_certificate, "swarm-bk")
+        assert finding.kind is CopyKind.STALE
 
 
 FILES = st.builds(File, st.integers(0, 3), st.sampled_from(["a", "b"]), st.sampled_from(["600", "644"]))
@@ -159,12 +158,14 @@ MANIFESTS = st.dictionaries(PATHS, FILES, max_size=4)
 
 class TestProperties:
     @settings(max_examples=150)
-    @given(data=st.data(), own=MANIFESTS, other=MANIFESTS, now=MANIFESTS)
+    @given(data=st.data(), own=MANIFESTS, other=MANIFESTS, backup_now=MANIFESTS)
     def test_copy_is_faithful_exactly_when_it_equals_its_backup(
-        self, data: st.DataObject, own: Manifest, other: Manifest, now: Manifest
+        self, data: st.DataObject, own: Manifest, other: Manifest, backup_now: Manifest
     ) -> None:
-        restored = data.draw(st.one_of(MANIFESTS, st.just(dict(own)), st.just(dict(other)), st.just(nested(own, now))))
-        finding = classify_restored_copy("a", restored, {"a": own, "b": other}, now, "swarm-bk")
+        restored = data.draw(
+            st.one_of(MANIFESTS, st.just(dict(own)), st.just(dict(other)), st.just(nested(own, backup_now)))
+        )
+        finding = classify_restored_copy("a", restored, {"a": own, "b": other}, backup_now, "swarm-bk")
         assert (finding.kind is CopyKind.FAITHFUL) == (restored == own)
         assert finding.detail
 

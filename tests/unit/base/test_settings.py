@@ -127,8 +127,9 @@ def as_user_text(settings: Settings, name: str) -> str:
 class TestPrecedence:
     def test_flag_variable_and_ini_key_derive_from_the_name(self) -> None:
         option = OPTIONS_BY_NAME["timeout_scale"]
-        spelled = (option.flag, option.environment_variable, option.ini_key)
-        assert spelled == ("--timeout-scale", "SWARMDRILL_TIMEOUT_SCALE", "swarmdrill_timeout_scale")
+        assert option.flag == "--timeout-scale"
+        assert option.environment_variable == "SWARMDRILL_TIMEOUT_SCALE"
+        assert option.ini_key == "swarmdrill_timeout_scale"
 
     def test_every_option_has_test_values(self) -> None:
         assert VALUES_BY_SOURCE.keys() | set(BOOLEAN_OPTIONS) == OPTIONS_BY_NAME.keys()
@@ -149,8 +150,11 @@ class TestPrecedence:
         """`swarmdrill drill` reads the settings, and pytest reads them again."""
         for value in VALUES_BY_SOURCE[name]:
             settings = read(flag={name: value})
-            options = (option.removeprefix("--swarmdrill-").split("=", 1) for option in _settings_as_options(settings))
-            assert read(flag={option.replace("-", "_"): text for option, text in options}) == settings
+            flags = {}
+            for option in _settings_as_options(settings):
+                flag, text = option.removeprefix("--swarmdrill-").split("=", 1)
+                flags[flag.replace("-", "_")] = text
+            assert read(flag=flags) == settings
 
     def test_pause_defaults_to_30_minutes(self, read: Callable[..., Settings]) -> None:
         assert read(flag={"pause": "failed"}).pause == Pause(30)
@@ -183,12 +187,12 @@ class TestPrecedence:
             ".pytest.toml": "[pytest]\nswarmdrill_managers = '5'\n",
             "pytest.toml": "[pytest]\nswarmdrill_managers = '7'\n",
         }
-        below = tmp_path / "drills" / "restore"
-        below.mkdir(parents=True)
+        subdirectory = tmp_path / "drills" / "restore"
+        subdirectory.mkdir(parents=True)
         # Each file that is added outranks the earlier ones.
         for name, text in files.items():
             (tmp_path / name).write_text(text)
-            for directory in (tmp_path, below):
+            for directory in (tmp_path, subdirectory):
                 _, chosen_file, ini_values, *_ = determine_setup(
                     inifile=None, args=[], rootdir_cmd_arg=None, invocation_dir=directory, override_ini=None
                 )

@@ -82,6 +82,7 @@ class TestCommands:
             result = checkout.swarmdrill("up")
         finally:
             ini.write_text(before)
-        assert (result.returncode, result.stdout) == (2, "")
+        assert result.returncode == 2
+        assert result.stdout == ""
         assert result.stderr == "swarmdrill: swarmdrill_workers '99': a lab has 0 to 8 workers\n"
         assert checkout.calls() == []

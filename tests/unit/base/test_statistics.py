@@ -15,6 +15,7 @@ from swarmdrill._internal.base.statistics import (
     wilson_interval,
 )
 
+SCENARIO = "a"  # any name will do
 NEWEST = Trial("newest state", {"first candidate": "manager1 (new log)", "terms": "2,2,4"})
 OLD = Trial("old state", {"first candidate": "manager2 (old log)", "terms": "2,2,4"})
 
@@ -60,8 +61,10 @@ def test_exact_p_rejects_invalid_arguments(successes: int, trials: int, share: f
 
 def test_interval_ends_are_exact_if_none_or_all_succeed() -> None:
     for trials in range(1, 200):
-        assert wilson_interval(0, trials)[0] == 0
-        assert wilson_interval(trials, trials)[1] == 1
+        low_if_none_succeed, _ = wilson_interval(0, trials)
+        _, high_if_all_succeed = wilson_interval(trials, trials)
+        assert low_if_none_succeed == 0
+        assert high_if_all_succeed == 1
 
 
 def test_more_confidence_is_wider_and_more_trials_are_narrower() -> None:
@@ -90,14 +93,14 @@ def test_wilson_rejects_invalid_arguments(successes: int, trials: int, confidenc
 
 
 def test_line_summarizes_outcomes_with_intervals() -> None:
-    outcomes = count_outcomes("a", [OLD] * 7 + [NEWEST] * 13)
+    outcomes = count_outcomes(SCENARIO, [OLD] * 7 + [NEWEST] * 13)
     assert outcomes.summary_line() == "newest state 13 of 20 (65 %, 43-82 %), old state 7 of 20 (35 %, 18-57 %)"
     assert outcomes.trials == 20
     assert [share.count for share in outcomes.proportions] == [13, 7]
 
 
 def test_table_counts_outcomes_per_factor_value() -> None:
-    assert count_outcomes("a", [OLD] * 2 + [NEWEST] * 13).table_lines() == [
+    assert count_outcomes(SCENARIO, [OLD] * 2 + [NEWEST] * 13).table_lines() == [
         "first candidate       newest state  old state",
         "  manager1 (new log)            13          0",
         "  manager2 (old log)             0          2",
@@ -106,33 +109,37 @@ def test_table_counts_outcomes_per_factor_value() -> None:
 
 
 def test_table_is_empty_for_a_single_outcome() -> None:
-    assert count_outcomes("a", [OLD, OLD]).table_lines() == []
+    assert count_outcomes(SCENARIO, [OLD, OLD]).table_lines() == []
 
 
 def test_distribution_without_trials_is_empty() -> None:
-    empty = count_outcomes("a", [])
-    assert (empty.trials, empty.summary_line(), empty.table_lines()) == (0, "", [])
+    empty = count_outcomes(SCENARIO, [])
+    assert empty.trials == 0
+    assert empty.summary_line() == ""
+    assert empty.table_lines() == []
 
 
 def test_missing_factor_gets_a_placeholder_value() -> None:
-    table = count_outcomes("a", [Trial("x", {"leader": "manager1"}), Trial("y", {}), Trial("y", {})]).table_lines()
+    table = count_outcomes(SCENARIO, [Trial("x", {"leader": "manager1"}), Trial("y", {}), Trial("y", {})]).table_lines()
     assert table == ["leader        y  x", "  (not said)  2  0", "  manager1    0  1"]
 
 
 def test_factor_with_many_values_is_truncated() -> None:
     trials = [Trial("xy"[number % 2], {"index": f"{number:02}"}) for number in range(20)]
-    table = count_outcomes("a", trials).table_lines()
+    table = count_outcomes(SCENARIO, trials).table_lines()
     assert len(table) == MAX_FACTOR_VALUES + 2  # with the heading and the final remark
     assert table[-1] == f"  and {20 - MAX_FACTOR_VALUES} other values"
 
 
 def test_a_long_outcome_does_not_widen_the_table() -> None:
     long = Trial("every manager shows the newest state, and then another one", {"n": "1"})
-    assert count_outcomes("a", [long, Trial("x", {"n": "2"})]).table_lines()[0] == "n    every manager shows the…  x"
+    assert (
+        count_outcomes(SCENARIO, [long, Trial("x", {"n": "2"})]).table_lines()[0] == "n    every manager shows the…  x"
+    )
 
 
 def test_the_order_of_the_trials_changes_nothing() -> None:
     trials = [OLD] * 3 + [NEWEST] * 3
-    backwards = count_outcomes("a", reversed(trials))
-    assert backwards.summary_line() == count_outcomes("a", trials).summary_line()
-    assert sorted(backwards.table_lines()) == sorted(count_outcomes("a", trials).table_lines())
+    backwards = count_outcomes(SCENARIO, reversed(trials))
+    assert backwards.summary_line() == count_outcomes(SCENARIO, trials).summary_line()
+    assert sorted(backwards.table_lines()) == sorted(count_outcomes(SCENARIO, trials).table_lines())

@@ -26,7 +26,7 @@ def test_every_call_passes_the_engine_address(shim: Shim, monkeypatch: pytest.Mo
     assert host.docker("ps", "--all") == f"--host {ADDRESS} ps --all"
 
 
-def test_only_an_engine_at_the_default_socket_is_usual(shim: Shim) -> None:
+def test_host_knows_whether_it_uses_the_default_socket(shim: Shim) -> None:
     assert not this_host(ADDRESS).uses_default_socket
     assert this_host(DEFAULT_SOCKET).uses_default_socket
 
@@ -41,7 +41,6 @@ def test_docker_host_is_resolved_once(shim: Shim, monkeypatch: pytest.MonkeyPatc
 
 
 def test_environment_points_child_programs_to_the_same_engine(shim: Shim, monkeypatch: pytest.MonkeyPatch) -> None:
-    del shim
     monkeypatch.setenv("DOCKER_CONTEXT", "rootless")
     monkeypatch.setenv("DOCKER_HOST", "unix:///nowhere")
     variables = this_host(ADDRESS).environment()

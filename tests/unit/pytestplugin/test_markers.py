@@ -27,17 +27,10 @@ IMPORTS = "import pytest\nfrom swarmdrill._internal.pytestplugin.markers import 
 
 def collect_in(directory: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
     """Run `pytest --collect-only` with swarmdrill's plugin in a subprocess."""
-    command = [sys.executable, "-m", "pytest", "-c", "/dev/null", "--rootdir", str(directory), "-p", "no:cacheprovider"]
+    isolation = ["-c", "/dev/null", "--rootdir", str(directory), "-p", "no:cacheprovider"]
+    plugin = ["-p", "swarmdrill._internal.pytestplugin.hooks"]
     return subprocess.run(
-        [
-            *command,
-            "-p",
-            "swarmdrill._internal.pytestplugin.hooks",
-            "--collect-only",
-            "-q",
-            "--strict-markers",
-            *arguments,
-        ],
+        [sys.executable, "-m", "pytest", *isolation, *plugin, "--collect-only", "-q", "--strict-markers", *arguments],
         cwd=directory,
         env={**os.environ, **QUICK_SESSION},
         capture_output=True,
@@ -181,6 +174,7 @@ def test_importing_the_markers_loads_no_heavy_module() -> None:
         (["--scenario=a[2]", "--scenario=a-b"], ["test_a[2]", "test_c"]),
         (["-k", "a-b"], ["test_c"]),
     ],
+    ids=["all cases", "one case", "repeated option", "keyword expression"],
 )
 def test_a_scenario_is_selected_by_its_id(tmp_path: Path, arguments: list[str], names: list[str]) -> None:
     (tmp_path / "test_it.py").write_text(

@@ -45,7 +45,7 @@ NEWEST_STATE = Trial("newest state", {"first candidate": "manager1"})
 OLD_STATE = Trial("old state", {"first candidate": "manager2"})
 
 
-def trials(newest: int, old: int, **fields: Any) -> list[ScenarioRecord]:
+def make_trials(newest: int, old: int, **fields: Any) -> list[ScenarioRecord]:
     """Return trials of one scenario, of which `newest` saw the newest state and `old` the old one."""
     results = [(NEWEST_STATE, Outcome.HELD)] * newest + [(OLD_STATE, Outcome.REFUTED)] * old
     return [
@@ -99,7 +99,7 @@ def test_single_run_shows_its_outcome_and_factors() -> None:
 
 
 def test_trials_are_grouped_under_their_scenario_with_outcome_frequencies() -> None:
-    assert as_text([PASSED, *trials(newest=13, old=7)], None) == (
+    assert as_text([PASSED, *make_trials(newest=13, old=7)], None) == (
         "swarmdrill\n"
         "  ✓ All managers restored    48.2 s\n"
         "      D5 held: the stack is back on every manager\n"
@@ -115,7 +115,7 @@ def test_trials_are_grouped_under_their_scenario_with_outcome_frequencies() -> N
 
 
 def test_trials_that_did_not_all_pass_are_counted() -> None:
-    passed = trials(newest=2, old=0)
+    passed = make_trials(newest=2, old=0)
     broken = record(
         "test_some",
         "Restore two of three",
@@ -146,18 +146,18 @@ def test_one_refuting_verdict_decides_a_trial() -> None:
 
 
 def test_single_numbered_trial_is_formatted_as_trials() -> None:
-    text = as_text(trials(newest=1, old=0), None)
+    text = as_text(make_trials(newest=1, old=0), None)
     assert "✓ Restore two of three  1 trial, 61.2 s\n" in text
     assert "newest state 1 of 1 (100 %, 21-100 %)\n" in text
 
 
 def test_finished_scenario_line_shows_status_title_and_duration() -> None:
     assert scenario_line(BROKEN) == "! scenarios/test_restore.py::test_cut     3.0 s  broken"
-    assert scenario_line(trials(newest=1, old=0)[0]) == "✓ Restore two of three, trial 1    61.2 s"
+    assert scenario_line(make_trials(newest=1, old=0)[0]) == "✓ Restore two of three, trial 1    61.2 s"
 
 
 def test_overhead_is_shown_in_one_line() -> None:
-    records = trials(newest=1, old=1, seconds=617.0, waited=580.0)
+    records = make_trials(newest=1, old=1, seconds=617.0, waited=580.0)
     assert as_text(records, None).endswith("  harness overhead 6 % of 1234 s\n")
     assert "\nHarness overhead 6 % of 1234 s\n" in as_markdown(records, None)
 
@@ -180,7 +180,7 @@ def test_markdown_lists_scenarios_verdicts_and_totals() -> None:
 
 
 def test_markdown_shows_the_distribution_of_trials() -> None:
-    assert as_markdown(trials(newest=13, old=7), None) == (
+    assert as_markdown(make_trials(newest=13, old=7), None) == (
         "## swarmdrill\n"
         "\n"
         "20 passed; scenario times add up to 1224.0 s\n"
@@ -225,19 +225,19 @@ def test_known_issue_is_worded_as_reproduced_or_not() -> None:
     assert "      moby#29180 reproduced in 2 of 2: seen\n" in as_text(three_trials[:2], None)
 
 
-def recovery(seconds: float) -> dict[str, Any]:
+def recovery_times(seconds: float) -> dict[str, Any]:
     """Return the `times` argument for a recovery of this duration."""
     return {"times": (Timing("recovery after the restore", {"stop": 2.0, "served": seconds - 2}),)}
 
 
 def test_the_recovery_time_of_one_run_has_its_phases() -> None:
-    text = as_text([record("test_x", "Served", "passed", 90.0, **recovery(61.2))], None)
+    text = as_text([record("test_x", "Served", "passed", 90.0, **recovery_times(61.2))], None)
     assert "      recovery after the restore: 61.2 s (stop 2.0 s, served 59.2 s)\n" in text
 
 
 def test_the_recovery_times_of_trials_are_a_median_and_a_range() -> None:
     timed = [
-        record("test_x", "Served", "passed", 90.0, trial=number, **recovery(seconds))
+        record("test_x", "Served", "passed", 90.0, trial=number, **recovery_times(seconds))
         for number, seconds in enumerate((61.2, 40.0, 50.0), 1)
     ]
     assert "      recovery after the restore: median 50.0 s, 40.0 to 61.2 s (n=3)\n" in as_text(timed, None)

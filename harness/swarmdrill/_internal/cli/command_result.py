@@ -23,6 +23,7 @@ NO_VERDICT = message("? no verdict")
 # GitHub rejects a summary of more than 1 MiB, and a character takes up to four bytes.
 _MAX_SUMMARY_CHARACTERS = 100_000
 _MAX_SUMMARY_REASONS = 30
+# Collects the results while `printing_only_the_result` is active, and is None otherwise.
 _published_results: ContextVar[list["CommandResult"] | None] = ContextVar("published", default=None)
 
 
@@ -61,7 +62,8 @@ def add_output_options(parser: argparse.ArgumentParser) -> None:
 
 def publish(result: CommandResult) -> None:
     """Put the result at the top of the job summary, if there is one, and keep it for `--json` and `--quiet`."""
-    if (results := _published_results.get()) is not None:
+    results = _published_results.get()
+    if results is not None:
         results.append(result)
     if summary_path := process_environment().get(JOB_SUMMARY_VARIABLE):
         # The file is rewritten in place, because it may be mounted into a container.
@@ -75,7 +77,7 @@ def publish(result: CommandResult) -> None:
 def combine_results(
     status: ExitStatus, reasons: Sequence[str], documents: Mapping[str, tuple[ExitStatus, Path | None]]
 ) -> CommandResult:
-    """Return the result of several jobs. `documents` has each job's status and JSON file, if it wrote one."""
+    """Combine the results of several jobs. `documents` has each one's status and JSON file (or None), by name."""
     verdicts = {ExitStatus.GOOD: message("✓ every job passed"), ExitStatus.FAILED: message("✗ a job failed")}
     jobs = [
         {"name": name, "exit_code": int(job_status), "result": json.loads(file.read_bytes()) if file else None}
@@ -127,10 +129,10 @@ def redirected_stdout(*, discard: bool = False) -> Iterator[None]:
     """Send stdout to stderr, or discard it. Progress lines and child processes use the file descriptor directly."""
     sys.stdout.flush()
     original_stdout = os.dup(1)
-    with Path(os.devnull).open("w", encoding="utf-8") as nowhere:
-        os.dup2(nowhere.fileno() if discard else 2, 1)
+    with Path(os.devnull).open("w", encoding="utf-8") as devnull:
+        os.dup2(devnull.fileno() if discard else 2, 1)
         try:
-            with redirect_stdout(nowhere if discard else sys.stderr):
+            with redirect_stdout(devnull if discard else sys.stderr):
                 yield
         finally:
             sys.stdout.flush()
@@ -141,9 +143,9 @@ def redirected_stdout(*, discard: bool = False) -> Iterator[None]:
 @contextmanager
 def hiding_job_summary() -> Iterator[None]:
     """Hide the job summary from the block, so that a pytest session does not add its table of scenarios."""
-    name = os.environ.pop(JOB_SUMMARY_VARIABLE, None)
+    summary_path = os.environ.pop(JOB_SUMMARY_VARIABLE, None)
     try:
         yield
     finally:
-        if name is not None:
-            os.environ[JOB_SUMMARY_VARIABLE] = name
+        if summary_path is not None:
+            os.environ[JOB_SUMMARY_VARIABLE] = summary_path

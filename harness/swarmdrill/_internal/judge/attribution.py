@@ -31,7 +31,7 @@ TIMEOUT_CAUSES = frozenset(
 _PROCEDURE_ONLY_CAUSES = {Cause.NESTED_COPY, Cause.WRONG_MACHINE, Cause.NEW_EMPTY_SWARM}
 # Go runtime errors are bugs. Raft's own panics are not listed: they are how Docker rejects a bad restore.
 _ENGINE_BUG_MARKERS = ("panic: runtime error", "fatal error: ")
-# Nor is this one a bug: dockerd maps its bbolt databases into memory, and gets SIGBUS if it is given a truncated one.
+# This error is no bug: dockerd maps its bbolt databases into memory, and gets SIGBUS if it is given a truncated one.
 _TRUNCATED_DB_MARKER = "fatal error: fault"
 
 
@@ -62,25 +62,16 @@ SCRIPTABLE_FAULTS = frozenset(
 
 @dataclass(frozen=True)
 class MachineHealth:
-    """One machine's health. The defaults describe a healthy one.
-
-    Args:
-        intended: the faults that were, or may have been, caused on purpose.
-        exits: how its earlier dockerd processes ended, oldest first.
-        unreachable: why no command could be run on it.
-        silent: the error of a ping to its running engine.
-        cut_off_from: the addresses of the machines that it cannot reach.
-        clock_offset: in seconds; 0 if within tolerance.
-    """
+    """One machine's health. The defaults describe a healthy one."""
 
     name: str
-    intended: frozenset[MachineFault] = frozenset()
-    unreachable: Text = ""
-    silent: Text = ""
-    exits: tuple[EngineExit, ...] = ()
-    cut_off_from: tuple[str, ...] = ()
+    intended: frozenset[MachineFault] = frozenset()  # the faults that were, or may have been, caused on purpose
+    unreachable: Text = ""  # why no command could be run on the machine
+    silent: Text = ""  # the error of a ping to its running engine
+    exits: tuple[EngineExit, ...] = ()  # how its earlier dockerd processes ended, oldest first
+    cut_off_from: tuple[str, ...] = ()  # the addresses of the machines that it cannot reach
     free_mb: int | None = None
-    clock_offset: float = 0.0
+    clock_offset: float = 0.0  # in seconds; 0 if within tolerance
     missing_image: str = ""
     lost_power: bool = False
     overloaded: bool = False
@@ -103,10 +94,8 @@ class LabHealth:
 
 @dataclass(frozen=True)
 class Attribution:
-    """The culprit. For Docker and the lab, `explanation` has at least one line."""
-
     culprit: Culprit
-    explanation: tuple[Message, ...] = ()
+    explanation: tuple[Message, ...] = ()  # at least one line if the culprit is Docker or the lab
 
 
 def timeout_finding(text: Message) -> Reason:
@@ -155,7 +144,8 @@ def is_explained_by_docker(causes: set[Cause], failures: Sequence[DockerFailure]
 def _find_engine_bugs(health: LabHealth) -> Iterator[DockerFailure]:
     """Yield a failure for each engine whose latest exit was a Go runtime error."""
     for machine in health.machines:
-        for last_exit in machine.exits[-1:]:
+        if machine.exits:
+            last_exit = machine.exits[-1]
             is_bug = any(marker in last_exit.line for marker in _ENGINE_BUG_MARKERS)
             if last_exit.kind is ExitKind.CRASHED and is_bug and _TRUNCATED_DB_MARKER not in last_exit.line:
                 line = message("{machine}'s engine crashed: {words}", machine=machine.name, words=last_exit.line)
@@ -171,7 +161,9 @@ def _describe_lab_faults(machine: MachineHealth) -> Iterator[Message]:
         yield message("{machine} went down without a shutdown", machine=name)
     if machine.silent and MachineFault.ENGINE_DOWN not in intended:
         yield message("{machine}'s engine does not answer: {answer}", machine=name, answer=machine.silent)
-    yield from filter(None, (_describe_unintended_exit(name, each, intended) for each in reversed(machine.exits)))
+    for engine_exit in reversed(machine.exits):
+        if description := _describe_unintended_exit(name, engine_exit, intended):
+            yield description
     if machine.cut_off_from and MachineFault.NETWORK not in intended:
         yield message("{machine} cannot reach {addresses:,}", machine=name, addresses=machine.cut_off_from)
     if machine.free_mb is not None and machine.free_mb < MIN_FREE_MB and MachineFault.DISK not in intended:
@@ -185,7 +177,7 @@ def _describe_lab_faults(machine: MachineHealth) -> Iterator[Message]:
 def _describe_unintended_exit(name: str, engine_exit: EngineExit, intended: Collection[MachineFault]) -> Message | None:
     """Describe an engine exit that is the lab's failure. Return None for a crash or an intended stop."""
     fatal = message("{machine}'s engine could not continue: {words}", machine=name, words=engine_exit.line)
-    if engine_exit.kind is ExitKind.EXHAUSTED:
+    if engine_exit.kind is ExitKind.EXHAUSTED:  # out of memory or threads
         return fatal
     fault = MachineFault.ENGINE_RESTARTED if engine_exit.restarted else MachineFault.ENGINE_DOWN
     if engine_exit.kind is ExitKind.CRASHED or fault in intended:

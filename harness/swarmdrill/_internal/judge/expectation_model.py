@@ -1,7 +1,7 @@
-"""Define the input to the checks of `verify --drill`, which restores a real backup. The input says what each service
-should do, and what the restored volumes and the queries showed. A query is a command that reads the restored data.
+"""Define the input to the checks of `verify --drill`, which restores a real backup. It holds none of the user's data.
 
-The expectations come from the drill file and its stacks. These types hold none of the user's data.
+The input says what each service should do, according to the drill file and its stacks, and what the restored volumes
+and the queries showed. A query is a command that reads the restored data.
 """
 
 from collections.abc import Mapping
@@ -13,21 +13,13 @@ from swarmdrill._internal.base.serialization import Text
 
 @dataclass(frozen=True)
 class ExpectedService:
-    """A service's expected state after the restore, allowing for the lab's limits.
+    """A service's expected state after the restore, allowing for the lab's limits."""
 
-    Args:
-        has_replicas: whether its stack file asks for any task.
-        may_exit: whether it has neither ports nor a health check, so that its tasks may be meant to finish.
-        lacks: something that the service needs and the lab does not have, such as its image.
-        unplaceable: the number of tasks that wait only because the lab is smaller than production.
-        has_completed: whether the managers list a task that exited 0, perhaps before the backup.
-    """
-
-    has_replicas: bool = True
-    may_exit: bool = False
-    lacks: Text = ""
-    unplaceable: int = 0
-    has_completed: bool = False
+    has_replicas: bool = True  # its stack file asks for at least one task
+    may_exit: bool = False  # it has neither ports nor a health check, so its tasks may be meant to finish
+    lacks: Text = ""  # something that the service needs and the lab does not have, such as its image
+    unplaceable: int = 0  # the number of tasks that wait only because the lab is smaller than production
+    has_completed: bool = False  # the managers list a task that exited 0, perhaps before the backup
 
 
 class VolumeContent(StrEnum):
@@ -83,12 +75,7 @@ class RestoredQuery:
 
 @dataclass(frozen=True)
 class Expectations:
-    """The expected services by name, and the results for volumes and queries (each None if it was not read).
-
-    `skipped_probes` has the reason for each probe that this lab cannot run.
-    """
-
-    services: Mapping[str, ExpectedService]
-    volumes: tuple[RestoredVolume, ...] | None = None
-    queries: tuple[RestoredQuery, ...] | None = None
-    skipped_probes: Mapping[str, Text] = field(default_factory=dict)
+    services: Mapping[str, ExpectedService]  # by name
+    volumes: tuple[RestoredVolume, ...] | None = None  # None if they were not read
+    queries: tuple[RestoredQuery, ...] | None = None  # None if they were not read
+    skipped_probes: Mapping[str, Text] = field(default_factory=dict)  # the reason for each that this lab cannot run

@@ -28,10 +28,10 @@ def inspect_members(via_manager: Machine) -> tuple[str, ...]:
     """Return a sorted line like "manager1 ready reachable" per member, from `node inspect`. Raises DaemonError."""
     why = message("read state and reachability of each member")
     details = listing.inspect_objects(via_manager.engine, "node", why=why)
-    return tuple(sorted(_describe_inspected(node) for node in details))
+    return tuple(sorted(_describe_node_document(node) for node in details))
 
 
-def _describe_inspected(node: Mapping[str, Any]) -> str:
+def _describe_node_document(node: Mapping[str, Any]) -> str:
     reachability = (node.get("ManagerStatus") or {}).get("Reachability", "")
     parts = (node["Description"].get("Hostname", ""), node["Status"]["State"], reachability)
     return " ".join(part for part in parts if part)
@@ -56,11 +56,11 @@ def poll_inspected_members(via_manager: Machine, expected: Sequence[str]) -> Ans
 
 
 def poll_reachable(via_manager: Machine, member: Machine) -> Answer[Message]:
-    return _poll_node_entry(via_manager, member, lambda node: node.reachability == "reachable")
+    return _poll_listed_node(via_manager, member, lambda node: node.reachability == "reachable")
 
 
 def poll_down(via_manager: Machine, member: Machine) -> Answer[Message]:
-    return _poll_node_entry(via_manager, member, lambda node: node.state == "down")
+    return _poll_listed_node(via_manager, member, lambda node: node.state == "down")
 
 
 def _describe_status(node: NodeView) -> Message:
@@ -70,7 +70,7 @@ def _describe_status(node: NodeView) -> Message:
     return message("{member} is {state}", member=name, state=state)
 
 
-def _poll_node_entry(via_manager: Machine, member: Machine, predicate: Callable[[NodeView], bool]) -> Answer[Message]:
+def _poll_listed_node(via_manager: Machine, member: Machine, predicate: Callable[[NodeView], bool]) -> Answer[Message]:
     view = read_manager_view(via_manager.engine)
     node = next((node for node in view.nodes if node.hostname == member.name), None)
     if node:

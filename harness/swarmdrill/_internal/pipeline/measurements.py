@@ -46,14 +46,14 @@ def longest_outage(outage: Outage | None) -> Measurement | None:
 
 def measurements_by_target(costs: Costs) -> dict[str, Measurement]:
     """Return the available measurements by their key under `targets` in drill.yaml."""
-    outages = {"management_outage": longest_outage(costs.management), "service_outage": longest_outage(costs.services)}
-    return {name: each for name, each in {"rto": rto(costs), "rpo": rpo(costs), **outages}.items() if each}
+    measurements = {"rto": rto(costs), "rpo": rpo(costs)}
+    measurements["management_outage"] = longest_outage(costs.management)
+    measurements["service_outage"] = longest_outage(costs.services)
+    return {name: each for name, each in measurements.items() if each}
 
 
 @dataclass(frozen=True)
 class Spread:
-    """The median and range of one measurement over repeated trials."""
-
     median: Measurement
     lowest: Measurement
     highest: Measurement
@@ -65,10 +65,10 @@ def median_and_range(measurements: Sequence[Measurement | None], trial_count: in
     if not ordered or len(ordered) != trial_count:
         return None
 
-    def mean_of(lower: int, upper: int) -> Measurement:
+    def mean_of(first_index: int, last_index: int) -> Measurement:
         # The true value of a lower bound may sort anywhere higher, so every later position is a lower bound too.
-        is_lower_bound = any(each.is_lower_bound for each in ordered[: upper + 1])
-        return Measurement((ordered[lower].seconds + ordered[upper].seconds) / 2, is_lower_bound)
+        is_lower_bound = any(each.is_lower_bound for each in ordered[: last_index + 1])
+        return Measurement((ordered[first_index].seconds + ordered[last_index].seconds) / 2, is_lower_bound)
 
     last = trial_count - 1
     return Spread(median=mean_of(last // 2, trial_count // 2), lowest=mean_of(0, 0), highest=mean_of(last, last))

@@ -10,10 +10,12 @@ _SPECIAL = re.compile(r"[\\`*\[\]|~$]|(?<![^\W_])_|_(?![^\W_])|^[#>+=-]")
 
 def escape(text: str) -> str:
     """Return the text as one line for a paragraph, list item or table cell."""
-    return _SPECIAL.sub(r"\\\g<0>", collapse_whitespace(text)).replace("&", "&amp;").replace("<", "&lt;")
+    with_backslashes = _SPECIAL.sub(r"\\\g<0>", collapse_whitespace(text))
+    return with_backslashes.replace("&", "&amp;").replace("<", "&lt;")
 
 
 def code(text: str) -> str:
     """Return the text as a code span, whatever backticks it contains."""
-    fence = "`" * (max(map(len, re.findall("`+", text)), default=0) + 1)
+    longest_backtick_run = max(map(len, re.findall("`+", text)), default=0)
+    fence = "`" * (longest_backtick_run + 1)
     return f"{fence} {' '.join(text.splitlines())} {fence}"

@@ -38,7 +38,7 @@ def run_self_test(cluster: Cluster, state: ChallengeState) -> Iterator[SelfTestR
     """Test a freshly started challenge, yielding the result of each attempt. Raises LabBroken, CommandFailed."""
     challenge = state.challenge
     if challenge.steps:
-        yield from _try_steps(cluster, challenge)
+        yield from _test_step_checks(cluster, challenge)
     else:
         yield _expect_status(cluster, state, message("the fault is detected"), RepairStatus.WRONG)
         for script in challenge.not_enough:  # tempting but insufficient fixes
@@ -48,10 +48,10 @@ def run_self_test(cluster: Cluster, state: ChallengeState) -> Iterator[SelfTestR
         challenge_setup.run_scripts(cluster, challenge.solve)
     challenge_setup.repair_stuck_networks(cluster)
     yield _expect_status(cluster, state, message("the solution repairs the swarm"), RepairStatus.SOLVED)
-    yield from _try_wrong_solutions(cluster, state)
+    yield from _test_wrong_solutions(cluster, state)
 
 
-def _try_wrong_solutions(cluster: Cluster, state: ChallengeState) -> Iterator[SelfTestResult]:
+def _test_wrong_solutions(cluster: Cluster, state: ChallengeState) -> Iterator[SelfTestResult]:
     """Damage a repaired swarm in ways that `docker node ls` does not show. Each must be rejected for its own reason."""
 
     def expect_rejected(attempt: Message, reason: str) -> SelfTestResult:
@@ -95,24 +95,24 @@ def _describe_problems(verdict: ChallengeVerdict) -> Message:
     return join_messages(problems, if_empty=message("the original state is restored"))
 
 
-def _try_steps(cluster: Cluster, challenge: Challenge) -> Iterator[SelfTestResult]:
+def _test_step_checks(cluster: Cluster, challenge: Challenge) -> Iterator[SelfTestResult]:
     """Solve the steps in order. Each step's check must pass once that step is solved.
 
     To prove that a check can fail, it must also fail at the start or after some step.
     """
     steps_seen_failing: set[int] = set()
 
-    def note_failing_steps() -> None:
+    def record_failing_steps() -> None:
         for number, step in enumerate(challenge.steps, 1):
             if number not in steps_seen_failing and challenge_setup.check_step(cluster, step).failed_machines:
                 steps_seen_failing.add(number)
 
-    note_failing_steps()
+    record_failing_steps()
     for number, (step, script) in enumerate(zip(challenge.steps, challenge.solve, strict=True), 1):
         challenge_setup.run_scripts(cluster, [script])
         poll = partial(_poll_failing_machines, cluster, step)
         failing_machines = cluster.wait(message("the checker reaches a verdict"), poll, seconds=SETTLE_TIMEOUT_SECONDS)
-        note_failing_steps()
+        record_failing_steps()
         outcome = message("not done on {machines}", machines=failing_machines) if failing_machines else message("done")
         yield SelfTestResult(message("step {number} passes its check", number=number), not failing_machines, outcome)
     for number in range(1, len(challenge.steps) + 1):

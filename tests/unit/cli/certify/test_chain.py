@@ -62,13 +62,14 @@ class StoredCertificate(NamedTuple):
 
 def write_history(*keys: str) -> list[StoredCertificate]:
     """Write one certificate per key name, a day apart; the second has a failing verdict."""
-    good = certify(DrillVerdict.RESTORES)
+    template = certify(DrillVerdict.RESTORES)  # its own files are deleted, so that the history starts empty
     for path in (REPORTS / files.HISTORY_DIRECTORY).iterdir():
         path.unlink()
     for number, key in enumerate(keys):
-        verdict = DrillVerdict.DOES_NOT if number == 1 else good.verdict
-        issued = good.issued - timedelta(days=9 - number)
-        certificate = replace(good, issued=issued, verdict=verdict, previous=files.latest_certificate_digest(REPORTS))
+        verdict = DrillVerdict.DOES_NOT if number == 1 else template.verdict
+        issued = template.issued - timedelta(days=9 - number)
+        previous = files.latest_certificate_digest(REPORTS)
+        certificate = replace(template, issued=issued, verdict=verdict, previous=previous)
         files.write(certificate, REPORTS, Path(f"{key}.key"))
     envelopes = sorted((REPORTS / files.HISTORY_DIRECTORY).glob(f"*{files.SIGNATURE_SUFFIX}"))
     return [StoredCertificate(Path(str(each).replace(".dsse", "")), each) for each in envelopes]
@@ -158,7 +159,8 @@ def test_metrics_have_the_latest_verdict_as_a_label(verdict: DrillVerdict) -> No
     write_history("ops", "ops")
     certify(verdict)
     main(CHECK_COMMAND)
-    assert [line for line in read_metrics().splitlines() if "verdict=" in line and line.endswith(" 1.0")] == [
+    active_verdicts = [line for line in read_metrics().splitlines() if "verdict=" in line and line.endswith(" 1.0")]
+    assert active_verdicts == [
         f'swarmdrill_certificate_verdict{{drill="tar",verdict="{verdict}"}} 1.0',
         *(
             f'swarmdrill_certificate_disaster_verdict{{disaster="{disaster}",drill="tar",verdict="{verdict}"}} 1.0'
@@ -211,6 +213,6 @@ def test_truncated_image_archive_is_refused_before_boot(capsys: pytest.CaptureFi
     with Path("drill.yaml").open("a", encoding="utf-8") as drill:
         drill.write("images: [shop.tar]\n")
     assert certify(DrillVerdict.RESTORES).verdict is DrillVerdict.RESTORES
-    Path("shop.tar").write_bytes(Path("shop.tar").read_bytes()[:1600])
+    Path("shop.tar").write_bytes(Path("shop.tar").read_bytes()[:1600])  # ends in the middle of the layer
     assert main(["certify"]) == ExitStatus.BAD_REQUEST
     assert "shop.tar cannot be loaded" in capsys.readouterr().err

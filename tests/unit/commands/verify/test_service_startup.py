@@ -94,6 +94,17 @@ def with_reservation(**resources: object) -> dict[str, Any]:
             {"Placement": {"Platforms": [{"OS": "linux", "Architecture": "arm64"}]}},
         ),
     ],
+    ids=[
+        "bind",
+        "volume-driver",
+        "cluster-volume",
+        "network-driver",
+        "log-driver",
+        "gpu",
+        "cpus",
+        "memory",
+        "platform",
+    ],
 )
 def test_each_unmet_requirement_gets_its_own_kind(
     kind: str, supported: dict[str, Any], unsupported: dict[str, Any]
@@ -173,16 +184,23 @@ def test_task_errors_explain_the_remaining_idle_services(
     engine = FakeEngine("manager1")
     engine.set_rows("service ps", row)
     assert idle_reasons(engine, stand_ins) == kinds
-    assert (sum(fake_time.slept) > FAST_CLOCK.seconds(STARTUP_TIMEOUT_SECONDS) / 2) == waits
+    has_waited = sum(fake_time.slept) > FAST_CLOCK.seconds(STARTUP_TIMEOUT_SECONDS) / 2
+    assert has_waited == waits
 
 
-@pytest.mark.parametrize(("id_", "tasks_with_container", "kinds"), [("t2", (), ["other"]), ("t1", ("t1",), [])])
+@pytest.mark.parametrize(
+    ("task_id", "tasks_with_container", "kinds"),
+    [
+        pytest.param("t2", (), ["other"], id="new-task-without-container"),
+        pytest.param("t1", ("t1",), [], id="backed-up-task-with-container"),
+    ],
+)
 def test_task_counts_as_running_only_if_its_node_has_a_container_for_it(
-    id_: str, tasks_with_container: tuple[str, ...], kinds: list[str], fake_time: FakeClock
+    task_id: str, tasks_with_container: tuple[str, ...], kinds: list[str], fake_time: FakeClock
 ) -> None:
     engine = FakeEngine("manager1")
-    engine.set_rows("service ps", task("Running", ID=id_))
-    assert idle_reasons(engine, [], tasks_with_container) == kinds
+    engine.set_rows("service ps", task("Running", ID=task_id))
+    assert idle_reasons(engine, stand_ins=[], tasks_with_container=tasks_with_container) == kinds
 
 
 def test_short_lived_task_does_not_count_as_running(fake_time: FakeClock) -> None:
@@ -191,7 +209,7 @@ def test_short_lived_task_does_not_count_as_running(fake_time: FakeClock) -> Non
     engine.set_reply(
         "service ps", lambda _: json.dumps(task("Failed", EXITED) if engine.client_calls[1:] else task("Running"))
     )
-    assert idle_reasons(engine, ["s1"]) == ["stand-in"]
+    assert idle_reasons(engine, stand_ins=["s1"]) == ["stand-in"]
 
 
 @pytest.mark.parametrize(
@@ -200,12 +218,13 @@ def test_short_lived_task_does_not_count_as_running(fake_time: FakeClock) -> Non
         ("Cannot connect to the Docker daemon", LabBroken),
         ("Error response from daemon: The swarm does not have a leader.", ConditionNotMet),
     ],
+    ids=["daemon-is-down", "no-leader"],
 )
-def test_unanswered_task_list_gives_no_result(stderr: str, error: type[Exception]) -> None:
+def test_failure_to_list_tasks_is_raised(stderr: str, error: type[Exception]) -> None:
     engine = FakeEngine("manager1")
     engine.fail_with(stderr)
     with pytest.raises(error):
-        idle_reasons(engine, [])
+        idle_reasons(engine, stand_ins=[])
 
 
 def service(image: str) -> StoredObject:

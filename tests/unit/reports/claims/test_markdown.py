@@ -27,9 +27,9 @@ from swarmdrill._internal.reports.claims import markdown, track_record
 from swarmdrill._internal.reports.claims.escaping import code, escape_prose, escape_text, link
 from swarmdrill._internal.reports.results.claims import Provenance, all_claims
 
-# The confidence intervals after a single trial.
-ONE_HELD = "(95\N{NO-BREAK SPACE}%:\N{NO-BREAK SPACE}21\N{EN DASH}100\N{NO-BREAK SPACE}%)"
-ONE_REFUTED = "(95\N{NO-BREAK SPACE}%:\N{NO-BREAK SPACE}0\N{EN DASH}79\N{NO-BREAK SPACE}%)"
+# The confidence intervals for a claim that held in 1 of 1 trials, and in 0 of 1.
+INTERVAL_1_OF_1 = "(95\N{NO-BREAK SPACE}%:\N{NO-BREAK SPACE}21\N{EN DASH}100\N{NO-BREAK SPACE}%)"
+INTERVAL_0_OF_1 = "(95\N{NO-BREAK SPACE}%:\N{NO-BREAK SPACE}0\N{EN DASH}79\N{NO-BREAK SPACE}%)"
 CELL_SEPARATOR = re.compile(r"(?<!\\)\|")
 
 
@@ -96,20 +96,20 @@ class TestClaims:
             "Debian's 26.1.5, libvirt VMs",
         ]
         assert row_cells(self.page, "[D2]")[2:4] == [
-            f"[✗ refuted](#D2), 1 of 1 {ONE_REFUTED}",
-            f"[✗ refuted](#D2), 1 of 1 {ONE_REFUTED} **unexpected**",
+            f"[✗ refuted](#D2), 1 of 1 {INTERVAL_0_OF_1}",
+            f"[✗ refuted](#D2), 1 of 1 {INTERVAL_0_OF_1} **unexpected**",
         ]
         varies = "held in 1 of 2 (95\N{NO-BREAK SPACE}%:\N{NO-BREAK SPACE}9\N{EN DASH}91\N{NO-BREAK SPACE}%)"
         assert row_cells(self.page, "[D3]")[2] == f"[~ varies](#D3), {varies}"
         assert row_cells(self.page, "[D4]")[3] == "[\N{EN DASH} not checked](#D4) (scenario skipped)"
-        assert row_cells(self.page, "[moby#1]")[2] == f"[● reproduced](#moby-1), 1 of 1 {ONE_HELD}"
-        assert row_cells(self.page, "[moby#2]")[2] == f"[○ not reproduced](#moby-2), 0 of 1 {ONE_REFUTED}"
+        assert row_cells(self.page, "[moby#1]")[2] == f"[● reproduced](#moby-1), 1 of 1 {INTERVAL_1_OF_1}"
+        assert row_cells(self.page, "[moby#2]")[2] == f"[○ not reproduced](#moby-2), 0 of 1 {INTERVAL_0_OF_1}"
 
     def test_trials_that_failed_before_their_verdict_are_counted_as_unknown(self) -> None:
         failed = record(claims=("D1",), status="failed")
         page = markdown.as_markdown(build([make_claim()], [make_run(record(make_verdict("D1", HELD)), failed)]))
-        assert row_cells(page, "[D1]")[2] == f"[✓ held](#D1), 1 of 1 {ONE_HELD}; 1 unknown"
-        assert row_cells(page, "Debian's 26.1.5, containers")[2] == f"held, 1 of 1 {ONE_HELD}; 1 unknown"
+        assert row_cells(page, "[D1]")[2] == f"[✓ held](#D1), 1 of 1 {INTERVAL_1_OF_1}; 1 unknown"
+        assert row_cells(page, "Debian's 26.1.5, containers")[2] == f"held, 1 of 1 {INTERVAL_1_OF_1}; 1 unknown"
 
     def test_each_claim_has_a_section(self) -> None:
         section = claim_section(self.page, "D2")
@@ -117,7 +117,7 @@ class TestClaims:
         assert row_cells(section, "Debian's 26.1.5, containers") == [
             "Debian's 26.1.5, containers",
             "Title of drill-a<br>`drill-a`",
-            f"refuted, 1 of 1 {ONE_REFUTED}",
+            f"refuted, 1 of 1 {INTERVAL_0_OF_1}",
             "refuted: gone (2025-11-10)",
         ]
         assert ".venv/bin/pytest scenarios --scenario=drill-a --engine=26.1.5" in section
@@ -149,8 +149,11 @@ class TestClaims:
         page = markdown.as_markdown(build([make_claim()], [], outdated=[old]))
         assert "- **There is no current evidence**: what [1 stored run](#runs) found is outdated." in page
         assert row_cells(page, "[D1]")[2] == "[\N{EN DASH} not checked](#D1); outdated: refuted, 1 of 1"
-        section = page.partition("Outdated, from an earlier revision:")[2]
-        assert row_cells(section, "Debian's")[2:] == [f"refuted, 1 of 1 {ONE_REFUTED}", "refuted: gone (2025-11-10)"]
+        _, _, section = page.partition("Outdated, from an earlier revision:")
+        assert row_cells(section, "Debian's")[2:] == [
+            f"refuted, 1 of 1 {INTERVAL_0_OF_1}",
+            "refuted: gone (2025-11-10)",
+        ]
 
     @pytest.mark.parametrize(
         ("current_outcome", "cell_ending"),
@@ -180,10 +183,11 @@ class TestClaims:
     def test_every_run_is_listed_with_its_failures_and_evidence_status(self) -> None:
         runs = [make_run(record(make_verdict("D1", HELD)), id=run_id(1), commit="abcdef123", clean=True, load=16.0)]
         old = [make_run(record(status="failed"), record(status="broken"), id=run_id(2))]
-        page = markdown.as_markdown(build([make_claim()], runs, outdated=old)).partition("## Runs")[2]
+        page = markdown.as_markdown(build([make_claim()], runs, outdated=old))
+        _, _, section = page.partition("## Runs")
         # Columns: commit, host load, trials, failed, broken, and how many of the trials are current evidence.
-        assert row_cells(page, f"`{run_id(1)}`")[1:] == ["abcdef1", "16", "1", "0", "0", "all"]
-        assert row_cells(page, f"`{run_id(2)}`")[1:] == ["not known", "not known", "2", "1", "1", "none: outdated"]
+        assert row_cells(section, f"`{run_id(1)}`")[1:] == ["abcdef1", "16", "1", "0", "0", "all"]
+        assert row_cells(section, f"`{run_id(2)}`")[1:] == ["not known", "not known", "2", "1", "1", "none: outdated"]
 
     def test_version_change_gets_a_row_instead_of_a_column(self) -> None:
         across_versions = record(make_verdict("E4", HELD), engine="26.1.5 to 28.5.2")
@@ -192,7 +196,7 @@ class TestClaims:
         )
         assert row_cells(page, "id")[2:] == ["Debian's 26.1.5, containers"]
         assert row_cells(page, "engines")[1:] == ["[E4](#E4)"]
-        assert row_cells(page, "Debian's 26.1.5 to 28.5.2, containers")[1] == f"[✓ held](#E4), 1 of 1 {ONE_HELD}"
+        assert row_cells(page, "Debian's 26.1.5 to 28.5.2, containers")[1] == f"[✓ held](#E4), 1 of 1 {INTERVAL_1_OF_1}"
 
     def test_an_expectation_says_whether_it_was_written_after_the_observation(self) -> None:
         written = Provenance(since="2026-11-24", commit="f963c40", hindsight=True, runs=(run_id(1),))

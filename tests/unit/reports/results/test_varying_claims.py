@@ -6,8 +6,8 @@ from swarmdrill._internal.reports.results import store
 
 
 def test_claims_expected_to_vary_have_shown_both_outcomes() -> None:
-    never = [row.claim.id for row in store.load_matrix([store.COMMITTED_RUNS]).rows if row.never_varied]
-    assert never == [], "store a run with the opposite outcome, or expect the outcome that was observed"
+    constant_claims = [row.claim.id for row in store.load_matrix([store.COMMITTED_RUNS]).rows if row.never_varied]
+    assert constant_claims == [], "store a run with the opposite outcome, or expect the outcome that was observed"
 
 
 def test_single_observed_outcome_is_reported_with_its_count() -> None:

@@ -27,12 +27,12 @@ _EXTERNAL_FORMAT_NAME = re.compile(
     r".*\.(gpg|pgp|age|enc|(7z|lz[4o]?)([.-]\d.*)?|zip\.\d{3})", re.IGNORECASE | re.DOTALL
 )
 # Zip's "end of central directory" record: disk number, size and offset of the directory, length of the comment.
-_ZIP_END = struct.Struct("<4xH6xIIH")
+_ZIP_END_RECORD = struct.Struct("<4xH6xIIH")
 _ZIP_END_SIGNATURE = b"PK\x05\x06"
 _ZIP64_OFFSET = 0xFFFFFFFF  # Zip64 has this placeholder instead of the offset
-_FIRST_ZIP_PART = b"PK\x07\x08"
+_SPLIT_ZIP_SIGNATURE = b"PK\x07\x08"
 # The end record is within this many bytes of the file's end, because its comment has at most 65,535.
-TAIL_BYTES = _ZIP_END.size + 0xFFFF
+TAIL_BYTES = _ZIP_END_RECORD.size + 0xFFFF
 
 
 class UnsupportedFormat(UsageProblem):
@@ -66,12 +66,12 @@ def split_zip_error(file: str, header: bytes, tail: bytes, size: int) -> Unsuppo
     Three cases are recognized. Only a last part has the zip's end record, which locates the central directory.
     - The last part from `zip -s`: its end record has a disk (part) number above 0.
     - The last part of a zip that was cut up afterwards: the disk number is 0, but the directory ends beyond the file.
-    - The first part from `zip -s`: it has no end record, and starts with `_FIRST_ZIP_PART`.
+    - The first part from `zip -s`: it has no end record, and starts with `_SPLIT_ZIP_SIGNATURE`.
     """
     end_record = tail[tail.rfind(_ZIP_END_SIGNATURE) :] if _ZIP_END_SIGNATURE in tail else b""
-    if len(end_record) >= _ZIP_END.size:
-        disk_number, directory_size, directory_offset, comment_length = _ZIP_END.unpack_from(end_record)
-        if len(end_record) != _ZIP_END.size + comment_length:  # the signature occurred by chance
+    if len(end_record) >= _ZIP_END_RECORD.size:
+        disk_number, directory_size, directory_offset, comment_length = _ZIP_END_RECORD.unpack_from(end_record)
+        if len(end_record) != _ZIP_END_RECORD.size + comment_length:  # the signature occurred by chance
             return None
         if disk_number == 0:  # either whole, or cut with split(1) or 7-Zip, so that offsets count from the first part
             is_whole = directory_offset + directory_size <= size or header.startswith(b"PK\x03\x04")  # a zip's start
@@ -80,11 +80,11 @@ def split_zip_error(file: str, header: bytes, tail: bytes, size: int) -> Unsuppo
             return UnsupportedFormat(
                 message("{file} is the last part of a split zip archive. Join the parts with cat first.", file=file)
             )
-    elif not header.startswith(_FIRST_ZIP_PART):
+    elif not header.startswith(_SPLIT_ZIP_SIGNATURE):
         return None
     last_part = str(PurePath(file).with_suffix(".zip")) if re.search(r"\w\.z\d+$", file) else file
-    # Info-ZIP 3.0's own `zip -s 0` wrote a corrupt file when it joined six parts.
-    command = f"7z x {shlex.quote(last_part)}" if last_part != "-" else "7z x FILE.zip"
+    # Suggest 7z, because Info-ZIP 3.0's own `zip -s 0` wrote a corrupt file when it joined six parts.
+    command = f"7z x {shlex.quote(last_part)}" if last_part != "-" else "7z x FILE.zip"  # "-" is stdin
     return UnsupportedFormat(
         message("{file} is part of a split zip archive. Extract it first: {command}", file=file, command=command)
     )

@@ -32,7 +32,7 @@ class Inspected:
     good: bool
     problems: tuple[str, ...]
     backups: tuple[Inspection, ...]
-    together: BackupSet | None
+    together: BackupSet | None  # the backups, considered as one set
 
 
 @dataclass(frozen=True)
@@ -45,7 +45,7 @@ class Status:
     node_id: str
     last_term: int
     last_index: int
-    committed: int
+    committed: int  # the index of the last committed log entry
     members: tuple[str, ...] | None
     digest: str
 
@@ -74,23 +74,22 @@ _STATUSES_ADAPTER = TypeAdapter(tuple[Status, ...])
 
 def inspection_as_json(inspected: Inspected) -> str:
     """Serialize the result of `inspect`, which contains no secrets."""
-    return _format_json(INSPECTION_ADAPTER.dump_json(inspected))
+    return _with_schema_version(INSPECTION_ADAPTER.dump_json(inspected))
 
 
 def histories_as_json(histories: Mapping[str, tuple[Change, ...]]) -> str:
-    return _format_json(HISTORIES_ADAPTER.dump_json(Histories(histories)))
+    return _with_schema_version(HISTORIES_ADAPTER.dump_json(Histories(histories)))
 
 
 def difference_as_json(before: int, after: int, objects: tuple[ChangedObject, ...]) -> str:
-    return _format_json(DIFFERENCE_ADAPTER.dump_json(ComparedBackups(before, after, objects)))
+    return _with_schema_version(DIFFERENCE_ADAPTER.dump_json(ComparedBackups(before, after, objects)))
 
 
-def _format_json(dumped: bytes) -> str:
-    return json.dumps({"schema": SCHEMA_VERSION, **json.loads(dumped)}, indent=2, ensure_ascii=False)
+def _with_schema_version(json_object: bytes) -> str:
+    return json.dumps({"schema": SCHEMA_VERSION, **json.loads(json_object)}, indent=2, ensure_ascii=False)
 
 
 def status_of(backup: Inspection) -> Status:
-    """Return the facts that identify this backup, for `inspect --status`."""
     log, state = backup.log, backup.state
     return Status(
         node_id=backup.identity.node_id if backup.identity else "",
@@ -127,13 +126,13 @@ def describe_changes_since(saved_statuses: Sequence[Status], backups: Sequence[I
     """Yield the differences from the saved statuses, or nothing if every backup's digest is unchanged."""
     # Pair each saved status with a current one: by digest first, then by node.
     unpaired = [status_of(backup) for backup in backups]
-    changed = []
+    without_identical_backup = []
     for saved in saved_statuses:
         if identical := next((each for each in unpaired if each.digest == saved.digest), None):
             unpaired.remove(identical)
         else:
-            changed.append(saved)
-    for saved in changed:
+            without_identical_backup.append(saved)
+    for saved in without_identical_backup:
         if successor := next((each for each in unpaired if each.node_id == saved.node_id), None):
             unpaired.remove(successor)
             changes = _describe_status_changes(saved, successor)

@@ -35,19 +35,18 @@ def format_report(
 
 
 def providers_table(providers: Sequence[ProviderReport]) -> str:
-    rows: list[tuple[str, str, str]] = [("", message("provider"), "")]
+    rows: list[tuple[str, str, str]] = [("", message("provider"), "")]  # columns: symbol, name, reason
     for provider in providers:
         rows.append((SYMBOL_BY_SUCCESS[provider.usable], provider.name, provider.reason))
         for name, (is_supported, reason) in provider.capabilities.items():
-            rows.append(
-                ("", f"{SYMBOL_BY_SUCCESS[is_supported]} {localized(CAPABILITY_LABELS.get(name, name))}", reason)
-            )
+            label = localized(CAPABILITY_LABELS.get(name, name))
+            rows.append(("", f"{SYMBOL_BY_SUCCESS[is_supported]} {label}", reason))
     return "\n".join(align_columns([*map(localized, row)] for row in rows))
 
 
 def plugins_table(kind: str, names: Sequence[str], load: Callable[[str], object]) -> str:
     """Return a table of procedures or faults, with the error of each one that cannot be loaded."""
-    rows: list[tuple[str, str, str]] = [("", kind, "")]
+    rows: list[tuple[str, str, str]] = [("", kind, "")]  # columns: symbol, name, error
     for name in names:
         try:
             load(name)

@@ -51,7 +51,7 @@ class LiveDrill:
         with child_socket:
             self._wait_for_child = programs.run_in_fork(lambda: self._child_main(child_socket, scenario, settings))
         self._events = SimpleQueue[Event | _Paused | None]()  # None marks the end
-        self._samples = SimpleQueue[Event]()
+        self._state_samples = SimpleQueue[Event]()
         self._timeline = ScenarioTimeline()
         self._ssh_config: Path | None = None
         self._connection = self._socket.makefile("rb")
@@ -60,17 +60,17 @@ class LiveDrill:
 
     def events(self) -> Iterator[Event]:
         """Yield the drill's events. The drill waits before each step until the caller asks for the next event."""
-        while each := self._events.get():
-            if isinstance(each, _Paused):
+        while event := self._events.get():
+            if isinstance(event, _Paused):
                 with suppress(OSError):
                     self._socket.sendall(b".")  # any byte lets the child begin one step
             else:
-                yield each
+                yield event
 
     def machine_states(self) -> MachineStates:
         """Return the machines' current state, regardless of how far the presentation is."""
-        while not self._samples.empty():
-            self._timeline.add_event(self._samples.get())
+        while not self._state_samples.empty():
+            self._timeline.add_event(self._state_samples.get())
         return self._timeline.machines
 
     def open_shell(self, machine: str) -> Message:
@@ -95,8 +95,8 @@ class LiveDrill:
                 while event := pickle.load(self._connection):
                     if isinstance(event, _Paused):
                         self._ssh_config = event.ssh_config
-                    elif isinstance(event, Looked | LooksBegan):  # samples of the machines' state
-                        self._samples.put(event)
+                    elif isinstance(event, Looked | LooksBegan):
+                        self._state_samples.put(event)
                     self._events.put(event)
         finally:
             self._events.put(None)
@@ -105,7 +105,7 @@ class LiveDrill:
         self._socket.close()
         os.setsid()
         os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
-        for stream in (1, 2):
+        for stream in (1, 2):  # stdout and stderr
             os.dup2(self._output.fileno(), stream)
         signal.signal(signal.SIGINT, signal.default_int_handler)
         selection = {f"--swarmdrill-scenario={scenario}": "swarmdrill_scenario=SCENARIO"}
@@ -128,11 +128,11 @@ class _PresenterPlugin:
         self._connection = connection
         self._send_lock = Lock()
         self._step_permits = Semaphore(0)
-        self._is_over = False
+        self._has_scenario_ended = False
         Thread(target=self._receive_step_permits, daemon=True).start()
 
     def pytest_configure(self, config: pytest.Config) -> None:
-        config.pluginmanager.register(self._send, REPORTER_PLUGIN)
+        config.pluginmanager.register(self._send, REPORTER_PLUGIN)  # swarmdrill passes each event to this plugin
 
     @pytest.hookimpl(wrapper=True, tryfirst=True)
     def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> Generator[None, None, None]:
@@ -153,11 +153,11 @@ class _PresenterPlugin:
                 yield
         finally:
             # Keep the lab until the last verdict has been presented.
-            self._is_over = True
+            self._has_scenario_ended = True
             wait_for_presenter()
 
     def pytest_runtest_teardown(self) -> None:
-        self._is_over = True
+        self._has_scenario_ended = True
 
     def _send(self, event: Event | _Paused) -> None:
         with self._send_lock, suppress(OSError):
@@ -168,6 +168,6 @@ class _PresenterPlugin:
         with suppress(OSError):
             while self._connection.recv(1):
                 self._step_permits.release()
-        if not self._is_over:
-            os.killpg(0, signal.SIGINT)
+        if not self._has_scenario_ended:
+            os.killpg(0, signal.SIGINT)  # 0 is the child's own process group
         self._step_permits.release(1000)  # more than any scenario has steps, so it never waits again

@@ -45,10 +45,8 @@ LIST_ENDPOINTS: Mapping[ObjectKind, lists.ListEndpoint] = {
 
 @dataclass(frozen=True)
 class ManagerListing:
-    """A restored manager's node id, and the objects that it lists, by kind and id."""
-
     node_id: str
-    objects: Mapping[ObjectKind, Mapping[str, Row]]
+    objects: Mapping[ObjectKind, Mapping[str, Row]]  # the objects that a restored manager lists, by kind and id
 
 
 def list_manager_objects(cluster: Cluster) -> tuple[dict[str, ManagerListing], dict[str, Message]]:
@@ -57,26 +55,26 @@ def list_manager_objects(cluster: Cluster) -> tuple[dict[str, ManagerListing], d
     Raises LabBroken if an engine was killed or hangs, which says nothing about the backup.
     """
     listings: dict[str, ManagerListing] = {}
-    failed: dict[str, DaemonError] = {}
+    last_errors: dict[str, DaemonError] = {}
 
     def try_to_list(machine: Machine) -> Message:
         try:
             if machine.name not in listings:
                 listings[machine.name] = _read_listing(machine)
         except DaemonError as problem:
-            failed[machine.name] = problem
+            last_errors[machine.name] = problem
             return summarize_error(problem)
-        failed.pop(machine.name, None)
+        last_errors.pop(machine.name, None)
         return NO_MESSAGE
 
     try:
         cluster.wait_for_each(message("every manager lists its objects"), try_to_list, seconds=ELECTION_SECONDS)
     except ConditionNotMet:
         require_healthy_isolated_lab(cluster)
-        for problem in failed.values():
+        for problem in last_errors.values():
             if isinstance(problem, DaemonSilent) and not problem.is_gone:
                 raise problem from None
-    errors = {name: summarize_error(problem) for name, problem in sorted(failed.items())}
+    errors = {name: summarize_error(problem) for name, problem in sorted(last_errors.items())}
     return dict(sorted(listings.items())), errors
 
 
@@ -94,7 +92,8 @@ def _read_listing(machine: Machine) -> ManagerListing:
     # An engine that cannot read the swarm's state silently omits its networks (moby network_routes.go,
     # getNetworksList). The requests before and after the list of networks confirm that the state is readable.
     swarm = listing.swarm_info(engine, why=message("read the node's swarm status"))
-    if swarm.get("Error") or not (cluster := swarm.get("Cluster")):
+    cluster = swarm.get("Cluster")
+    if swarm.get("Error") or not cluster:
         raise EngineRefused(engine.name, "info", swarm.get("Error") or swarm["LocalNodeState"])
     objects[ObjectKind.CLUSTER] = {cluster["ID"]: {"Name": cluster["Spec"]["Name"]}}
     return ManagerListing(swarm["NodeID"], objects)
@@ -104,19 +103,20 @@ def compare_objects(
     objects: Sequence[StoredObject], listings: Mapping[str, ManagerListing]
 ) -> Iterator[tuple[RestoredObject, Message]]:
     """Yield each backed-up object's state on the restored managers, with its problem (empty if it has none)."""
-    for each in objects:
-        if each.kind not in (*LIST_ENDPOINTS, ObjectKind.CLUSTER) or each.is_predefined:
+    for stored in objects:
+        if stored.kind not in (*LIST_ENDPOINTS, ObjectKind.CLUSTER) or stored.is_predefined:
             continue
-        kind, name = each.kind.value, each.name or each.id
-        rows = {manager: listed.objects[each.kind].get(each.id) for manager, listed in listings.items()}
-        changes = dict.fromkeys(change for row in rows.values() if row for change in _describe_changes(each, row))
-        if missing_on := [manager for manager, row in rows.items() if row is None]:
+        kind, name = stored.kind.value, stored.name or stored.id
+        row_by_manager = {manager: listed.objects[stored.kind].get(stored.id) for manager, listed in listings.items()}
+        rows = [row for row in row_by_manager.values() if row]
+        changes = dict.fromkeys(change for row in rows for change in _describe_changes(stored, row))  # no duplicates
+        if missing_on := [manager for manager, row in row_by_manager.items() if row is None]:
             state, summary = RestoredAs.LOST, message("lost")
             problem = message(
                 "{kind} {name} was not restored with its ID {id} on {managers:,}",
                 kind=kind,
                 name=name,
-                id=each.id,
+                id=stored.id,
                 managers=missing_on,
             )
         elif changes:
@@ -126,17 +126,17 @@ def compare_objects(
             )
         else:
             state, summary, problem = RestoredAs.SAME, NO_MESSAGE, NO_MESSAGE
-        yield RestoredObject(kind, name, each.id, state, summary), problem
+        yield RestoredObject(kind, name, stored.id, state, summary), problem
 
 
 def _describe_changes(stored: StoredObject, row: Row) -> Iterator[Message]:
-    before: dict[str, str | int] = {
+    backed_up_columns: dict[str, str | int] = {
         # A node that has never reported has no name, and a machine gives it one.
         "Name": stored.name or row["Name"],
         "Version": stored.version,
         "Image": stored.details.get("image", ""),
         "Replicas": stored.details.get("replicas", ""),
     }
-    for column, backed_up in before.items():
+    for column, backed_up in backed_up_columns.items():
         if column in row and row[column] != str(backed_up):
             yield message("{field} was {was} and is now {now}", field=column.lower(), now=row[column], was=backed_up)

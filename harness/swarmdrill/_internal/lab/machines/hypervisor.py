@@ -39,8 +39,8 @@ class LabHypervisor:
         snapshots = self._snapshots_by_machine(machines)
         all_names: set[str] = set().union(*snapshots.values())
         for other in all_names - {name}:
-            holders = [machine for machine in machines if other in snapshots[machine]]
-            self._require_hypervisor().forget(self.lab.id, other, holders)
+            machines_with_it = [machine for machine in machines if other in snapshots[machine]]
+            self._require_hypervisor().forget(self.lab.id, other, machines_with_it)
 
     def cut_power(self, machines: Sequence[str]) -> None:
         """Power the machines off without a shutdown. Raises LabBroken."""

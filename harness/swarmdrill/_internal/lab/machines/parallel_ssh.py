@@ -27,7 +27,7 @@ def run_on_machines(lab: Lab, machines: Sequence[str], command: Sequence[str]) -
     """Run the command on all machines in parallel, and return each one's exit status.
 
     Each gets a copy of standard input, unless that is a terminal. Output is passed on as soon as a line is complete.
-    Raises BrokenPipeError if its reader, such as `head`, stops early.
+    Raises BrokenPipeError if the output's reader, such as `head`, stops early.
     """
     width = max(map(len, machines))
     is_output_closed = Event()
@@ -42,7 +42,8 @@ def run_on_machines(lab: Lab, machines: Sequence[str], command: Sequence[str]) -
         processes[machine] = process
         connections.append(our_socket)
         label = f"{machine:<{width}} | ".encode()
-        for source, target in ((our_socket.makefile("rb"), sys.stdout.buffer), (process.stderr, sys.stderr.buffer)):
+        ssh_stdout = our_socket.makefile("rb")
+        for source, target in ((ssh_stdout, sys.stdout.buffer), (process.stderr, sys.stderr.buffer)):
             arguments = (source, label, target, process, is_output_closed)
             readers.append(Thread(target=_copy_lines, args=arguments, daemon=True))
     for thread in (*readers, Thread(target=_broadcast_stdin, args=(connections,), daemon=True)):

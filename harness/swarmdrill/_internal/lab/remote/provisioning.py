@@ -46,9 +46,7 @@ DIGEST_COMMAND = f"{PYTHON} -c 'from swarmdrill._internal.lab.remote import pack
 
 @dataclass(frozen=True)
 class HostStatus:
-    """A host check's result. `problem` is empty if the host is ready."""
-
-    problem: Message
+    problem: Message  # empty if the host is ready
     doctor_output: str = ""
 
 
@@ -88,7 +86,8 @@ def _set_up_host(
     # `mkdir` fails on an existing directory without the marker, which belongs to someone else.
     create = f'mkdir -p "$(dirname {directory})" && mkdir {directory} && touch {directory}/{MARKER}'
     shell.check_output(host, f"test -e {directory}/{MARKER} || {{ {create}; }}")
-    if shell.run(host, f"{cd} && {DIGEST_COMMAND}").stdout.strip() != package.digest():
+    installed_digest = shell.run(host, f"{cd} && {DIGEST_COMMAND}").stdout.strip()
+    if installed_digest != package.digest():
         shell.check_output(host, f"{cd} && {REQUIRE_UNUSED}")
         with trace.phase("install swarmdrill on {host}", host=host.name):
             _install_wheel(host, wheel, constraints)

@@ -24,7 +24,7 @@ class Registry:
     name: str
 
     def start(self, lab: Lab, address: str) -> None:
-        """Install and start the registry. Its host must resolve its name and have a certificate. Raises LabBroken."""
+        """Install and start the registry. `host` must resolve `name` and have a certificate. Raises LabBroken."""
         _, _, port = self.name.partition(":")
         # Configure no cache, so that files which a restore puts back are served at once.
         config = {
@@ -42,12 +42,11 @@ class Registry:
 
     def trust_on_node(self, node: Machine) -> None:
         """Make a node's Docker Engine trust the registry, without restarting the engine."""
-        units.write(
-            node, f"/etc/docker/certs.d/{self.name}/ca.crt", self.host.shell.run_untraced(f"cat {names.CA_CERTIFICATE}")
-        )
+        ca_certificate = self.host.shell.run_untraced(f"cat {names.CA_CERTIFICATE}")
+        units.write(node, f"/etc/docker/certs.d/{self.name}/ca.crt", ca_certificate)
 
     def push(self, node: Machine) -> None:
-        """Push every image on a node that is named after this registry. Raises DaemonError."""
+        """Push each of the node's images whose name starts with this registry's. Raises DaemonError."""
         for image in self._local_images(node):
             node.engine.docker("push", "--quiet", image, timeout=units.TRANSFER_SECONDS).or_raise()
 

@@ -54,7 +54,7 @@ def create(
 
     It uses the machine's docker client, because python-on-whales 0.81.0 cannot name a service.
     """
-    restart_condition = ["on-failure"] if only_on_failure else []
+    restart_condition = ["on-failure"] if only_on_failure else []  # without the option, Docker's default is "any"
     if not restarted:
         restart_condition = ["none"]
     arguments = [
@@ -169,7 +169,7 @@ def read_running_containers(cluster: Cluster, via_manager: Machine) -> Answer[Ru
 
     Returns `NotYet` if one cannot answer. Engines that the scenario stopped are skipped: a request would start them.
     """
-    outage_faults = {InjectedFault.ENGINE, InjectedFault.POWER}  # `Machine.taken` holds a machine's injected faults
+    outage_faults = {InjectedFault.ENGINE, InjectedFault.POWER}
     online = [machine for machine in cluster.machines if machine.taken.isdisjoint(outage_faults)]
     # Read the containers first, so that a task that starts between the two reads does not look orphaned.
     answers = cluster.on_each(_containers_or_error, online).values()
@@ -198,7 +198,7 @@ def poll_placement(
     if not isinstance(answer, Done):
         return answer
     placement = answer.value.placement(name)
-    return done_if(_describe(placement), holds=predicate(placement))
+    return done_if(_describe_placement(placement), holds=predicate(placement))
 
 
 def wait_for_placement(
@@ -238,7 +238,7 @@ def wait_everywhere(cluster: Cluster, via_manager: Machine, name: str) -> Messag
     return wait_for_placement(cluster, via_manager, name, description, lambda placement: set(placement) == names)
 
 
-def _describe(placement: Placement) -> Message:
+def _describe_placement(placement: Placement) -> Message:
     tasks = [message("{number} on {machine}", number=count, machine=node) for node, count in sorted(placement.items())]
     return message("{tasks:,}", tasks=tasks) if tasks else message("nothing runs")
 

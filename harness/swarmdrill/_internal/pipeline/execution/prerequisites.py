@@ -52,18 +52,18 @@ def install_packages(names: Sequence[str], cluster: Cluster, nodes: Sequence[Mac
     """Download Debian packages on the host and install them on the nodes. Raises UsageProblem for an unknown one."""
     plan = cluster.lab.plan()
     engines = {node.name: releases.find_release(node.engine or plan.engine) for node in plan.nodes}
+    debs_by_node: dict[str, Sequence[Path]] = {}
 
     def install(node: Machine) -> None:
-        if files[node.name]:
-            unpack_files(node, pack_files((each, each.name) for each in files[node.name]), _DEB_DIR)
+        if debs := debs_by_node[node.name]:
+            unpack_files(node, pack_files((deb, deb.name) for deb in debs), _DEB_DIR)
             line = f"DEBIAN_FRONTEND=noninteractive apt-get install --yes {_DEB_DIR}/*.deb && rm -r {_DEB_DIR}"
             node.run(line, timeout=LOAD_SECONDS)
 
     with trace.phase("install the packages {names:,}", names=names):
-        installed = cluster.on_each(lambda node: node.shell.run_untraced("cat /var/lib/dpkg/status"), nodes)
-        files = {
-            name: packages.download_tool_packages(engines[name], names, status) for name, status in installed.items()
-        }
+        dpkg_statuses = cluster.on_each(lambda node: node.shell.run_untraced("cat /var/lib/dpkg/status"), nodes)
+        for name, dpkg_status in dpkg_statuses.items():
+            debs_by_node[name] = packages.download_tool_packages(engines[name], names, dpkg_status)
         cluster.on_each(install, nodes)
 
 
@@ -75,9 +75,9 @@ def _binds_by_entry(
     for entry in interpolated_externals(drill.drill, stacks).binds:
         bind = read_bind(entry, drill.directory)
         # A directory is kept even if all its files are excluded.
-        root = (bind.path,) if bind.is_directory else ()
-        excluded = {each for each in bind.content if any(map(each.is_relative_to, excluded_paths))}
-        content = tuple(each for each in bind.content if each in root or each not in excluded)
+        always_kept = (bind.path,) if bind.is_directory else ()
+        excluded = {path for path in bind.content if any(path.is_relative_to(each) for each in excluded_paths)}
+        content = tuple(each for each in bind.content if each in always_kept or each not in excluded)
         # Drop the bind of a single excluded file. One that never had content is kept, and created empty.
         if content or not bind.content:
             binds[entry] = replace(bind, content=content)
@@ -112,7 +112,8 @@ def create_binds(
         cluster.on_each(lambda node: node.run("mount --make-shared /"), nodes)
     if not binds:
         return
-    content = pack_files({path: str(path) for bind in binds for path in bind.content}.items(), follow_links=False)
+    names_in_archive = {path: str(path) for bind in binds for path in bind.content}
+    archive = pack_files(names_in_archive.items(), follow_links=False)
     lines = ["set -e"]
     for bind in sorted(binds, key=lambda each: each.path):
         path = shlex.quote(str(bind.path))
@@ -120,7 +121,7 @@ def create_binds(
         lines.append(f"[ -e {path} ] || {{ rm -f {path}; install {options} {path}; }}")
 
     def create(node: Machine) -> None:
-        unpack_files(node, content, "/")
+        unpack_files(node, archive, "/")
         result = node.run("\n".join(lines), check=False)
         if result.exit_status:
             text = message("{name}: {why}", name=node, why=result.stderr.strip())
@@ -142,9 +143,8 @@ def load_images_and_volumes(
     Images pinned by digest are loaded on every node.
     """
     images = sorted({image for stack in stacks.values() for image in stack.adaptation.host_images})
-    # The image's name by archive; empty for the archives that drill.yaml lists.
-    archives = {file: image for image in images if (file := _export_image(image, cluster.lab, drill.drill))}
-    archives |= {drill.resolve_path(each): "" for each in drill.drill.images}
+    image_by_archive = {file: image for image in images if (file := _export_image(image, cluster.lab, drill.drill))}
+    image_by_archive |= {drill.resolve_path(each): "" for each in drill.drill.images}  # the user's own, of unknown name
     why = message("load the stack's images")
     # A stand-in is a service that runs the lab's built-in image in place of its own.
     has_stand_ins = any(stack.adaptation.stand_ins for stack in stacks.values())
@@ -155,7 +155,7 @@ def load_images_and_volumes(
             node.run("load-workload", why=why, timeout=LOAD_SECONDS)
         if has_stand_ins:
             node.engine.docker("tag", WORKLOAD_IMAGE, STAND_IN_IMAGE, why=why).or_raise()
-        for file, image in archives.items():
+        for file, image in image_by_archive.items():
             is_pinned_by_digest = "@" in image
             if drill.drill.servers.hosts_image(image) and not is_pinned_by_digest and node != publisher:
                 continue
@@ -204,7 +204,8 @@ def create_external_objects(drill: Drill, stacks: Mapping[str, ComposeFile], man
     """Label the nodes, and create external networks, secrets and configs. Raises UsageProblem if Docker refuses one."""
     external = interpolated_externals(drill, stacks)
     for name, node in interpolated_nodes(drill, stacks).items():
-        if labels := node.labels | {EMULATED_LABEL_PREFIX + key: value for key, value in node.attributes.items()}:
+        attribute_labels = {EMULATED_LABEL_PREFIX + key: value for key, value in node.attributes.items()}
+        if labels := node.labels | attribute_labels:
             options = (f"--label-add={key}={value}" for key, value in labels.items())
             _run_docker(manager, "node", "update", *options, name)
     for name in dict.fromkeys(external.networks):

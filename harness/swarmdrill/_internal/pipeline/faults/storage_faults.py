@@ -1,4 +1,7 @@
-"""Fill a backup's destination, or make it unreachable or read-only. No real disk is filled."""
+"""Fill a backup's destination, or make it unreachable or read-only. No real disk is filled.
+
+A destination's kind is `sftp`, `s3` or `keep` (local paths). An injector returns a context manager that causes a fault.
+"""
 
 import shlex
 from collections.abc import Iterator, Mapping, Sequence
@@ -22,8 +25,8 @@ from swarmdrill._internal.pipeline.faults.injection import Injection, Injector, 
 _PAGE_BYTES = 4096
 # Room for a lock file and a log, so that the backup gets as far as its data. A smaller backup gets no room at all.
 _ROOM_BYTES, _SMALL_BACKUP_BYTES = 2 * _PAGE_BYTES, 16 * _PAGE_BYTES
-# An overlay sends every write to a tiny file system in memory. Deleting an old backup frees none of it. The old files
-# are copied to the node's disk first, because a container node's root is as deep a stack of overlays as Linux allows.
+# An overlay sends every write to a tiny tmpfs, in which deleting an old backup frees no space. The existing files
+# are copied to the node's disk first, because Linux allows no further overlay on top of a container node's root.
 _LOWER, _UPPER = "/var/lib/swarmdrill-engine/full", "/run/swarmdrill-full"
 _MOUNT_FULL_OVERLAY = f"""set -e
 mkdir -p {_LOWER} {_UPPER}
@@ -48,18 +51,16 @@ _Directories = Mapping[Machine, Sequence[str]]
 
 
 class _MountTargets(NamedTuple):
-    """The backup `directories` over which a fault can mount a file system, and the reasons why others are `skipped`."""
-
-    directories: _Directories
-    skipped: Sequence[Message]
-    is_every_destination: bool  # true if the backup has no other destination
+    directories: _Directories  # the backup directories over which a fault can mount a file system
+    skip_reasons: Sequence[Message]  # the reasons why it cannot do so for the others
+    covers_all_destinations: bool
 
 
 def plan_full_destinations(
     context: DrillContext, destinations: Destinations, last_files: Sequence[StoredFile]
 ) -> list[Injector]:
     """Return the injectors that fill each destination. `last_files` are the last backup's. Raises NotApplicable."""
-    room = _ROOM_BYTES if max((each.size for each in last_files), default=0) > _SMALL_BACKUP_BYTES else 0
+    free_bytes = _ROOM_BYTES if max((each.size for each in last_files), default=0) > _SMALL_BACKUP_BYTES else 0
     injectors: list[Injector] = []
     for kind in _destination_kinds(destinations):
         if kind == "s3":
@@ -67,8 +68,8 @@ def plan_full_destinations(
             continue
         targets = _find_mount_targets(context, destinations, kind)
         if targets.directories:
-            injectors.append(partial(_fill_directories, destinations, targets, room))
-        injectors += (partial(_raise_not_applicable, reason) for reason in targets.skipped)
+            injectors.append(partial(_fill_directories, destinations, targets, free_bytes))
+        injectors += (partial(_raise_not_applicable, reason) for reason in targets.skip_reasons)
     return injectors
 
 
@@ -82,7 +83,7 @@ def plan_unavailable_destinations(context: DrillContext, destinations: Destinati
         targets = _find_mount_targets(context, destinations, kind)
         if targets.directories:
             injectors.append(partial(_make_directories_read_only, targets))
-        injectors += (partial(_raise_not_applicable, reason) for reason in targets.skipped)
+        injectors += (partial(_raise_not_applicable, reason) for reason in targets.skip_reasons)
     return injectors
 
 
@@ -99,22 +100,23 @@ def _destination_kinds(destinations: Destinations) -> list[DestinationKind]:
 def _find_mount_targets(context: DrillContext, destinations: Destinations, kind: DestinationKind) -> _MountTargets:
     """Find the existing directories of one kind. A `keep` path that is a file stands for its parent."""
     directories: dict[Machine, list[str]] = {}
-    skipped: list[Message] = []
+    skip_reasons: list[Message] = []
     for machine in context.roles.all_machines:
         paths = shlex.join(destinations.paths_on(machine, kind))
         test = 'if [ -d "$path" ]; then printf "%s\\0" "$path"; elif [ -e "$path" ]; then dirname -z "$path"; fi'
-        for path in sorted({*machine.shell.run_untraced(f"for path in {paths}; do {test}; done").split("\0")[:-1]}):
-            if reason := _why_unmountable(machine, PurePosixPath(path), has_engine=machine != context.roles.client):
-                skipped.append(reason)
+        output = machine.shell.run_untraced(f"for path in {paths}; do {test}; done")
+        for path in sorted(set(output.split("\0")[:-1])):  # each directory ends with NUL
+            if reason := _reason_not_to_mount(machine, PurePosixPath(path), has_engine=machine != context.roles.client):
+                skip_reasons.append(reason)
             else:
                 directories.setdefault(machine, []).append(path)
-    if not (directories or skipped):
-        skipped.append(message("No keep path exists on any machine"))
-    is_every_destination = len(destinations.paths) == 1 and not skipped
-    return _MountTargets(directories, list(dict.fromkeys(skipped)), is_every_destination)
+    if not (directories or skip_reasons):
+        skip_reasons.append(message("No keep path exists on any machine"))
+    covers_all_destinations = len(destinations.paths) == 1 and not skip_reasons
+    return _MountTargets(directories, list(dict.fromkeys(skip_reasons)), covers_all_destinations)
 
 
-def _why_unmountable(machine: Machine, path: PurePosixPath, *, has_engine: bool) -> Message:
+def _reason_not_to_mount(machine: Machine, path: PurePosixPath, *, has_engine: bool) -> Message:
     """Return why a fault must not mount anything over `path`; empty if it may.
 
     A mount must not hide files of Docker or the system, and a container that already uses the path would not see it.
@@ -124,7 +126,7 @@ def _why_unmountable(machine: Machine, path: PurePosixPath, *, has_engine: bool)
         return message("The backup shares {path} with Docker or the system", path=path)
     for container in running_containers(machine) if has_engine else ():
         for mount in (each for each in container.mounts if each.writable):
-            source = PurePosixPath(data_root, "volumes", mount.source)  # a bind's source is absolute
+            source = PurePosixPath(data_root, "volumes", mount.source)  # a bind's absolute source replaces the prefix
             if source.is_relative_to(path) or path.is_relative_to(source):
                 return message("A running container has mounted {path}", path=path)
     return NO_MESSAGE
@@ -158,11 +160,12 @@ def _mount_over(directories: _Directories, mount: str, expected_error: str) -> I
 
 
 @contextmanager
-def _fill_directories(destinations: Destinations, targets: _MountTargets, room: int) -> Iterator[Injection]:
+def _fill_directories(destinations: Destinations, targets: _MountTargets, free_bytes: int) -> Iterator[Injection]:
     before = destinations.list_files()
-    with _mount_over(targets.directories, f"room={room}\n{_MOUNT_FULL_OVERLAY}", "No space left on device") as places:
+    mount_script = f"room={free_bytes}\n{_MOUNT_FULL_OVERLAY}"
+    with _mount_over(targets.directories, mount_script, expected_error="No space left on device") as places:
         effect = message("A test write to {places:;} failed: no space left on device", places=places)
-        yield Injection(effect, blocks_every_write=targets.is_every_destination)
+        yield Injection(effect, blocks_every_write=targets.covers_all_destinations)
         listing = destinations.list_files()
         left_behind = destinations.save(listing) if listing != before else None
     if left_behind:  # unmounting discarded what the backup wrote, which a real disk would keep
@@ -172,9 +175,9 @@ def _fill_directories(destinations: Destinations, targets: _MountTargets, room: 
 
 @contextmanager
 def _make_directories_read_only(targets: _MountTargets) -> Iterator[Injection]:
-    with _mount_over(targets.directories, _MOUNT_READ_ONLY, "Read-only file system") as places:
+    with _mount_over(targets.directories, _MOUNT_READ_ONLY, expected_error="Read-only file system") as places:
         effect = message("A test write to {places:;} failed: read-only file system", places=places)
-        yield Injection(effect, blocks_every_write=targets.is_every_destination)
+        yield Injection(effect, blocks_every_write=targets.covers_all_destinations)
 
 
 @contextmanager

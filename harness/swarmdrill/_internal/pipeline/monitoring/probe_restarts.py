@@ -41,18 +41,18 @@ class ProbeRestarter:
     def poll(self, cluster: Cluster, manager: Machine) -> None:
         """Replace the missing tasks, unless another task is joining a network. Raises DaemonError or LabBroken."""
         tasks = _list_tasks(manager, {"service": PROBE_SERVICE})
-        current = [each for each in tasks if each["DesiredState"] in _ACTIVE_DESIRED_STATES]
-        nodes_with_task = {each.get("NodeID") for each in current}
+        active_tasks = [each for each in tasks if each["DesiredState"] in _ACTIVE_DESIRED_STATES]
+        nodes_with_task = {each.get("NodeID") for each in active_tasks}
         # Usually every machine has a task, which saves listing the nodes.
         nodes = _list_nodes(manager) if len(nodes_with_task) < len(cluster.machines) else ()
-        eligible = {each["ID"] for each in nodes if (each["Status"], each["Availability"]) == ("Ready", "Active")}
-        if eligible <= nodes_with_task:  # no task is missing
+        ready_nodes = {each["ID"] for each in nodes if each["Status"] == "Ready" and each["Availability"] == "Active"}
+        if ready_nodes <= nodes_with_task:  # no task is missing
             self._missing_since, self._were_joins_finished = None, False
             if self._is_rolling_back:
                 # Until the rollback has ended, Swarm would restart the tasks itself. An update ends the rollback.
                 _update_without_change(manager)
                 self._is_rolling_back = False
-            if all(each["Status"]["State"] == "running" for each in current):
+            if all(each["Status"]["State"] == "running" for each in active_tasks):
                 self._pause_seconds = FIRST_PAUSE_SECONDS
         elif time.monotonic() >= self._next_restart_at and self._has_waited_for_joins(cluster, manager, nodes):
             self._is_rolling_back = True
@@ -70,11 +70,11 @@ class ProbeRestarter:
             self._missing_since = time.monotonic()
         if time.monotonic() - self._missing_since >= cluster.clock.seconds(LONGEST_WAIT_SECONDS):
             return True
-        were_finished = self._were_joins_finished
+        were_finished_at_last_poll = self._were_joins_finished
         # A node is unknown from an election until it reconnects, and only then are its tasks replaced.
         are_connected = all(each["Status"] != "Unknown" for each in nodes)
         self._were_joins_finished = are_connected and not any(map(_is_joining, _list_tasks(manager, NO_FILTERS)))
-        return were_finished and self._were_joins_finished
+        return were_finished_at_last_poll and self._were_joins_finished
 
 
 def _replace_ended_tasks(manager: Machine) -> None:

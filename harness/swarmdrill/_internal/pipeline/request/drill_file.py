@@ -25,6 +25,7 @@ from swarmdrill._internal.pipeline.request.faults import Faults
 from swarmdrill._internal.pipeline.request.fields import MACHINE_NAME, with_pattern_description
 from swarmdrill._internal.pipeline.request.servers import S3Server, Servers, SftpServer
 
+_KeyPath = tuple[str | int, ...]  # a place in the file, such as ("stacks", 0, "file")
 _Variables = dict[fields.VariableName, fields.Text]
 _StackName = Annotated[
     str,
@@ -97,7 +98,6 @@ def _validate_custom_name(name: str) -> str:
 
 
 def is_node_address(text: str) -> bool:
-    """Whether `text` is an IPv4 address that a lab node can have."""
     try:
         address = IPv4Address(text)
     except ValueError:
@@ -292,8 +292,8 @@ class Probe(_Section):
 
     @property
     def name(self) -> str:
-        hosts = [f"({value})" for key, value in self.headers.items() if key.lower() == "host"]
-        return " ".join([self.url, *hosts]) or f"{self.service}: {self.exec}"
+        host_headers = [f"({value})" for key, value in self.headers.items() if key.lower() == "host"]
+        return " ".join([self.url, *host_headers]) or f"{self.service}: {self.exec}"
 
     @property
     def url(self) -> str:
@@ -470,10 +470,10 @@ class Drill(_Section):
             raise ValueError("set stack or stacks, not both")
         if self.stack is None and not self.stacks:
             raise ValueError("no stack is named; add stack: compose.yaml")
-        lists = {"stacks": [each.name for each in self.stacks], "disasters": [*map(str, self.disaster_names)]}
-        for what, names in lists.items():
+        names_by_key = {"stacks": [each.name for each in self.stacks], "disasters": [*map(str, self.disaster_names)]}
+        for key, names in names_by_key.items():
             if repeated := [each for each in names if names.count(each) > 1]:
-                raise ValueError(f"{what} has a duplicate entry: {repeated[0]}; give each its own name")
+                raise ValueError(f"{key} has a duplicate entry: {repeated[0]}; give each its own name")
         return self
 
     @model_validator(mode="after")
@@ -532,12 +532,15 @@ class LoadedDrill:
         return self.directory / relative_path
 
     def require_files(self) -> None:
-        paths = ((where, self.resolve_path(entry)) for where, entry in self._referenced_files())
-        missing = ((where, message("there is no {file}", file=path)) for where, path in paths if not path.exists())
-        if problems := [self.file.error_at(where, text).message for where, text in missing]:
+        problems = []
+        for key_path, entry in self._referenced_files():
+            path = self.resolve_path(entry)
+            if not path.exists():
+                problems.append(self.file.error_at(key_path, message("there is no {file}", file=path)).message)
+        if problems:
             raise UsageProblem(message("{lines:lines}", lines=problems))
 
-    def _referenced_files(self) -> Iterator[tuple[tuple[str | int, ...], str]]:
+    def _referenced_files(self) -> Iterator[tuple[_KeyPath, str]]:
         drill = self.drill
         if drill.stack is not None:
             yield ("stack",), drill.stack
@@ -571,25 +574,25 @@ _TEXT_KEYS = {"stdin", "contains", "equals", "engine", "daemon_json", "volume"}
 _TEXT_LISTS = {"volumes", "binds", "exclude", "ignore"}
 
 
-def _is_text_field(key_path: tuple[str | int, ...]) -> bool:
+def _is_text_field(key_path: _KeyPath) -> bool:
     if key_path[:1] == ("data",) and len(key_path) == 3 and key_path[1] in _TEXT_LISTS:
         return True
     is_in_text_section = key_path[:1] in (("variables",), ("external",)) or bool({"nodes", "headers"} & {*key_path})
     return is_in_text_section or (bool(key_path) and key_path[-1] in _TEXT_KEYS)
 
 
-def _find_empty_values(file: YamlFile) -> Iterator[tuple[str | int, ...]]:
+def _find_empty_values(file: YamlFile) -> Iterator[_KeyPath]:
     """Yield the key path of each missing value (it would count as omitted) and blank probe check (it always passes)."""
-    for where, text in file.texts.items():
-        if str(where[0]).startswith("x-"):
+    for key_path, text in file.texts.items():
+        if str(key_path[0]).startswith("x-"):
             continue
-        is_check = where[0] == "probes" and where[2:] in (("contains",), ("exec",))
-        is_blank = not (text.strip() if where[-1] == "exec" else text)
-        if (is_check and is_blank) or (not text and _is_null(file.data, where)):
-            yield where
+        is_probe_check = key_path[0] == "probes" and key_path[2:] in (("contains",), ("exec",))
+        is_blank = not (text.strip() if key_path[-1] == "exec" else text)
+        if (is_probe_check and is_blank) or (not text and _is_null(file.data, key_path)):
+            yield key_path
 
 
-def _is_null(data: Any, key_path: tuple[str | int, ...]) -> bool:
+def _is_null(data: Any, key_path: _KeyPath) -> bool:
     try:
         return reduce(getitem, key_path, data) is None
     except (LookupError, TypeError):  # a key that is not text, which validation reports

@@ -42,7 +42,8 @@ class VariableUse:
     @property
     def is_free_text(self) -> bool:
         """Whether any value will do here."""
-        return bool(FREE_TEXT_KEYS & {*self.key_path[2:]}) or str(self.key_path[0]).startswith("x-")
+        keys_in_object = self.key_path[2:]  # after the section and the object's name, such as `services.web`
+        return not FREE_TEXT_KEYS.isdisjoint(keys_in_object) or str(self.key_path[0]).startswith("x-")
 
 
 def interpolate(text: str, values: Mapping[str, str]) -> str:
@@ -51,7 +52,8 @@ def interpolate(text: str, values: Mapping[str, str]) -> str:
     def fill(match: re.Match[str]) -> str:
         if match[0] == "$$":
             return "$"
-        name, operator, default = match["braced"] or match["bare"], match["operator"], match["default"]
+        name = match["braced"] or match["bare"]
+        operator, default = match["operator"], match["default"]
         if operator == ":-":
             return values.get(name) or default
         return values.get(name, default if operator == "-" else "")
@@ -62,17 +64,18 @@ def interpolate(text: str, values: Mapping[str, str]) -> str:
 def find_uses(files: Iterable[YamlFile]) -> Iterator[VariableUse]:
     """Yield each use of a variable, including `environment` entries that inherit their value."""
     for file in files:
-        for where, text in file.texts.items():
+        for key_path, text in file.texts.items():
             for match in _VARIABLE.finditer(text):
                 if name := match["braced"] or match["bare"]:
                     prefix, suffix = text[: match.start()], text[match.end() :]
-                    yield VariableUse(name, match["operator"] or "", file, where, prefix, suffix)
+                    yield VariableUse(name, match["operator"] or "", file, key_path, prefix, suffix)
             # A list entry `- NAME`, or a key `NAME:` without a value, takes the variable of that name.
-            if where[2:-1] == ("environment",):
-                has_no_value = text in ("", "~", "null")
-                name = text if isinstance(where[-1], int) else (where[-1] if has_no_value else "")
-                if name.isidentifier() and name.isascii():
-                    yield VariableUse(name, "", file, where)
+            if key_path[2:-1] == ("environment",):
+                key = key_path[-1]
+                name = text if isinstance(key, int) else key
+                is_inherited = isinstance(key, int) or text in ("", "~", "null")
+                if is_inherited and name.isidentifier() and name.isascii():
+                    yield VariableUse(name, "", file, key_path)
 
 
 def choose_placeholders(files: Iterable[YamlFile], values: Mapping[str, str]) -> dict[str, str]:
@@ -80,26 +83,24 @@ def choose_placeholders(files: Iterable[YamlFile], values: Mapping[str, str]) ->
     needed = [each for each in _collect_variables(list(files)) if each.needs_placeholder(values)]
     ports = count(_FIRST_PORT)
     candidates = {each.name: each.candidates(values, next(ports) if each.is_port else _FIRST_PORT) for each in needed}
-    # Start with a first guess. Names have a length limit, so they start as short as possible.
+    # Guess first. The names of Docker objects have a length limit, so they start as short as possible.
     chosen = {each.name: SHORTEST_PLACEHOLDER if each.is_object_name else candidates[each.name][0] for each in needed}
     # Choose in two passes: variables can form one value together, so each choice depends on the others.
     known = ChainMap(chosen, dict(values))
-    for variable in needed * 2:
+    for variable in (*needed, *needed):
         name = variable.name
         chosen.pop(name, None)
         if variable.needs_placeholder(known):
             errors = {each: variable.count_invalid_uses(known.new_child({name: each})) for each in candidates[name]}
-            chosen[name] = min(errors, key=errors.__getitem__)
+            chosen[name] = min(errors, key=errors.__getitem__)  # the first candidate with the fewest invalid uses
     return chosen
 
 
 @dataclass(frozen=True)
 class _Variable:
-    """A variable's uses. `slots` has those where Docker accepts only some values."""
-
     name: str
     uses: Sequence[VariableUse]
-    slots: Sequence[tuple[VariableUse, Slot]]
+    restricted_uses: Sequence[tuple[VariableUse, Slot]]  # the uses at places (slots) where not every value is valid
 
     @property
     def is_port(self) -> bool:
@@ -107,26 +108,25 @@ class _Variable:
 
     @property
     def is_object_name(self) -> bool:
-        return any(slot.is_object_name for _, slot in self.slots)
+        return any(slot.is_object_name for _, slot in self.restricted_uses)
 
     def needs_placeholder(self, values: Mapping[str, str]) -> bool:
         """Whether a use requires a value, or the unset variable becomes an empty text that Docker rejects."""
         if any(use.lacks_required_value(values) for use in self.uses):
             return True
-        becomes_empty = self.name not in values and any(not use.operator for use, _ in self.slots)
+        becomes_empty = self.name not in values and any(not use.operator for use, _ in self.restricted_uses)
         return becomes_empty and self.count_invalid_uses(values) > 0
 
     def count_invalid_uses(self, values: Mapping[str, str]) -> int:
-        return sum(not slot.accepts(interpolate(use.file.texts[use.key_path], values)) for use, slot in self.slots)
+        texts = ((use.file.texts[use.key_path], slot) for use, slot in self.restricted_uses)
+        return sum(1 for text, slot in texts if not slot.accepts(interpolate(text, values)))
 
     def candidates(self, values: Mapping[str, str], port: int) -> list[str]:
         """Return possible placeholders, the likeliest first."""
         word = "-".join(["placeholder", *re.findall("[a-z0-9]+", self.name.lower())])[:40].rstrip("-")
-        examples = (
-            each
-            for use, slot in self.slots
-            for each in slot.candidates(interpolate(use.prefix, values), interpolate(use.suffix, values), word, port)
-        )
+        examples: list[str] = []
+        for use, slot in self.restricted_uses:
+            examples += slot.candidates(interpolate(use.prefix, values), interpolate(use.suffix, values), word, port)
         may_be_empty = all(use.operator != ":?" for use in self.uses)
         return [each for each in (*examples, word) if each or may_be_empty]
 

@@ -31,8 +31,9 @@ def is_quiet_job(config: pytest.Config) -> bool:
 
 @pytest.hookimpl(trylast=True)
 def pytest_configure(config: pytest.Config) -> None:
-    if JOB_PLUGIN_NAME in worker_input_of(config):
-        config.pluginmanager.register(Job(pickle.loads(worker_input_of(config)[JOB_PLUGIN_NAME])), JOB_PLUGIN_NAME)
+    if JOB_PLUGIN_NAME in worker_input_of(config):  # an xdist worker: rebuild the job from the controller's request
+        request = pickle.loads(worker_input_of(config)[JOB_PLUGIN_NAME])
+        config.pluginmanager.register(Job(request), JOB_PLUGIN_NAME)
     if job := job_of(config):
         config.pluginmanager.register(_Channel(job, is_worker=bool(worker_id(config))))
         config.pluginmanager.register(ClassNames(config))

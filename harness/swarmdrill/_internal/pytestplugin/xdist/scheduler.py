@@ -1,6 +1,7 @@
-"""Assign scenarios to xdist workers (`node`s) one by one, minimizing the number of labs that must boot. A scenario's
-shape is the kind of lab that it needs, and a unit is a group of scenarios with one shape, meant for one worker. A spare
-worker replaces one whose remote host was lost.
+"""Assign scenarios (items) to xdist workers (`node`s) one by one, minimizing the number of labs that must boot.
+
+A scenario's shape is the kind of lab that it needs. A unit is a list of scenarios with one shape, meant for one worker.
+A spare worker replaces one whose remote host was lost.
 """
 
 from collections import defaultdict
@@ -22,9 +23,7 @@ _Group = WorkerController | str
 
 
 class UnitScheduling(LoadScheduling):
-    """An xdist scheduler that hands out scenarios from units: groups of scenarios meant for one worker.
-
-    An item from outside a worker's own unit may need a new lab, so it is assigned only if it would finish earlier.
+    """Gives a worker an item from outside its own unit, which may need a new lab, only if it would finish earlier.
 
     A worker always has two items or is told to shut down, because xdist 3.9 starts an item only when it knows the next
     one (remote.py). A node id without an estimate has the default shape and takes no time.
@@ -90,14 +89,14 @@ class UnitScheduling(LoadScheduling):
             return None
         if unfinished and not self._remote.prepare_restart(node, self.collection[unfinished[0]]):
             del unfinished[0]  # the item that was running already has an outcome
-        self.pending[:0] = unfinished
+        self.pending[:0] = unfinished  # at the front
         for each in self.nodes:
             self.check_schedule(each)
         return None
 
     def _send_next(self, node: WorkerController) -> bool:
         """Send the worker its next item. Return False if it should get none."""
-        if self._is_spare(node) and any(not (each.shutting_down or self._is_spare(each)) for each in self.nodes):
+        if self._is_spare(node) and not all(each.shutting_down or self._is_spare(each) for each in self.nodes):
             return False  # a spare gets work only once all regular workers are shutting down
         self._regroup_pending()
         index = self._choose_next_item(node)
@@ -125,9 +124,7 @@ class UnitScheduling(LoadScheduling):
         return next((index for index in candidates if self._is_faster_here(node, index, seconds_by_group)), None)
 
     def _count_waiting_spares(self, node: WorkerController) -> int:
-        """Count the spare workers other than `node` that have yet to ask for their first item. They can be relied on,
-        because xdist replaces a spare that dies before it asks.
-        """
+        """Count the other spares that have yet to ask for an item. All will: xdist replaces one that dies first."""
         spares = self._remote.spares() if self._remote else ()
         return sum(1 for each in spares if not (each is node or each.shutting_down or self._has_started(each)))
 

@@ -1,7 +1,4 @@
-"""Render two tables of the claims report: failed trials, and all stored runs. A claim is a statement about Swarm.
-
-A result is outdated if its scenario or claim has changed since. Otherwise it is current.
-"""
+"""Render two tables of the claims report: failed trials, and all stored runs. A claim is a statement about Swarm."""
 
 from collections import Counter
 from collections.abc import Iterable
@@ -23,25 +20,24 @@ FAILURES_EXPLANATION = message(
     "if the lab or the harness failed. From such trials, only refutations and known issues found before the failure "
     "are counted."
 )
-_TABLE_HEADER = ["run", "commit", "load at start", "scenarios", "failed", "broken", "current evidence"]
+_RUNS_HEADER = ["run", "commit", "load at start", "scenarios", "failed", "broken", "current evidence"]
 
 
 def runs_section(matrix: Matrix) -> list[str]:
     if not matrix.ledger:
         return [CURRENT_TRIAL_RULE]
-    return [CURRENT_TRIAL_RULE, "", *table(_TABLE_HEADER, [_row(entry, matrix.procedure) for entry in matrix.ledger])]
+    rows = [_run_row(entry, matrix.procedure) for entry in matrix.ledger]  # the ledger has one entry per stored run
+    return [CURRENT_TRIAL_RULE, "", *table(_RUNS_HEADER, rows)]
 
 
 def failures_section(matrix: Matrix) -> list[str]:
     """Return the section of current trials that failed or broke, newest last."""
-    rows = [
-        [code(record.name), code(run.id), record.status, escape_text(record.reason)] for run, record in matrix.failures
-    ]
+    rows = [[code(trial.name), code(run.id), trial.status, escape_text(trial.reason)] for run, trial in matrix.failures]
     return [FAILURES_EXPLANATION, "", *table(["scenario", "run", "ended", "why"], rows)]
 
 
 def describe_evidence_status(entry: LedgerEntry) -> str:
-    """Describe how many of a run's results are current ("today's"): `all`, or `80 today's, 8 outdated`."""
+    """Describe how many results are current (see `CURRENT_TRIAL_RULE`): `all`, or `80 today's, 8 outdated`."""
     if entry.counts.get(EvidenceStatus.TODAY) == len(entry.evidence_statuses):
         return message("all")
     if len(entry.counts) == 1:
@@ -71,7 +67,7 @@ def describe_commit(entry: LedgerEntry) -> str:
     return run.commit[:7] if run.clean else message("{commit} with local changes", commit=run.commit[:7])
 
 
-def _row(entry: LedgerEntry, procedure: str) -> list[str]:
+def _run_row(entry: LedgerEntry, procedure: str) -> list[str]:
     run, scenarios = entry.stored.run, entry.stored.scenarios
     others = describe_other_procedures([entry], procedure)
     load = message("not known") if run.load is None else f"{run.load:g}"

@@ -69,7 +69,7 @@ def write(outcome: UpgradeOutcome, directory: Path, signing_key: Path) -> None:
     files = {
         JSON_FILE: UPGRADE_ADAPTER.dump_json(outcome, indent=2) + b"\n",
         HTML_FILE: environment.get_template("upgrade.html").render(outcome=outcome, style=style, **variables).encode(),
-        MARKDOWN_FILE: "\n".join([*map(localized, _markdown(outcome)), ""]).encode(),
+        MARKDOWN_FILE: "\n".join([*map(localized, _markdown_lines(outcome)), ""]).encode(),
     }
     private_key = signature.read_private_key(signing_key)
     signed = signature.sign_envelope(json.loads(files[JSON_FILE]), files, private_key, signature.UPGRADE_PREDICATE)
@@ -85,15 +85,16 @@ def verdict_line(outcome: UpgradeOutcome) -> str:
 
 
 def step_title(step: UpgradeStep) -> str:
-    if step.back:
+    if step.back:  # a planned downgrade
         return message("{machines:,} back to {version}", machines=step.machines, version=step.version)
     return message("{machines:,} to {version}", machines=step.machines, version=step.version)
 
 
 def rollback_summary(outcome: UpgradeOutcome) -> str:
     """Say after which steps a rollback works, or name the first step after which none does. Empty if unknown."""
-    tested_steps = {rollback.after for rollback in outcome.way_back}
-    if (number := outcome.point_of_no_return) is not None:
+    tested_steps = {rollback.after for rollback in outcome.way_back}  # `way_back` has the tested rollbacks
+    number = outcome.point_of_no_return  # a step number, counted from 1
+    if number is not None:
         step = message("step {number}", number=number)
         if number:
             step = message("step {number} ({who})", number=number, who=step_title(outcome.steps[number - 1]))
@@ -114,7 +115,7 @@ def rollback_summary(outcome: UpgradeOutcome) -> str:
 def describe_step_impact(step: UpgradeStep) -> str:
     method = message("node replaced") if step.exchanged else message("packages replaced")
     parts = [message("{seconds:.0f} s", seconds=step.seconds), method]
-    if step.leaderless is None:
+    if step.leaderless is None:  # the seconds without a leader
         parts.append(message("no election"))
     else:
         parts.append(message("new leader after {leaderless:.0f} s", leaderless=step.leaderless))
@@ -155,7 +156,8 @@ def _mixed_version_lines(outcome: UpgradeOutcome) -> Iterator[str]:
 
 def _failed_call_lines(outcome: UpgradeOutcome) -> Iterator[str]:
     for number, step in enumerate(outcome.steps, 1):
-        for call in (each for each in step.calls if each.problem):
+        failed_calls = (call for call in step.calls if call.problem)
+        for call in failed_calls:
             yield message(
                 "✗ after step {number}: {name}, run on {through}: {problem}",
                 number=number,
@@ -177,8 +179,8 @@ def _comparison_lines(outcome: UpgradeOutcome) -> Iterator[str]:
             "--force {name}`",
             name=name,
         )
-    lost = (each.detail for each in outcome.coverage if each.status is Coverage.LOST)
-    yield from (f"! {localized(each)}" for each in lost if each not in outcome.changes)
+    data_losses = (each.detail for each in outcome.coverage if each.status is Coverage.LOST)
+    yield from (f"! {localized(each)}" for each in data_losses if each not in outcome.changes)
     yield from coverage_lines(outcome.coverage)
     yield from (message("! Docker itself failed: {line}", line=line) for line in outcome.docker)
 
@@ -211,10 +213,9 @@ def _interruption_lines(outcome: UpgradeOutcome) -> Iterator[str]:
 
 def terminal_summary(outcome: UpgradeOutcome, directory: Path) -> Iterator[str]:
     yield message("upgrade: {name}, {order}", name=outcome.name, order=outcome.order)
-    shown = (
-        each for each in outcome.checks if each.result is not CheckResult.PASSING or each.id == KNOWN_RISKS_CHECK_ID
-    )
-    yield from (f"  {format_check(each)}" for each in shown)
+    for check in outcome.checks:
+        if check.result is not CheckResult.PASSING or check.id == KNOWN_RISKS_CHECK_ID:
+            yield f"  {format_check(check)}"
     for render in (_step_lines, _failed_call_lines, _comparison_lines, _rollback_lines, _interruption_lines):
         yield from (f"  {localized(line)}" for line in render(outcome))
     yield from (f"  {localized(line)}" for line in not_checked_lines(outcome.not_checked))
@@ -231,7 +232,7 @@ def terminal_summary(outcome: UpgradeOutcome, directory: Path) -> Iterator[str]:
     )
 
 
-def _markdown(outcome: UpgradeOutcome) -> Iterator[str]:
+def _markdown_lines(outcome: UpgradeOutcome) -> Iterator[str]:
     yield "<!-- made by swarmdrill -->"
     yield f"# {localized(verdict_line(outcome))}: {markdown.escape(localized(outcome.name))}\n"
     yield from (f"- **{markdown.escape(localized(each))}**" for each in (*outcome.reasons, *outcome.assumptions))
@@ -251,5 +252,6 @@ def _markdown(outcome: UpgradeOutcome) -> Iterator[str]:
     }
     for title, texts in sections.items():
         yield f"\n## {localized(title)}\n"
-        yield from [f"- {markdown.escape(localized(each))}" for each in texts] or [message("Not tested.")]
+        bullets = [f"- {markdown.escape(localized(each))}" for each in texts]
+        yield from bullets or [message("Not tested.")]
     yield message("\nRepeat it: {repeat}", repeat=markdown.code(outcome.repeat))

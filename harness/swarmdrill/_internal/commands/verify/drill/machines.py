@@ -59,17 +59,18 @@ def create_empty_machines(request: RealBackupRequest, cluster: Cluster, client: 
     readdressed = cluster.at({name: each.address for name, each in identities.items() if each.address})
     leader, follower = _choose_leader_and_follower(request, [each.name for each in cluster.managers])
     hostnames = {name: each.hostname for name, each in identities.items()}
-    return ProductionRoles(readdressed, client, leader, follower, hostnames=hostnames)
+    return ProductionRoles(readdressed, client, leader=leader, any_follower=follower, hostnames=hostnames)
 
 
 def identity_script(name: str, identities: Mapping[str, Identity], lab_addresses: Mapping[str, str]) -> str:
-    """Return the commands that give a machine its own identity, and routes to the other nodes' addresses."""
+    """Return a script that sets the machine's production host name and address, and routes to the other nodes."""
     own = identities.get(name, Identity(name))
     lines = [
         f"device=$(ip -oneline address show to {lab_addresses[name]} | awk '{{print $2}}')",
         f"hostname {shlex.quote(own.hostname)}",
     ]
-    lines += [f'ip address replace {own.address}/32 dev "$device"'] if own.address else []
+    if own.address:
+        lines.append(f'ip address replace {own.address}/32 dev "$device"')
     for other, identity in identities.items():
         address = identity.address or lab_addresses[other]
         if other != name and identity.address:

@@ -47,10 +47,7 @@ CGROUP_RUN_ARGS = ("--cgroupns=private",)
 
 
 class Containers:
-    """The `Provider` whose machines are Docker containers, labelled with their lab.
-
-    The `Provider` protocol documents the methods that have no docstring here.
-    """
+    """Implements the `Provider` protocol with Docker containers that are labelled with their lab."""
 
     name: ClassVar = "docker"
     definition: ClassVar = Path(__file__).with_name("machines.rb")
@@ -101,7 +98,6 @@ class Containers:
         missing = [program for program in (self.host.client, "vagrant") if shutil.which(program) is None]
         engine = query_engine(self.host)
         problem = f"missing: {', '.join(missing)}" if missing else engine.error
-        # `is_usual`: the engine is at Docker's default socket.
         location = "" if self.host.uses_default_socket else f" at {redact_address(self.host.engine)}"
         summary = (problem or f"Docker Engine {engine.version}") + location
         return ProviderReport(self.name, usable=not problem, reason=summary, capabilities=capabilities.abilities(self))
@@ -158,6 +154,7 @@ class Containers:
         return name
 
     def digests(self) -> dict[str, str]:
+        """Return the id of each node image that has been built, by engine version."""
         columns = "{{.Repository}}:{{.Tag}} {{.ID}}"
         options = ("--no-trunc", "--filter", f"label={image.LABEL}=node", "--format", columns)
         image_ids = dict(line.split() for line in self.host.docker("images", *options).splitlines())
@@ -165,7 +162,7 @@ class Containers:
         return {version: image_ids[tag] for version, tag in tags.items() if tag in image_ids}
 
     def claim_network(self, lab: str, directory: Path, subnet: str) -> tuple[str, str]:
-        """Create the lab's network. The engine rejects overlapping subnets, which settles races between labs."""
+        """Create the lab's network and return its name and subnet. The engine settles races by rejecting overlaps."""
         name = f"swarmdrill-{lab}"
         labels = ("--label", f"{LABEL}={lab}", "--label", f"{DIRECTORY_LABEL}={directory}")
 
@@ -184,7 +181,7 @@ class Containers:
         return firewall.read_blocked_attempts(self.host, plan)
 
     def machine_options(self, lab: str, directory: Path, made_from: str) -> dict[str, object]:
-        """Return the image, `docker run` arguments, volume and disk size in bytes for the lab's machines.
+        """Return the `docker run` arguments, volume and disk size in bytes for machines with the image `made_from`.
 
         The Vagrantfile adds the volume's name, because an anonymous volume would be removed with the container.
         """
@@ -273,7 +270,8 @@ class Containers:
         if is_isolated:
             names.remove(firewall.container_name(lab))
         # Other containers made from a node's image inherit its labels. Remove those only if `directory` is None.
-        if containers := [name for name in names if directory is None or name.startswith(_name_prefix(lab))]:
+        containers = [name for name in names if directory is None or name.startswith(_name_prefix(lab))]
+        if containers:
             self.host.docker("rm", "--force", "--volumes", *containers)
         if networks := self.host.docker("network", "ls", "--quiet", "--no-trunc", *filters).split():
             self.host.docker("network", "rm", *networks)
@@ -283,7 +281,7 @@ class Containers:
             self.host.docker("volume", "rm", "--force", *volumes)
 
     def remove_disks(self, lab: str, machines: Sequence[str]) -> None:
-        self.host.docker("volume", "rm", "--force", *(f"swarmdrill-{lab}-{name}" for name in machines))
+        self.host.docker("volume", "rm", "--force", *(_name_prefix(lab) + name for name in machines))
 
     def remove_built(self) -> list[Message]:
         return built_images.remove_built_images(self.host)
