@@ -17,6 +17,7 @@ from swarmdrill._internal.pytestplugin.markers import scenario
 def test_show_every_secret(cluster: Cluster) -> None:
     """Fail with all secrets in the message, so that the traceback contains them too."""
     machine = cluster.managers[0]
+    # `typed` runs a `docker` command as an operator would type it. `join-token` without --quiet prints a whole command.
     leaked = {
         "manager token": machine.engine.typed("swarm join-token --quiet manager").or_raise().strip(),
         "worker token": machine.engine.typed("swarm join-token worker").or_raise().split("--token ")[1].split()[0],

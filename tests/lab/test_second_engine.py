@@ -50,9 +50,9 @@ class SecondHost:
 
     def swarmdrill(self, *argv: str, **environment: str) -> str:
         """Run a `swarmdrill` command that must succeed, and return its output."""
-        done = self.run("swarmdrill", *argv, **environment)
-        assert done.returncode == 0, done.stdout
-        return done.stdout
+        process = self.run("swarmdrill", *argv, **environment)
+        assert process.returncode == 0, process.stdout
+        return process.stdout
 
     def ssh(self, machine: str, line: str) -> str:
         """Run a shell command on a lab machine and return its output."""
@@ -74,8 +74,8 @@ class SecondHost:
 
 @pytest.fixture(scope="module")
 def engine(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SecondEngine]:
-    with second_engine(tmp_path_factory.mktemp("second") / "engine") as made:
-        yield made
+    with second_engine(tmp_path_factory.mktemp("second") / "engine") as started_engine:
+        yield started_engine
 
 
 @pytest.fixture
@@ -114,16 +114,16 @@ def test_lab_stays_on_the_engine_that_it_was_created_on(second_host: SecondHost,
     content = subprocess.check_output(["base64", "-d"], input=json.loads(config_data), text=True)
     assert content == "of the second engine\n"
 
-    refused = second_host.run("swarmdrill", "up", "--docker-host=unix:///var/run/docker.sock")
-    assert refused.returncode == 2
+    up_on_first_engine = second_host.run("swarmdrill", "up", "--docker-host=unix:///var/run/docker.sock")
+    assert up_on_first_engine.returncode == 2
     assert (
         f"lab 'default' is on {second_host.engine.address}, but you requested unix:///var/run/docker.sock"
-        in refused.stdout
+        in up_on_first_engine.stdout
     )
 
     reports = tmp_path / "reports"
-    drilled = second_host.run("pytest", str(DRILLS / "test_quick.py"), "--reuse", f"--reports-dir={reports}", "-q")
-    assert drilled.returncode == 0, drilled.stdout
+    drill_run = second_host.run("pytest", str(DRILLS / "test_quick.py"), "--reuse", f"--reports-dir={reports}", "-q")
+    assert drill_run.returncode == 0, drill_run.stdout
     (result,) = (reports / "results").glob("*.json")
     assert json.loads(result.read_text(encoding="utf-8"))["run"]["docker_host"] == second_host.engine.address
     assert "noted" not in second_host.ssh("manager1", "docker config ls"), "the lab was reset"

@@ -42,9 +42,9 @@ assert json.loads(resources.files("swarmdrill").joinpath("certify/drill.schema.j
 
 
 def test_command_and_module_print_the_wheels_version(installed: Installed) -> None:
-    done = installed.swarmdrill("--version")
-    assert re.fullmatch(r"swarmdrill 0\.\d+\S*\n", done.stdout)
-    assert run_checked(installed.python, "-m", "swarmdrill", "--version", cwd=installed.empty) == done.stdout
+    process = installed.swarmdrill("--version")
+    assert re.fullmatch(r"swarmdrill 0\.\d+\S*\n", process.stdout)
+    assert run_checked(installed.python, "-m", "swarmdrill", "--version", cwd=installed.empty) == process.stdout
     package_path = run_checked(
         installed.python, "-c", "import swarmdrill; print(swarmdrill.__file__)", cwd=installed.empty
     )
@@ -54,28 +54,27 @@ def test_command_and_module_print_the_wheels_version(installed: Installed) -> No
 
 
 def test_released_imports_work_without_warnings(installed: Installed) -> None:
-    done = run(installed.python, "-W", "error", "-c", RELEASED_IMPORTS, cwd=installed.empty)
-    assert done.returncode == 0
-    assert done.stderr == ""
+    process = run(installed.python, "-W", "error", "-c", RELEASED_IMPORTS, cwd=installed.empty)
+    assert process.returncode == 0
+    assert process.stderr == ""
 
 
 def test_doctor_does_not_refer_to_a_checkout(installed: Installed) -> None:
-    done = installed.swarmdrill("doctor")
-    assert done.returncode in (0, 1), done.stderr
-    assert f"in {installed.python.parents[1]} " in done.stdout
-    assert "make " not in done.stdout
-    assert ".venv is missing" not in done.stdout
+    process = installed.swarmdrill("doctor")
+    assert process.returncode in (0, 1), process.stderr
+    assert f"in {installed.python.parents[1]} " in process.stdout
+    assert "make " not in process.stdout
+    assert ".venv is missing" not in process.stdout
     assert list(installed.empty.iterdir()) == []
 
 
 def test_wheel_collects_every_scenario(installed: Installed, tmp_path: Path) -> None:
-    empty = Installed(installed.python, tmp_path)
-    done = empty.swarmdrill("drill", "--collect-only", "-q")
+    wheel_run = Installed(installed.python, tmp_path).swarmdrill("drill", "--collect-only", "-q")
     checkout_run = run(sys.executable, "-m", "pytest", "scenarios", "--collect-only", "-q", cwd=ROOT)
-    from_wheel, from_checkout = (
-        re.findall(r"^scenarios/\S.*$", each.stdout, re.MULTILINE) for each in (done, checkout_run)
-    )
-    assert done.returncode == 0, done.stdout + done.stderr
+    node_id = re.compile(r"^scenarios/\S.*$", re.MULTILINE)
+    from_wheel = node_id.findall(wheel_run.stdout)
+    from_checkout = node_id.findall(checkout_run.stdout)
+    assert wheel_run.returncode == 0, wheel_run.stdout + wheel_run.stderr
     assert len(from_checkout) > 80
     assert from_wheel == from_checkout
     assert list(tmp_path.iterdir()) == [], "collecting makes nothing"
@@ -89,15 +88,15 @@ def test_wheel_collects_every_scenario(installed: Installed, tmp_path: Path) -> 
 def test_commands_exit_with_the_documented_status(
     installed: Installed, tmp_path: Path, argv: tuple[str, ...], status: int
 ) -> None:
-    done = Installed(installed.python, tmp_path).swarmdrill(*argv)
-    assert done.returncode == status, done.stdout + done.stderr
+    process = Installed(installed.python, tmp_path).swarmdrill(*argv)
+    assert process.returncode == status, process.stdout + process.stderr
 
 
 def run_mypy(installed: Installed, file: Path, text: str, *, cached: bool = True) -> "tuple[int, str]":
     """Run mypy on a user's file against the installed wheel. Return the exit status and output."""
     file.write_text(text, encoding="utf-8")
-    done = installed.mypy(file, cached=cached)
-    return done.returncode, done.stdout
+    process = installed.mypy(file, cached=cached)
+    return process.returncode, process.stdout
 
 
 def test_mypy_checks_user_code_against_the_wheels_types(installed: Installed, tmp_path: Path) -> None:

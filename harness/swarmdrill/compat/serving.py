@@ -48,7 +48,6 @@ def none_idle(cluster: Cluster) -> Answer[None]:
 
 
 def _read_running_and_idle(cluster: Cluster) -> Answer[tuple[RunningContainers, list[str]]]:
-    """Return the running tasks, and the long-running services that have none."""
     answer = read_running_containers(cluster, cluster.managers[0])
     if not isinstance(answer, Done):
         return answer
@@ -101,15 +100,13 @@ def require_images(drill: LoadedDrill, stacks: Mapping[str, ComposeFile], known:
             image = compose.expand_variables(service["image"])
             may_supply_images = drill.drill.images or drill.drill.prepare
             if known and not may_supply_images and image not in known:
-                raise compose.file.error_at(
-                    where,
-                    message(
-                        "registry access is off, and the nodes have only {known:,}: list an archive of {image} under"
-                        " images: in the drill, or use --registry",
-                        known=known,
-                        image=image,
-                    ),
+                problem = message(
+                    "registry access is off, and the nodes have only {known:,}: list an archive of {image} under"
+                    " images: in the drill, or use --registry",
+                    known=known,
+                    image=image,
                 )
+                raise compose.file.error_at(where, problem)
 
 
 def require_reachable(drill: LoadedDrill, stacks: Mapping[str, ComposeFile], *, mesh: str) -> None:

@@ -32,6 +32,7 @@ class ServiceCase(NamedTuple):
     lacks: list[str]  # the kinds of things that the service needs and the lab does not have
 
 
+# A stand-in is the image that `verify` runs in place of an unavailable one. The test supplies only the image "given".
 SERVICES = {
     "web": ServiceCase(
         f"--secret password --config page --env WORD={SECRET_TEXT} shop{PINNED_DIGEST}", runs=True, lacks=["image"]
@@ -142,18 +143,19 @@ def labs_of_children() -> set[str]:
 
 def private_key_line(archive: Path) -> bytes:
     """Return one line of the manager's private key, as a marker that every copy of its state contains."""
-    with tarfile.open(archive) as packed:
-        file = packed.extractfile("swarm/certificates/swarm-node.key")
+    with tarfile.open(archive) as tar:
+        file = tar.extractfile("swarm/certificates/swarm-node.key")
         assert file
-        return file.read().partition(b"\n\n")[2].splitlines()[0]
+        _pem_headers, _, key_lines = file.read().partition(b"\n\n")
+        return key_lines.splitlines()[0]
 
 
 def check_restored_objects(report: Mapping[str, Any], cluster_id: str) -> None:
     """Assert that the report lists every object as unchanged, and gives each service's expected result."""
     objects = {(each["kind"], each["name"]): each for each in report["objects"]}
-    others = {("secret", "password"), ("config", "page"), ("network", "ingress"), ("cluster", "default")}
+    other_objects = {("secret", "password"), ("config", "page"), ("network", "ingress"), ("cluster", "default")}
     assert objects.keys() == {
-        *others,
+        *other_objects,
         *(("node", name) for name in MANAGERS),
         *(("service", name) for name in SERVICES),
     }

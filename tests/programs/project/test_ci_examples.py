@@ -135,6 +135,7 @@ def test_shell_snippets_are_valid(example: str) -> None:
 @pytest.mark.parametrize(
     "bad_example",
     [{"run": "if true"}, {"script": ["echo 'open"]}, {"run": "swarmdrill drill -k ${{ inputs.which }}"}],
+    ids=["unfinished if", "unclosed quote", "expression in shell"],
 )
 def test_invalid_or_injectable_shell_is_detected(bad_example: dict[str, Any]) -> None:
     (snippet,) = shell_snippets({"jobs": [bad_example]})
@@ -199,7 +200,8 @@ def test_projects_own_workflow_sets_the_package_and_installs_make() -> None:
 def test_github_examples_always_upload_reports(example: str) -> None:
     for job in jobs_in(load_yaml(example)).values():
         drill, upload = job["steps"][-2:]
-        assert (upload["uses"].split("@")[0], upload["if"]) == ("actions/upload-artifact", "always()")
+        assert upload["uses"].split("@")[0] == "actions/upload-artifact"
+        assert upload["if"] == "always()"
         assert drill["timeout-minutes"] < job["timeout-minutes"]
 
 
@@ -210,7 +212,8 @@ def test_gitlab_example_always_uploads_reports() -> None:
     assert default_artifacts["reports"]["junit"] == JUNIT
     for name, job in jobs_in(pipeline).items():
         artifacts = job.get("artifacts", default_artifacts)
-        assert (artifacts.get("when"), artifacts.get("paths")) == ("always", ["reports/"]), name
+        assert artifacts.get("when") == "always", name
+        assert artifacts.get("paths") == ["reports/"], name
         base_job = pipeline.get(job.get("extends"), job)  # the job that it extends, or else the job itself
         assert "timeout" in base_job, "GitLab ignores a timeout under `default` (gitlab#213634)"
 

@@ -17,10 +17,10 @@ SetOsRelease = Callable[..., None]
 def set_os_release(monkeypatch: pytest.MonkeyPatch) -> SetOsRelease:
     """A function that fakes this host's os-release(5) fields."""
 
-    def pretend(**fields: str) -> None:
+    def set_fields(**fields: str) -> None:
         monkeypatch.setattr(platform, "freedesktop_os_release", lambda: fields)
 
-    return pretend
+    return set_fields
 
 
 def test_image_has_exactly_the_install_guides_prerequisites() -> None:
@@ -36,7 +36,11 @@ def test_image_uses_this_hosts_debian_release(set_os_release: SetOsRelease) -> N
     assert base_image.tag().startswith("swarmdrill/fresh:trixie-")
 
 
-@pytest.mark.parametrize("fields", [{"ID": "ubuntu", "PRETTY_NAME": "Ubuntu 24.04"}, {"ID": "debian"}])
+@pytest.mark.parametrize(
+    "fields",
+    [{"ID": "ubuntu", "PRETTY_NAME": "Ubuntu 24.04"}, {"ID": "debian"}],
+    ids=["Ubuntu", "Debian without a codename"],
+)
 def test_another_system_is_refused(set_os_release: SetOsRelease, fields: dict[str, str]) -> None:
     set_os_release(**fields)
     with pytest.raises(UsageProblem, match="is made of this host's Debian release, and this host is "):

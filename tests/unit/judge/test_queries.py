@@ -28,7 +28,7 @@ def query_results(*tasks, **fields):
     return by_key
 
 
-def after_restore(before, after, drained=()):
+def make_checkpoint(before, after, drained=()):
     """Return a checkpoint with the query results from `before` the backup and `after` the restore."""
     stores = tuple(
         {Store("volume", each.store, path="/path", policy="query") for each in before.values() if each.store}
@@ -95,7 +95,7 @@ def after_restore(before, after, drained=()):
 )
 def test_each_copy_is_compared_with_its_own_baseline(before, after, failing):
     """Each task is written `slot store machine output`. `failing` lists the machines with a mismatch."""
-    assessment = after_restore(query_results(*before), query_results(*after)).assess()
+    assessment = make_checkpoint(query_results(*before), query_results(*after)).assess()
     assert sorted(each.machine for each in assessment.failures) == failing
     assert bool(assessment.problems) == bool(failing)
 
@@ -108,7 +108,7 @@ def test_each_copy_is_compared_with_its_own_baseline(before, after, failing):
     ],
 )
 def test_missing_task_blocks_a_pass_unless_its_node_is_drained(drained, blocks):
-    checkpoint = after_restore(
+    checkpoint = make_checkpoint(
         query_results("- db manager1 a", "- db worker1 b"), query_results("- db manager1 a"), drained
     )
     assert checkpoint.assess().failures == ()
@@ -117,7 +117,7 @@ def test_missing_task_blocks_a_pass_unless_its_node_is_drained(drained, blocks):
 
 def test_copy_without_a_baseline_is_not_proven():
     before = query_results("1 db1 manager1 a") | query_results("2 db2 worker1 -", problem="it prints nothing")
-    checkpoint = after_restore(before, query_results("1 db1 manager1 a", "2 db2 worker1 x"))
+    checkpoint = make_checkpoint(before, query_results("1 db1 manager1 a", "2 db2 worker1 x"))
     assert not [each for each in check_data(checkpoint.baseline, checkpoint.observation) if isinstance(each, Reason)]
     assert {each.name: each.status for each in build_coverage_table([checkpoint])} == {
         "db1": "restored",
@@ -126,7 +126,8 @@ def test_copy_without_a_baseline_is_not_proven():
     assert [each.subject for each in find_unproven_data([checkpoint])] == ["volume db2"]
 
 
-@pytest.mark.parametrize(("trivial", "status"), [(False, "restored"), (True, "not-checked")])
+@pytest.mark.parametrize(("trivial", "status"), [(False, "restored"), (True, "not-checked")], ids=["real", "trivial"])
 def test_query_that_matches_without_the_backup_proves_nothing(trivial, status):
-    checkpoint = after_restore(query_results("1 db manager1 a", trivial=trivial), query_results("1 db manager1 a"))
+    """A query is trivial if its output is the same without the restored data."""
+    checkpoint = make_checkpoint(query_results("1 db manager1 a", trivial=trivial), query_results("1 db manager1 a"))
     assert [each.status for each in build_coverage_table([checkpoint])] == [status]

@@ -31,7 +31,10 @@ def node_list(*managers: tuple[str, str]) -> str:
 
 
 def check_join(*answers: CannedReply) -> tuple[bool, str]:
-    """Check manager2's swarm with manager3 as the newcomer. manager2 gives `answers` in turn, repeating the last."""
+    """Check manager2's swarm with manager3 as the newcomer. manager2 gives `answers` in turn, repeating the last.
+
+    Return whether the swarm works, and the evidence for that.
+    """
     replies: Iterator[CannedReply] = chain(answers, repeat(answers[-1]))
     engine = FakeEngine("manager2")
     engine.set_reply("node ls", lambda _: next(replies))
@@ -39,7 +42,7 @@ def check_join(*answers: CannedReply) -> tuple[bool, str]:
 
     def read_log(command: str) -> CommandResult:
         """Report an empty dockerd log to `wc -c`, so that `log` counts as new lines when it is read later."""
-        return CommandResult(0, "0" if command.endswith("wc -c") else log, "", 0.0)
+        return CommandResult(exit_status=0, stdout="0" if command.endswith("wc -c") else log, stderr="", duration=0.0)
 
     manager = machine("manager2", engine, run=read_log)
     return joining.swarm_works_with(cluster(manager, clock=Clock(1)), manager, new_manager=machine("manager3"))
@@ -52,7 +55,7 @@ def test_join_fails_if_quorum_is_lost_after_the_newcomer_was_reachable() -> None
     """A real leader lasted 13 s after such a join: docs/results/20261217T203510Z-docker-26.1.5-f3b262.json."""
     is_working, evidence = check_join(node_list(LEADER, ("manager3", "Reachable")), DEADLINE_EXCEEDED, NO_LEADER)
     assert not is_working
-    assert "won 0" in evidence
+    assert "won 0" in evidence  # the number of elections that manager2 won
 
 
 @pytest.mark.parametrize(

@@ -1,6 +1,7 @@
 """`ProbeRestarter` replaces the probe service's missing tasks, unless a user's task is joining a network.
 
 It replaces them with `docker service rollback`. The fake swarm has two nodes, with the ids "one" and "two".
+A restart needs two polls in a row without a joining task, so the earliest one comes at second 1.
 """
 
 import json
@@ -26,7 +27,7 @@ def api_task(node, state, desired="running", driver="overlay", error=""):
 
 
 # The probe service is global, so it should have one task on each node.
-BOTH_RUN = [api_task("one", "running"), api_task("two", "running")]
+BOTH_RUNNING = [api_task("one", "running"), api_task("two", "running")]
 ONE_ENDED = [api_task("one", "running"), api_task("two", "failed", desired="shutdown")]
 
 
@@ -69,9 +70,9 @@ def swarm(monkeypatch):
 
 
 def test_complete_service_is_left_alone_at_the_cost_of_one_request(swarm):
-    swarm.probe_tasks = BOTH_RUN
+    swarm.probe_tasks = BOTH_RUNNING
     assert swarm.poll_for_restarts(seconds=30) == []
-    assert len(swarm.asked) == 1  # in the last poll
+    assert len(swarm.client_calls) == 1  # in the last poll
 
 
 @pytest.mark.parametrize("node", ["Down Active", "Ready Drain", "Ready Pause"])
@@ -82,7 +83,7 @@ def test_missing_task_on_an_unavailable_node_is_not_replaced(swarm, node):
 
 def test_rollback_lies_between_two_updates_that_change_nothing(swarm):
     swarm.poll_for_restarts(seconds=3)
-    swarm.probe_tasks = BOTH_RUN
+    swarm.probe_tasks = BOTH_RUNNING
     swarm.poll_for_restarts(seconds=5)
     update = "service update --detach --no-resolve-image swarmdrill-probe"
     assert swarm.service_commands == [update, "service rollback --detach swarmdrill-probe", update]
@@ -104,15 +105,15 @@ def test_restart_waits_for_a_node_that_has_not_reconnected(swarm):
 
 
 @pytest.mark.parametrize(
-    "other",
+    "user_task",
     [
         pytest.param(api_task("two", "preparing", driver="host"), id="host network"),
         pytest.param(api_task("", "pending", error="no suitable node"), id="cannot be scheduled"),
         pytest.param(api_task("two", "assigned", desired="shutdown"), id="being shut down"),
     ],
 )
-def test_task_that_joins_no_overlay_network_is_not_waited_for(swarm, other):
-    swarm.user_tasks = [other]
+def test_task_that_joins_no_overlay_network_is_not_waited_for(swarm, user_task):
+    swarm.user_tasks = [user_task]
     assert swarm.poll_for_restarts(seconds=3) == [1]
 
 
@@ -124,7 +125,7 @@ def test_task_that_never_gets_its_network_only_delays_the_restart(swarm):
 def test_failing_task_is_restarted_less_and_less_often_until_it_runs(swarm):
     # The pauses are 5, 10, 20 and 20 s, and each restart takes one more poll.
     assert swarm.poll_for_restarts(seconds=62) == [1, 7, 18, 39, 60]
-    swarm.probe_tasks = BOTH_RUN
+    swarm.probe_tasks = BOTH_RUNNING
     assert swarm.poll_for_restarts(seconds=20) == []
     swarm.probe_tasks = ONE_ENDED
     assert swarm.poll_for_restarts(seconds=8) == [1, 7]

@@ -1,9 +1,8 @@
 """`LabManager` replaces a lab that broke, or whose Docker version a scenario changed.
 
-`create_lab_manager()` builds the manager, and `take_back` returns the lab to it after a scenario. `log.happened` lists
-the calls; `log.wrong[verb]` makes one raise. "check" tests that the machines are reachable, and "question" collects
-diagnostics. A lab's name holds the process id (42) and a random token (c0ffee). Its shape is the settings that it was
-booted with.
+`take_back` returns the lab to the manager after a scenario. `log.calls` lists the stubbed lab operations, and
+`log.errors[verb]` makes one raise. "check" tests that the machines are reachable, and "question" collects diagnostics.
+A lab's name holds the process id (42) and a random token (c0ffee). Its shape is the settings that it was booted with.
 """
 
 from dataclasses import replace
@@ -52,6 +51,7 @@ class TestBrokenLab:
             ConditionNotMet(message("timed out: every manager sees all nodes ready")),
             OSError("connection reset"),
         ],
+        ids=["unreachable machine", "several machines", "timeout", "operating system error"],
     )
     def test_lab_that_cannot_be_reset_is_replaced(self, log: LabCallLog, problem: Exception) -> None:
         manager = create_lab_manager()

@@ -19,14 +19,11 @@ class Clock:
         return self.now
 
 
-@pytest.mark.parametrize(("workers", "seconds"), [(1, 500), (2, 250), (10, 200)])
-def test_time_left_is_divided_among_workers_but_is_at_least_the_longest_scenario(workers, seconds):
-    assert (
-        Progress(
-            total=4, expected_seconds={"a": 200, "b": 100, "c": 100, "d": 100}, workers=workers, clock=Clock()
-        ).seconds_left()
-        == seconds
-    )
+@pytest.mark.parametrize(("workers", "seconds_left"), [(1, 500), (2, 250), (10, 200)])
+def test_time_left_is_divided_among_workers_but_is_at_least_the_longest_scenario(workers, seconds_left):
+    expected_seconds = {"a": 200, "b": 100, "c": 100, "d": 100}
+    progress = Progress(total=4, expected_seconds=expected_seconds, workers=workers, clock=Clock())
+    assert progress.seconds_left() == seconds_left
 
 
 @pytest.mark.parametrize(("status", "seconds"), [("passed", 200), ("failed", 100), ("broken", 100)])
@@ -90,9 +87,10 @@ def test_the_summary_of_a_large_run_fits_a_screen_with_failures_first():
         )
         for number, status in enumerate(statuses)
     ]
-    lines = as_brief_text(records, 80).splitlines()
+    screen_width = 80
+    lines = as_brief_text(records, screen_width).splitlines()
     assert len(lines) <= 20
-    assert max(map(len, lines)) <= 80
+    assert max(map(len, lines)) <= screen_width
     failed_line, reason_line, first_broken_line = lines[1:4]
     assert failed_line.split()[:3] == ["✗", "Scenario", "90"]
     assert reason_line.split()[:3] == ["why", "why", "why"]

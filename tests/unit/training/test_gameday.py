@@ -51,9 +51,9 @@ def test_history_lines_get_their_timestamps() -> None:
     assert parse_history("manager1", "") == []
 
 
-def requests_failing_at(failing: Container[int]) -> list[UserRequest]:
+def requests_failing_at(failing_seconds: Container[int]) -> list[UserRequest]:
     """Return one request per second from 100 to 152, which fail at the given seconds."""
-    return [UserRequest(at, succeeded=at not in failing) for at in range(100, 153)]
+    return [UserRequest(at, succeeded=at not in failing_seconds) for at in range(100, 153)]
 
 
 @pytest.fixture
@@ -65,7 +65,7 @@ def day() -> GameDay:
         TypedCommand(128, "manager3", "docker ps"),
     ]
     return GameDay(
-        100,
+        started_at=100,
         fault_at=120,
         repaired_at=152,
         ended_at=152,
@@ -77,7 +77,7 @@ def day() -> GameDay:
 def test_commands_before_the_fault_do_not_count_as_noticing_it(day: GameDay) -> None:
     # The command at 125 does not count either, because `rm` is not a diagnostic command.
     assert day.first_diagnosis == TypedCommand(128, "manager3", "docker ps")
-    assert GameDay(100, typed_commands=day.typed_commands).first_diagnosis is None
+    assert GameDay(started_at=100, typed_commands=day.typed_commands).first_diagnosis is None
 
 
 @pytest.mark.parametrize(
@@ -92,7 +92,7 @@ def test_commands_before_the_fault_do_not_count_as_noticing_it(day: GameDay) -> 
             ["41 of 106 requests failed", "users were not served for 30 s", "the last request failed on manager2"],
         ),
         (
-            requests_failing_at(())[:11],
+            requests_failing_at(())[:11],  # no request fails, but they stop at second 110
             [
                 "28 of 64 requests failed",
                 "42 s were not measured on manager2",

@@ -45,10 +45,8 @@ def _redact_text(text: str) -> str:
     return translatable if translatable == plain else plain
 
 
-# Arbitrary text from a program or a user, stored without loss.
-Text = Annotated[str, WrapValidator(_validate_text)]
-# The same text for display: tokens and keys are redacted.
-RedactedText = Annotated[Text, AfterValidator(_redact_text)]
+Text = Annotated[str, WrapValidator(_validate_text)]  # arbitrary text from a program or a user, stored without loss
+RedactedText = Annotated[Text, AfterValidator(_redact_text)]  # for display, without tokens and keys
 
 
 def read_toml(path: Path, adapter: TypeAdapter[T]) -> T:
@@ -102,7 +100,8 @@ def extract_messages(value: Any) -> list[Any]:
         return extract_messages([getattr(value, each.name) for each in fields(value)])
     if isinstance(value, Mapping):
         return extract_messages([*value.items()])
-    return [each for item in value for each in extract_messages(item)] if isinstance(value, list | tuple) else []
+    items = value if isinstance(value, list | tuple) else ()
+    return [record for item in items for record in extract_messages(item)]
 
 
 def restore_messages(plain: Any, records: Sequence[Any]) -> Any:

@@ -30,8 +30,7 @@ from swarmdrill._internal.cli import shared_options, usage
 from swarmdrill._internal.cli.help_page import HelpParser, TranslatingFormatter, translating_argparse
 
 _SHARDABLE_COMMANDS = ("drill", "certify", "upgrade")
-# Options of swarmdrill or pytest that only print information.
-_INFO_OPTIONS = {
+_INFO_OPTIONS = {  # options of swarmdrill or pytest that only print information
     *("-h", "--help", "-V", "--version", "--plan", "--co", "--collect-only", "--collectonly", "--markers"),
     *("--fixtures", "--funcargs", "--fixtures-per-test", "--setup-plan", "--setupplan", "--cache-show"),
 }
@@ -123,26 +122,29 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
 
 def run_and_record_attempt(argv: Sequence[str], command: Callable[[Sequence[str]], int]) -> int:
-    """Run `command(argv)` and return its exit status. Record the start and end (an attempt) of a command that can be
-    split into shards. Even a shard that rejects its options leaves this record, so that `merge` ignores older results.
+    """Run `command(argv)` and return its exit status. For a shardable command, record its start and end (an attempt).
+
+    Even a shard that rejects its options leaves this record, so that `merge` ignores its older results.
     """
     with translating_argparse():
         parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
         for option in ("--lang", "--reports-dir", "--shard"):
             parser.add_argument(option, nargs="?")
         options, rest = parser.parse_known_args(argv)
-    if not rest or rest[0] not in _SHARDABLE_COMMANDS or _INFO_OPTIONS.intersection(rest):
+    subcommand = rest[0] if rest else ""
+    if subcommand not in _SHARDABLE_COMMANDS or _INFO_OPTIONS.intersection(rest):
         return command(argv)
-    if _is_preflight(rest) and read_raw_setting("shard", vars(options), _read_ini) == "all":
+    is_sharded = read_raw_setting("shard", vars(options), _read_ini) != "all"
+    if _is_preflight(rest) and not is_sharded:
         return command(argv)
     from swarmdrill._internal.reports import attempts  # noqa: PLC0415  (other commands start without pydantic)
 
     try:
         reports = locations.resolve_in_project(read_raw_setting("reports_dir", vars(options), _read_ini)).resolve()
-        attempt = attempts.record_start(rest[0], reports)
+        attempt = attempts.record_start(subcommand, reports)
     except (UsageProblem, OSError, RuntimeError):  # the command itself reports the bad directory
         return command(argv)
-    if read_raw_setting("shard", vars(options), _read_ini) != "all":
+    if is_sharded:
         attempts.remove_junit(reports)
     status = command(argv)
     attempts.record_end(attempt, reports, status)
@@ -216,7 +218,7 @@ def _run(argv: list[str]) -> int:
             there=choices,
         )
         raise UsageProblem(error)
-    if subcommand and not subcommand.is_read_only and os.name == "nt":  # these commands cannot even be imported there
+    if subcommand and not subcommand.is_read_only and os.name == "nt":  # these cannot be imported on Windows
         from swarmdrill._internal.host import support  # noqa: PLC0415
 
         support.require_supported_host(provider="docker")

@@ -82,8 +82,8 @@ def read_source_tree(package: Path) -> SourceTree:
     git = ["git", "-C", str(package)]
     if not tools.command_output([*git, "ls-files", "--error-unmatch", "__init__.py"]):
         return {"commit": "", "clean": None}
-    # --branch always prints a line, which distinguishes a clean tree from a failed git.
     pathspec = ("--", ":/", ":(top,exclude)docs")
+    # --branch always prints a line, which distinguishes a clean tree from a failed git.
     status = tools.command_output([*git, "status", "--porcelain", "--branch", *pathspec]).splitlines()
     return {
         "commit": tools.command_output([*git, "rev-parse", "HEAD"]).strip(),

@@ -10,8 +10,7 @@ from swarmdrill._internal.base import programs
 from swarmdrill._internal.base.programs import CALL_TIMEOUT_SECONDS, Runner
 from swarmdrill._internal.host import address, client
 
-# The default of `--docker-host`.
-AUTO = "auto"
+AUTO = "auto"  # the default of `--docker-host`
 
 
 @dataclass(frozen=True)
@@ -32,10 +31,7 @@ class Host:
         return [self.client, "--host", self.engine, *arguments]
 
     def docker(self, *arguments: str, timeout: float = CALL_TIMEOUT_SECONDS) -> str:
-        """Run the Docker client against this host's engine and return its stripped output.
-
-        `timeout` is in seconds. Raises ClientFailed if the command fails or times out.
-        """
+        """Run the Docker client and return its stripped output. `timeout` is in seconds. Raises ClientFailed."""
         return self.call(*self.docker_command(*arguments), timeout=timeout)
 
     def call(self, *command: str, timeout: float = CALL_TIMEOUT_SECONDS) -> str:
@@ -48,7 +44,6 @@ class Host:
 
     @property
     def uses_default_socket(self) -> bool:
-        """Whether the engine is at Docker's default socket."""
         return self.engine == address.DEFAULT_SOCKET
 
 

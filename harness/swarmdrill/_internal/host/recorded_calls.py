@@ -1,6 +1,6 @@
-"""Record the Docker client calls that the library python-on-whales makes, so that they appear in reports. The library
-runs the script `recorded-docker` instead of `docker`, which appends each call to a log: the ledger.
+"""Record the Docker client calls that the library python-on-whales makes, so that they appear in reports.
 
+Instead of `docker`, it runs the script `recorded-docker`, which appends each call to a log: the ledger.
 The ledger stays in memory because it may contain tokens.
 """
 
@@ -16,10 +16,7 @@ RECORDER = Path(__file__).with_name("recorded-docker")
 
 @dataclass(frozen=True)
 class RecordedCall:
-    """One client call. `argv` omits the program, times are Unix seconds, and `status` is None if it was interrupted.
-
-    The output is decoded as UTF-8 with replacement.
-    """
+    """One client call. `argv` omits the program, times are Unix seconds, `status` is None if it was interrupted."""
 
     argv: tuple[str, ...]
     started: float
@@ -50,7 +47,7 @@ class CallLedger:
 
     def read(self) -> list[RecordedCall]:
         """Return the recorded calls in order. The last one may be unfinished."""
-        entries = _read_descriptor(self.calls_fd).split(self.separator.encode() + b"\n")[1:]  # [0] is the header
+        _header, *entries = _read_descriptor(self.calls_fd).split(self.separator.encode() + b"\n")
         return [self._parse_call(each.split(self.separator.encode() + b" ")) for each in entries]
 
     def _parse_call(self, fields: list[bytes]) -> RecordedCall:

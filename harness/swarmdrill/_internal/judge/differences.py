@@ -3,6 +3,7 @@
 import json
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
+from os.path import commonprefix
 from typing import Any
 
 from swarmdrill._internal.base.messages import Message, message
@@ -40,9 +41,7 @@ class Difference:
 
     def describe_briefly(self) -> Message:
         was, now = _format_value(self.before), _format_value(self.after)
-        common_length = 0
-        while common_length < min(len(was), len(now)) and was[common_length] == now[common_length]:
-            common_length += 1
+        common_length = len(commonprefix([was, now]))  # noqa: RUF071  (these are texts, not paths)
         return _format_difference(self, _shorten(was, common_length), _shorten(now, common_length))
 
 
@@ -52,8 +51,8 @@ def find_differences(subject: str, before: Any, after: Any, path: str = "") -> I
         for name in sorted(before.keys() | after.keys()):
             yield from find_differences(subject, before.get(name), after.get(name), f"{path}.{name}" if path else name)
     elif _is_document_list(before) and _is_document_list(after) and len(before) == len(after):
-        for number, (one, other) in enumerate(zip(before, after, strict=True)):
-            yield from find_differences(subject, one, other, f"{path}[{number}]")
+        for number, (old_item, new_item) in enumerate(zip(before, after, strict=True)):
+            yield from find_differences(subject, old_item, new_item, f"{path}[{number}]")
     elif before != after:
         yield Difference(subject, path, before, after)
 

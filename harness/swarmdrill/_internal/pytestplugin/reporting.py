@@ -63,10 +63,9 @@ class Reporting:
         self.records: list[ScenarioRecord] = []
         # A command may end the summary with questions and their answers.
         self.conclusions: Callable[[Sequence[ScenarioRecord]], Sequence[tuple[Message, Message]]] = lambda _: ()
-        # The id of the scenario behind each conclusion, in the same order.
-        self.concluding_scenarios: Sequence[str] = ()
+        self.concluding_scenarios: Sequence[str] = ()  # the scenario id behind each conclusion, in the same order
         self._brief_output: BriefOutput | None = None
-        self._generator: PreloadedGenerator | None = None
+        self._allure_generator: PreloadedGenerator | None = None
         self._dead_workers: set[object] = set()
         self._buffered_events: list[Event] = []
         self._stop_buffering: Callable[[], None] = lambda: None
@@ -122,7 +121,8 @@ class Reporting:
         self._stop_buffering()
         transcript = Transcript(self._settings.reports_dir, worker=self._worker_id)
         listeners: list[Subscriber] = [transcript]
-        if (exporter := create_trace_exporter()) is not None:
+        exporter = create_trace_exporter()
+        if exporter is not None:
             listeners.append(exporter)
             self._config.add_cleanup(exporter.close)
         for listener in listeners:
@@ -176,9 +176,10 @@ class Reporting:
                     reporter.flush()
         if not self._worker_id:
             # Preload after the first setup, not before, because a lab's boot leaves no processor idle.
-            if not self._generator and (generator := allure_page.preload_generator()):
-                self._generator = generator
-                self._config.add_cleanup(generator.close)
+            if not self._allure_generator:
+                self._allure_generator = allure_page.preload_generator()
+                if self._allure_generator:
+                    self._config.add_cleanup(self._allure_generator.close)
             self._save_checkpoint_if_due()
 
     def _save_checkpoint_if_due(self) -> None:
@@ -234,7 +235,8 @@ class Reporting:
     def _describe_shortfalls(self) -> list[Message]:
         """Describe selected or required scenarios that did not run. For shards, `merge` checks the required ones."""
         ran = Counter(trial_label(record.name, record.trial) for record in self.records)
-        if self._has_started and (not_run := Counter(selected_labels(self._config)) - ran):
+        not_run = Counter(selected_labels(self._config)) - ran if self._has_started else None
+        if not_run:
             count, first = not_run.total(), next(iter(not_run))
             return [message("{count} selected scenarios did not run, starting with {name}", count=count, name=first)]
         if self._settings.shard is not None or not self.records:
@@ -246,7 +248,7 @@ class Reporting:
         """Show what broke, build the report, and print the summary."""
         if self._worker_id:
             return
-        quiet = is_quiet_job(self._config)
+        quiet = is_quiet_job(self._config)  # the session runs for a command such as `certify`
         without_tracebacks = (self._brief_output or quiet) and self._config.option.tbstyle == "no"
         broken_reports = [] if without_tracebacks else terminalreporter.stats.get("broken", [])
         for report in broken_reports:
@@ -266,7 +268,7 @@ class Reporting:
                 terminalreporter.write(summary.as_brief_text(self.records, width))
             else:
                 terminalreporter.write(summary.as_text(self.records, None))
-        # The command prints its own result, so the stored run needs a line only if it could not be written.
+        # A quiet job's command prints its own result, so mention the stored run only if saving it failed.
         if not (quiet and self._run_file.is_saved):
             terminalreporter.write_line(f"  {localized(results_line)}")
         for problem in self._describe_shortfalls():
@@ -311,9 +313,8 @@ class Reporting:
         settings = self._settings
         redact_session_files(results, settings.reports_dir, self._config.option.xmlpath, self._earlier_results)
         try:
-            return allure_page.generate(
-                results, settings.reports_dir / "html", settings.report_trends, preloaded=self._generator
-            )
+            html_dir = settings.reports_dir / "html"
+            return allure_page.generate(results, html_dir, settings.report_trends, preloaded=self._allure_generator)
         except allure_page.ReportError as problem:
             return message_from_error(problem)
 

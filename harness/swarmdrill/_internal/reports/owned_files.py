@@ -1,5 +1,7 @@
-"""Recognize the files that swarmdrill wrote in a reports directory, so that it replaces or removes only those. A stream
-is an event file or a transcript. A signature is a pattern in a file's content that shows who wrote it.
+"""Recognize the files that swarmdrill wrote in a reports directory, so that it replaces or removes only those.
+
+A stream is an event file or a transcript. A signature is a pattern in a file's content that shows who wrote it.
+`results` is the Allure results directory. It is None if the user chose that directory, which is then left alone.
 """
 
 import json
@@ -47,10 +49,7 @@ _HEAD_LENGTH = 1000  # a file's title or first line is within this many characte
 
 
 def require_no_foreign_files(reports: Path, results: Path | None) -> None:
-    """Raise UsageProblem if a run would replace files that swarmdrill did not write. Changes nothing.
-
-    `results` is the Allure results directory, or None if the user chose it.
-    """
+    """Raise UsageProblem if a run would replace files that swarmdrill did not write. Changes nothing."""
     for path, prefix in _find_streams(reports):
         if not _starts_with(path, prefix):
             raise _foreign_file_error(path, "--reports-dir", reports)
@@ -104,21 +103,15 @@ def remove_documents(reports: Path, names: Iterable[str], option: str = "--repor
 
 
 def _require_signature(path: Path, signature: re.Pattern[str], option: str, directory: Path) -> None:
-    """Raise UsageProblem if `path` exists and its beginning does not match `signature`.
-
-    An empty file is accepted: it may be a truncated page, and has nothing to lose.
-    """
-    if path.is_file() and not path.stat().st_size:
+    """Raise UsageProblem if `path` exists and its beginning does not match `signature`."""
+    if path.is_file() and not path.stat().st_size:  # an empty file may be a truncated page, and has nothing to lose
         return
     if path.exists() and not signature.search(_read_head(path)):
         raise _foreign_file_error(path, option, directory)
 
 
 def remove_last_run(reports: Path, results: Path | None) -> None:
-    """Remove the last run's event streams, transcripts and Allure results. Files of other programs stay.
-
-    `results` is the Allure results directory, or None if the user chose it.
-    """
+    """Remove the last run's event streams, transcripts and Allure results. Files of other programs stay."""
     for path, prefix in _find_streams(reports):
         if _starts_with(path, prefix):
             path.unlink()

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from swarmdrill._internal.reports.claims import json
+from swarmdrill._internal.reports.claims import json as claims_json
 from swarmdrill._internal.reports.results import records
 from swarmdrill._internal.reports.results.json_schema import build_schema, write_schemas
 
@@ -18,9 +18,9 @@ def schemas() -> Mapping[Path, dict[str, Any]]:
             description="One file per session, <reports-dir>/results/<id>.json. Secrets are redacted. "
             "Fields may be added; readers ignore those they do not know.",
         ),
-        json.SCHEMA_FILE: build_schema(
-            json.CLAIMS_ADAPTER,
-            json.SCHEMA,
+        claims_json.SCHEMA_FILE: build_schema(
+            claims_json.CLAIMS_ADAPTER,
+            claims_json.SCHEMA,
             **{"$id": "urn:swarmdrill:claims:1"},
             title="The claims that swarmdrill checks, and what its stored runs say of them",
             description="Written by `swarmdrill claims` as claims.json. Members may be added; "

@@ -1,5 +1,7 @@
-"""`certify --fault` and `faults:` with fake labs: what runs, the exit code, the summary and the certificate. A fault is
-a failure caused on purpose to test the procedure, such as a full destination or a killed backup.
+"""`certify --fault` and `faults:` with fake labs: what runs, the exit code, the summary and the certificate.
+
+A fault is a failure caused on purpose to test the procedure, such as a full destination or a killed backup.
+A trial is what was observed for one fault.
 """
 
 import json
@@ -72,7 +74,7 @@ def read_certificate():
 
 
 @pytest.mark.parametrize(
-    ("options", "listed", "faults", "scenarios"),
+    ("options", "drill_faults", "expected_faults", "expected_scenarios"),
     [
         pytest.param([], "all", [*Fault], ["faults", "certify"], id="drill lists all"),
         pytest.param(
@@ -94,11 +96,11 @@ def read_certificate():
     ],
 )
 def test_fault_and_disaster_options_override_the_faults_that_the_drill_lists(
-    certify, options, listed, faults, scenarios
+    certify, options, drill_faults, expected_faults, expected_scenarios
 ):
-    assert certify(*options, extra_yaml=f"faults: {listed}\n").status == ExitStatus.GOOD
-    assert certify.request.faults == faults
-    assert certify.scenarios == scenarios
+    assert certify(*options, extra_yaml=f"faults: {drill_faults}\n").status == ExitStatus.GOOD
+    assert certify.request.faults == expected_faults
+    assert certify.scenarios == expected_scenarios
 
 
 @pytest.mark.parametrize(

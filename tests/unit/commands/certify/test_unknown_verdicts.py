@@ -70,7 +70,7 @@ class OneMachine:
             raise LabBroken(message("no route"))
 
 
-def context_of(machine: OneMachine, *causes: Cause, runs: tuple[StepRun, ...] = ()) -> Any:
+def make_context(machine: OneMachine, *causes: Cause, runs: tuple[StepRun, ...] = ()) -> Any:
     """Return a fake drill context with one finding for each cause. `runs` are the executed steps."""
     client = OneMachine("client")
     return SimpleNamespace(
@@ -83,9 +83,9 @@ def context_of(machine: OneMachine, *causes: Cause, runs: tuple[StepRun, ...] = 
     )
 
 
-def outcome_of(machine: OneMachine, cause: Cause) -> DrillOutcome:
+def build_outcome(machine: OneMachine, cause: Cause) -> DrillOutcome:
     """Return the outcome of a drill on `machine` whose only finding has this `cause`."""
-    deployment = Deployment(context_of(machine, cause))
+    deployment = Deployment(make_context(machine, cause))
     return run._build_outcome(deployment, Disaster.STACK_REMOVED, Costs(), engine_activity={}, seconds=1)
 
 
@@ -117,7 +117,7 @@ def stuck_network_log(at: int) -> str:
     ids=["unreachable machine", "crashed engine", "killed engine", "silent engine", "recent Docker bug"],
 )
 def test_possible_lab_or_docker_fault_makes_a_bad_verdict_unknown(machine: OneMachine, why: str) -> None:
-    outcome = outcome_of(machine, Cause.NOT_SERVING)
+    outcome = build_outcome(machine, Cause.NOT_SERVING)
     assert outcome.verdict == DrillVerdict.UNKNOWN
     assert why in outcome.unknown_causes[0]
     assert [each.id for each in outcome.reasons] == ["not-serving"]
@@ -137,10 +137,11 @@ def test_possible_lab_or_docker_fault_makes_a_bad_verdict_unknown(machine: OneMa
 def test_verdict_stands_if_neither_lab_nor_docker_explains_it(
     machine: OneMachine, cause: Cause, verdict: DrillVerdict
 ) -> None:
-    assert outcome_of(machine, cause).verdict is verdict
+    """`DOES_NOT` is the verdict 'does not restore'."""
+    assert build_outcome(machine, cause).verdict is verdict
 
 
-def step_runs(phase: str, *, cut_off: bool = False) -> tuple[StepRun, ...]:
+def make_step_runs(phase: str, *, cut_off: bool = False) -> tuple[StepRun, ...]:
     """Return the record of one step on manager1 in `phase`. With `cut_off`, the step lost its SSH connection."""
     result = CommandExit(exit_code=0, interruption=NO_MESSAGE, output_tail="", connection_lost=cut_off)
     return (StepRun(phase, "manager1", Step(run="./x"), result, started_at=0, ended_at=1),)
@@ -149,18 +150,19 @@ def step_runs(phase: str, *, cut_off: bool = False) -> tuple[StepRun, ...]:
 @pytest.mark.parametrize(
     ("runs", "problem", "leader", "in_disaster"),
     [
-        (step_runs("prepare"), ConditionNotMet, "", False),
-        (step_runs("backup"), ConditionNotMet, "manager1", False),
-        (step_runs("backup"), LabBroken, "", False),
-        (step_runs("backup"), ConditionNotMet, "", True),
+        (make_step_runs("prepare"), ConditionNotMet, "", False),
+        (make_step_runs("backup"), ConditionNotMet, "manager1", False),
+        (make_step_runs("backup"), LabBroken, "", False),
+        (make_step_runs("backup"), ConditionNotMet, "", True),
     ],
     ids=["before any backup", "with a leader", "lab failure", "in the disaster"],
 )
 def test_aborted_drill_is_blamed_on_the_lab(
     monkeypatch: pytest.MonkeyPatch, runs: tuple[StepRun, ...], problem: type[LabBroken], leader: str, in_disaster: bool
 ) -> None:
+    """The procedure is blamed only for a timeout after a backup step that left no leader. Each case lacks one part."""
     monkeypatch.setattr(run, "current_leader", lambda _: leader)
-    context = context_of(OneMachine(), runs=runs)
+    context = make_context(OneMachine(), runs=runs)
     run._record_abort(context, problem(message("timed out")), during_disaster=in_disaster)
     assert context.journal.findings == []
     assert context.journal.unknown_causes == ["the drill could not continue: timed out"]
@@ -175,7 +177,7 @@ def test_aborted_drill_is_blamed_on_a_step_that_broke_the_swarm(
     monkeypatch: pytest.MonkeyPatch, cut_off: bool, cause: Cause
 ) -> None:
     monkeypatch.setattr(run, "current_leader", lambda _: "")
-    context = context_of(OneMachine(is_unreachable=cut_off), runs=step_runs("backup", cut_off=cut_off))
+    context = make_context(OneMachine(is_unreachable=cut_off), runs=make_step_runs("backup", cut_off=cut_off))
     run._record_abort(context, ConditionNotMet(message("timed out")), during_disaster=False)
     assert [each.cause for each in context.journal.findings] == [cause]
     # A machine that a step cut off is also a reason why the drill could not be completed.

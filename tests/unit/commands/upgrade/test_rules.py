@@ -17,7 +17,7 @@ from swarmdrill._internal.commands.upgrade.risks.rules import load_rules
 
 RULES = load_rules()
 CASES = yaml.safe_load(Path(__file__).with_name("rule_cases.yaml").read_bytes())
-SOCKET = "volumes: ['/var/run/docker.sock:/var/run/docker.sock:ro']"
+DOCKER_SOCKET_MOUNT = "volumes: ['/var/run/docker.sock:/var/run/docker.sock:ro']"
 VOLUMES = {
     "nfs": {"driver_opts": {"type": "nfs", "o": "addr=files"}},
     "cifs": {"driver_opts": {"type": "cifs", "o": "vers=3.0"}},
@@ -45,7 +45,8 @@ def check_rule(directory, rule, *layers):
         }
         for number, version in enumerate(settings.get("nodes", ["26.1.5+dfsg1"] * 2))
     ]
-    networks = [facts.networks[0] | settings.get("network", {}), *facts.networks[1:]]
+    first_network, *other_networks = facts.networks
+    networks = [first_network | settings.get("network", {}), *other_networks]
     facts = replace(
         facts, nodes=nodes, networks=networks, docker_info=settings.get("info"), state_bytes=settings.get("state_bytes")
     )
@@ -94,9 +95,9 @@ def test_an_uncertain_match_is_a_warning(rule, change, tmp_path):
         ("api-cors-header-removed", "to: 29.0.0, daemon: {api-cors-header: ''}", "error"),
         ("api-cors-header-removed", "to: 27.0.1, daemon: {api-cors-header: '*'}", "warning"),
         ("oom-score-adjust-removed", "to: 26.0.0, daemon: {oom-score-adjust: 0}", "error"),
-        ("docker-socket-api", f"to: 25.0.0, nodes: [24.0.9], {SOCKET}", "warning"),
+        ("docker-socket-api", f"to: 25.0.0, nodes: [24.0.9], {DOCKER_SOCKET_MOUNT}", "warning"),
         ("docker-socket-api", "to: 29.0.0, environment: ['DOCKER_HOST=tcp://proxy:2375']", "warning"),
-        ("swarm-cronjob-api", f"to: 29.0.0, image: crazymax/swarm-cronjob:1.13.0, {SOCKET}", "warning"),
+        ("swarm-cronjob-api", f"to: 29.0.0, image: crazymax/swarm-cronjob:1.13.0, {DOCKER_SOCKET_MOUNT}", "warning"),
         ("localhost-healthcheck", "to: 28.5.2, nodes: [], healthcheck: {test: 'nc -z localhost 80'}", "warning"),
         ("io-uring-blocked", "to: 28.5.2, nodes: [], command: postgres -c io_method=io_uring", "warning"),
         ("io-uring-blocked", "to: 28.5.2, nodes: [], entrypoint: serve --io=io_uring", "warning"),
@@ -112,7 +113,7 @@ def test_an_ordinary_stack_gets_few_warnings_on_the_last_release_of_a_series(tar
     file = tmp_path / "compose.yaml"
     file.write_text(f"""
 services:
-  proxy: {{image: 'traefik:v3.6.1', ports: ['80:80'], networks: [public], {SOCKET}}}
+  proxy: {{image: 'traefik:v3.6.1', ports: ['80:80'], networks: [public], {DOCKER_SOCKET_MOUNT}}}
   web:
     image: ghcr.io/team/shop:1
     networks: [public, default]
@@ -134,6 +135,7 @@ networks: {{public: {{external: true}}}}
     [("29.2.1", "<=29.2", True), ("29.10.0", "<29.3", False), ("2.10", "<2.11.31", True), ("1a2b3c", "<2", None)],
 )
 def test_version_matches_a_range_by_its_numbers(value, pattern, expected):
+    """The result is None if the value is not a version."""
     assert matches(value, [pattern]) is expected
 
 

@@ -25,14 +25,14 @@ def skip_spare_copies(results: Iterable[ScanResult], location: Path) -> Iterator
     named_identities = [each.identity for each in backups if not _lacks_backup_name(each, location)]
     named_nodes = {identity.node_id for identity in named_identities if identity}
     named_swarms = {identity.cluster_id for identity in named_identities if identity}
+
+    def is_spare(files: StateFiles) -> bool:
+        if not (named_swarms and _lacks_backup_name(files, location) and files.identity):
+            return False
+        return files.identity.node_id in named_nodes or files.identity.cluster_id not in named_swarms
+
     for each in results:
-        if (
-            isinstance(each, StateFiles)
-            and named_swarms
-            and _lacks_backup_name(each, location)
-            and each.identity
-            and (each.identity.node_id in named_nodes or each.identity.cluster_id not in named_swarms)
-        ):
+        if isinstance(each, StateFiles) and is_spare(each):
             note = message("Skipped an extra backup that is not named like an archive: {file}", file=each.name)
             yield SkippedFile(each.name, note)
         else:
@@ -59,7 +59,8 @@ def skip_worker_backups(
     if not managers or not any(map(_may_be_worker, results)):
         yield from results
         return
-    state = inspect(max(managers, key=lambda files: files.modified_at), now, unlock_keys=unlock_keys).state
+    newest_backup = max(managers, key=lambda files: files.modified_at)
+    state = inspect(newest_backup, now, unlock_keys=unlock_keys).state
     manager_ids = state.manager_ids if state else set()
     nodes = state.of_kind(ObjectKind.NODE) if state else ()
     # The short host names that belong only to workers.
@@ -68,18 +69,18 @@ def skip_worker_backups(
     for each in results:
         if isinstance(each, StateFiles) and each.is_worker:
             was_manager = each.node_id in manager_ids or any(_is_later_run(each, manager) for manager in managers)
-            is_skipped = not was_manager
-            path = each.name
+            yield each if was_manager else _worker_note(each.name)
         elif isinstance(each, UnreadableBackup) and each.similar_backup:
             # The file only resembles a backup. It is a worker's if it names a worker that the similar backup doesn't.
-            is_skipped = any(
-                _mentions_host(each.path, host) and not _mentions_host(each.similar_backup, host)
-                for host in worker_hosts
-            )
-            path = each.path
+            named_workers = (host for host in worker_hosts if _mentions_host(each.path, host))
+            is_from_worker = any(not _mentions_host(each.similar_backup, host) for host in named_workers)
+            yield _worker_note(each.path) if is_from_worker else each
         else:
-            is_skipped, path = False, ""
-        yield SkippedFile(path, message("Skipped the backup of a worker: {file}", file=path)) if is_skipped else each
+            yield each
+
+
+def _worker_note(path: str) -> SkippedFile:
+    return SkippedFile(path, message("Skipped the backup of a worker: {file}", file=path))
 
 
 def _may_be_worker(result: ScanResult) -> bool:
@@ -90,10 +91,9 @@ def _may_be_worker(result: ScanResult) -> bool:
 
 def _is_later_run(worker: StateFiles, manager: StateFiles) -> bool:
     """Return whether a worker's backup is a later run of the job that used to back up a manager."""
-    is_later = worker.modified_at - manager.modified_at > SAME_RUN_WINDOW
-    return is_later and name_words(worker.name, keep_host_numbers=True) == name_words(
-        manager.name, keep_host_numbers=True
-    )
+    if worker.modified_at - manager.modified_at <= SAME_RUN_WINDOW:
+        return False
+    return name_words(worker.name, keep_host_numbers=True) == name_words(manager.name, keep_host_numbers=True)
 
 
 def _mentions_host(path: str, host: str) -> bool:

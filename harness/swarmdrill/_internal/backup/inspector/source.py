@@ -1,6 +1,6 @@
 """Find the state directories in a backup: a directory, an archive or a pipe. Nothing is written to disk.
 
-A state directory is a copy of /var/lib/docker/swarm. `StateFiles.location` is its backup and its path in there.
+A state directory is a copy of /var/lib/docker/swarm. `StateFiles.location` is (backup, path inside the backup).
 """
 
 import math
@@ -68,13 +68,15 @@ def read_backup(backup: Path, unread: list[UsageProblem] | None = None) -> tuple
     `backup` is a directory, an archive, a path that continues inside an archive, a pipe, or `-` for standard input.
     The errors of unreadable archives are added to the list `unread`. Without it, the first one is raised.
     """
-    results = list(skip_spare_copies(scan(backup, MemoryBudget()), backup))
+    results = list(skip_spare_copies(scan(backup, MemoryBudget()), location=backup))
     states = tuple(each for each in results if isinstance(each, StateFiles))
     problems = [each.problem for each in results if isinstance(each, UnreadableBackup)]
-    if unread is not None:
-        unread += problems if states else problems[1:]  # without any state, the first problem is raised instead
     if problems and (unread is None or not states):
+        if unread is not None:
+            unread += problems[1:]
         raise problems[0]
+    if unread is not None:
+        unread += problems
     return states
 
 
@@ -84,7 +86,7 @@ def scan(
     """Yield what a backup holds: at least one state directory or error, unless the backup itself is excluded.
 
     `budget` limits the memory for all archives together; with None, each has its own. `exclude` has glob patterns.
-    With `old_archives`, the archives that it chooses in a directory are left unread.
+    `old_archives`, if given, selects the outdated archives in each directory, which are then not read.
     """
     exclusions = Exclusions(exclude)
     if exclusions.matches(backup):
@@ -96,7 +98,7 @@ def scan(
         results: Iterable[_Result] = (each for each in reader.read(archive) if _belongs_to_path(each, backup))
     else:
         results = reader.read(backup)
-    series = BackupSeries(str(backup))
+    series = BackupSeries(str(backup))  # the backups found so far
     unidentified: list[UnidentifiedFile] = []
     has_failure = False
     for each in results:
@@ -107,7 +109,8 @@ def scan(
         else:
             if isinstance(each, StateFiles):
                 series.add(each)
-            has_failure |= isinstance(each, UnreadableBackup)
+            elif isinstance(each, UnreadableBackup):
+                has_failure = True
             yield each
     # If there are backups, judge the files without state by their resemblance to them. Otherwise report an error.
     if series:
@@ -116,8 +119,8 @@ def scan(
                 series.add_unread(old_archive)
         classified = (_classify_stateless_file(each, series.find_similar_backup(each)) for each in unidentified)
         yield from filter(None, classified)
-    elif unreadable := [(each, each.problem) for each in unidentified if each.problem]:
-        yield from (UnreadableBackup(each.path, problem, each.modified_at) for each, problem in unreadable)
+    elif any(each.problem for each in unidentified):
+        yield from (UnreadableBackup(one.path, one.problem, one.modified_at) for one in unidentified if one.problem)
     elif not has_failure:
         yield UnreadableBackup(str(backup), _no_state_error(backup))
 
@@ -187,7 +190,8 @@ class _Reader:
         modified_at = math.inf
         try:
             if backup != STDIN and backup.is_dir():
-                yield from replace(self, ancestors=(*self.ancestors, backup.resolve()))._read_directory(backup)
+                nested_reader = replace(self, ancestors=(*self.ancestors, backup.resolve()))
+                yield from nested_reader._read_directory(backup)
                 return
             source: archives.Archive = backup
             if backup == STDIN or backup.is_fifo():
@@ -241,7 +245,8 @@ class _Reader:
 
     def _walk(self, collector: StateFileCollector, top: Path) -> _Listing:
         """Add the unpacked state files to `collector`, and list everything else."""
-        listing, file_count = _Listing(), 0
+        listing = _Listing()
+        file_count = 0
         data_roots: list[Path] = []  # copies of the whole /var/lib/docker
         for folder, subfolders, names in os.walk(top, onerror=_raise_walk_error):
             here = Path(folder)
@@ -258,6 +263,7 @@ class _Reader:
             for name in sorted((*names, *subfolders)):
                 path, relative = here / name, str(relative_folder / name)
                 status = path.lstat()
+                is_link = stat.S_ISLNK(status.st_mode)
                 if collector.is_state_file(relative):
                     if stat.S_ISREG(status.st_mode):
                         collector.add_file(relative, status.st_mtime, lambda path=path: path.open("rb"))  # type: ignore[misc]
@@ -266,17 +272,26 @@ class _Reader:
                 elif self.exclusions.matches(path) and not collector.is_state_file(str(relative_folder)):
                     listing.excluded.append(path)
                     subfolders[:] = [each for each in subfolders if each != name]
-                elif stat.S_ISREG(status.st_mode) or (
-                    stat.S_ISLNK(status.st_mode)
-                    and not any(map(path.is_relative_to, data_roots))
-                    and _may_link_to_other_backup(path, self.ancestors)
-                ):
+                elif stat.S_ISREG(status.st_mode) or (is_link and self._should_follow_link(path, data_roots)):
                     if relative_folder not in listing.folders:
                         listing.folders.update((relative_folder, *relative_folder.parents))
                     if not _has_decrypted_copy(path):
                         paths = listing.expected_backups if _is_backup_candidate(path) else listing.other_files
                         paths.append(path)
         return listing
+
+    def _should_follow_link(self, link: Path, data_roots: Sequence[Path]) -> bool:
+        """Return whether a symlink may point to a backup outside the directories that are already being read."""
+        if any(link.is_relative_to(root) for root in data_roots):
+            return False
+        if not link.exists():
+            return archives.has_definite_archive_name(link)
+        # The files in /proc have no size, and reading one can block.
+        is_candidate_file = link.is_file() and (link.stat().st_size > 0 or archives.has_definite_archive_name(link))
+        if not (link.is_dir() or is_candidate_file):
+            return False
+        target = link.resolve()
+        return not any(target.is_relative_to(each) or each.is_relative_to(target) for each in self.ancestors)
 
 
 def _read_pipe(path: Path) -> archives.PipedArchive:
@@ -302,25 +317,12 @@ def _is_backup_candidate(path: Path) -> bool:
     )
 
 
-def _may_link_to_other_backup(link: Path, ancestors: tuple[Path, ...]) -> bool:
-    """Return whether a symlink may point to a backup outside the directories that are already being read."""
-    if not link.exists():
-        return archives.has_definite_archive_name(link)
-    # The files in /proc have no size, and reading one can block.
-    if not (link.is_dir() or (link.is_file() and (link.stat().st_size or archives.has_definite_archive_name(link)))):
-        return False
-    target = link.resolve()
-    return not any(target.is_relative_to(each) or each.is_relative_to(target) for each in ancestors)
-
-
 def _raise_walk_error(problem: OSError) -> None:
     raise problem
 
 
 @dataclass
 class _ArchiveContents:
-    """A summary of the members of an archive that were read so far."""
-
     inner_results: dict[str, list[_Result]] = field(default_factory=dict)  # for each file that may be an archive
     file_count: int = 0
     named_archive_count: int = 0  # the inner archives that are named like one
@@ -362,17 +364,21 @@ def _read_archive(
     encrypted_copies = {path + suffix for path in contents.inner_results for suffix in archives.ENCRYPTED_SUFFIXES}
     for path, inner_results in contents.inner_results.items():
         if path.startswith(storage_prefixes):
-            for each in inner_results:
-                if isinstance(each, UnreadableBackup | UnidentifiedFile) and each.problem:
-                    note = message("Skipped an unreadable archive in a volume or image: {file}", file=each.path)
-                    results.append(SkippedFile(each.path, note))
-        elif path not in encrypted_copies:
+            results += _note_unreadable_archives(inner_results)
+        elif path not in encrypted_copies:  # skip x.tar.gpg if x.tar is there too
             results += inner_results
     if not contents.file_count:
         return [UnreadableBackup(name, _no_state_error(name), modified_at)] if expect_archive else non_archive_result
     if not _has_state(results):
         results.append(UnidentifiedFile(name, modified_at, paths_checksum=contents.other_paths_checksum))
     return results
+
+
+def _note_unreadable_archives(results_in_storage: Iterable[_Result]) -> Iterator[SkippedFile]:
+    for each in results_in_storage:
+        if isinstance(each, UnreadableBackup | UnidentifiedFile) and each.problem:
+            note = message("Skipped an unreadable archive in a volume or image: {file}", file=each.path)
+            yield SkippedFile(each.path, note)
 
 
 def _has_state(results: Iterable[_Result]) -> bool:
@@ -408,7 +414,6 @@ def _read_inner_archive(
     budget: MemoryBudget,
     contents: _ArchiveContents,
 ) -> None:
-    """Read a member that may itself be an archive, and store its results in `contents`."""
     path = Path(member.path)
     results = contents.inner_results
     has_definite_name = archives.has_definite_archive_name(path)
@@ -428,7 +433,6 @@ def _read_inner_archive(
 def _unreadable_archive_error(
     source: archives.Archive, stream: BufferedReader, header: bytes, error: Exception
 ) -> UsageProblem:
-    """Return the error to report for an archive that cannot be read."""
     name = str(source)
     if isinstance(error, formats.UnsupportedFormat):
         return formats.UnsupportedFormat(message("{file}: {problem}", file=name, problem=error.message))
@@ -444,18 +448,15 @@ def _unreadable_archive_error(
 
 def _damaged_archive_error(name: str, problem: Exception) -> UsageProblem:
     if isinstance(problem, archives.ArchiveTooLarge):
-        # No real state is this large. Anything else, such as a volume, only keeps the state from being checked.
+        # An oversized state file is damage. Any other member, such as a volume, only prevents the check.
         is_state = re.search(r"(^|/)(raft/(wal|snap)|certificates/swarm-)", problem.member)
         error_type = UsageProblem if is_state else formats.UnsupportedFormat
-        return error_type(
-            message("{file}: {problem}. Extract swarm/ and check that directory.", file=name, problem=problem)
-        )
+        why = message("{file}: {problem}. Extract swarm/ and check that directory.", file=name, problem=problem)
+        return error_type(why)
     if match := _FIRST_SPLIT_PART.fullmatch(name):
         pipe = f"cat {shlex.quote(match['prefix'])}* | swarmdrill inspect -"
-        return UsageProblem(
-            message("{file} is incomplete. If it was split, join the parts: {pipe}", file=name, pipe=pipe)
-        )
+        why = message("{file} is incomplete. If it was split, join the parts: {pipe}", file=name, pipe=pipe)
+        return UsageProblem(why)
     reason = str(problem) or type(problem).__name__
-    return UsageProblem(
-        message("{backup} is neither a directory nor a complete archive: {problem}", backup=name, problem=reason)
-    )
+    why = message("{backup} is neither a directory nor a complete archive: {problem}", backup=name, problem=reason)
+    return UsageProblem(why)

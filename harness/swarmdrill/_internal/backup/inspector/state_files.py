@@ -49,7 +49,6 @@ class StateFiles:
 
     @property
     def node_id(self) -> str:
-        """The node id in the certificate, or "" if the certificate is missing or damaged."""
         identity = self.identity
         return identity.node_id if identity else ""
 
@@ -64,11 +63,9 @@ class StateFiles:
 
     def digest(self, path: str) -> str:
         """Return a file's SHA-256. For a WAL segment, only the used part counts."""
-        return (
-            self.partly_kept_files[path].digest
-            if path in self.partly_kept_files
-            else hashlib.sha256(self.contents[path]).hexdigest()
-        )
+        if path in self.partly_kept_files:
+            return self.partly_kept_files[path].digest
+        return hashlib.sha256(self.contents[path]).hexdigest()
 
     def files_in(self, folder: str) -> Mapping[str, bytes]:
         """Return the files directly in `folder`, by name."""
@@ -107,5 +104,6 @@ class StateFiles:
         """Return the segments that an engine reads with its newest snapshot (etcd storage/wal/util.go, searchIndex)."""
         snapshots, _ = parse_snapshots(self.files_in(SNAPSHOTS))
         snapshot_index = snapshots[0].index if snapshots else 0
-        earlier_positions = [at for at, segment in enumerate(self.segments) if segment.index <= snapshot_index]
-        return self.segments[max(earlier_positions, default=0) :]
+        older_segments = [number for number, segment in enumerate(self.segments) if segment.index <= snapshot_index]
+        first_needed = max(older_segments, default=0)
+        return self.segments[first_needed:]

@@ -49,6 +49,7 @@ def _is_running(moments: Sequence[ElectionMoment], at_ms: int) -> bool:
 
 
 def _is_response(moment: ElectionMoment, candidacy: ElectionMoment, end_ms: float) -> bool:
+    """Return whether a peer's event answers `candidacy`, which the candidate's next one replaces at `end_ms`."""
     # A peer that ignores a request because it has a leader logs its own term, so only the time identifies the request.
     if moment.kind is ElectionKind.IGNORED:
         return candidacy.offset_ms <= moment.offset_ms < end_ms
@@ -65,7 +66,6 @@ def seconds_to_first_event(timeline: ElectionTimeline, kind: ElectionKind) -> di
 
 
 def start_skew_seconds(timeline: ElectionTimeline) -> float:
-    """Return the seconds between the first and the last manager's start of Raft."""
     return max(seconds_to_first_event(timeline, ElectionKind.START).values())
 
 

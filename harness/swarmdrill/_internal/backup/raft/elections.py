@@ -120,7 +120,8 @@ def parse_raft_events(text: str) -> tuple[ElectionEvent, ...]:
     `text` must be in logrus's text format at level info or finer, both of which are dockerd's defaults. Syslog and
     journal prefixes are ignored.
     """
-    events, time = [], 0.0
+    events = []
+    time = 0.0
     for line in text.splitlines():
         if match := _LINE.search(line):
             time = datetime.fromisoformat(match["time"]).timestamp()
@@ -132,11 +133,11 @@ def parse_raft_events(text: str) -> tuple[ElectionEvent, ...]:
     return tuple(events)
 
 
-def _parse_event(time: float, level: str, message: str, rest: str) -> ElectionEvent | None:
+def _parse_event(time: float, level: str, message: str, log_fields: str) -> ElectionEvent | None:
     for kind, pattern in _PATTERNS:
         if match := pattern.match(message):
             groups = match.groupdict()
-            text = message + rest if kind is ElectionKind.MISAPPLIED else message
+            text = message + log_fields if kind is ElectionKind.MISAPPLIED else message
             raft_id, peer_raft_id = groups.get("node", ""), groups.get("other", "")
             return ElectionEvent(time, raft_id, kind, int(groups.get("term", 0)), peer_raft_id, text)
     return _panic_event(time, message) if level == "panic" else None
@@ -210,16 +211,20 @@ class ElectionTimeline:
 
     @classmethod
     def parse(cls, text: str) -> "ElectionTimeline":
-        """Parse the output of `serialize`."""
-        leaders, *lines = text.splitlines()
+        leader_line, *manager_lines = text.splitlines()
         states, moments = {}, {}
-        for line in lines:
-            (name, state), *parts = (part.split() for part in line.split(", "))
+        for line in manager_lines:
+            heading, *events = line.split(", ")
+            name, state = heading.split()
             states[name] = state
-            moments[name] = tuple(
-                ElectionMoment(int(ms), ElectionKind[kind], int(term), *peer) for ms, kind, term, *peer in parts
-            )
-        return cls(states, moments, tuple("" if name == _NO_LEADER else name for name in leaders.split()[1:]))
+            moments[name] = tuple(map(_parse_moment, events))
+        leaders = leader_line.split()[1:]
+        return cls(states, moments, tuple("" if name == _NO_LEADER else name for name in leaders))
+
+
+def _parse_moment(text: str) -> ElectionMoment:
+    offset_ms, kind, term, *optional_peer = text.split()
+    return ElectionMoment(int(offset_ms), ElectionKind[kind], int(term), *optional_peer)
 
 
 def election_moments(events_by_machine: Mapping[str, Sequence[ElectionEvent]]) -> dict[str, tuple[ElectionMoment, ...]]:

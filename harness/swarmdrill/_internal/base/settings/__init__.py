@@ -54,7 +54,6 @@ class Settings:
     Args:
         docker_host: an address, or "auto".
         client: the extra packages of the client machine outside the swarm; None if there is no client.
-        timeout_scale: the factor for all timeouts.
         origin: each value's source by option name: `--managers`, `SWARMDRILL_MANAGERS` or `swarmdrill_managers`.
         named: the options that were set explicitly.
         limit_disks: whether container nodes have a disk of fixed size. Otherwise they can fill the host's.
@@ -171,7 +170,10 @@ def _source_and_value(
         (option.environment_variable, os.environ.get(option.environment_variable)),
         (option.ini_key, read_ini(option.ini_key)),
     )
-    return next(((where, str(value)) for where, value in candidates if value not in (None, "")), (flag, ""))
+    for source, value in candidates:
+        if value not in (None, ""):
+            return source, str(value)
+    return flag, ""
 
 
 def _validate(values: Mapping[str, str], origin: Mapping[str, str]) -> Settings:

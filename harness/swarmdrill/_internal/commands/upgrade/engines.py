@@ -48,8 +48,6 @@ GOSSIP_SECONDS, MAX_GOSSIP_RESTARTS = 15, 4
 
 @dataclass(frozen=True)
 class EngineChange:
-    """The result of one version change."""
-
     replacement_reason: Message  # why the nodes were replaced; empty if the packages were installed in place
     seconds: float  # the time until every manager was ready again
     leaderless_seconds: float | None  # None if there was no election
@@ -80,7 +78,8 @@ class DockerInstaller:
         # Engine logs survive the change, so the changed managers can report the election if there are no others.
         watched_managers = [each for each in self.cluster.managers if each not in machines] or self.cluster.managers
         watch = LeaderWatch.start(watched_managers)
-        began, problem = time.monotonic(), NO_MESSAGE
+        started_at = time.monotonic()
+        problem = NO_MESSAGE
         try:
             if replacement_reason:
                 self._replace_nodes(machines, engine)
@@ -88,7 +87,6 @@ class DockerInstaller:
                 self.cluster.on_each(partial(self.install, engine=engine), machines)
                 # Time the leader election from here, so that the installation does not count as time without a leader.
                 # Keep the earlier start if the installation stopped an engine or caused an election.
-                # `Machine.taken` has the faults that swarmdrill has caused on a machine, such as a stopped engine.
                 has_stopped = any(InjectedFault.ENGINE in each.taken for each in machines)
                 if not has_stopped and watch.leaderless_seconds() is None:
                     watch = LeaderWatch.start(watched_managers)
@@ -96,7 +94,7 @@ class DockerInstaller:
             self.wait_ready(machines)
         except ConditionNotMet as why:
             problem = summarize_error(why)
-        return EngineChange(replacement_reason, time.monotonic() - began, watch.leaderless_seconds(), problem)
+        return EngineChange(replacement_reason, time.monotonic() - started_at, watch.leaderless_seconds(), problem)
 
     def change_and_recover(self, deployment: Deployment, machines: Sequence[Machine], engine: str) -> None:
         """Change the engine, then wait for the workload to recover. Raises ConditionNotMet."""
@@ -133,7 +131,8 @@ class DockerInstaller:
             problem = message("{machine} reported: {words}", machine=machine, words=error)
             return problem if simulation.exit_status else NO_MESSAGE
 
-        return next(filter(None, self.cluster.on_each(find_problem, machines).values()), NO_MESSAGE)
+        problems = self.cluster.on_each(find_problem, machines).values()
+        return next((each for each in problems if each), NO_MESSAGE)
 
     def install(self, machine: Machine, engine: str) -> None:
         """Replace the packages on a running node. Raises ConditionNotMet with apt's error.
@@ -234,7 +233,7 @@ class DockerInstaller:
         kept_roots = (*paths, machines[0].data_root())
         stores = (PurePosixPath(each.path) for each in context.data_tracker.baseline.stores if not each.unsupported)
         paths += [str(each) for each in stores if not any(map(each.is_relative_to, kept_roots))]
-        copies = transfer.download(machines, paths, self.cluster.lab.directory / "beside", {})
+        copies = transfer.download(machines, paths, self.cluster.lab.directory / "beside", preexisting_files={})
         self.engine_by_node |= {each.name: engine for each in machines}
         try:
             upgrade.change_engine(self.cluster, machines, engine)
@@ -257,7 +256,8 @@ def _last_line(text: str) -> str:
 
 def _kept_paths(machine: Machine) -> list[str]:
     """Return `KEPT_DIRECTORIES` without the data root, which stays on disk and is in use while files are put back."""
-    root, paths = PurePosixPath(machine.data_root()), list(KEPT_DIRECTORIES)
+    root = PurePosixPath(machine.data_root())
+    paths = list(KEPT_DIRECTORIES)
     if not machine.shell.run_untraced(f"! mountpoint -q {root} || echo mounted"):
         return paths
     # Replace each directory that contains the data root by its entries, down to the data root itself.

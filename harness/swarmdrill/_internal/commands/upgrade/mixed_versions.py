@@ -20,8 +20,7 @@ from swarmdrill._internal.pipeline.monitoring.monitor import OWN_NAME_PREFIX
 
 CALL_TIMEOUT_SECONDS = 60
 _DEPLOY, _UPDATE, _SCALE = "deploy", "update, and rotate a secret", "scale"
-# The commands that start tasks.
-SERVICE_COMMANDS = (_DEPLOY, _UPDATE, _SCALE)
+SERVICE_COMMANDS = (_DEPLOY, _UPDATE, _SCALE)  # the commands that start tasks
 # Wait for the tasks to run, with a minimal monitoring period.
 _WAIT_OPTIONS = ("--detach=false", "--quiet", "--update-monitor=100ms")
 # Start dockerd in a transient unit, because Docker's own units are masked on the client machine.
@@ -29,23 +28,23 @@ _START_SPARE_ENGINE = (
     "systemd-run --quiet --unit=swarmdrill-spare --property=Type=notify --property=Delegate=yes "
     "dockerd --host=unix:///run/docker.sock --host=unix:///run/swarmdrill.sock"
 )
-# Names are not reused: other managers may still list a removed object.
-_numbers = count(1)
+_numbers = count(1)  # makes names unique, because other managers may still list a removed object
 
 
 def management_commands(object_name: str, content_file: str) -> Mapping[str, Sequence[str]]:
     """Return the arguments of each Docker command to run, in order, keyed by the command's description."""
-    update, next_secret = ("service", "update", *_WAIT_OPTIONS), f"{object_name}-next"
+    next_secret = f"{object_name}-next"
+    update = ("service", "update", *_WAIT_OPTIONS)
     attachments = (f"--network={object_name}", f"--secret={object_name}")
     create = ("service", "create", *_WAIT_OPTIONS, "--stop-grace-period=1s", *attachments)
-    rotated = (f"--secret-rm={object_name}", f"--secret-add=source={next_secret},target={object_name}")
+    rotate_secret = (f"--secret-rm={object_name}", f"--secret-add=source={next_secret},target={object_name}")
     return {
         "create a network": ("network", "create", "--driver=overlay", object_name),
         "create a secret": ("secret", "create", object_name, content_file),
         "create the next secret": ("secret", "create", next_secret, content_file),
         "create a config": ("config", "create", object_name, content_file),
         _DEPLOY: (*create, "--no-resolve-image", f"--name={object_name}", WORKLOAD_IMAGE),
-        _UPDATE: (*update, "--env-add=MIXED=yes", *rotated, f"--config-add={object_name}", object_name),
+        _UPDATE: (*update, "--env-add=MIXED=yes", *rotate_secret, f"--config-add={object_name}", object_name),
         _SCALE: (*update, "--replicas=2", object_name),
         "remove": ("service", "rm", object_name),
         "remove the secrets": ("secret", "rm", object_name, next_secret),
@@ -63,7 +62,7 @@ def run_mixed_version_calls(
 ) -> Sequence[Call]:
     """Run the commands through all `managers` in parallel, while the machine `spare` joins the swarm and leaves it.
 
-    Removes what it creates. Raises LabBroken if a node is unreachable.
+    `content_file` supplies secrets and configs. Removes what it creates. Raises LabBroken if a node is unreachable.
     """
     names = {each.name: f"{OWN_NAME_PREFIX}mixed-{next(_numbers)}" for each in managers}
 
@@ -73,7 +72,8 @@ def run_mixed_version_calls(
         return tuple(_run_object_calls(cluster, machine, names[machine.name], content_file))
 
     with trace.phase("test management commands on {machines:,}", machines=managers):
-        return [call for each in cluster.on_each(run_calls, [*managers, spare]).values() for call in each]
+        calls_by_machine = cluster.on_each(run_calls, [*managers, spare])
+        return [call for calls in calls_by_machine.values() for call in calls]
 
 
 def _run_object_calls(cluster: Cluster, machine: Machine, object_name: str, content_file: str) -> Iterator[Call]:
@@ -93,7 +93,8 @@ def _task_errors(manager: Machine, service: str) -> list[str]:
     """Return a service's task errors. The Docker client only reports that the update was paused."""
     try:
         tasks = manager.engine.listed(TASKS.full_documents, {"service": service}, why=message("read the task errors"))
-        return [*dict.fromkeys(filter(None, (each["Status"].get("Err") for each in tasks.documents())))]
+        errors = (each["Status"].get("Err") for each in tasks.documents())
+        return list(dict.fromkeys(error for error in errors if error))
     except DaemonError:
         return []
 

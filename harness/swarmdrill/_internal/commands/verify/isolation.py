@@ -33,6 +33,7 @@ def isolate(cluster: Cluster, members: Mapping[Machine, BackedUpManager]) -> Non
     """Give each machine its backup's host name and address, and block outbound traffic. Raises CommandFailed."""
     lab_addresses = [machine.address for machine in cluster.machines]
     backup_addresses = [member.address for member in members.values()]
+    allowed = [*lab_addresses, *backup_addresses]
 
     def prepare(machine: Machine) -> None:
         member = members[machine]
@@ -42,10 +43,7 @@ def isolate(cluster: Cluster, members: Mapping[Machine, BackedUpManager]) -> Non
             "set -e",
             f"device=$(ip -oneline -4 address | awk '$4 ~ \"^{machine.address}/\" {{ print $2 }}')",
             # Allow only traffic to lab machines and replies to swarmdrill's SSH. This also applies to containers.
-            *(
-                f'iptables -t mangle -A POSTROUTING -o "$device" -d {each} -j ACCEPT'
-                for each in (*lab_addresses, *backup_addresses)
-            ),
+            *(f'iptables -t mangle -A POSTROUTING -o "$device" -d {address} -j ACCEPT' for address in allowed),
             f'iptables -t mangle -A POSTROUTING -o "$device" -d {gateway} -p tcp --sport 22 -j ACCEPT',
             'iptables -t mangle -A POSTROUTING -o "$device" -j DROP',
             f"ip link add {BLACKHOLE_BRIDGE} type bridge",
@@ -60,12 +58,7 @@ def isolate(cluster: Cluster, members: Mapping[Machine, BackedUpManager]) -> Non
         why = message("set the backup's hostname and address, and block outgoing traffic")
         device = machine.run("\n".join(lines), why=why).stdout.strip()
         install_units(machine)
-        settings = {
-            "known": [*lab_addresses, *backup_addresses],
-            "gateway": gateway,
-            "nowhere": BLACKHOLE_BRIDGE,
-            "device": device,
-        }
+        settings = {"known": allowed, "gateway": gateway, "nowhere": BLACKHOLE_BRIDGE, "device": device}
         start_watcher(machine, "watch-packets", json.dumps(settings))
 
     with trace.phase("isolate {machines:,}", machines=list(members)):
@@ -77,7 +70,7 @@ def _add_provider_isolation(cluster: Cluster) -> None:
     """Add the provider's isolation, which a privileged task cannot undo. The nodes' own rules apply in any case."""
     if isinstance(provider := registry.provider_of_lab(cluster.lab), IsolatingProvider):
         try:
-            provider.isolate(cluster.lab.plan(), cluster.lab.directory, ())
+            provider.isolate(cluster.lab.plan(), cluster.lab.directory, ())  # no destination is allowed
         except LabBroken as problem:
             trace.observe(message("this lab is isolated only by firewall rules on its nodes"), problem.message)
 

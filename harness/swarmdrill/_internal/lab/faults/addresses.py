@@ -13,8 +13,7 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 def offset_addresses(cluster: Cluster, machines: Sequence[Machine], offset: int) -> AbstractContextManager[Cluster]:
     """Temporarily give each machine a second address, its own plus `offset`; yield the cluster at those addresses.
 
-    The lab's network has 256 addresses, of which the machines use the lowest. Raises CommandFailed if an address cannot
-    be added.
+    The machines use the lowest of the network's 256 addresses. Raises CommandFailed if an address cannot be added.
     """
     return extra_addresses(cluster, {machine.name: str(IPv4Address(machine.address) + offset) for machine in machines})
 

@@ -54,8 +54,6 @@ _SYSTEM_PATH = re.compile(
 
 @dataclass(frozen=True)
 class DaemonConfig:
-    """A user's daemon.json, split into the settings that the nodes get and the keys that were dropped."""
-
     applied_settings: Mapping[str, Any] = field(default_factory=dict)
     dropped_keys: tuple[str, ...] = ()
 
@@ -104,7 +102,8 @@ def _is_host_specific(key: str, value: object, version: str) -> bool:
 
 def load_daemon_config(settings: Settings) -> DaemonConfig:
     """Read and adapt --daemon-json. Raises UsageProblem if a lab cannot use it."""
-    if (file := settings.daemon_json) is None:
+    file = settings.daemon_json
+    if file is None:
         return DaemonConfig()
     if file.exists() and not file.is_file():
         raise UsageProblem(message("{file} must be a regular file, because each lab reads it", file=file))

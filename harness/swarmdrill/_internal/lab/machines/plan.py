@@ -35,19 +35,13 @@ class Plan:
     engine: str
     network: str
     subnet: str
-    # Whether the nodes may pull images from a registry. They then come without the workload image.
-    registry: bool
-    # The factor for all timeouts; 1 for machines of ordinary speed.
-    pace: float
-    # Provider-specific options, which the Vagrantfile passes on.
-    machine: Mapping[str, Any]
+    registry: bool  # whether the nodes may pull images; they then come without the workload image
+    pace: float  # the factor for all timeouts; 1 for machines of ordinary speed
+    machine: Mapping[str, Any]  # provider-specific options, which the Vagrantfile passes on
     nodes: tuple[Node, ...]
-    # The address of the engine that the lab was created on, in DOCKER_HOST's format; empty in old plans.
-    docker_host: str = ""
-    # The provider's Ruby file that defines a machine; empty in old plans.
-    definition: str = ""
-    # The text of the nodes' daemon.json; empty for Docker's defaults.
-    daemon_json: str = ""
+    docker_host: str = ""  # the engine that the lab was created on, in DOCKER_HOST's format; empty in old plans
+    definition: str = ""  # the provider's Ruby file that defines a machine; empty in old plans
+    daemon_json: str = ""  # the text of the nodes' daemon.json; empty for Docker's defaults
 
 
 PLAN_ADAPTER: TypeAdapter[Plan] = TypeAdapter(Plan)

@@ -15,8 +15,7 @@ from swarmdrill._internal.lab.remote import shell
 from swarmdrill._internal.lab.remote.inventory import RemoteHost
 
 COPY_SECONDS = 600
-# The Docker client that `swarmdrill setup` selected on the remote host.
-CLIENT = ".swarmdrill/bin/docker"
+CLIENT = ".swarmdrill/bin/docker"  # the Docker client that `swarmdrill setup` selected on the remote host
 
 
 class NodeImageDistributor:

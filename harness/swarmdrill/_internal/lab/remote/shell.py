@@ -20,8 +20,7 @@ OPTIONS = (
     *("-o", "ServerAliveCountMax=3"),
 )
 CALL_SECONDS = 60
-# The exit status when `ssh` itself fails, rather than the command (ssh(1), "Exit status").
-SSH_ERROR_STATUS = 255
+SSH_ERROR_STATUS = 255  # `ssh` itself failed, rather than the command (ssh(1), "Exit status")
 
 
 def ssh_arguments(host: RemoteHost) -> Sequence[str]:
@@ -52,6 +51,7 @@ def check_output(host: RemoteHost, script: str, *, timeout: float = CALL_SECONDS
 
 def download(host: RemoteHost, script: str, file: Path, *, timeout: float) -> None:
     """Run a shell script and write its output to a local file. Raises HostFailed."""
+    # The local shell gets the file as $0 and the ssh command as $@.
     result = programs.run(["sh", "-c", 'exec "$@" > "$0"', str(file), *_command(host, script)], timeout=timeout)
     if not result.ok:
         raise HostFailed(host, last_output_line(result))

@@ -20,15 +20,12 @@ from swarmdrill._internal.judge.recording import Checkpoint
 from swarmdrill._internal.judge.services import seconds_until_stable
 from swarmdrill._internal.observe.observer import Observer
 
-# An election and node registration take about 30 s, which leaves services 180 s.
-RECOVERY_SECONDS = 210
+RECOVERY_SECONDS = 210  # an election and node registration take about 30 s, which leaves services 180 s
 _LONGEST_GRACE_SECONDS = 900
 # Seconds between full observations: normally, and while the swarm is still starting up.
 _NORMAL_INTERVAL, _STARTUP_INTERVAL = 3, 15
-# The pause between polls: at least 1 s, and up to 4 s on a busy host or late in a long wait.
-_SHORTEST_PAUSE, _LONGEST_PAUSE = 1, 4
-# The seconds between observations while every task runs, and only has to stay up.
-STABILITY_POLL_SECONDS = 2
+_SHORTEST_PAUSE, _LONGEST_PAUSE = 1, 4  # seconds between polls; longest on a busy host or late in a long wait
+STABILITY_POLL_SECONDS = 2  # the pause while every task runs, and only has to stay up
 _NEVER = float("-inf")  # the time of something that has not happened yet
 
 
@@ -52,8 +49,9 @@ def wait_for_recovery(
         observation = observer.cluster.wait(message("the swarm has recovered"), poller.poll, seconds=seconds)
         stopped_early = bool(assess(baseline, observation, checks).failures)
     except ConditionNotMet:
-        observation, stopped_early = observer.add_details(observer.observe_basics()), False
-        # A container without a task may still be shutting down, so it cannot be judged yet.
+        stopped_early = False
+        observation = observer.add_details(observer.observe_basics())
+        # An unmanaged container (one without a task) may still be shutting down, so it cannot be judged yet.
         if check_containers in checks and any(each.seconds < each.grace for each in observation.unmanaged):
             observation = _wait_out_grace_period(observer, observation)
     if observation.leader:
@@ -96,15 +94,30 @@ class _RecoveryPoller:
     # For each failure with a `final_after`, the time since which it has been seen without interruption.
     failing_since: dict[str, float] = field(default_factory=dict)
     pending_reason: Message = NO_MESSAGE
-    # Whether the basic observation had failures when the last full observation began.
-    had_basic_failures: bool = False
+    had_basic_failures: bool = False  # whether the basic observation had failures when the last full one began
 
     def poll(self) -> Answer[Observation]:
         """Judge a basic observation and, less often, a full one. Return `Done` once the verdict cannot change."""
-        scaled = self.observer.cluster.clock.seconds
         # Poll sparingly, to leave the CPU to the recovering swarm.
         if time.monotonic() - self.last_basic_observation_at < self.pause_seconds:
             return NotYet(self.pending_reason)
+        observation, failures = self._observe_basics()
+        if not self._is_full_observation_due(failures):
+            self.pending_reason = join_messages((each.text for each in failures), if_empty=self.pending_reason)
+            return NotYet(self.pending_reason)
+        observation = self.observer.add_details(observation)
+        self.last_full_observation_at = time.monotonic()
+        self.had_basic_failures = bool(failures)
+        self.on_observation(observation)
+        assessment = assess(self.baseline, observation, self.checks)
+        self.pending_reason = join_messages(assessment.problems)
+        if not assessment.problems or self._is_verdict_decided(assessment.failures):
+            return Done(observation)
+        return Done(observation) if self._has_only_reported_losses(assessment) else NotYet(self.pending_reason)
+
+    def _observe_basics(self) -> tuple[Observation, Sequence[Reason]]:
+        """Return a basic observation and its failures, and set the pause before the next one."""
+        scaled = self.observer.cluster.clock.seconds
         self.last_basic_observation_at = time.monotonic()
         observation = self.observer.observe_basics()
         duration = time.monotonic() - self.last_basic_observation_at
@@ -116,24 +129,19 @@ class _RecoveryPoller:
         remaining = self._remaining_stability_seconds(observation) if failures else 0
         if remaining:  # the tasks only have to stay up, so poll slowly, but in time for the end of that period
             self.pause_seconds = min(max(self.pause_seconds, STABILITY_POLL_SECONDS), duration + remaining)
-        # The swarm counts as starting up while all its failures can still heal.
-        is_starting = bool(failures) and not self.failing_since and not any(each.final_after for each in failures)
+        return observation, failures
+
+    def _is_full_observation_due(self, basic_failures: Sequence[Reason]) -> bool:
+        scaled = self.observer.cluster.clock.seconds
+        can_all_heal = not self.failing_since and not any(each.final_after for each in basic_failures)
+        is_starting = bool(basic_failures) and can_all_heal
         if is_starting and self.last_full_observation_at == _NEVER:  # postpone the first full observation
             self.last_full_observation_at = self.last_basic_observation_at - scaled(_NORMAL_INTERVAL)
         # Space full observations further apart as the wait goes on.
-        full_interval = max(scaled(_STARTUP_INTERVAL if is_starting else _NORMAL_INTERVAL), waited / 30)
-        has_just_recovered = self.had_basic_failures and not failures
-        if time.monotonic() - self.last_full_observation_at < full_interval and not has_just_recovered:
-            self.pending_reason = join_messages((each.text for each in failures), if_empty=self.pending_reason)
-            return NotYet(self.pending_reason)
-        observation = self.observer.add_details(observation)
-        self.last_full_observation_at, self.had_basic_failures = time.monotonic(), bool(failures)
-        self.on_observation(observation)
-        assessment = assess(self.baseline, observation, self.checks)
-        self.pending_reason = join_messages(assessment.problems)
-        if not assessment.problems or self._is_verdict_decided(assessment.failures):
-            return Done(observation)
-        return Done(observation) if self._has_only_reported_losses(assessment) else NotYet(self.pending_reason)
+        waited = self.last_basic_observation_at - self.started_at
+        interval = max(scaled(_STARTUP_INTERVAL if is_starting else _NORMAL_INTERVAL), waited / 30)
+        has_just_recovered = self.had_basic_failures and not basic_failures
+        return time.monotonic() - self.last_full_observation_at >= interval or has_just_recovered
 
     def _remaining_stability_seconds(self, observation: Observation) -> float:
         """Return how long the user's tasks must still stay up, or 0 if a check also fails for another reason."""
@@ -152,7 +160,8 @@ class _RecoveryPoller:
 
     def _is_verdict_decided(self, failures: Sequence[Reason]) -> bool:
         """Whether the conclusive failures alone give the verdict that all failures would."""
-        now, scaled = self.last_basic_observation_at, self.observer.cluster.clock.seconds
+        scaled = self.observer.cluster.clock.seconds
+        now = self.last_basic_observation_at
         unhealable = [each for each in failures if each.final_after]
         self.failing_since = {each.key: self.failing_since.get(each.key, now) for each in unhealable}
         have_lasted = all(now - self.failing_since[each.key] >= scaled(each.final_after or 0) for each in unhealable)

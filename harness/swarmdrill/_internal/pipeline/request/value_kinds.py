@@ -10,8 +10,8 @@ from swarmdrill._internal.base.documents.yaml_file import YamlFile
 
 # SwarmKit's manager/controlapi/common.go sets the first three. A local volume's name is a directory name.
 MAX_NAME_LENGTHS = {"networks": 63, "secrets": 64, "configs": 64, "volumes": 255}
-# The shortest placeholder, which is valid as a name, a tag and a number.
-SHORTEST_PLACEHOLDER = "1"
+_OBJECT_KINDS = tuple(MAX_NAME_LENGTHS)
+SHORTEST_PLACEHOLDER = "1"  # valid as a name, a tag and a number
 _PORTS = r"[1-9]\d{0,4}(-[1-9]\d{0,4})?"
 _ADDRESS = r"(\d+(\.\d+){3}|\[?[\da-fA-F]*:[\da-fA-F:]+\]?)"
 _IMAGE = r"[A-Za-z0-9]([\w.-]*[A-Za-z0-9])?(:\d+)?(/[a-z0-9]([\w.-]*[a-z0-9])?)*(:\w[\w.-]*)?(@\w+:[\da-f]{32,})?"
@@ -75,12 +75,12 @@ class Slot:
     @property
     def is_object_name(self) -> bool:
         """Whether the value is the `name` of a top-level network, volume, secret or config."""
-        return self.key_path[0] in MAX_NAME_LENGTHS and self.key == "name"
+        return self.key_path[0] in _OBJECT_KINDS and self.key == "name"
 
     @property
     def is_bind_device_path(self) -> bool:
         """Whether the value is the `device` path of a volume with `o: bind`."""
-        return self.key_path[2:] == ("driver_opts", "device") and "bind" in self._sibling("o")
+        return self.key_path[2:] == ("driver_opts", "device") and "bind" in self._sibling_value("o")
 
     @property
     def _service_key(self) -> str:
@@ -93,7 +93,7 @@ class Slot:
 
     @property
     def _is_object_reference(self) -> bool:
-        return self._service_key in MAX_NAME_LENGTHS and self.key in (self._service_key, "source")
+        return self._service_key in _OBJECT_KINDS and self.key in (self._service_key, "source")
 
     def accepts(self, value: str) -> bool:
         """Return whether a stack with this value can be deployed."""
@@ -118,7 +118,7 @@ class Slot:
         Names and paths are built from `word`, and ports from `port`, which must be free.
         """
         if self._is_object_reference:
-            yield from self._completions(prefix, suffix)
+            yield from self._complete_object_name(prefix, suffix)
         if self._service_key == "ports" and self.key in ("ports", "published", "target"):
             yield from (str(port), "127.0.0.1", f"{port}:{port}", "tcp")
         is_path = self._is_mount or self.is_bind_device_path or self.key == "working_dir"
@@ -150,7 +150,8 @@ class Slot:
         if self.key == "target":
             return value.startswith("/")
         if self.key == "source":
-            return _is_data_path(value) if self._sibling("type") == "bind" else value in self.declared_keys["volumes"]
+            is_bind = self._sibling_value("type") == "bind"
+            return _is_data_path(value) if is_bind else value in self.declared_keys["volumes"]
         source, *rest = value.split(":")
         if not rest:
             return value.startswith("/")
@@ -158,27 +159,28 @@ class Slot:
         has_source = source in self.declared_keys["volumes"] or _is_data_path(source) or source == target
         return has_source and target.startswith("/") and all(mode and "/" not in mode for mode in modes)
 
-    def _completions(self, prefix: str, suffix: str) -> Iterator[str]:
+    def _complete_object_name(self, prefix: str, suffix: str) -> Iterator[str]:
         """Yield the values that make `prefix + value + suffix` name a declared network, volume, secret or config."""
-        if ":" in prefix or self._sibling("type") == "bind":
+        if ":" in prefix or self._sibling_value("type") == "bind":
             return
         suffix = suffix.partition(":")[0]
-        used = {text.partition(":")[0] for text in self.file.texts.values()}
+        used_names = {text.partition(":")[0] for text in self.file.texts.values()}
         # A variable that is a whole source means a path, unless a volume is declared and otherwise unused.
         may_be_path = self.key == "volumes" and not prefix and not suffix
-        for key in sorted(self.declared_keys[self._service_key], key=lambda each: each in used):
+        unused_first = sorted(self.declared_keys[self._service_key], key=lambda each: each in used_names)
+        for key in unused_first:
             match = re.fullmatch(f"{re.escape(prefix)}(.*){re.escape(suffix)}", key)
-            if match and not (may_be_path and key in used):
+            if match and not (may_be_path and key in used_names):
                 yield match[1]
 
-    def _sibling(self, key: str) -> str:
+    def _sibling_value(self, key: str) -> str:
         return self.file.texts.get((*self.key_path[:-1], key), "")
 
 
 def declared_objects(files: Sequence[YamlFile]) -> dict[str, list[str]]:
     """Return the keys of the top-level networks, volumes, secrets and configs."""
     paths = [where for file in files for where in file.places if len(where) == 2]
-    keys = {kind: [str(key) for top, key in paths if top == kind] for kind in MAX_NAME_LENGTHS}
+    keys = {kind: [str(key) for top, key in paths if top == kind] for kind in _OBJECT_KINDS}
     keys["networks"].append("default")
     return keys
 

@@ -21,8 +21,8 @@ class Constraint:
         """Parse a constraint. Only the names of labels are case-sensitive."""
         key, operator, value = (part.strip() for part in text.partition("==" if "==" in text else "!="))
         # Lowercase the prefix of a label key, or the whole of any other key.
-        prefix = re.match(r"(?i)(node|engine)\.labels\.|.*", key)
-        return cls(prefix[0].lower() + key[prefix.end() :] if prefix else key, operator, value)
+        key = re.sub(r"(?i)(node|engine)\.labels\.|.*", lambda match: match[0].lower(), key, count=1)
+        return cls(key, operator, value)
 
     @property
     def is_valid(self) -> bool:
@@ -31,7 +31,8 @@ class Constraint:
 
     def accepts(self, actual: str) -> bool:
         """Whether a node passes if its attribute `key` has this value."""
-        return (actual.casefold() == self.value.casefold()) == (self.operator == "==")
+        is_equal = actual.casefold() == self.value.casefold()
+        return is_equal if self.operator == "==" else not is_equal
 
     def is_satisfied_by(self, name: str, node: Mapping[str, str]) -> bool:
         """Whether the lab node `name`, with the attributes in `node`, matches. A malformed constraint never does."""

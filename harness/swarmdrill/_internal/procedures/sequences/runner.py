@@ -98,9 +98,8 @@ class _StepRunner:
         except ConditionNotMet as problem:
             if self._expected_states.is_consistent:
                 raise
-            raise _EarlyEnd(
-                message("The managers' logs may have diverged at an earlier start. {problem}", problem=problem)
-            ) from problem
+            reason = message("The managers' logs may have diverged at an earlier start. {problem}", problem=problem)
+            raise _EarlyEnd(reason) from problem
 
     def _apply(self, step: Action) -> None:
         subject, expected = self._subject, self._expected_states
@@ -124,9 +123,8 @@ class _StepRunner:
                 self._start()
             case ActionKind.RESTART_LEADER:
                 subject.restart_leader()
-                expected.check_after_election(
-                    subject.observe_leader(), stopped_manager=expected.last_observation.leader
-                )
+                observed = subject.observe_leader()
+                expected.check_after_election(observed, stopped_manager=expected.last_observation.leader)
 
     def _start(self) -> None:
         prediction = self._expected_states.predict(self._subject.start(), self._model)
@@ -138,8 +136,7 @@ class _StepRunner:
                 raise ConditionNotMet(quoted(panic), str(problem)) from problem
             # The model may predict that the leader can commit nothing. A timeout is then no contradiction.
             if ReplicaFate.STUCK in {outcome.fate for outcome in prediction.possible_outcomes}:
-                raise _EarlyEnd(
-                    message("{fate}, as the model allows. {problem}", fate=ReplicaFate.STUCK, problem=problem)
-                ) from problem
+                reason = message("{fate}, as the model allows. {problem}", fate=ReplicaFate.STUCK, problem=problem)
+                raise _EarlyEnd(reason) from problem
             raise
         self._expected_states.check_after_start(prediction, observed)

@@ -31,7 +31,8 @@ def _repeat_count(config: pytest.Config) -> int:
 @pytest.hookimpl(trylast=True)
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     """With `--repeat`, add the trial as each scenario's last parameter, so that node ids end in `trial3`."""
-    if scenario_info_of(metafunc.definition) and (repeat := _repeat_count(metafunc.config)) > 1:
+    repeat = _repeat_count(metafunc.config) if scenario_info_of(metafunc.definition) else 1
+    if repeat > 1:
         if TRIAL not in metafunc.fixturenames:
             metafunc.fixturenames.append(TRIAL)
         trials = range(1, repeat + 1)

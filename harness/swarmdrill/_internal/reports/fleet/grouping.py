@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
-# A unit may fill at most this fraction of one worker's time, as sharing an overlong unit would cost another lab boot.
+# A unit may fill at most this fraction of one worker's time, because sharing an overlong one costs a lab boot.
 # The rest goes to scenarios of the default shape, which any worker can run, and which absorb errors in the estimates.
 MAX_UNIT_SHARE = 0.75
 
@@ -60,4 +60,5 @@ def group_into_units(estimates: Sequence[ScenarioEstimate], workers: int, boot_s
         unit.indices_by_shape[estimate.shape].append(index)
     units.sort(key=lambda unit: -unit.seconds)
     custom_units = [[index for indices in unit.indices_by_shape.values() for index in indices] for unit in units]
-    return custom_units + [[index] for index in sorted(default_shaped, key=lambda i: -estimates[i].seconds)]
+    default_shaped.sort(key=lambda i: -estimates[i].seconds)
+    return custom_units + [[index] for index in default_shaped]

@@ -19,7 +19,7 @@ from swarmdrill._internal.lab.machines.plan import Node, Plan
 from swarmdrill._internal.lab.machines.virtualbox import provider
 from swarmdrill._internal.lab.machines.virtualbox.provider import VirtualBox
 
-FIRMWARE = "VBoxInternal/Devices/pcbios/0/Config"
+FIRMWARE_KEY_PREFIX = "VBoxInternal/Devices/pcbios/0/Config"
 # One machine's configuration, as Vagrant has it once every Vagrantfile is read.
 PRINT_CONFIG = """
 require "json"
@@ -105,14 +105,14 @@ class TestVagrantfile:
         extra_data_commands = [command for command in commands if command[0] == "setextradata"]
         extra_data = {key: value for _, _, key, value in extra_data_commands}
         # The machine learns its identity and SSH key from the firmware's DMI strings.
-        prefix, name, machine_id, address = extra_data[f"{FIRMWARE}/DmiSystemSKU"].split(" ")
+        prefix, name, machine_id, address = extra_data[f"{FIRMWARE_KEY_PREFIX}/DmiSystemSKU"].split(" ")
         assert (prefix, name, address) == ("swarmdrill", "manager2", "10.254.77.12/24")
         assert len(bytes.fromhex(machine_id)) == 16
         assert private_network["mac"] == f"02{machine_id[:10]}"
-        assert extra_data[f"{FIRMWARE}/DmiSystemSerial"] == "AAAAkey"
+        assert extra_data[f"{FIRMWARE_KEY_PREFIX}/DmiSystemSerial"] == "AAAAkey"
         # The DMI table has 768 bytes (VBOX_DMI_TABLE_SIZE, VirtualBox 7.1). VirtualBox itself uses about 420 of them,
         # and a real Ed25519 key 68. No string may exceed 255.
-        assert len(extra_data[f"{FIRMWARE}/DmiSystemSKU"]) < min(256, 768 - 420 - 68)
+        assert len(extra_data[f"{FIRMWARE_KEY_PREFIX}/DmiSystemSKU"]) < min(256, 768 - 420 - 68)
         assert extra_data[provider.DIRECTORY_KEY] == str(lab.directory)
 
     @pytest.mark.parametrize(

@@ -16,7 +16,7 @@ def write(
 ) -> None:
     """Write each drill's latest verdict and time, the time of its last pass, and its RTO and RPO.
 
-    `problems` is the number of changed or missing certificates.
+    `certificates` are oldest first. `problems` is the number of changed or missing certificates.
     """
     registry = CollectorRegistry()
 
@@ -57,8 +57,7 @@ def write(
 
 
 def _newest_results(certificates: Sequence[Certificate]) -> list[DisasterResult]:
-    """Return one drill's newest result for each disaster. If the last run skipped one, its earlier result stays."""
-    # Otherwise a run that skips a failing disaster would clear its alert.
+    """Return one drill's newest result for each disaster, so that skipping a failing one does not clear its alert."""
     newest = {result.disaster: result for each in certificates for result in each.disasters}
     last_run = certificates[-1]
     return [*last_run.disasters, *(newest[each] for each in last_run.left_out if each in newest)]

@@ -21,7 +21,8 @@ class _OutOfSpace(BaseException):
 
 def describe_shortage(directories: Sequence[Path], needed_bytes: int = 0) -> Message:
     """Return an error message if a directory's disk lacks `needed_bytes` plus the reserve, else an empty message."""
-    if (free := min(shutil.disk_usage(each).free for each in directories)) >= needed_bytes + RESERVE_BYTES:
+    free = min(shutil.disk_usage(each).free for each in directories)
+    if free >= needed_bytes + RESERVE_BYTES:
         return NO_MESSAGE
     return message(
         "This host has {free:.1f} GB free for the lab, but needs more than {needed:.1f} GB. Free some disk space.",

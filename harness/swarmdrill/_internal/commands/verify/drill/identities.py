@@ -28,8 +28,6 @@ class Identity:
 
 @dataclass(frozen=True)
 class BackedUpNode:
-    """A node that the backup's swarm state lists."""
-
     role: str
     identity: Identity
     holding_machine: str = ""  # the lab machine whose part of the backup holds this node's own state directory, if any
@@ -42,7 +40,8 @@ def read_backed_up_nodes(parts: Sequence[BackupPart], unlock_keys: Sequence[byte
     node_ids_by_machine: dict[str, set[str]] = {}
     for part in parts:
         for each in _inspect_states(part, unlock_keys):
-            newest = each if newest is None or each.written > newest.written else newest
+            if newest is None or each.written > newest.written:
+                newest = each
             if each.identity and part.machine != CLIENT:
                 node_ids_by_machine.setdefault(part.machine, set()).add(each.identity.node_id)
     if newest is None or newest.state is None:
@@ -74,7 +73,7 @@ def warn_of_other_engines(backed_up: Sequence[BackedUpNode], engine: str) -> Ite
 
 def _inspect_states(part: BackupPart, unlock_keys: Sequence[bytes]) -> Iterator[Inspection]:
     with suppress(UsageProblem, OSError):  # whether a damaged backup restores is for the drill's own steps to show
-        for files in scan(part.source, None):
+        for files in scan(part.source, budget=None):
             if isinstance(files, StateFiles):
                 inspection = inspect(files, datetime.now(UTC), unlock_keys=unlock_keys)
                 if inspection.state:
@@ -82,7 +81,6 @@ def _inspect_states(part: BackupPart, unlock_keys: Sequence[bytes]) -> Iterator[
 
 
 def _usable_address(text: str) -> str:
-    """Return `text` if it is an IPv4 address that a lab node can have, else an empty string."""
     return text if is_node_address(text) else ""
 
 
@@ -100,7 +98,8 @@ def assign_identities(
         lambda name, node: not sections[name].hostname and name.startswith(node.role),
     ):
         for name in (each for each in lab_nodes if each not in matched):
-            if node := next((each for each in unassigned if is_match(name, each)), None):  # type: ignore[no-untyped-call]
+            node = next((each for each in unassigned if is_match(name, each)), None)  # type: ignore[no-untyped-call]
+            if node:
                 matched[name] = node.identity
                 unassigned.remove(node)
     identities = {}
@@ -117,7 +116,8 @@ def _require_distinct(identities: Mapping[str, Identity]) -> None:
         if not _HOSTNAME.fullmatch(identity.hostname):
             raise UsageProblem(message("{machine}: {name!r} is not a host name", machine=name, name=identity.hostname))
         for value in filter(None, (identity.hostname, identity.address)):
-            if (other := owners.setdefault(value, name)) != name:
+            other = owners.setdefault(value, name)
+            if other != name:
                 text = message(
                     "{machine} and {other} would both be {name}. Correct lab.nodes, or the backup's directory names.",
                     machine=name,
