@@ -7,7 +7,7 @@ import subprocess
 import sys
 
 # Runs pytest without the two private names that the plugin uses.
-RENAMED = """
+PYTEST_WITHOUT_PRIVATE_NAMES = """
 import pytest, _pytest.junitxml, _pytest.pathlib
 del _pytest.junitxml.xml_key, _pytest.pathlib.fnmatch_ex
 raise SystemExit(pytest.main(["-pno:junitxml"]))
@@ -18,5 +18,7 @@ def test_unrelated_tests_run_if_pytest_renames_its_private_names(tmp_path):
     (tmp_path / "test_other.py").write_text(
         "import sys\ndef test_it(): assert 'swarmdrill._internal.pytestplugin.hooks' in sys.modules"
     )
-    done = subprocess.run([sys.executable, "-c", RENAMED], cwd=tmp_path, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stdout + done.stderr
+    process = subprocess.run(
+        [sys.executable, "-c", PYTEST_WITHOUT_PRIVATE_NAMES], cwd=tmp_path, capture_output=True, text=True, check=False
+    )
+    assert process.returncode == 0, process.stdout + process.stderr

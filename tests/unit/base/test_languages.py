@@ -15,11 +15,13 @@ TOKEN = f"SWMTKN-1-{'a' * 50}-{TOKEN_SECRET}"
 
 def test_ellipsis_becomes_three_dots_only_in_japanese() -> None:
     for text in ("nginx -g…", quoted("nginx -g…")):
-        assert (translated(text, "en"), translated(text, "ja")) == ("nginx -g…", "nginx -g...")
+        assert translated(text, "en") == "nginx -g…"
+        assert translated(text, "ja") == "nginx -g..."
 
 
 def test_stored_text_is_translated_unless_it_has_braces() -> None:
-    assert [translated(from_stored_text(each), "ja") for each in ("leader", "{{.ID}}")] == ["リーダー", "{{.ID}}"]
+    assert translated(from_stored_text("leader"), "ja") == "リーダー"
+    assert translated(from_stored_text("{{.ID}}"), "ja") == "{{.ID}}"
 
 
 def test_another_process_can_translate_what_is_stored_in_english() -> None:

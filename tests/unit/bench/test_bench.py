@@ -50,13 +50,13 @@ def run(monkeypatch: pytest.MonkeyPatch, calls: list[tuple[str, str]]) -> Any:
 
     def run(*arguments: str, slowdown: float = 1.0, failing_action: str = "") -> int:
         @contextmanager
-        def sides(checkouts: Sequence[Checkout]) -> Any:
+        def start_fake_runners(checkouts: Sequence[Checkout]) -> Any:
             yield [
                 FakeSide(each.name, calls, slowdown if each.name == "HEAD" else 1.0, failing_action)
                 for each in checkouts
             ]
 
-        monkeypatch.setattr(program, "start_runners", sides)
+        monkeypatch.setattr(program, "start_runners", start_fake_runners)
         monkeypatch.setattr(
             program, "check_out_base", lambda base: Checkout(base, page.ROOT, commit=base, layout="flat")
         )
@@ -86,7 +86,7 @@ def test_only_the_current_checkout_runs_the_shell_script(run: Any, calls: list[t
 
 
 # The limit is 1.05 times the base commit's duration.
-@pytest.mark.parametrize(("slowdown", "status"), [(1.04, 0), (1.06, 1)])
+@pytest.mark.parametrize(("slowdown", "status"), [(1.04, 0), (1.06, 1)], ids=["below the limit", "above the limit"])
 def test_slowdown_above_the_limit_fails(
     run: Any, slowdown: float, status: int, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -138,7 +138,8 @@ class TestPage:
     def test_figure_of_two_benchmarks_is_shown_once(self) -> None:
         same_run = self.stored_run("abcdef0")
         runs = {page.FLOW: same_run, page.Table("demo", "--demo"): same_run}
-        assert page.render(runs, "abcdef0").count("9.5 s (9.0 to 10.0") == 1
+        boot_median_and_range = "9.5 s (9.0 to 10.0"
+        assert page.render(runs, "abcdef0").count(boot_median_and_range) == 1
 
     def test_outdated_table_is_detected(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(page, "read_stored_run", lambda _: self.stored_run("decbe5f", "1234567"))

@@ -1,5 +1,6 @@
-"""Test a drill's checks and its wait for recovery by replaying observations from real labs. `python -m nightly.sabotage
---fixtures` records the observations.
+"""Test a drill's checks and its wait for recovery by replaying observations from real labs.
+
+`python -m nightly.sabotage --fixtures` records the observations.
 
 A case lists the ids of the findings that must be reported (`expect`) and may be (`also`), and the `names` that they
 must mention. A checkpoint is the observation after a backup or the restore, with the baseline that it is compared with.
@@ -39,14 +40,14 @@ NOT_OBSERVED = {
 }
 # A number of seconds that no wait reaches.
 NEVER = 999
-RECORDED = [*cases(sorted(path.name.removesuffix(".json.gz") for path in FIXTURES.iterdir()))]
+RECORDED_CASES = [*cases(sorted(path.name.removesuffix(".json.gz") for path in FIXTURES.iterdir()))]
 
 
 def load_recording(name):
     return read_recordings(gzip.decompress((FIXTURES / f"{name}.json.gz").read_bytes()))[0]
 
 
-@pytest.mark.parametrize("case", RECORDED, ids=lambda case: case.name)
+@pytest.mark.parametrize("case", RECORDED_CASES, ids=lambda case: case.name)
 def test_replay_gives_the_expected_reasons(case):
     recording = load_recording(case.name)
     reasons = []
@@ -119,7 +120,8 @@ def test_saved_observation_holds_no_private_values(healthy):
         state=state,
         probes={"page": ProbeResult(good=0, wanted=1, problems={"manager1": "body: planted"})},
     )
-    assert "planted" not in Recording((Checkpoint("restore", Baseline(observation), observation, ()),)).dump()
+    checkpoint = Checkpoint("restore", Baseline(observation), observation, ())
+    assert "planted" not in Recording((checkpoint,)).dump()
 
 
 def test_a_live_recording_has_neither_the_stacks_config_nor_its_secret(healthy):
@@ -134,7 +136,7 @@ def with_web_service(observation, **changes):
 
 
 @pytest.mark.parametrize(
-    ("slots", "delay", "causes"),
+    ("slots_rerun", "restart_delay", "causes"),
     [
         pytest.param(2, 5, [], id="both ran again"),
         pytest.param(1, 5, ["service-degraded"], id="one ran again"),
@@ -143,15 +145,14 @@ def with_web_service(observation, **changes):
         pytest.param(1, 3600, [], id="one is not due yet"),
     ],
 )
-def test_a_periodic_service_must_run_again_in_every_slot(healthy, slots, delay, causes):
-    """The service has two slots (replicas), and `slots` is the number that ran again. A restart delay of an hour is too
-    long to wait for, so nothing fails in that case.
-    """
+def test_a_periodic_service_must_run_again_in_every_slot(healthy, slots_rerun, restart_delay, causes):
+    """The service has two slots (replicas). A restart delay of an hour is too long to wait for, so nothing fails."""
     runs = healthy.observation.services["app_web"].running
-    before = with_web_service(healthy.observation, running=(), completed=runs, restart_delay=delay)
-    assessment = assess(Baseline(before), with_web_service(before, rerun=runs[:slots]))
+    before = with_web_service(healthy.observation, running=(), completed=runs, restart_delay=restart_delay)
+    assessment = assess(Baseline(before), with_web_service(before, rerun=runs[:slots_rerun]))
     assert [each.cause for each in assessment.failures] == causes
-    assert ("service/app_web" in [each.what for each in assessment.not_checked]) == (delay > 60)
+    is_not_checked = "service/app_web" in [each.what for each in assessment.not_checked]
+    assert is_not_checked == (restart_delay > 60)
 
 
 @pytest.mark.parametrize(
@@ -262,9 +263,8 @@ def test_lasting_network_failure_is_reported_in_every_upgrade_step_but_waited_fo
     deployment = Deployment(context, healthy.baseline.seen)
     began = clock.now
     for step in range(3):
-        assert [*comparison.check_workload(deployment, NO_MESSAGE, since=0, after_failure=step > 0)] == [
-            "network-broken"
-        ]
+        failures = comparison.check_workload(deployment, NO_MESSAGE, since=0, after_failure=step > 0)
+        assert list(failures) == ["network-broken"]
     # Only the first of the three steps waits until the deadline.
     assert RECOVERY_SECONDS <= clock.now - began < 2 * RECOVERY_SECONDS  # simulated seconds
 
@@ -291,13 +291,15 @@ def test_tasks_must_stay_up_as_long_as_the_drill_says(healthy, fake_time, stable
 
 
 @pytest.mark.parametrize(
-    ("explains", "unknown"),
+    ("explains", "is_verdict_unknown"),
     [
         pytest.param(Cause.NOT_SERVING, True, id="bug explains the failure"),
         pytest.param(Cause.NODES_LOST, False, id="unrelated bug"),
     ],
 )
-def test_failure_after_a_backup_is_recorded_and_checked_against_docker_bugs(healthy, monkeypatch, explains, unknown):
+def test_failure_after_a_backup_is_recorded_and_checked_against_docker_bugs(
+    healthy, monkeypatch, explains, is_verdict_unknown
+):
     """The web service is down, and the logs show a Docker bug. `explains` is the failure that this bug can cause. The
     verdict is unknown only if that is the failure that occurred.
     """
@@ -312,7 +314,7 @@ def test_failure_after_a_backup_is_recorded_and_checked_against_docker_bugs(heal
     deployment = Deployment(Mock(journal=journal, request=Mock(stacks={})))
     backup._check_swarm(deployment, backup_number=1, started_at=0, is_damaged=False)
     assert [each.cause for each in journal.findings] == [Cause.CHANGED_THE_SWARM]
-    assert bool(journal.unknown_causes) == unknown
+    assert bool(journal.unknown_causes) == is_verdict_unknown
 
 
 def test_replay_rejects_an_unknown_check():

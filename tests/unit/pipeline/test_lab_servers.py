@@ -96,5 +96,6 @@ def test_a_failed_server_is_the_labs_fault(causes):
 def test_aws_cli_that_ignores_the_endpoint_gets_a_warning(tmp_path, package, engine, warns):
     """The engine version decides the nodes' Debian release. That of 29.1.3 has an AWS CLI that is too old."""
     text = f"servers: {{s3: {{endpoint: 'https://s3.test'}}}}\nlab: {{packages: [{package}]}}"
-    warnings = servers.find_old_aws_cli(load_drill_with(tmp_path, text).drill, engine)
-    assert ["--endpoint-url=https://s3.test" in each for each in warnings] == ([True] if warns else [])
+    warnings = list(servers.find_old_aws_cli(load_drill_with(tmp_path, text).drill, engine))
+    assert len(warnings) == (1 if warns else 0)
+    assert all("--endpoint-url=https://s3.test" in each for each in warnings)

@@ -93,6 +93,7 @@ def test_a_rolling_step_waits_between_machines_and_one_by_one_does_not(events: l
 @pytest.mark.parametrize(
     ("allowed", "later_events"),
     [(False, ["b on manager1", "b on manager3"]), (True, ["b on manager1", "b on manager2", "b on manager3"])],
+    ids=["failure not allowed", "failure allowed"],
 )
 def test_failure_skips_later_steps_only_on_its_machine(
     allowed: bool, later_events: list[str], events: list[str]
@@ -110,6 +111,7 @@ def test_failure_skips_later_steps_only_on_its_machine(
         (Step(run="fail", allow_failure=True), StepStatus.OK, ""),
         (Step(run="a"), StepStatus.OK, ""),
     ],
+    ids=["failure", "allowed failure", "success"],
 )
 def test_progress_shows_a_failed_step_as_failed(step, status, error, request) -> None:
     emitted = []

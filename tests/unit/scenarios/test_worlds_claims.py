@@ -1,8 +1,8 @@
 """Run the scenario that tests each claim (statement about Docker) on two simulated swarms (worlds),
 one where the claim holds and one where it does not.
 
-In the usual world, the claim has the outcome that claims.toml expects. The other world gives the opposite one. `says`
-returns a claim's reported outcome.
+In the usual world, the claim has the outcome that claims.toml expects. The other world gives the opposite one.
+`CASES` names each claim's scenario (a key of `DRILLS`), and the setups of its two worlds (`usual` and `other`).
 """
 
 from pathlib import Path

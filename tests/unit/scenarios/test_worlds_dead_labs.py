@@ -1,7 +1,7 @@
 """If a simulated machine dies, a scenario reports a broken lab instead of a verdict on its claim.
 
 `MachineFailure` lists the ways to die. `VerdictHooks` calls back before each verdict and at the start of each phase.
-`says` returns a claim's reported outcome, or None if the run does not count as evidence.
+`outcome_of` returns a claim's reported outcome, or None if the run does not count as evidence.
 """
 
 from collections.abc import Mapping, Sequence
@@ -61,8 +61,8 @@ def run_dying_before_verdict(claim: str, failure: MachineFailure, time: FakeCloc
     """Run the claim's scenario on a lab that dies just before the first verdict on that claim."""
     drill, usual = CLAIMS[claim]
     lab = DyingLab(failure, usual)
-    watch = VerdictHooks(before_verdict=lambda claims, _: lab.kill_machine() if claim in claims else None)
-    result = drill.run(time, scratch, setup=lab.set_up, hooks=watch)
+    hooks = VerdictHooks(before_verdict=lambda claims, _: lab.kill_machine() if claim in claims else None)
+    result = drill.run(time, scratch, setup=lab.set_up, hooks=hooks)
     assert lab.victim, "no verdict names the claim"
     return result
 
@@ -113,8 +113,8 @@ def run_dying_at_phase(
 ) -> ScenarioResult:
     """Run the scenario case `drill` on a lab that suffers `failure` at the start of phase `number`."""
     lab = DyingLab(failure)
-    watch = VerdictHooks(on_phase_start=lambda phase: lab.kill_machine() if phase == number else None)
-    return drill.run(time, scratch, setup=lab.set_up, hooks=watch)
+    hooks = VerdictHooks(on_phase_start=lambda phase: lab.kill_machine() if phase == number else None)
+    return drill.run(time, scratch, setup=lab.set_up, hooks=hooks)
 
 
 # The kinds of death rotate over the scenarios, and each strikes at four points of its scenario.
@@ -126,8 +126,8 @@ def test_lab_death_in_any_phase_refutes_nothing(
     itself had already stopped the engine that dies.
     """
     # A first, healthy run counts the scenario's phases.
-    watch = VerdictHooks()
-    DRILLS[drill].run(fake_time, tmp_path, hooks=watch)
-    for number in {1, watch.phase_count // 3, 2 * watch.phase_count // 3, watch.phase_count}:
+    hooks = VerdictHooks()
+    DRILLS[drill].run(fake_time, tmp_path, hooks=hooks)
+    for number in {1, hooks.phase_count // 3, 2 * hooks.phase_count // 3, hooks.phase_count}:
         result = run_dying_at_phase(DRILLS[drill], failure, number, fake_time, tmp_path)
         assert result.record.status in ("broken", "passed"), f"{failure}, phase {number}: {result}"

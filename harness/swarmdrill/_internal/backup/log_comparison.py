@@ -9,13 +9,14 @@ from swarmdrill._internal.backup.raft.model import ReplicaFate
 def common_entries(one: RaftLog, other: RaftLog) -> Iterator[tuple[LogEntry, LogEntry]]:
     """Yield the pairs of entries with the same index that both logs still have."""
     for entry in one.entries:
-        if (counterpart := other.entry(entry.index)) is not None:
+        counterpart = other.entry(entry.index)
+        if counterpart is not None:
             yield entry, counterpart
 
 
 def extends_log(log: RaftLog, earlier: RaftLog) -> bool:
     """Whether `log` contains every entry of `earlier` at the same index."""
-    return log.last_index >= earlier.last_index and all(one == other for one, other in common_entries(log, earlier))
+    return log.last_index >= earlier.last_index and all(new == old for new, old in common_entries(log, earlier))
 
 
 def first_divergence(one: RaftLog, other: RaftLog) -> LogEntry | None:
@@ -28,9 +29,7 @@ def first_divergence(one: RaftLog, other: RaftLog) -> LogEntry | None:
 
 
 def compare_with_leader(log: RaftLog, leader_log_before: RaftLog, leader_log_after: RaftLog) -> ReplicaFate:
-    """Return whether a manager's `log` matches the leader's (ALIKE), lags (FROZEN) or conflicts with it (DIVERGED).
-
-    The leader's log keeps growing, so it is read twice: before and after `log`.
+    """Compare a manager's `log` with the leader's, which keeps growing and so was read both before and after `log`.
 
     ALIKE: it has everything in `leader_log_before` and nothing beyond `leader_log_after`. DIVERGED: it has a different
     entry at the same index and term. FROZEN: anything else, including a momentary lag, so the caller must retry.

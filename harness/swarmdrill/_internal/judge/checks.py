@@ -2,6 +2,7 @@
 
 Each check yields a `Reason` for a failure, `NotChecked` for missing data, and nothing for a pass. A failure's
 `final_after` is how many seconds it must last to end the wait for recovery early; None means that it may still heal.
+The fields `discovery`, `raft` and `scheduling` hold a problem's text: empty for a pass, and None if they were not read.
 """
 
 from collections import defaultdict
@@ -67,30 +68,30 @@ def check_nodes(baseline: Baseline, now: Observation) -> Findings:
         if host.running is False:  # `check_engines` reports it
             continue
         old_name = baseline.old_name(name)
-        listed = [each for each in now.members if real_names.get(each.id, each.hostname) == name]
+        entries = [each for each in now.members if real_names.get(each.id, each.hostname) == name]
         if host.node_id in real_names:
             text = message(
                 "Docker lists {machine} under the name {other} ({bug})",
                 machine=name,
-                other=listed[0].hostname,
+                other=entries[0].hostname,
                 bug=MISNAMED_NODE_BUG,
             )
-        elif not listed:
+        elif not entries:
             text = message("{machine} is not a member of the swarm", machine=name)
-        elif len(listed) > 1:
-            text = message("{machine} is listed {number} times", machine=name, number=len(listed))
+        elif len(entries) > 1:
+            text = message("{machine} is listed {number} times", machine=name, number=len(entries))
         elif old_name != name and any(each.hostname == old_name for each in now.members):
             text = message("{old} is still listed, although {machine} replaced it", old=old_name, machine=name)
-        elif not listed[0].is_ready:
-            state = ", ".join(filter(None, (listed[0].state, listed[0].reachability)))
+        elif not entries[0].is_ready:
+            state = ", ".join(filter(None, (entries[0].state, entries[0].reachability)))
             text = message("{machine} is {state}", machine=name, state=state)
-        elif host.is_outside_swarm or (host.running and host.node_id != listed[0].id):  # a stale entry from the backup
+        elif host.is_outside_swarm or (host.running and host.node_id != entries[0].id):  # a stale, restored entry
             text = message("{machine} is not a member of the swarm", machine=name)
-        elif listed[0].availability != old_availability.get(old_name, "active"):
-            text = message("{machine} has availability {what}", machine=name, what=listed[0].availability)
+        elif entries[0].availability != old_availability.get(old_name, "active"):
+            text = message("{machine} has availability {what}", machine=name, what=entries[0].availability)
         else:
             continue
-        is_joining = not host.is_outside_swarm and not any(each.is_ready for each in listed)
+        is_joining = not host.is_outside_swarm and not any(each.is_ready for each in entries)
         yield Reason(Cause.NODES_LOST, text, name, final_after=None if is_joining else SETTLE_SECONDS)
 
 
@@ -143,16 +144,16 @@ def check_probes(baseline: Baseline, now: Observation) -> Findings:
         yield now.report_unread(message("Probes"), "probes")
         return
     root_causes = assess(baseline, now, (check_leader, check_services)).failures
+    is_cause_final = bool(root_causes) and all(each.final_after for each in root_causes)
     node_failures = assess(baseline, now, (check_engines, check_nodes)).failures
-    # Eligible machines are not lost: a stale entry in the node list does not keep a machine from serving.
+    # A machine that can run tasks (is eligible) is not lost, even if the node list has a stale entry for it.
     lost_machines = {each.machine for each in node_failures if each.final_after} - {*now.eligible_machines}
     for name, probe in now.probes.items():
         if probe.good >= probe.wanted:
             continue
-        # A probe cannot recover if it needs a lost machine, or if all failures of the leader and services are final.
         attainable_answers = probe.good + len(probe.problems.keys() - lost_machines)
         needs_lost_machine = bool(lost_machines) and attainable_answers < probe.wanted
-        cannot_recover = needs_lost_machine or (bool(root_causes) and all(each.final_after for each in root_causes))
+        cannot_recover = needs_lost_machine or is_cause_final
         details = [
             message("{machine}: {line}", machine=machine, line=problem) if machine else problem
             for machine, problem in probe.problems.items()
@@ -207,10 +208,10 @@ def _worked_in_baseline(path: NetworkPath, baseline: Baseline) -> bool:
 
 
 def _describe_paths(paths: Sequence[NetworkPath]) -> tuple[str, ...]:
-    kinds = defaultdict[str, set[str]](set)
+    kinds_by_route = defaultdict[str, set[str]](set)
     for path in paths:
-        kinds[f"{path.source} -> {path.target}"].add(path.kind)
-    return tuple(f"{pair} ({', '.join(sorted(each))})" for pair, each in sorted(kinds.items()))
+        kinds_by_route[f"{path.source} -> {path.target}"].add(path.kind)
+    return tuple(f"{route} ({', '.join(sorted(kinds))})" for route, kinds in sorted(kinds_by_route.items()))
 
 
 def check_usable(_: Baseline, now: Observation) -> Findings:
@@ -264,7 +265,7 @@ def check_secrets(baseline: Baseline, now: Observation) -> Findings:
             yield NotChecked(name, message("Its content can differ from task to task"))
         elif name not in old_digests or name not in now.contents:
             yield NotChecked(name, message("No running task mounts it, so its content cannot be compared"))
-        elif "" in (*old_digests[name], *now.contents[name]):
+        elif "" in (*old_digests[name], *now.contents[name]):  # an empty digest
             yield NotChecked(name, message("Its file could not be read on the node"), required=True)
         elif set(now.contents[name]) - set(old_digests[name]):
             text = message("The content of {object} has changed", object=name)
@@ -288,7 +289,8 @@ def check_restored(baseline: Baseline, now: Observation) -> Findings:
     failures = assess(baseline, now, (check_leader, check_engines, check_nodes, check_objects)).failures
     final_causes = {each.cause for each in failures if each.final_after}
     for name, host in now.hosts.items():
-        if host.nested and (final_causes or (failures and host.is_outside_swarm)):
+        may_be_the_cause = final_causes or (failures and host.is_outside_swarm)
+        if host.nested and may_be_the_cause:  # `nested` is the path of a backup that was copied into the live directory
             text = message("The backup is nested inside the state directory: {path}", path=host.nested)
             yield Reason(Cause.NESTED_COPY, text, name, final_after=SETTLE_SECONDS if final_causes else None)
     if baseline.same_ids and final_causes & {Cause.OBJECTS_LOST, Cause.OBJECTS_CHANGED, Cause.OBJECTS_EXTRA}:
@@ -340,8 +342,9 @@ CHECKS_BY_ID: dict[str, Check] = {
 
 def check_id(check: Check) -> str:
     """Return a check's id. A custom check is registered under a new id, which only this process can look up."""
-    if known_ids := [id_ for id_, each in CHECKS_BY_ID.items() if each is check]:
-        return known_ids[0]
+    for known_id, known_check in CHECKS_BY_ID.items():
+        if known_check is check:
+            return known_id
     id_ = f"{check.__module__}.{check.__name__}"
     CHECKS_BY_ID[id_] = check
     return id_

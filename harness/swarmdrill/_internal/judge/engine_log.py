@@ -51,8 +51,8 @@ class EngineExit:
 def classify_exit(log: str, *, restarted: bool = False) -> EngineExit:
     """Return how one dockerd process ended, from its part of the log. Without any sign of a cause, it was killed."""
     lines = log.splitlines()
-    if fatal_lines := [line for line in lines if any(marker in line for marker in FATAL_MARKERS)]:
-        fatal = fatal_lines[0]
+    fatal = next((line for line in lines if any(marker in line for marker in FATAL_MARKERS)), None)
+    if fatal:
         if any(marker in fatal for marker in EXHAUSTION_MARKERS):
             return EngineExit(ExitKind.EXHAUSTED, fatal, restarted)
         return EngineExit(ExitKind.NO_CONTAINERD if "containerd" in fatal else ExitKind.CRASHED, fatal, restarted)

@@ -23,7 +23,7 @@ class NodeSnapshot:
 
 @dataclass(frozen=True)
 class SwarmSnapshot:
-    """The layout of a running swarm, which a lab copies. A stack uses an external object, but does not create it."""
+    """The layout of a running swarm, which a lab copies. An external object is one that stacks use but none created."""
 
     managers: tuple[NodeSnapshot, ...]
     workers: tuple[NodeSnapshot, ...]
@@ -102,7 +102,7 @@ def _nodes_with_role(nodes: Sequence[Document], role: str) -> Iterator[NodeSnaps
 
 
 def _advertised_address(node: Document) -> str:
-    """Return the address in the node's status. For a manager that may be 0.0.0.0, so its Raft address is used."""
+    """Return a worker's status address, or a manager's Raft address, since its status address may be 0.0.0.0."""
     raft_address = (node.get("ManagerStatus") or {}).get("Addr", "").rpartition(":")[0]
     return str(raft_address or (node.get("Status") or {}).get("Addr", ""))
 

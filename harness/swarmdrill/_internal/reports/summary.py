@@ -47,13 +47,14 @@ def as_brief_text(records: Sequence[ScenarioRecord], width: int) -> str:
     for scenario in listed[:MAX_LISTED_SCENARIOS]:
         reasons = [each.reason for each in scenario.records if each.status == scenario.status and each.reason]
         lines.append(f"  {_trials_line(scenario, width=0)}")
-        if details := [*reasons, *scenario.describe_outcomes(), *scenario.describe_timings()]:
+        details = [*reasons, *scenario.describe_outcomes(), *scenario.describe_timings()]
+        if details:
             text = f"      {collapse_whitespace(localized(details[0]))}"
             # A short list leaves room for reasons that wrap.
             max_width = width * max(1, MAX_LISTED_SCENARIOS // len(listed))
             lines.append(text if display_width(text) <= max_width else f"{truncate_to_width(text, max_width - 3)}...")
-    if remaining := len(listed[MAX_LISTED_SCENARIOS:]):
-        lines.append("  " + localized(message("and {number} more, listed above", number=remaining)))
+    if unlisted_count := len(listed[MAX_LISTED_SCENARIOS:]):
+        lines.append("  " + localized(message("and {number} more, listed above", number=unlisted_count)))
     lines.append(f"  {_totals_line(records)}")
     if unsuccessful:
         hint = message("The report has the evidence. Add -v to print every step and traceback.")

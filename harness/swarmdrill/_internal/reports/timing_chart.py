@@ -63,15 +63,16 @@ def render_timing_svg(event: Timed, language: str = "en") -> str:
     spans = (replace(span, what=message("{text}", text=translated(span.what, language))) for span in event.spans)
     event = replace(event, spans=tuple(spans))
     began, ended = _time_range(event)
-    seconds = ended - began or 1.0
-    scale = (WIDTH - LABEL_WIDTH - 10) / seconds
-    step = tick_interval_seconds(seconds)
-    lanes = layout_lanes(event, scale)
+    seconds = (ended - began) or 1.0
+    pixels_per_second = (WIDTH - LABEL_WIDTH - 10) / seconds
+    interval = tick_interval_seconds(seconds)
+    tick_times = [number * interval for number in range(int(seconds / interval) + 1)]
+    lanes = layout_lanes(event, pixels_per_second)
     colours = _colours(event)
     return load_picture_template("timeline.svg", language).render(
         title=message("{title}: {seconds:.1f} s", title=event.title, seconds=event.seconds),
         lanes=lanes,
-        ticks=[(round(LABEL_WIDTH + tick * step * scale, 1), tick * step) for tick in range(int(seconds / step) + 1)],
+        ticks=[(round(LABEL_WIDTH + time * pixels_per_second, 1), time) for time in tick_times],  # (x, seconds)
         colours=colours,
         width=WIDTH,
         bar=BAR_HEIGHT,

@@ -28,32 +28,22 @@ class SavedObject:
 
 @dataclass(frozen=True)
 class ChallengeState:
-    """A challenge in progress. Times are in seconds since the epoch.
+    """A challenge in progress. Times are in seconds since the epoch. The field names are the saved file's keys."""
 
-    Args:
-        name: the built-in challenge's name, or the path of its folder.
-        at: when it started.
-        held: the swarm's objects before the fault.
-        passing: the last check's findings if all of them are transient (may heal by themselves). Not a success flag.
-        passing_since: the time since which the checks have had exactly those findings.
-        hints: the number of hints shown.
-        done: the numbers of the completed steps, from 1.
-        hidden: whether this is a game day's fault, whose name must not appear on any board.
-    """
-
-    name: str
-    at: float
-    held: tuple[SavedObject, ...]
-    hints: int = 0
-    done: frozenset[int] = frozenset()
-    passing: tuple[str, ...] = ()
-    passing_since: float = 0
-    hidden: bool = False
+    name: str  # the built-in challenge's name, or the path of its folder
+    at: float  # the start time
+    held: tuple[SavedObject, ...]  # the swarm's objects before the fault
+    hints: int = 0  # the number of hints shown
+    done: frozenset[int] = frozenset()  # the numbers of the completed steps, from 1
+    passing: tuple[str, ...] = ()  # the last check's findings if all are transient (may heal); not a success flag
+    passing_since: float = 0  # the time since which the checks have had exactly those findings
+    hidden: bool = False  # whether this is a game day's fault, whose name must not appear on any board
 
     @classmethod
     def create(cls, name: str, at: float, state: ClusterState) -> "ChallengeState":
         """Return the initial state of a challenge that starts at time `at`. `state` is the healthy swarm's."""
-        return cls(name, at, tuple(SavedObject(o.kind, o.name, o.id, dict(o.fields)) for o in state.objects))
+        objects = tuple(SavedObject(each.kind, each.name, each.id, dict(each.fields)) for each in state.objects)
+        return cls(name, at, held=objects)
 
     @property
     def healthy_state(self) -> ClusterState:

@@ -41,8 +41,6 @@ class RepairFinding:
 
 @dataclass(frozen=True)
 class RepairCheckResult:
-    """The findings of one check."""
-
     findings: tuple[RepairFinding, ...]
     min_uptime_seconds: int  # the shortest uptime of any running dockerd
     unresponsive_machines: tuple[str, ...] = ()  # Docker runs on these, but does not answer

@@ -47,15 +47,15 @@ def make_expired_certificate(manager: Machine, machine: Machine) -> str:
 
 def backdate_certificate(certificate: bytes, ca_key: bytes, expires_at: datetime) -> bytes:
     """Reissue a certificate with the same lifetime so that it expires at `expires_at`. Inputs and output are PEM."""
-    old = x509.load_pem_x509_certificate(certificate)
+    original = x509.load_pem_x509_certificate(certificate)
     key = serialization.load_pem_private_key(ca_key, password=None)
     assert isinstance(key, ec.EllipticCurvePrivateKey)  # swarmkit, ca.RootKeyAlgo
     builder = (
-        x509.CertificateBuilder(old.issuer, old.subject, old.public_key(), x509.random_serial_number())
+        x509.CertificateBuilder(original.issuer, original.subject, original.public_key(), x509.random_serial_number())
         .not_valid_before(expires_at - identity.read_identity(certificate).lifetime)
         .not_valid_after(expires_at)
     )
-    for extension in old.extensions:
+    for extension in original.extensions:
         builder = builder.add_extension(extension.value, extension.critical)
     return builder.sign(key, hashes.SHA256()).public_bytes(serialization.Encoding.PEM)
 

@@ -17,12 +17,13 @@ from swarmdrill._internal.commands.certify.scaffold import procedure
 SCRIPTS = Path(procedure.__file__).with_name(procedure.DIRECTORY)
 
 
-def on_node(root, *command, stdin=b"", stopped=True, mounts=()):
+def run_node_function(root, *command, stdin=b"", stopped=True, mounts=()):
     """Run a function of node.sh, with `root`/run as its run directory and without this host's Docker or mounts.
 
     `stopped` is whether Docker appears stopped. `mounts` are the "TYPE PATH" lines of a fake findmnt. `pack` also needs
     the file run/stopped: starting Docker removes it, so its absence means that Docker ran during the copy.
     """
+    # The fake findmnt lists the types and paths, or only the paths, or else echoes the path that it was asked about.
     script = f"""
         source {shlex.quote(str(SCRIPTS / "node.sh"))}
         RUN_DIR={root}/run
@@ -79,7 +80,7 @@ def test_a_restore_brings_back_the_saved_files_and_keeps_those_it_replaces(tmp_p
     (live / "my data/link").symlink_to("nowhere")
     paths = f"{live}/my data\n{live}/one.conf\n".encode()
     mounts = [each.format(live=live) for each in mounts]
-    archive = on_node(tmp_path, "pack", stdin=paths, mounts=mounts).stdout
+    archive = run_node_function(tmp_path, "pack", stdin=paths, mounts=mounts).stdout
 
     # After the backup, the live files are lost, or are all changed and joined by a new one.
     newer = {} if is_lost else dict.fromkeys([*saved, "my data/added"], "newer")
@@ -87,8 +88,8 @@ def test_a_restore_brings_back_the_saved_files_and_keeps_those_it_replaces(tmp_p
     write_files(live, newer)
     inode_before_restore = None if is_lost else (live / "my data").stat().st_ino
 
-    assert on_node(tmp_path, "unpack", staging, stdin=archive).returncode == 0
-    assert on_node(tmp_path, "swap_in", staging, stdin=paths, mounts=mounts).returncode == 0
+    assert run_node_function(tmp_path, "unpack", staging, stdin=archive).returncode == 0
+    assert run_node_function(tmp_path, "swap_in", staging, stdin=paths, mounts=mounts).returncode == 0
 
     assert read_files(live) == saved
     assert read_files(Path(f"{staging}/old{live}")) == newer
@@ -105,11 +106,11 @@ def test_remote_storage_inside_a_saved_path_is_neither_read_nor_moved(tmp_path):
     write_files(tmp_path, {"live/rows": "saved", "live/nas/film": "remote", "run/stopped": ""})
     paths = f"{live}\n".encode()
     mounts = [f"nfs4 {live}/nas"]
-    packed = on_node(tmp_path, "pack", stdin=paths, mounts=mounts)
+    packed = run_node_function(tmp_path, "pack", stdin=paths, mounts=mounts)
     assert b"film" not in packed.stdout
     assert f"skipped {live}/nas".encode() in packed.stderr
-    on_node(tmp_path, "unpack", staging, stdin=packed.stdout)
-    assert on_node(tmp_path, "swap_in", staging, stdin=paths, mounts=mounts).returncode == 0
+    run_node_function(tmp_path, "unpack", staging, stdin=packed.stdout)
+    assert run_node_function(tmp_path, "swap_in", staging, stdin=paths, mounts=mounts).returncode == 0
     assert read_files(live) == {"rows": "saved", "nas/film": "remote"}
 
 
@@ -123,12 +124,12 @@ def test_remote_storage_inside_a_saved_path_is_neither_read_nor_moved(tmp_path):
 )
 def test_saving_files_fails_if_docker_ran_or_a_path_is_gone(tmp_path, stopped, files):
     write_files(tmp_path, dict.fromkeys(files, ""))
-    assert on_node(tmp_path, "pack", stdin=f"{tmp_path}/rows\n".encode(), stopped=stopped).returncode != 0
+    assert run_node_function(tmp_path, "pack", stdin=f"{tmp_path}/rows\n".encode(), stopped=stopped).returncode != 0
 
 
 def test_nothing_is_replaced_while_docker_runs(tmp_path):
     write_files(tmp_path, {"rows": "live", f"restores/now/new{tmp_path}/rows": "saved"})
-    process = on_node(
+    process = run_node_function(
         tmp_path, "swap_in", tmp_path / "restores/now", stdin=f"{tmp_path}/rows\n".encode(), stopped=False
     )
     assert process.returncode == 1
@@ -152,29 +153,34 @@ def test_local_data_paths_are_resolved_and_skipped_paths_are_reported(tmp_path, 
     paths = [*volumes, tmp_path / "link", tmp_path / "elsewhere", *skipped]  # "elsewhere" does not exist
     exclude_pattern = "/system$"
 
-    process = on_node(tmp_path, "resolve_paths", root, exclude_pattern, *paths, mounts=[f"cifs {tmp_path}/nas"])
+    process = run_node_function(
+        tmp_path, "resolve_paths", root, exclude_pattern, *paths, mounts=[f"cifs {tmp_path}/nas"]
+    )
 
     link_targets = [tmp_path / "big", tmp_path / "data"]
     assert [*map(Path, process.stdout.decode().splitlines())] == [*volumes, *link_targets]
     # The third word of each warning is the skipped path.
-    assert [Path(line.split()[2].rstrip(":")) for line in process.stderr.decode().splitlines()] == skipped
+    warnings = process.stderr.decode().splitlines()
+    assert [Path(warning.split()[2].rstrip(":")) for warning in warnings] == skipped
 
 
 def test_path_that_contains_the_data_root_is_refused_rather_than_skipped(tmp_path):
-    process = on_node(tmp_path, "resolve_paths", tmp_path / "docker", "/system$", tmp_path)
+    process = run_node_function(tmp_path, "resolve_paths", tmp_path / "docker", "/system$", tmp_path)
     assert process.returncode == 1
     assert b"EXCLUDE" in process.stderr
 
 
 @pytest.mark.parametrize(
-    ("kind", "free_kib", "error"),
+    ("file_system", "free_kib", "error"),
     [("ext4", 1000, b""), ("ext4", 50, b"moved aside"), ("nfs4", 1000, b"remote storage")],
     ids=["enough room", "too little room", "remote storage"],
 )
-def test_restore_is_refused_beforehand_without_room_or_on_remote_storage(tmp_path, kind, free_kib, error):
+def test_restore_is_refused_beforehand_without_room_or_on_remote_storage(tmp_path, file_system, free_kib, error):
     write_files(tmp_path, {"live/rows": "x" * 200_000, f"now/new{tmp_path}/live/rows": "saved"})
     script = f"kib_free() {{ echo {free_kib}; }}; check_swap {tmp_path}/now"
-    process = on_node(tmp_path, "eval", script, stdin=f"{tmp_path}/live\n".encode(), mounts=[f"{kind} {tmp_path}/live"])
+    process = run_node_function(
+        tmp_path, "eval", script, stdin=f"{tmp_path}/live\n".encode(), mounts=[f"{file_system} {tmp_path}/live"]
+    )
     assert process.returncode == (1 if error else 0)
     assert error in process.stderr
 
@@ -184,7 +190,7 @@ def test_a_container_that_does_not_start_again_is_an_error(tmp_path, broken, sta
     write_files(tmp_path, {"run/standalone": "proxy\ncache\n"})
     # The fake `docker start NAME` creates the file NAME, except for the `broken` container.
     script = f"sleep() {{ :; }}; docker() {{ [[ $2 != {broken} ]] && touch {tmp_path}/$2; }}; start_standalone"
-    assert on_node(tmp_path, "eval", script).returncode == status
+    assert run_node_function(tmp_path, "eval", script).returncode == status
     assert (tmp_path / "cache").exists(), "the other container is started in any case"
 
 

@@ -1,8 +1,9 @@
-"""The Raft model predicts whose state wins when managers start with different logs. It also predicts each log's fate. A
-log matches the leader's (ALIKE), stays behind for good (FROZEN), or has other entries at the same positions (DIVERGED).
-Each rule is tested on the smallest cluster that shows it.
+"""The Raft model predicts whose state wins when managers start with different logs, and the fate of each log.
 
-An outcome is the name of the state that wins, and the worst fate of any manager's log.
+A log matches the leader's (ALIKE), stays behind for good (FROZEN), or has other entries at the same positions
+(DIVERGED). An outcome is the name of the state that wins, and the worst fate of any manager's log. The model lists all
+possible outcomes, and also the usual ones, which are a subset.
+Each rule is tested on the smallest cluster that shows it.
 """
 
 from collections.abc import Mapping
@@ -199,10 +200,12 @@ class TestWhileTheOthersRun:
         assert prediction.allows(StartOutcome("old", ReplicaFate.DIVERGED))
         assert "steps down" in prediction.reasoning
 
-    def test_unknown_leader_or_missing_match_index_raises(self) -> None:
+    def test_unknown_leader_raises(self) -> None:
         with pytest.raises(ValueError, match="manager9, the leader"):
             predict_live_restore(
                 self.RESTORED_FOLLOWER, leader="manager9", restored=["manager1"], match_indexes={"manager1": 46}
             )
+
+    def test_missing_match_index_raises(self) -> None:
         with pytest.raises(ValueError, match="what manager1 had before"):
             predict_live_restore(self.RESTORED_FOLLOWER, leader="manager3", restored=["manager1"], match_indexes={})

@@ -47,6 +47,7 @@ class TestMeasured:
     @pytest.mark.parametrize("fields", ['"managers": 9', '"elections": 3', '"trials": 0'])
     def test_measurement_that_the_plot_cannot_show_raises(self, tmp_path: Path, fields: str) -> None:
         file = tmp_path / "measured.json"
+        # The last of two equal keys wins, so `fields` overrides a valid value.
         file.write_text(f'[{{"managers": 3, "restored": 2, "newest": 0, "trials": 1, {fields}}}]')
         with pytest.raises(ValueError, match="no place"):
             read_measured_odds(file)
@@ -96,6 +97,7 @@ class TestPicture:
 
 @pytest.mark.parametrize(("managers", "restored", "elections"), [(3, 2, 1), (3, 2, 2), (5, 3, 1)])
 def test_early_stopping_gives_the_same_odds_as_full_simulation(managers: int, restored: int, elections: int) -> None:
+    """`newest_win_chance` stops each simulation once its winner is known. The full runs here use the same seeds."""
     case = RestoreCase(managers, restored, elections, head_start_seconds=1.0)
     timing = replace(DEFAULT_TIMING, start_delays=case.start_delays())
     runs = [

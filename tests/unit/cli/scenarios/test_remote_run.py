@@ -33,6 +33,11 @@ def hosts(project: Path) -> Hosts:
     return Hosts(project)
 
 
+def statuses_by_scenario(hosts: Hosts) -> dict[str, str]:
+    """Return each scenario's status in the results that the controller stored."""
+    return {each["name"]: each["status"] for each in hosts.stored_run()["scenarios"]}
+
+
 def test_results_and_reports_return_to_the_controller(hosts: Hosts) -> None:
     status, output = hosts.drill("-k", "well or no-lab", "-v")
     assert status == ExitStatus.LAB_BROKE, output
@@ -66,7 +71,7 @@ def test_host_with_a_full_disk_gets_no_more_scenarios(hosts: Hosts) -> None:
     status, output = hosts.drill("-k", "well or disk-fills and not late")
     assert status == ExitStatus.GOOD, output
     assert "cannot continue: /proc has 0.0 GB free" in output
-    assert {each["name"]: each["status"] for each in hosts.stored_run()["scenarios"]} == {
+    assert statuses_by_scenario(hosts) == {
         "all-well": "passed",
         "disk-fills": "passed",
     }
@@ -79,7 +84,7 @@ def test_other_workers_finish_their_scenarios_when_the_hosts_disk_fills(hosts: H
     status, output = hosts.drill("-k", "lasts or disk-fills and not late", hosts=("alpha",))
     assert status == ExitStatus.LAB_BROKE, output
     assert "1 scenarios did not run" in output
-    assert {each["name"]: each["status"] for each in hosts.stored_run()["scenarios"]} == {"lasts": "passed"}
+    assert statuses_by_scenario(hosts) == {"lasts": "passed"}
 
 
 @FOR_HELD_AND_REFUTED_CLAIM
@@ -87,6 +92,7 @@ def test_other_workers_finish_their_scenarios_when_the_hosts_disk_fills(hosts: H
 def test_only_a_failing_verdict_survives_a_full_disk(
     hosts: Hosts, holds: bool, exit_status: ExitStatus, outcome: str
 ) -> None:
+    """A refuted claim is kept as a failure. A scenario whose claim held is run again, and then passes."""
     status, output = hosts.drill("-k", f"disk-fills-late and {holds}")
     assert status == exit_status, output
     assert [each["status"] for each in hosts.stored_run()["scenarios"]] == [outcome], output
@@ -100,8 +106,7 @@ def test_finished_scenario_of_a_lost_host_is_not_rerun(hosts: Hosts) -> None:
     """Otherwise a refuted claim could disappear with its host."""
     status, output = hosts.drill("-k", "well or later")
     assert status == ExitStatus.FAILED, output
-    statuses = {each["name"]: each["status"] for each in hosts.stored_run()["scenarios"]}
-    assert statuses == {"all-well": "passed", "host-goes-later": "failed"}
+    assert statuses_by_scenario(hosts) == {"all-well": "passed", "host-goes-later": "failed"}
     assert "failed" in hosts.allure_statuses()
 
 
@@ -111,7 +116,8 @@ def test_refuted_but_unfinished_scenario_is_not_rerun(hosts: Hosts) -> None:
     (record,) = hosts.stored_run()["scenarios"]
     assert record["status"] == "failed"
     assert [each["outcome"] for each in record["verdicts"]] == ["refuted"]
-    assert list(hosts.stored_run()["run"]["given_up"]) == [record["host"]]
+    dropped_hosts = list(hosts.stored_run()["run"]["given_up"])
+    assert dropped_hosts == [record["host"]]
     assert hosts.allure_statuses() == ["failed"]
     assert hosts.junit_cases() == ["test_vanishing"]
 
@@ -148,7 +154,7 @@ def test_losing_an_idle_host_keeps_all_results(hosts: Hosts) -> None:
     """The host's workers have already exited when the host is lost."""
     status, output = hosts.drill("-k", "refuted or host-goes and not later")
     assert status == ExitStatus.FAILED, output
-    assert {each["name"]: each["status"] for each in hosts.stored_run()["scenarios"]} == {
+    assert statuses_by_scenario(hosts) == {
         "refuted": "failed",
         "host-goes": "passed",
     }

@@ -21,7 +21,7 @@ def _simulated_environment(fake_time: FakeClock) -> Iterator[None]:
 def upgrade_two_managers(time: FakeClock, *deviations: Deviation) -> tuple[str, str | None]:
     """Upgrade two of three simulated managers. Return the problems with node names and with the ingress network.
 
-    `deviations` are the ways in which the simulated Docker misbehaves.
+    An empty text means no problem. `deviations` are the ways in which the simulated Docker misbehaves.
     """
     world, cluster = simulated_lab(time, managers=3, workers=0)
     world.deviations.update(deviations)
@@ -33,7 +33,9 @@ def upgrade_two_managers(time: FakeClock, *deviations: Deviation) -> tuple[str, 
 
 
 def test_unchanged_membership_has_no_problem(fake_time: FakeClock) -> None:
-    assert upgrade_two_managers(fake_time) == ("", "")
+    name_problem, ingress_problem = upgrade_two_managers(fake_time)
+    assert name_problem == ""
+    assert ingress_problem == ""
 
 
 def test_node_without_ingress_is_reported(fake_time: FakeClock) -> None:

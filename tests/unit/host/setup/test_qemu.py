@@ -83,11 +83,14 @@ class FakeApt:
         entry = f"{self.sources_dir / 'debian.sources'}:1"
         targets = f"Debian/Debian-Security bookworm-security bookworm-security {entry}\\n"
         targets += f"Debian/Debian bookworm-updates bookworm-updates {entry}\\nDebian/Debian bookworm bookworm {entry}"
-        update = "exit 0" if backport_version else "echo 'E: The repository does not have a Release file' >&2; exit 100"
+        backports_update_script = (
+            "exit 0" if backport_version else "echo 'E: The repository does not have a Release file' >&2; exit 100"
+        )
+        # Other calls are logged. Installing QEMU gives 10.0.2 with `-t` (from backports), and otherwise 7.2.18.
         self.shim(
             "apt-get",
             f'[ $1 = indextargets ] && {{ printf "{targets}\\n"; exit 0; }}; echo "$@" >> {self.log}\n'
-            f'case "$*" in update*Source*) {update};;\n'
+            f'case "$*" in update*Source*) {backports_update_script};;\n'
             f"install*-t*qemu*) echo 10.0.2 > {self.installed};; install*qemu*) echo 7.2.18 > {self.installed};; esac",
         )
         stable_version = "1:7.2+dfsg-7"

@@ -228,7 +228,7 @@ class TestPlan:
         assert planned_lab.plan_file.read_bytes() == before
 
     def test_lab_with_changed_engines_is_not_reused(self, planned_lab: Lab, settings: Settings) -> None:
-        # `other_engines` lists the nodes whose Docker version was changed, and `made_from` is such a node's image.
+        # `made_from` is the image of a node whose Docker version was changed, and None for the other nodes.
         assert planned_lab.changed_engines == ()
         planned_lab.plan_engine_change(["manager2"], "28.5.2", "node:28.5.2")
         assert planned_lab.changed_engines == ("manager2 28.5.2",)
@@ -300,9 +300,7 @@ def test_removing_leaves_nothing_on_disk(planned_lab: Lab) -> None:
     planned_lab.vagrant_data_directory.mkdir()
     planned_lab.remove_directory()
 
-    assert not [
-        path
-        for path in (planned_lab.directory, planned_lab.socket_directory, planned_lab.vagrant_data_directory)
-        if path.exists()
-    ]
+    assert not planned_lab.directory.exists()
+    assert not planned_lab.socket_directory.exists()
+    assert not planned_lab.vagrant_data_directory.exists()
     planned_lab.remove_directory()  # removing twice is harmless

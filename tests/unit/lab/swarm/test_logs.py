@@ -24,9 +24,10 @@ class Log:
         if self.is_unreachable:
             raise LabBroken(message("cannot be reached"))
         if command.endswith("wc -c"):
-            return CommandResult(0, f"{len(self.text)}\n", "", 0.0)
+            return CommandResult(exit_status=0, stdout=f"{len(self.text)}\n", stderr="", duration=0.0)
         (first_byte,) = re.findall(r"tail -c \+(\d+)$", command)
-        return CommandResult(0, self.text[int(first_byte) - 1 :], "", 0.0)  # tail counts from 1
+        new_text = self.text[int(first_byte) - 1 :]  # tail counts from 1
+        return CommandResult(exit_status=0, stdout=new_text, stderr="", duration=0.0)
 
 
 @pytest.fixture
@@ -54,16 +55,15 @@ def test_mark_can_cover_a_subset_of_machines(cluster: Cluster, logs: dict[str, L
 
 
 def test_unmarked_machine_is_read_from_the_start(cluster: Cluster) -> None:
-    assert (
-        cluster.mark(cluster.workers).read_on(cluster.managers[0]) == "started\n"
-    )  # `on` reads one machine's new lines
+    workers_mark = cluster.mark(cluster.workers)
+    assert workers_mark.read_on(cluster.managers[0]) == "started\n"
 
 
 def test_mark_survives_an_address_change(cluster: Cluster, logs: dict[str, Log]) -> None:
     mark = cluster.mark()
     logs["manager1"].text += "moved\n"
-    # `at` returns the same cluster with other addresses.
-    assert mark.read_on(cluster.at({"manager1": "10.213.0.111"}).managers[0]) == "moved\n"
+    readdressed_cluster = cluster.at({"manager1": "10.213.0.111"})
+    assert mark.read_on(readdressed_cluster.managers[0]) == "moved\n"
 
 
 def test_merging_marks_keeps_the_second_marks_position(cluster: Cluster, logs: dict[str, Log]) -> None:

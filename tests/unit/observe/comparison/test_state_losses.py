@@ -1,6 +1,6 @@
 """Plant each loss that a restore can cause, one at a time, and check that the state comparison reports it.
 
-`swarm.tell(engine)` makes the fake engine answer with the sample swarm's current documents.
+`swarm.install_replies(engine)` makes the fake engine answer with the sample swarm's current documents.
 """
 
 from collections.abc import Callable
@@ -18,7 +18,7 @@ from swarmdrill._internal.observe.state import (
 )
 
 DELETE = None
-Plant = Callable[[SampleSwarm], None]
+Plant = Callable[[SampleSwarm], None]  # a function that makes one change to the sample swarm's documents
 
 
 def set_field(document: Any, path: str, value: Any) -> None:
@@ -186,7 +186,8 @@ def test_planted_loss_is_reported(fake_engine: FakeEngine, plant: Plant, field: 
     assert after != before
     assert field in [str(each) for each in compare_states(before, after)]
     assert any(line.startswith((f"{field}: was ", f"lost {field} (")) for line in describe_differences(before, after))
-    assert field in summarize_changes(before, after) or "more" in summarize_changes(before, after)
+    summary = summarize_changes(before, after)
+    assert field in summary or "more" in summary, "a long summary may omit the field, but must say that there is more"
 
 
 RESTART_CHANGES: dict[str, Plant] = {
@@ -214,5 +215,6 @@ def test_change_caused_by_a_restart_is_not_reported(fake_engine: FakeEngine, pla
     before = read_cluster_state(swarm.install_replies(fake_engine))
     plant(swarm)
     after = read_cluster_state(swarm.install_replies(fake_engine))
-    assert (describe_differences(before, after), after) == ((), before)
+    assert describe_differences(before, after) == ()
+    assert after == before
     assert summarize_changes(before, after) == "7 objects, identical in every field"

@@ -11,8 +11,7 @@ _MAGIC, _VERSION = 0xED0CDAED, 2
 # Magic number, version, page size, flags; root and its sequence; free list, pages in use, transaction, checksum.
 _META = struct.Struct("<IIIIQQQQQQ")
 _PAGE_SIZES = (4096, 8192, 16384, 32768, 65536)  # bbolt uses that of the machine that wrote the file
-# The number of bytes that `require_complete_database` needs from the start of the file.
-META_PAGES_BYTES = 2 * max(_PAGE_SIZES)
+META_PAGES_BYTES = 2 * max(_PAGE_SIZES)  # the length of `first_bytes` that `require_complete_database` needs
 
 
 def require_complete_database(first_bytes: bytes, file_size: int) -> None:
@@ -32,7 +31,8 @@ def _parse_meta_page(content: bytes, offset: int) -> tuple[int, int] | None:
     if offset + _META.size > len(content):
         return None
     magic, version, page_size, *_, page_count, transaction, checksum = _META.unpack_from(content, offset)
-    if (magic, version, checksum) != (_MAGIC, _VERSION, fnv1a(content[offset : offset + _META.size - 8])):
+    checksummed_bytes = content[offset : offset + _META.size - 8]  # all but the 8-byte checksum itself
+    if magic != _MAGIC or version != _VERSION or checksum != fnv1a(checksummed_bytes):
         return None
     return transaction, page_count * page_size
 

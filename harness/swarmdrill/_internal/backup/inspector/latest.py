@@ -22,7 +22,7 @@ def scan_latest(
 
     To save time, old archives are skipped if every manager has a newer good backup: they could not be selected then.
     """
-    # Skipping is a guess that may need a second scan, which a pipe does not allow.
+    # Try without the old archives first. If they prove necessary, all is read again, which a pipe does not allow.
     if STDIN not in backups and not any(map(Path.is_fifo, backups)):
         exclusions = Exclusions(exclude)
         old_archives = OldArchives(lambda archive: scan(archive, budget=None, exclude=exclude))
@@ -36,7 +36,7 @@ def scan_latest(
         inspected = [(files, inspect(files, now, unlock_keys=unlock_keys)) for files in managers]
         # The margin allows for a difference between the clocks of the nodes and of the storage.
         newest_unread_time = max(old_archives.skipped_mtimes.values()) + SAME_RUN_WINDOW.total_seconds()
-        if newest_unread_time < _failure_cutoff_time(inspected, unlock_keys):
+        if newest_unread_time < _all_backed_up_since(inspected, unlock_keys):
             note = message(
                 "Older archives not read, because every manager has a newer good backup: {count}",
                 count=len(old_archives.skipped_mtimes),
@@ -59,11 +59,13 @@ def select_latest(results: Iterable[ScanResult], now: datetime, unlock_keys: Seq
             yield result
         elif isinstance(result, UnreadableBackup):
             failures.append(result)
-        elif not (node := result.node_id):  # its certificate is missing or damaged
+        elif not result.node_id:  # its certificate is missing or damaged
             failures += _failure_if_fatal(result, now, unlock_keys)
-        elif node not in newest_by_node:
-            newest_by_node[node] = result
         else:
+            node = result.node_id
+            if node not in newest_by_node:
+                newest_by_node[node] = result
+                continue
             pair = (newest_by_node[node], result)
             older, newer = sorted(pair, key=lambda files: (files.modified_at, _backup_time_upper_bound(files)))
             newest_by_node[node] = newer
@@ -75,9 +77,8 @@ def select_latest(results: Iterable[ScanResult], now: datetime, unlock_keys: Seq
     # Skip the nodes that the newest backup of all no longer lists as managers.
     manager_backups = []
     if newest_by_node:
-        newest = inspect(
-            max(newest_by_node.values(), key=lambda files: files.modified_at), now, unlock_keys=unlock_keys
-        )
+        newest_files = max(newest_by_node.values(), key=lambda files: files.modified_at)
+        newest = inspect(newest_files, now, unlock_keys=unlock_keys)
         manager_ids = newest.state.manager_ids if newest.state and newest.is_good else set(newest_by_node)
         for node, files in newest_by_node.items():
             inspection = inspect(files, now, unlock_keys=unlock_keys)
@@ -91,7 +92,7 @@ def select_latest(results: Iterable[ScanResult], now: datetime, unlock_keys: Seq
                 manager_backups.append((files, inspection))
                 yield files
     # Report each failure, unless every manager has a good backup that is newer.
-    cutoff_time = _failure_cutoff_time(manager_backups, unlock_keys) if failures else -math.inf
+    cutoff_time = _all_backed_up_since(manager_backups, unlock_keys) if failures else -math.inf
     for failure in failures:
         if failure.modified_at < cutoff_time:
             yield SkippedFile(failure.path, message("Skipped an older, unusable backup: {file}", file=failure.path))
@@ -99,7 +100,7 @@ def select_latest(results: Iterable[ScanResult], now: datetime, unlock_keys: Seq
             yield failure
 
 
-def _failure_cutoff_time(newest: Sequence[tuple[StateFiles, Inspection]], unlock_keys: Sequence[bytes]) -> float:
+def _all_backed_up_since(newest: Sequence[tuple[StateFiles, Inspection]], unlock_keys: Sequence[bytes]) -> float:
     """Return the Unix time since which every manager has a good backup, or minus infinity if one has none."""
     backup_set = assess_backup_set(newest, unlock_keys)
     if backup_set and backup_set.managers and not backup_set.without_backup:
@@ -112,7 +113,7 @@ def _backup_time_upper_bound(files: StateFiles) -> float:
     source, root = files.location  # the directory or archive, and the state directory's path inside it
     if not isinstance(source, Path):
         return math.inf
-    # cp -a and rsync -a give a directory the modification time of its original.
+    # Use a directory's ctime, because cp -a and rsync -a give it the modification time of its original.
     return (source / root).stat().st_ctime if source.is_dir() else source.stat().st_mtime
 
 

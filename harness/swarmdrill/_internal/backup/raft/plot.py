@@ -1,4 +1,5 @@
 """Plot the simulated and measured odds that the newest state wins when only some managers are restored.
+The newest state is that of the managers that were not restored. It wins if the swarm ends up with it.
 
 Run `python -m swarmdrill._internal.backup.raft.plot --measured FILE.json --out docs/images/restore-odds.svg`.
 This needs matplotlib, a development dependency, so no other module imports this one.
@@ -51,9 +52,7 @@ class MeasuredOdds:
 
 
 def read_measured_odds(path: Path) -> tuple[MeasuredOdds, ...]:
-    """Read the measurements from a JSON list. Raises TypeError for unknown fields, and ValueError for invalid JSON or a
-    measurement that the figure cannot show.
-    """
+    """Read a JSON list. Raises TypeError for unknown fields, and ValueError for bad JSON or an unplottable point."""
     measured = tuple(MeasuredOdds(**fields) for fields in json.loads(path.read_text()))
     for point in measured:
         if point.elections not in PANEL_TITLES or point.managers not in STYLES or point.trials < 1:
@@ -71,7 +70,7 @@ def newest_win_chance(
     case = RestoreCase(managers, restored, elections, head_start_seconds=head_start_seconds)
     possible_states = predict(case.log_positions()).possible_states
     if len(possible_states) == 1:
-        return float(NEWEST in possible_states)
+        return 1.0 if NEWEST in possible_states else 0.0
     return newest_win_rate(case, trials, seed=1, timing=SimulationTiming(start_delays=case.start_delays()))
 
 
@@ -85,10 +84,10 @@ def draw_figure(measured: Sequence[MeasuredOdds], trials: int) -> Figure:
             _style_axes(axes, title)
             for managers in MANAGER_COUNTS:
                 chances = [newest_win_chance(managers, k, elections, trials) for k in range(1, managers + 1)]
-                _draw_line(axes, managers, chances)
+                _draw_simulated_line(axes, managers, chances)
             for point in measured:
                 if point.elections == elections:
-                    _draw_point(axes, point)
+                    _draw_measured_point(axes, point)
         panels[0].set_ylabel("restarts that end with the newest state")
         if measured:
             _draw_legend(figure)
@@ -113,19 +112,19 @@ def _style_axes(axes: Axes, title: str) -> None:
     axes.spines[["top", "right", "left", "bottom"]].set_visible(False)
 
 
-def _draw_line(axes: Axes, managers: int, chances: Sequence[float]) -> None:
+def _draw_simulated_line(axes: Axes, managers: int, chances: Sequence[float]) -> None:
     colour, marker = STYLES[managers]
     axes.plot(range(1, managers + 1), chances, color=colour, marker=marker, markersize=5, linewidth=1.8)
     axes.annotate(f"of {managers}", xy=(managers, 0), xytext=(0, -8), color=colour, **_LABEL_STYLE)
 
 
-def _draw_point(axes: Axes, point: MeasuredOdds) -> None:
+def _draw_measured_point(axes: Axes, point: MeasuredOdds) -> None:
     colour, marker = STYLES[point.managers]
     share = point.newest / point.trials
     low, high = wilson_interval(point.newest, point.trials)
-    errors = [[share - low], [high - share]]
+    error_bar = [[share - low], [high - share]]  # its lengths below and above the point
     x = point.restored + 0.16  # beside the simulated point
-    axes.errorbar([x], [share], errors, color=colour, marker=marker, capsize=4, zorder=3, **_MEASURED_MARKER)
+    axes.errorbar([x], [share], error_bar, color=colour, marker=marker, capsize=4, zorder=3, **_MEASURED_MARKER)
 
 
 def _draw_legend(figure: Figure) -> None:
@@ -158,10 +157,10 @@ def render_svg(figure: Figure, description: str) -> str:
     buffer = StringIO()
     with _plot_settings():
         figure.savefig(buffer, format="svg", metadata={"Date": None, "Creator": None})
-    start, _, rest = buffer.getvalue().partition("<svg ")
+    xml_prolog, _, rest = buffer.getvalue().partition("<svg ")
     attributes, _, content = rest.partition(">")
     opening = f'<svg role="img" aria-labelledby="t d" {attributes}>\n<title id="t">{TITLE}</title>\n'
-    return f'{start}{opening}<desc id="d">{description}</desc>{content}'
+    return f'{xml_prolog}{opening}<desc id="d">{description}</desc>{content}'
 
 
 def main(arguments: Sequence[str]) -> None:

@@ -48,12 +48,12 @@ def run(arguments: argparse.Namespace, _: Settings) -> ExitStatus:
 
 def _read_state(backup: Path, unlock_keys: Sequence[bytes]) -> StoredState:
     """Return the swarm state in a backup. Raises UsageProblem if it is unreadable or has several state directories."""
-    files = read_backup(backup)
-    if len(files) > 1:
-        names = [each.name for each in files]
+    state_directories = read_backup(backup)
+    if len(state_directories) > 1:
+        names = [each.name for each in state_directories]
         error = message("{backup} contains several backups: specify one of {names:,}", backup=backup, names=names)
         raise UsageProblem(error)
-    inspection = inspect(files[0], datetime.now(UTC), unlock_keys=unlock_keys)
+    inspection = inspect(state_directories[0], datetime.now(UTC), unlock_keys=unlock_keys)
     if inspection.state is None:
         problems = [finding.what for finding in inspection.findings]
         raise UsageProblem(message("{backup} cannot be read: {problems:;}", backup=backup, problems=problems))

@@ -82,8 +82,9 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         from swarmdrill._internal.cli.backups import verify_drill  # noqa: PLC0415  (it loads the lab)
 
         return verify_drill.run(arguments, settings)
-    if options := [f"--{name}" for name in ("env", "key") if getattr(arguments, name, None)]:
-        raise UsageProblem(message("{options:,} can be used only with --drill", options=options))
+    drill_options = [f"--{name}" for name in ("env", "key") if getattr(arguments, name, None)]
+    if drill_options:
+        raise UsageProblem(message("{options:,} can be used only with --drill", options=drill_options))
     # This placeholder goes into the metrics if `_verify` raises before it has a result. `looked` is the check's time.
     result = Verification(BackupVerdict.UNKNOWN, offline=True, looked=now, engine="")
     try:
@@ -172,7 +173,7 @@ def _check_files(
     backup_set = restore_plan.backup_set
     damage = (message("{backup}: {what:,}", backup=each.name, what=each.fatal) for each in backups if each.fatal)
     yield from _as_reasons(Cause.INCOMPLETE_BACKUP, damage)
-    # Inconsistent backups (not `of_one_moment`) do not matter if a new cluster is forced from one of them.
+    # `of_one_moment` means that the backups are consistent. That is irrelevant if a new cluster is forced from one.
     if backup_set and not backup_set.of_one_moment and not restore_plan.forces_cluster:
         text = message("the backups are inconsistent, so the result of a restore is unpredictable")
         yield Reason(Cause.MANAGERS_DISAGREE, text)
@@ -183,8 +184,8 @@ def _check_files(
         hours = parse_max_age(arguments.max_age, "26h or 7d") / timedelta(hours=1)
         policy = Policy.model_validate({"max-age-hours": min(hours, MAX_POLICY_HOURS)})
         yield from _as_reasons(Cause.STALE_BACKUP, find_policy_violations(policy, backups, backup_set, now))
-    expected = check_expected_objects(arguments.expect, restore_plan.objects)
-    missing = (name for name, exists in expected.items() if not exists)
+    exists_by_name = check_expected_objects(arguments.expect, restore_plan.objects)
+    missing = (name for name, exists in exists_by_name.items() if not exists)
     yield from _as_reasons(Cause.OBJECTS_LOST, (message("{name} is not in the backup", name=name) for name in missing))
 
 
@@ -224,8 +225,8 @@ def _report_notes(
         yield engine.warning
     if is_older_release(engine.name, restore_plan.engine):
         yield describe_older_engine(engine.name, restore_plan)
-    for each in backups:
-        for warning in (finding for finding in each.findings if finding.weight is Weight.TROUBLE):
-            yield message("{backup}: {what}", backup=each.name, what=warning.what)
-        if each.identity and now < each.identity.valid_until < now + timedelta(days=14):
-            yield message("{backup}: its certificate expires soon", backup=each.name)
+    for backup in backups:
+        warnings = (finding for finding in backup.findings if finding.weight is Weight.TROUBLE)
+        yield from (message("{backup}: {what}", backup=backup.name, what=warning.what) for warning in warnings)
+        if backup.identity and now < backup.identity.valid_until < now + timedelta(days=14):
+            yield message("{backup}: its certificate expires soon", backup=backup.name)

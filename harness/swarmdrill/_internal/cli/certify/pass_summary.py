@@ -22,8 +22,9 @@ def summarize_pass(certificate: Certificate) -> list[Message]:
     substitutions = [message("substituted: {what}", what=substituted)] if certificate.substitutions else []
     assumptions = [*map(quoted, certificate.assumptions)]
     warnings = [*_list_warnings(certificate)]
-    # Reserve one line each for assumptions and warnings. Spare lines go to an outage, then warnings, then assumptions.
-    spare_lines = MAX_LINES - len([*results, *gaps, *substitutions, *assumptions[:1], *warnings[:1]])
+    # These always get a line. Any spare lines go to outages first, then to more warnings, then to more assumptions.
+    reserved_lines = [*results, *gaps, *substitutions, *assumptions[:1], *warnings[:1]]
+    spare_lines = MAX_LINES - len(reserved_lines)
     outages = [*sentences.describe_backup_outages(certificate.disasters)][:spare_lines]
     spare_lines -= len(outages)
     warning_lines = _fit_warnings(warnings, max_lines=spare_lines + 1)
@@ -40,14 +41,14 @@ def _describe_passed_faults(certificate: Certificate) -> Iterator[Message]:
 
 
 def _list_warnings(certificate: Certificate) -> Iterator[tuple[Message, Message]]:
-    """Yield a short name and a line for each kind of warning, and for the notes."""
+    """Yield a short name and a line for each kind of warning, and for the notes on the run and on Docker."""
     for first, *others in sentences.group_reasons(certificate.reasons):
         other_texts = {each.text for each in others} - {first.text}
         line = sentences.append_omitted_count(sentences.describe_reason(first), len(other_texts))
         yield quoted(first.id), message("warning: {reason}", reason=line)
     all_notes = (note for result in certificate.disasters for note in (*result.remarks, *result.docker))
-    if notes := list(dict.fromkeys(all_notes)):
-        line = sentences.append_omitted_count(quoted(notes[0]), len(notes) - 1)
+    if distinct_notes := list(dict.fromkeys(all_notes)):
+        line = sentences.append_omitted_count(quoted(distinct_notes[0]), len(distinct_notes) - 1)
         yield message("notes on the run"), message("note: {note}", note=line)
 
 
@@ -66,20 +67,16 @@ def _describe_gaps(certificate: Certificate) -> Iterator[Message]:
     rows = worst_rows(row for each in certificate.disasters for row in each.coverage)
     unchecked = [message("your own programs (stand-ins ran)")] if STAND_IN_CAVEAT in certificate.does_not_prove else []
     unchecked += (from_stored_text(item.what) for each in certificate.disasters for item in each.not_checked)
-    unchecked += (
-        message("{kind} {name}", kind=each.kind, name=each.name) for each in rows if each.status is Coverage.NOT_CHECKED
-    )
+    unchecked_rows = [row for row in rows if row.status is Coverage.NOT_CHECKED]
+    unchecked += (message("{kind} {name}", kind=row.kind, name=row.name) for row in unchecked_rows)
     if report := certificate.faults:
-        unchecked += (
-            message("fault {fault}", fault=fault.value)
-            for fault, checks in report.table().items()
-            if faults.overall_status(report, fault) is not CheckStatus.HOLDS
-            or CheckStatus.NOT_CHECKED in checks.values()
-        )
+        for fault, status_by_property in report.table().items():
+            has_passed = faults.overall_status(report, fault) is CheckStatus.HOLDS
+            if not has_passed or CheckStatus.NOT_CHECKED in status_by_property.values():
+                unchecked.append(message("fault {fault}", fault=fault.value))
     # The assumptions already name the images that the lab supplies.
-    not_exercised = [
-        f"{each.kind} {each.name}" for each in rows if each.status is Coverage.NOT_EXERCISED and each.kind != "image"
-    ]
+    non_image_rows = [row for row in rows if row.kind != "image"]
+    not_exercised = [f"{row.kind} {row.name}" for row in non_image_rows if row.status is Coverage.NOT_EXERCISED]
     not_exercised += report.not_exercised if report else ()
     left_out = [each.value for each in (*certificate.left_out, *certificate.faults_left_out)]
     # Not tested: left out of this run. Not checked: the result is unknown. Not exercised: the run never relied on it.

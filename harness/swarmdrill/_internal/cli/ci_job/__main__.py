@@ -34,7 +34,8 @@ def prepare(*argv: str) -> Iterable[str]:
     requirements = JobRequirements(argv)
     if requirements.needs_s3_server() and not s3.is_available():
         install = [sys.executable, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", _CONDA_CLIENT]
-        if not (result := programs.run(install, timeout=TRANSFER_SECONDS)).ok:
+        result = programs.run(install, timeout=TRANSFER_SECONDS)
+        if not result.ok:
             raise LabBroken(message("{name}: {why}", name=_CONDA_CLIENT, why=result.stderr.strip()))
     return sorted(requirements.images())
 

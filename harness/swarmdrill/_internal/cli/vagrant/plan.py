@@ -1,4 +1,4 @@
-"""Plan the lab at the start of a plain `vagrant up` (`swarmdrill plan`)."""
+"""Write the lab's plan (the description of its machines) at the start of a plain `vagrant up` (`swarmdrill plan`)."""
 
 import argparse
 
@@ -13,4 +13,4 @@ def run(_: argparse.Namespace, settings: Settings) -> None:
     lab = default_lab()
     with lab.lock():
         make_plan(lab, settings)
-        lab.keep()
+        lab.keep()  # the lab must outlive this process, because Vagrant boots it afterwards

@@ -110,20 +110,18 @@ def _describe_truncation(files: Sequence[StoredFile], new_sizes: Sequence[int]) 
 
 
 class _FaultDrill:
-    """One fault drill. `recording` is updated after each step, so that a lab failure loses nothing.
-
-    Once a failure has made further tests impossible, `stop_reason` says why.
-    """
+    """One fault drill. `recording` is updated after each step, so that a lab failure loses nothing."""
 
     def __init__(self, deployment: Deployment, disaster: DisasterName) -> None:
-        self._deployment, self._faults = deployment, deployment.context.request.faults
-        self._destinations, self._operator = Destinations(deployment.context), Operator(deployment)
+        self._deployment = deployment
+        self._faults = deployment.context.request.faults
+        self._destinations = Destinations(deployment.context)  # the places that the backups are written to
+        self._operator = Operator(deployment)  # repairs the swarm as a person would
         self._backups = BackupRunner(deployment, self._destinations, self._operator)
         self.restores = RestoreRunner(deployment, self._destinations, self._operator, disaster)
         self.recording = FaultRecording(checkpoints=())
-        self.stop_reason = NO_MESSAGE
-        # The restore that each trial needs, by the trial's position in the recording.
-        self._pending_restores: dict[int, PendingRestore] = {}
+        self.stop_reason = NO_MESSAGE  # set once a failure has made further tests impossible
+        self._pending_restores: dict[int, PendingRestore] = {}  # by the trial's position in `recording.trials`
         self._last_restore: RestoreObservation | None = None
         # The lab changes the swarm's state and the listed data before each backup, but never the registry.
         self._is_registry_static = disaster is Disaster.REGISTRY_LOST and not deployment.context.drill.data.change
@@ -132,22 +130,22 @@ class _FaultDrill:
         if not self._make_first_backups():
             self.stop_reason = message("The backup does not work even without a fault")
             return
-        before_faults = self._backups.good_backups[-1]
+        pre_fault_backup = self._backups.good_backups[-1]
         for fault in self._faults:
             if fault is not Fault.BACKUP_DAMAGED:
                 self._test_backup_under(fault)
         if not self._backups.is_swarm_running:
             self.stop_reason = self._backups.blocked_reason
             return
-        good = self._find_restorable_backup(before_faults)
-        if not good:
+        good_backup = self._find_restorable_backup(pre_fault_backup)
+        if not good_backup:
             self.stop_reason = message("The backup does not restore even without a fault")
             return
         for position, pending in reversed(self._pending_restores.items()):
-            if self._recover_if_needed(good):
+            if self._recover_if_needed(good_backup):
                 self._restore_after_fault(position, pending)
-        if Fault.BACKUP_DAMAGED in self._faults and self._recover_if_needed(good):
-            self._test_damaged_backup(good)
+        if Fault.BACKUP_DAMAGED in self._faults and self._recover_if_needed(good_backup):
+            self._test_damaged_backup(good_backup)
 
     def _make_first_backups(self) -> bool:
         """Run the backups without a fault, and return whether they worked."""
@@ -220,44 +218,45 @@ class _FaultDrill:
         self._add_trial(trial)
         self._backups.repair_swarm(trial)
 
-    def _find_restorable_backup(self, before_faults: GoodBackup) -> GoodBackup | None:
+    def _find_restorable_backup(self, pre_fault_backup: GoodBackup) -> GoodBackup | None:
         """Restore the newest good backup or, if that fails, the one from before the faults."""
         newest = self._backups.good_backups[-1]
         with trace.phase("restore the last good backup"):
-            restore = self._restore_good(newest)
+            restore = self._restore_good_backup(newest)
             self.recording = replace(self.recording, final_restore=restore)
         if not assess_restore(restore, NEW_BACKUP_GENERATIONS).problems:
             return newest
-        if newest is before_faults or self._destinations.why_unknown or not self._recover_if_needed(before_faults):
+        # An earlier backup can be put back only if the files at the destinations are known.
+        can_fall_back = newest is not pre_fault_backup and not self._destinations.why_unknown
+        if not can_fall_back or not self._recover_if_needed(pre_fault_backup):
             return None
         with trace.phase("restore the backup from before the faults"):
-            restore = self._restore_good(before_faults)
+            restore = self._restore_good_backup(pre_fault_backup)
             self.recording = replace(self.recording, first_restore=restore)
-        return None if assess_restore(restore, NEW_BACKUP_GENERATIONS).problems else before_faults
+        return None if assess_restore(restore, NEW_BACKUP_GENERATIONS).problems else pre_fault_backup
 
     def _generations(self, attempt: SwarmContents) -> dict[Generation, SwarmContents]:
         """Return the generations to compare a restore with: the data at the backup's start, and the live data."""
         return {"attempt": attempt, "live": self._backups.live_contents}
 
-    def _restore_good(self, backup: GoodBackup) -> RestoreObservation:
+    def _restore_good_backup(self, backup: GoodBackup) -> RestoreObservation:
         generations = self._generations(backup.contents)
         self._last_restore = self.restores.restore_after_disaster(backup.files, generations, NEW_BACKUP_GENERATIONS)
         return self._last_restore
 
-    def _recover_if_needed(self, good: GoodBackup) -> bool:
-        """Recover the swarm from `good` if the last restore failed. Return whether the drill can continue."""
-        if (
-            not self.stop_reason
-            and self._last_restore
-            and assess_restore(self._last_restore, ANY_BACKUP_GENERATIONS).problems
-        ):
+    def _recover_if_needed(self, good_backup: GoodBackup) -> bool:
+        """Recover the swarm from `good_backup` if the last restore failed. Return whether the drill can continue."""
+        if self.stop_reason:
+            return False
+        if self._last_restore and assess_restore(self._last_restore, ANY_BACKUP_GENERATIONS).problems:
             self._last_restore = None
-            if not self.restores.recover(good.files, self._generations(good.contents)):
+            if not self.restores.recover(good_backup.files, self._generations(good_backup.contents)):
                 self.stop_reason = message("The swarm could not be recovered after a failed restore")
         return not self.stop_reason
 
     def _restore_after_fault(self, position: int, pending: PendingRestore) -> None:
         trial = self.recording.trials[position]
+        # A failed backup may have left nothing new, unless the next one found nothing to write (`had_idle_backup`).
         may_be_incomplete = trial.backup and trial.backup.steps.failures and not trial.had_idle_backup
         accepted = ANY_BACKUP_GENERATIONS if may_be_incomplete else NEW_BACKUP_GENERATIONS
         generations = self._generations(pending.expected_contents) | {"last-good": pending.last_good.contents}
@@ -267,7 +266,7 @@ class _FaultDrill:
             )
         self._update_trial(position, replace(trial, restore=self._last_restore))
 
-    def _test_damaged_backup(self, good: GoodBackup) -> None:
+    def _test_damaged_backup(self, good_backup: GoodBackup) -> None:
         """Restore a good backup with more and more of its files truncated, until the restore notices."""
         try:
             self._require_steps()
@@ -278,16 +277,16 @@ class _FaultDrill:
         except NotApplicable as reason:
             self._add_trial(FaultTrial(Fault.BACKUP_DAMAGED, skipped=reason.why))
             return
-        for files in choose_files_to_damage(good.new_files, good.files.listing):
+        for files in choose_files_to_damage(good_backup.new_files, good_backup.files.listing):
             with trace.phase("restore a damaged backup"):
-                if not is_damage_unnoticed(self._restore_damaged(good, files)):
+                if not is_damage_unnoticed(self._restore_damaged_backup(good_backup, files)):
                     return
         doubt = message("The fault did not take effect: the restore worked although every file was truncated")
         self._add_trial(FaultTrial(Fault.BACKUP_DAMAGED, doubts=(doubt,)))
 
-    def _restore_damaged(self, good: GoodBackup, files: Sequence[StoredFile]) -> FaultTrial:
+    def _restore_damaged_backup(self, good_backup: GoodBackup, files: Sequence[StoredFile]) -> FaultTrial:
         """Truncate a backup's `files`. Restore it on the running swarm and, if that works, again after a disaster."""
-        self._destinations.put_back(good.files)
+        self._destinations.put_back(good_backup.files)
         effect = _describe_truncation(files, self._destinations.truncate(files))
         trace.observe(message("the fault"), effect)
         damaged = self._destinations.save(self._destinations.list_files())
@@ -296,12 +295,12 @@ class _FaultDrill:
         self._add_trial(trial)
         self._backups.change_data()
         good_backups = self._backups.good_backups
-        previous_backup = good_backups[max(good_backups.index(good) - 1, 0)]  # `good` itself if it is the first
-        generations = self._generations(good.contents) | {"last-good": previous_backup.contents}
-        live = self.restores.restore_in_place(generations)
-        trial = replace(trial, live_restore=live)
+        previous_backup = good_backups[max(good_backups.index(good_backup) - 1, 0)]  # the same one if it is the first
+        generations = self._generations(good_backup.contents) | {"last-good": previous_backup.contents}
+        live_restore = self.restores.restore_in_place(generations)
+        trial = replace(trial, live_restore=live_restore)
         self._update_trial(position, trial)
-        if not assess_restore(live, ANY_BACKUP_GENERATIONS).problems:
+        if not assess_restore(live_restore, ANY_BACKUP_GENERATIONS).problems:
             restore = self.restores.restore_after_disaster(damaged, generations, DAMAGED_BACKUP_GENERATIONS)
             trial = replace(trial, restore=restore)
             self._update_trial(position, trial)

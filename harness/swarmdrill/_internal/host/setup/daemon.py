@@ -135,10 +135,9 @@ def start_time(pid: int) -> str:
         stat = Path(f"/proc/{pid}/stat").read_text(encoding="utf-8", errors="replace")
     except (FileNotFoundError, ProcessLookupError):
         return ""
-    # The second field is the command's name in brackets, and may itself hold blanks and brackets.
-    fields = stat.rpartition(")")[2].split()
-    # The list starts at field 3, the state, where Z (zombie) and X (dead) mean that the process has exited.
-    return "" if fields[0] in "ZX" else fields[19]  # field 22
+    # Field 2 is the command's name in brackets, and may itself hold blanks and brackets. Field 3 is the state.
+    state, *fields_from_4 = stat.rpartition(")")[2].split()
+    return "" if state in "ZX" else fields_from_4[22 - 4]  # Z is a zombie, and X is dead
 
 
 def _owning_project(pid: int) -> str | None:

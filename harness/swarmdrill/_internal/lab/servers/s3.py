@@ -25,7 +25,7 @@ _STORAGE = "/var/lib/seaweedfs"
 _INTERNAL_ADDRESS = "127.0.0.2"
 # SeaweedFS's filer, which shows the objects as files below /buckets.
 FILER_URL = f"http://{_INTERNAL_ADDRESS}:8888"
-_QUOTA_SECONDS = 30
+_RECONFIGURE_SECONDS = 30
 _OPTIONS = (
     *(f"-dir={_STORAGE}", f"-ip={_INTERNAL_ADDRESS}", "-master.peers=none", "-master.telemetry=false"),
     *("-volume.max=1000", "-volume.minFreeSpace=10MiB", "-volume.preStopSeconds=0"),
@@ -56,7 +56,7 @@ def start(host: Machine, address: str, endpoint: str, buckets: Sequence[str], cr
 def rejecting_uploads(host: Machine, endpoint: str, keys: tuple[str, str]) -> Iterator[None]:
     """Reject uploads within the block, as SeaweedFS does for a bucket over its quota. Raises ConditionNotMet."""
     bucket = "swarmdrill-probe"
-    credentials = shlex.quote(":".join(keys))
+    credentials = shlex.quote(":".join(keys))  # the access key and the secret
     upload = f"curl --fail --silent --aws-sigv4 aws:amz:us-east-1:s3 --user {credentials} --request PUT"
     upload += f" --header x-amz-content-sha256:UNSIGNED-PAYLOAD --data probe {endpoint}/{bucket}/probe"
 
@@ -64,12 +64,12 @@ def rejecting_uploads(host: Machine, endpoint: str, keys: tuple[str, str]) -> It
         rules = json.dumps({"locations": [{"locationPrefix": "/buckets/", "readOnly": True}] if read_only else []})
         host.shell.run_untraced(f"curl --fail --silent --form file=@- {FILER_URL}/etc/seaweedfs/filer.conf", rules)
 
-        def poll_effect() -> Answer[None]:
+        def poll_until_applied() -> Answer[None]:
             is_rejected = host.shell.run_untraced(f"{upload} > /dev/null || echo rejected") != ""
             return Done(None) if is_rejected == read_only else NotYet(message("the change has had no effect yet"))
 
         what = message("the S3 server rejects uploads") if read_only else message("the S3 server accepts uploads")
-        wait_until(what, poll_effect, timeout=_QUOTA_SECONDS, clock=host.shell.clock)
+        wait_until(what, poll_until_applied, timeout=_RECONFIGURE_SECONDS, clock=host.shell.clock)
 
     host.run(f"curl --fail --silent --request POST {FILER_URL}/buckets/{bucket}/")
     try:

@@ -42,15 +42,11 @@ class ServingTask:
 
 @dataclass(frozen=True)
 class ProbeProblems:
-    """One machine's probe failures; falsy if there are none.
+    """One machine's probe failures; falsy if there are none."""
 
-    `service_without_task` is the service's name if the machine runs no task of it. `unreachable_peers` are the machines
-    whose tasks it cannot resolve or reach. `stale_addresses` are in DNS but belong to no task.
-    """
-
-    service_without_task: str = ""
-    unreachable_peers: tuple[str, ...] = ()
-    stale_addresses: tuple[str, ...] = ()
+    service_without_task: str = ""  # the service's name if the machine runs no task of it
+    unreachable_peers: tuple[str, ...] = ()  # the machines whose tasks it cannot resolve or reach
+    stale_addresses: tuple[str, ...] = ()  # addresses that DNS returns but no task has
 
     def __bool__(self) -> bool:
         return bool(self.service_without_task or self.unreachable_peers or self.stale_addresses)
@@ -70,13 +66,10 @@ class ProbeProblems:
 
 @dataclass(frozen=True)
 class ProbeSuccess:
-    """When each machine's probes began to pass, and what was wrong at first. A successful wait returns this.
+    """The result of a successful wait."""
 
-    `passing_since` is in Unix time. `initial_problems` is NO_MESSAGE if the first poll found no problem.
-    """
-
-    passing_since: Mapping[str, float]
-    initial_problems: Message
+    passing_since: Mapping[str, float]  # by machine, the Unix time at which its probes began to pass
+    initial_problems: Message  # NO_MESSAGE if the first poll found none
 
 
 # Runs inside one machine's task, given all tasks, and returns the addresses that it resolves or reaches.
@@ -87,7 +80,7 @@ Probe = Callable[[Machine, ServingTask, Sequence[ServingTask]], Collection[str]]
 class ProbeService:
     """A global service on an overlay network, used as a probe. `port` is its published ingress port, if any.
 
-    The `wait_` methods raise ConditionNotMet on a timeout, which for the tasks is 180 s (scaled) by default. They raise
+    The `wait_` methods raise ConditionNotMet on a timeout, which is scaled (multiplied by --timeout-scale). They raise
     LabBroken if a machine is unreachable or the task's image lacks a program for the probe.
     """
 
@@ -100,18 +93,18 @@ class ProbeService:
     def create(cls, cluster: Cluster, name: str, network: str, *, published: bool = True) -> "ProbeService":
         """Create the service and its network, with a port if `published` and there is IPVS. Raises EngineRefused."""
         port = PORT if published and supports_vips(cluster) else None
-        first = cluster.managers[0]
-        line = f"network create --driver overlay {network}"
-        first.engine.typed(line, why=message("create the network of {name}", name=name)).or_raise()
-        services.create(first, name, everywhere=True, networks=[network], port=port)
+        manager = cluster.managers[0]
+        docker_arguments = f"network create --driver overlay {network}"
+        manager.engine.typed(docker_arguments, why=message("create the network of {name}", name=name)).or_raise()
+        services.create(manager, name, everywhere=True, networks=[network], port=port)
         return cls(name, network, port)
 
     def remove(self, cluster: Cluster) -> None:
         """Remove the service and its network, and wait until no task of it runs. Raises ConditionNotMet."""
-        first = cluster.managers[0]
-        services.remove(first, self.name)
-        services.wait_for_no_orphans(cluster, first)
-        objects.remove(first.engine, "network", self.network)
+        manager = cluster.managers[0]
+        services.remove(manager, self.name)
+        services.wait_for_no_orphans(cluster, manager)
+        objects.remove(manager.engine, "network", self.network)
 
     def wait_healthy(self, cluster: Cluster) -> None:
         """Wait until every machine runs a task, resolves every task by name and gets an answer from each."""
@@ -151,12 +144,11 @@ class ProbeService:
     def find_network_problems(self, cluster: Cluster, timeout_seconds: float = 0) -> Message:
         """Probe once, and describe the machines, if any, that cannot resolve or reach a task.
 
-        `timeout_seconds` is an optional timeout per probe in seconds. Raises LabBroken.
+        `timeout_seconds` limits each probe; 0 means no limit. Raises LabBroken.
         """
         for probe in (self._resolve_tasks, _reachable_addresses):
-            if problems := _describe_problems(
-                self._probe_all(cluster, partial(probe, timeout_seconds=timeout_seconds))
-            ):
+            by_machine = self._probe_all(cluster, partial(probe, timeout_seconds=timeout_seconds))
+            if problems := _describe_problems(by_machine):
                 return problems
         return NO_MESSAGE
 
@@ -208,10 +200,10 @@ class ProbeService:
         try:
             return cluster.wait(what, condition, seconds=seconds)
         except ConditionNotMet as problem:
-            cause = condition.last_error
-            if cause is not None:
-                raise LabBroken(message("some nodes could not be probed: {problem}", problem=problem)) from cause
-            raise
+            if condition.last_error is None:
+                raise
+            text = message("some nodes could not be probed: {problem}", problem=problem)
+            raise LabBroken(text) from condition.last_error
 
     def _probe_all(self, cluster: Cluster, probe: Probe) -> Mapping[str, ProbeProblems]:
         """Run `probe` on every machine, and return each one's problems by name."""
@@ -258,9 +250,9 @@ class _ProbesPass:
         summary = _describe_problems(by_machine)
         if self.first_summary is None:
             self.first_summary = summary
-        return (
-            self._retry_or_give_up(summary) if summary else Done(ProbeSuccess(self.passing_since, self.first_summary))
-        )
+        if summary:
+            return self._retry_or_give_up(summary)
+        return Done(ProbeSuccess(self.passing_since, initial_problems=self.first_summary))
 
     def _retry_or_give_up(self, why: Message) -> NotYet | Never:
         return Never(why) if self.give_up and self.give_up() else NotYet(why)

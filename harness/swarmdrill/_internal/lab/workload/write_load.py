@@ -1,4 +1,4 @@
-"""Generate write load on a swarm by creating configs."""
+"""Generate write load on a swarm by creating configs. `engine.typed` runs `docker LINE` in the machine's shell."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -23,10 +23,8 @@ _LARGE_FILE = "/root/large"
 
 def written_config_ids(machine: Machine) -> frozenset[str]:
     """Return the ids of the configs that the load has created. Raises EngineRefused if there is no leader."""
-    rows = machine.engine.listed(
-        CONFIGS, {"name": CONFIG_NAME_PREFIX}, why=message("count the completed writes")
-    ).rows()
-    return frozenset(row["ID"] for row in rows)
+    reply = machine.engine.listed(CONFIGS, {"name": CONFIG_NAME_PREFIX}, why=message("count the completed writes"))
+    return frozenset(row["ID"] for row in reply.rows())
 
 
 def write_configs(machine: Machine, count: int) -> None:
@@ -55,9 +53,8 @@ def continuous_writes(cluster: Cluster, machine: Machine) -> Iterator[None]:
         # Repeats the command in the background until the stop file appears, and then deletes that file.
         machine.engine.type_until(_STOP_FILE, f"config create {CONFIG_NAME_PREFIX}$n -", why=message("start the load"))
         try:
-            cluster.wait(
-                message("the load has begun"), partial(_poll_load_begun, machine), seconds=START_TIMEOUT_SECONDS
-            )
+            has_begun = partial(_poll_load_begun, machine)
+            cluster.wait(message("the load has begun"), has_begun, seconds=START_TIMEOUT_SECONDS)
             yield
         finally:
             stop_and_wait = f"touch {_STOP_FILE}; while [ -e {_STOP_FILE} ]; do sleep 0.05; done"

@@ -56,10 +56,8 @@ class DataTracker:
         self._is_active = False  # whether there is any store or query to check
         self._is_damaged_by_steps = False  # whether the steps of a custom disaster have run
         self.is_damaged = False  # set by `before_restore` if data was lost
-        # The query results before the drill wrote any data; None if it writes none.
-        self._unseeded_results: Mapping[str, QueryResult] | None = None
-        # The ids of the containers that were using a store when the restore began.
-        self._running_before_restore = frozenset[str]()
+        self._unseeded_results: Mapping[str, QueryResult] | None = None  # before the drill wrote data, if it writes any
+        self._containers_before_restore = frozenset[str]()  # the ids of those that used a store when the restore began
 
     def seed(self, roles: MachineRoles) -> None:
         """Run the `data.seed` steps to create the initial data. Raises UsageProblem."""
@@ -85,8 +83,7 @@ class DataTracker:
     def fork(self, expected_from: "DataTracker | None" = None) -> "DataTracker":
         """Return an independent tracker, so that an earlier backup can be restored after later ones were made.
 
-        With `expected_from`, the result takes the expected data from that tracker's last backup. It always takes the
-        record of the disaster's damage from this tracker.
+        It expects the data of the last backup of `expected_from` (default: self), and knows the damage that self knows.
         """
         source = expected_from or self
         directory = self._scanner.manifest_directory.with_name(f"manifests-{uuid4().hex}")
@@ -104,9 +101,9 @@ class DataTracker:
         self._is_active = False
 
     def before_backup(self, roles: MachineRoles, backup_number: int, *, is_healthy: bool) -> None:
-        """Run the `data.change` steps, add a marker file to each original, and record the files and query outputs.
+        """Add a marker file to each original, and record its files.
 
-        Unless the swarm `is_healthy`, the steps and queries are skipped.
+        If the swarm `is_healthy`, first run the `data.change` steps and record the queries' output.
         """
         if is_healthy:
             commands.run_steps(self._declared, "change", roles, backup_number)
@@ -116,12 +113,12 @@ class DataTracker:
             if is_healthy:
                 queries = commands.record_baseline_queries(self._declared, roles.cluster, self.baseline.stores)
                 self.baseline = replace(self.baseline, queries=queries, earlier=self.baseline.queries)
-            self._scan(roles.cluster, marked=())  # adds a marker to each copy that a task mounts
+            self._scan(roles.cluster, also_mark=())  # adds a marker to each copy that a task mounts
             store_by_place = {place: store for store in self._scanner.stores for place in self._find_originals(store)}
             # The first scan marked only mounted copies. Scan again to mark the originals that no task mounts.
             unmounted = [place for place in store_by_place if not self._latest_scans[place].copy.services]
             if any(store_by_place[each].policy == "files" for each in unmounted):
-                self._scan(roles.cluster, marked=unmounted)
+                self._scan(roles.cluster, also_mark=unmounted)
             scans = {place: self._latest_scans[place] for place in store_by_place if place in self._latest_scans}
             store_scans = [(store_by_place[place], scan) for place, scan in scans.items()]
             originals = describe_originals(store_scans, self._scanner, roles.cluster)
@@ -142,7 +139,8 @@ class DataTracker:
         stores = [each for each in local if each.kind == "volume" or each.is_listed]
         with trace.hiding_command_output():
             not_wiped = cluster.on_each(lambda each: self._scanner.wipe(each, stores, cluster.clock), cluster.machines)
-        if names := sorted({name for on_node in not_wiped.values() for name in on_node}):
+        names = sorted({name for names_on_node in not_wiped.values() for name in names_on_node})
+        if names:
             raise LabBroken(message("These volumes could not be emptied: {names:,}", names=names))
         self._wiped = {(store.name, machine.name) for store in stores for machine in cluster.machines}
 
@@ -167,8 +165,9 @@ class DataTracker:
             with _private_read_step():
                 self._scan(roles.cluster)
                 results = commands.run_queries(self._declared, roles.cluster, self.baseline.stores)
-        self._running_before_restore = frozenset(id_ for each in self._latest_scans.values() for id_ in each.owner_ids)
-        old_names = {new: old for new, (old, _) in roles.predecessors.items()}
+        scans = self._latest_scans.values()
+        self._containers_before_restore = frozenset(id_ for scan in scans for id_ in scan.owner_ids)
+        old_names = {new: old for new, (old, _address) in roles.predecessors.items()}
         # Find each baseline query's current result. That needs only the data and the renamed machines' old names.
         baseline = Baseline(Observation({}), former=old_names, data=self.baseline)
         current = {key: find_counterpart(key, results, baseline) for key in self.baseline.queries}
@@ -177,8 +176,9 @@ class DataTracker:
         survived: dict[str, tuple[str, ...]] = {}
         for store in self._scanner.stores:
             copies = self.baseline.original_copies(store)
-            if nodes := [each.machine for each in copies if self._copy_survived(store, each, roles, changed_queries)]:
-                survived[store.name] = tuple(nodes)
+            survivors = [each for each in copies if self._copy_survived(store, each, roles, changed_queries)]
+            if survivors:
+                survived[store.name] = tuple(each.machine for each in survivors)
         data = replace(self.baseline, survived=survived, lost_images=tuple(sorted(self.lost_images)))
         has_lost_files = any(map(data.destroyed_copies, data.stores))
         self.is_damaged = has_lost_files or any(not each.problem for each in changed_queries)
@@ -193,8 +193,8 @@ class DataTracker:
     ) -> bool:
         """Whether a copy is in place before the restore, because the disaster spared it or the lab put it back."""
         place = store.name, original.machine
-        new_names = (new for new, (old, _) in roles.predecessors.items() if old == original.machine)
-        machine = next(new_names, original.machine)
+        new_names = {old: new for new, (old, _address) in roles.predecessors.items()}
+        machine = new_names.get(original.machine, original.machine)
         if store.is_anonymous and not self._is_same_volume(original):
             return False
         if machine in roles.replacement_names or place in self._wiped:
@@ -202,14 +202,15 @@ class DataTracker:
         if self._is_damaged_by_steps:
             scan = self._latest_scans[place]
             # The disaster's steps caused every change since the scan before them, unless the file was already changing.
-            groups = self._compare_copy(replace(scan, tasks_created_at=math.inf)).files.get(original.machine, ())
+            compared = self._compare_copy(replace(scan, tasks_created_at=math.inf))  # so that no task explains a change
+            file_groups = compared.files.get(original.machine, ())
             has_changed_query = any(
                 (each.covers(store) or store.name in each.candidates)
                 and (each.machine == original.machine or each.slot == ANY_SLOT)
                 for each in changed_queries
                 if not each.problem
             )
-            if has_changed_query or any(map(damage_kind, groups)):
+            if has_changed_query or any(map(damage_kind, file_groups)):
                 if place in self._references:
                     self._references[place] = replace(self._references[place], after_damage=scan.manifest)
                 return False
@@ -219,21 +220,21 @@ class DataTracker:
     def create_reader(self, cluster: Cluster) -> Callable[[Observation], DataState]:
         """Return the function that reads the data during one recovery wait."""
         # A cache of the last result, if it showed no damage. The key is the ids of the tasks that were running then.
-        intact: dict[frozenset[str], DataState] = {}
+        undamaged_cache: dict[frozenset[str], DataState] = {}
 
         def read(observation: Observation) -> DataState:
-            tasks = frozenset(task.id for each in (observation.services or {}).values() for task in each.running)
+            task_ids = frozenset(task.id for each in (observation.services or {}).values() for task in each.running)
             # While `discovery` reports a problem, no observation can pass (for up to a minute), so skip the slow read.
-            if observation.discovery and tasks in intact:
-                return intact[tasks]
+            if observation.discovery and task_ids in undamaged_cache:
+                return undamaged_cache[task_ids]
             state = self._read(cluster)
             baseline = Baseline(observation, data=replace(self.baseline, survived={}))
             now = replace(observation, data=state)
             results = [each for store in self._scanner.stores for each in compare_store(store, baseline, now)]
             results += compare_queries(None, baseline, now)
-            intact.clear()
+            undamaged_cache.clear()
             if all(isinstance(each, NotChecked) and not each.required for each in results):
-                intact[tasks] = state
+                undamaged_cache[task_ids] = state
             return state
 
         return read
@@ -247,11 +248,10 @@ class DataTracker:
             copies = tuple(self._compare_copy(each) for each in self._latest_scans.values())
             return DataState(copies, commands.run_queries(self._declared, cluster, self.baseline.stores))
 
-    def _scan(self, cluster: Cluster, marked: Collection[_Place] | None = None) -> None:
+    def _scan(self, cluster: Cluster, also_mark: Collection[_Place] | None = None) -> None:
         """List each copy's files into `_latest_scans`, after deleting manifests that no comparison needs.
 
-        With `marked=None`, no marker is written. Otherwise the copies in `marked`, and all that a task mounts, first
-        get a new marker file, provided that their store is checked by its files.
+        Unless `also_mark` is None, first add a marker to those copies and all mounted ones, if their policy is "files".
         """
         if not self._scanner.stores:
             return
@@ -262,8 +262,8 @@ class DataTracker:
             path.unlink()
 
         def scan(machine: Machine) -> list[Scan]:
-            stores = None if marked is None else [store for store, node in marked if node == machine.name]
-            return self._scanner.scan(machine, stores)
+            to_mark = None if also_mark is None else [store for store, node in also_mark if node == machine.name]
+            return self._scanner.scan(machine, to_mark)
 
         by_node = cluster.on_each(scan, cluster.machines)
         self._latest_scans = {(each.copy.store, name): each for name, scans in by_node.items() for each in scans}
@@ -275,8 +275,8 @@ class DataTracker:
             for (store, node), reference in self._references.items()
             if store == scan.copy.store and scan.manifest
         }
-        predates_restore = scan.owner_ids & self._running_before_restore
-        is_late = bool(predates_restore) or summarise(scan.manifest).marker_created_at >= scan.started_at
+        containers_never_restarted = scan.owner_ids & self._containers_before_restore
+        is_late = bool(containers_never_restarted) or summarise(scan.manifest).marker_created_at >= scan.started_at
         return replace(scan.copy, files=files, late=scan.copy.late or is_late)
 
     def _find_originals(self, store: Store) -> list[_Place]:

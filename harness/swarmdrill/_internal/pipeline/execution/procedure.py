@@ -17,9 +17,12 @@ from swarmdrill._internal.pipeline.execution.steps import CommandExit, StepRun, 
 from swarmdrill._internal.pipeline.request.drill_file import Drill, Step
 from swarmdrill._internal.pipeline.request.python_procedure import ProcedureClass
 
+_CAUSED_BY_PROCEDURES = (CommandFailed, CommandTimeout, errors.UnfaithfulCopy)  # LabBroken, but not by the lab
+_HOST_EXHAUSTION_ERRNOS = (errno.ENOSPC, errno.EDQUOT, errno.ENOMEM, errno.EMFILE)  # a Python class runs on this host
+
 
 class UserProcedure(Protocol):
-    """A backup and a restore; `cast` has the machines' roles. Each returns its steps' results, or raises LabBroken."""
+    """A backup and a restore. Each method returns its steps' results, or raises LabBroken."""
 
     def backup(self, roles: MachineRoles) -> tuple[StepRun, ...]: ...
 
@@ -67,7 +70,8 @@ class PythonProcedure:
 
     def _run(self, phase: str, action: Callable[[], None]) -> tuple[StepRun, ...]:
         """Call a method of the class, and record it as a step: one result per failed machine, or a single success."""
-        step, began = Step(run=f"{self._name}.{phase}"), time.time()
+        step = Step(run=f"{self._name}.{phase}")
+        began = time.time()
         failures: Mapping[str, CommandExit] = {}
         with trace.phase("procedure class {name}: {phase}", name=self._name, phase=phase):
             try:
@@ -94,9 +98,9 @@ def _call_allowing_clean_exit(action: Callable[[], object]) -> object:
 def _failures_by_machine(problem: BaseException) -> Mapping[str, CommandExit]:
     """Return the failures by machine, or under an empty name if none is involved. Re-raises a lab failure."""
     causes = problem.causes if isinstance(problem, errors.MachineErrors) else {"": problem}
-    os_errors = (each for each in causes.values() if isinstance(each, OSError))
-    if exhausted := [each for each in os_errors if each.errno in _EXHAUSTION_ERRNOS]:
-        raise errors.LabBroken(message("operating system error: {problem}", problem=exhausted[0])) from problem
+    for error in causes.values():
+        if isinstance(error, OSError) and error.errno in _HOST_EXHAUSTION_ERRNOS:
+            raise errors.LabBroken(message("operating system error: {problem}", problem=error)) from problem
     lab_errors = (each for each in causes.values() if isinstance(each, (errors.LabBroken, errors.HarnessError)))
     if any(not isinstance(each, _CAUSED_BY_PROCEDURES) for each in lab_errors):
         raise problem
@@ -109,12 +113,6 @@ def _as_command_exit(problem: BaseException) -> CommandExit:
     if isinstance(problem, errors.SwarmdrillError):
         return CommandExit(exit_code=1, interruption=NO_MESSAGE, output_tail=str(summarize_error(problem)))
     return CommandExit(exit_code=1, interruption=NO_MESSAGE, output_tail=f"{type(problem).__name__}: {problem}")
-
-
-# The kinds of LabBroken that a procedure can cause by itself.
-_CAUSED_BY_PROCEDURES = (CommandFailed, CommandTimeout, errors.UnfaithfulCopy)
-# A Python procedure runs on this host, which can run out of these resources.
-_EXHAUSTION_ERRNOS = (errno.ENOSPC, errno.EDQUOT, errno.ENOMEM, errno.EMFILE)
 
 
 def _rekey_for_replacements(backup: Backup, roles: MachineRoles) -> Backup:

@@ -29,12 +29,10 @@ class Source(Enum):
     """The sources of an image, in order of precedence."""
 
     ARCHIVE = auto()
-    # A stub server that replaces the real image.
-    STAND_IN = auto()
-    # A registry that the drill itself runs on a lab machine.
-    LAB = auto()
+    STAND_IN = auto()  # a stub server that replaces the real image
+    LAB = auto()  # a registry that the drill itself runs on a lab machine
     REGISTRY = auto()
-    BUILT_IN = auto()
+    BUILT_IN = auto()  # swarmdrill's own workload image
     HOST = auto()
     MISSING = auto()
 
@@ -70,7 +68,8 @@ class ImageSources:
         archived = self.archived_volumes
         paths = {image: archived[name] for image in images for name in _names_in_archive(image) if name in archived}
         available = self._host_images | job_images(self.host)
-        if on_host := sorted(each for each in images if each not in paths and canonical_image(each) in available):
+        on_host = sorted(each for each in images if each not in paths and canonical_image(each) in available)
+        if on_host:
             with suppress(ClientFailed, ValueError):
                 names = [name_on_host(each, self.host) for each in on_host]
                 lines = self.host.docker("image", "inspect", "--format={{json .Config}}", "--", *names).splitlines()
@@ -87,7 +86,8 @@ class ImageSources:
 
 
 def _names_in_archive(image: str) -> tuple[str, ...]:
-    return canonical_image(image.partition("@")[0]), canonical_image(image), image
+    without_digest, _, _ = image.partition("@")
+    return canonical_image(without_digest), canonical_image(image), image
 
 
 def _volume_paths(config: object) -> tuple[str, ...]:
@@ -133,11 +133,12 @@ def archived_images(archive: Path) -> dict[str, tuple[str, ...]] | None:
     """Return the VOLUME paths in a `docker save` archive by image name and id, or None if it cannot be listed."""
     with suppress(tarfile.TarError, OSError, EOFError, ValueError, LookupError, TypeError):
         manifest, volumes = _read_archive(archive)
-        return {
-            name: volumes.get(each["Config"], ())
-            for each in manifest
-            for name in (f"sha256:{Path(each['Config']).stem}", *map(canonical_image, map(str, each["RepoTags"] or ())))
-        }
+        paths_by_name: dict[str, tuple[str, ...]] = {}
+        for entry in manifest:
+            image_id = f"sha256:{Path(entry['Config']).stem}"
+            tags = [canonical_image(str(tag)) for tag in entry["RepoTags"] or ()]
+            paths_by_name |= dict.fromkeys([image_id, *tags], volumes.get(entry["Config"], ()))
+        return paths_by_name
     return None
 
 
@@ -150,11 +151,12 @@ def _read_archive(archive: Path) -> tuple[Any, dict[str, tuple[str, ...]]]:
     with tarfile.open(archive) as tar:
         for member in tar:
             name = member.name.removeprefix("./")
-            if not member.isfile() or member.size > _MAX_MANIFEST_BYTES or not (file := tar.extractfile(member)):
+            file = tar.extractfile(member) if member.isfile() and member.size <= _MAX_MANIFEST_BYTES else None
+            if not file:
                 continue
             if name == "manifest.json":
                 manifest = json.load(file)
-            elif file.read(1) == b"{":
+            elif file.read(1) == b"{":  # JSON, so possibly an image config
                 with suppress(ValueError, RecursionError):
                     volumes[name] = _volume_paths(json.loads(b"{" + file.read()).get("config"))
     return manifest, volumes

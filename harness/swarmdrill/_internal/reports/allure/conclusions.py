@@ -1,5 +1,4 @@
-"""Put a run's conclusions (questions with their answers) at the top of the Allure report, and into the titles of the
-scenarios that reached them.
+"""Put a run's conclusions (questions with answers) at the top of the Allure report and into their scenarios' titles.
 
 A scenario passes if Docker behaves as expected, even if the expectation is that a restore fails. Under its plain title,
 such a pass would read as "this works". The conclusions are kept as labels, so a rebuilt report has them too.
@@ -20,8 +19,9 @@ LABELS = ("question", "answer")
 def add_to_results(files: Iterable[Path], conclusions: Mapping[str, tuple[str, str]]) -> None:
     """Write each question and its answer, by scenario id, into that scenario's results among these files."""
     for file, result in _read_results(files):
-        if conclusion := conclusions.get(result.get("fullName", "").removeprefix("swarmdrill#")):
-            question, answer = conclusion
+        scenario_id = result.get("fullName", "").removeprefix("swarmdrill#")
+        if scenario_id in conclusions:
+            question, answer = conclusions[scenario_id]
             result["name"] = f"{question} {answer}"
             # Allure collapses a suite that passed, and then shows only the suite's name.
             labels = {"suite": result["name"], "question": question, "answer": answer}

@@ -1,6 +1,7 @@
 """Render the claims matrix as Markdown: a row per claim (a statement about Swarm), and a column per lab setup.
 
-`counts.seen` is the number of trials with a verdict. A trial is outdated if its scenario or claim has changed since.
+A trial is one run of a scenario, and is outdated if the scenario or claim has changed since. `counts.seen` is the
+number of trials with a verdict.
 """
 
 from swarmdrill._internal.base.events import Outcome
@@ -40,7 +41,8 @@ def as_markdown(matrix: Matrix, snapshot: changes.ClaimsSnapshot | None = None) 
     for kind, heading in labels.HEADINGS.items():
         if rows := matrix.rows_of_kind(kind):
             lines += [f"## {heading}", "", *_matrix_table(matrix, rows), ""]
-    if version_changes := [column for column in matrix.columns if column.is_version_change]:
+    version_changes = [column for column in matrix.columns if column.is_version_change]
+    if version_changes:
         lines += ["## Across Docker versions", "", *_version_change_table(matrix, version_changes), ""]
     if matrix.failures:
         lines += ["## Trials that failed or broke", "", *runs.failures_section(matrix), ""]
@@ -73,7 +75,8 @@ def _summary_lines(matrix: Matrix) -> list[str]:
     if matrix.runs:
         reasons = " [Current ones, with reasons](#trials-that-failed-or-broke)." if matrix.failures else ""
         lines.append(f"- **{labels.failures(matrix)}.**{reasons}")
-    if constant := [row for row in matrix.rows if row.never_varied]:
+    constant = [row for row in matrix.rows if row.never_varied]
+    if constant:
         names = ", ".join(claim_link(row.claim.id) for row in constant)
         lines.append(f"- **Expected to vary, but constant so far: {len(constant)}.** {names}.")
     if matrix.runs:
@@ -95,11 +98,10 @@ def _summary_lines(matrix: Matrix) -> list[str]:
 def _matrix_table(matrix: Matrix, rows: tuple[ClaimRow, ...]) -> list[str]:
     columns = [column for column in matrix.columns if not column.is_version_change]
     head = ["id", "statement", *(escape_text(labels.column_name(column)) for column in columns)]
-    body = [
-        [claim_link(row.claim.id), _statement(row)]
-        + [_describe_cell(row, cell) for cell in row.cells if not cell.column.is_version_change]
-        for row in rows
-    ]
+    body = []
+    for row in rows:
+        results = [_describe_cell(row, cell) for cell in row.cells if not cell.column.is_version_change]
+        body.append([claim_link(row.claim.id), _statement(row), *results])
     return table(head, body)
 
 
@@ -151,7 +153,8 @@ def _evidence_section(matrix: Matrix, row: ClaimRow) -> list[str]:
         lines += ["", escape_text(provenance)]
     if claim.out_of_reach:
         lines += ["", f"Out of reach: {escape_prose(claim.out_of_reach)}"]
-    if uncompared := [labels.column_name(cell.column) for cell in row.cells if cell.has_too_few_to_compare]:
+    uncompared = [labels.column_name(cell.column) for cell in row.cells if cell.has_too_few_to_compare]
+    if uncompared:
         where = escape_text("; ".join(uncompared))
         lines += ["", f"Not compared on {where}: the trials are too few, or are the reference for later ones."]
     evidence = [(cell, scenario) for cell in row.cells for scenario in cell.scenarios if scenario.counts.seen]
@@ -163,8 +166,9 @@ def _evidence_section(matrix: Matrix, row: ClaimRow) -> list[str]:
         commands = {scenario.name: best_commands[scenario.name] for _, scenario in evidence}
         lines += ["", "Repeat it:", "", "```sh", *commands.values(), "```"]
     outdated = ((cell, scenario) for cell in row.cells for scenario in cell.outdated_scenarios)
-    if rows := [_evidence_row(row, cell, scenario) for cell, scenario in outdated if scenario.counts.seen]:
-        lines += ["", "Outdated, from an earlier revision:", "", *table(head, rows)]
+    outdated_rows = [_evidence_row(row, cell, scenario) for cell, scenario in outdated if scenario.counts.seen]
+    if outdated_rows:
+        lines += ["", "Outdated, from an earlier revision:", "", *table(head, outdated_rows)]
     columns_by_reason: dict[str, list[str]] = {}
     for cell in row.cells:
         if cell.reason and not claim.out_of_reach and not cell.column.is_version_change and not cell.outdated.seen:

@@ -22,16 +22,12 @@ _PYTEST_USAGE_STATUSES = (4, 5)
 
 @dataclass(frozen=True)
 class MergedRun:
-    """The runs of all shards, and messages about problems that the scenario records do not show.
-
-    `unmet_requirements` says what the profile (the list of required scenarios) still requires. `failures` come from
-    killed runs and from the shards' exit statuses.
-    """
+    """The runs of all shards, and messages about problems that the scenario records do not show."""
 
     shards: tuple[ShardRun, ...]
     missing_results: tuple[Message, ...]
-    unmet_requirements: tuple[Message, ...]
-    failures: tuple[Message, ...] = ()
+    unmet_requirements: tuple[Message, ...]  # of the profile, which lists the required scenarios
+    failures: tuple[Message, ...] = ()  # from killed runs and from the shards' exit statuses
 
     @property
     def problems(self) -> tuple[Message, ...]:
@@ -62,28 +58,26 @@ def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> Me
     runs_or_problems = [each for directory in directories for each in shard_files.read_shard_runs(directory)]
     runs = [each for each in runs_or_problems if isinstance(each, ShardRun)]
     usable_runs: list[ShardRun] = []
-    # Report the others' results even if a shard died. It still fails the merge: it may be the only one for its engine.
+    # A dead shard does not hide the others' results, but fails the merge: it may be the only shard for its engine.
     missing: list[Message] = []
     for entry in runs_or_problems:
         if not isinstance(entry, ShardRun):
             missing.append(entry)
-        elif too_old := _check_age(entry, runs, max_age):
+        elif too_old := _why_too_old(entry, runs, max_age):
             missing.append(too_old)
         else:
             usable_runs.append(entry)
     missing += shard_files.find_damaged_junit(shard.directory for shard in usable_runs)
     # A killed run left only a checkpoint. Its failures count, but its passes do not.
     checkpoints = filter(None, map(shard_files.find_killed_run, directories))
-    killed = [each for each in checkpoints if not _check_age(each, runs, max_age)]
+    killed = [each for each in checkpoints if not _why_too_old(each, runs, max_age)]
     failures = [failure for each in killed for failure in shard_files.list_failures_before_kill(each)]
     failed_merges = [each for each in directories if shard_files.is_failed_merge(each, max_age)]
     failures += [describe_exit_status(each, ExitStatus.FAILED) for each in failed_merges]
     if not usable_runs and not failures:
         raise UsageProblem(missing[0])
-    if counted := [*usable_runs, *killed]:
-        _require_same_in_runs(
-            counted, "version", lambda run: describe_version(run.swarmdrill, commit=run.commit, is_clean=run.clean)
-        )
+    if usable_runs or killed:
+        _require_same_in_runs([*usable_runs, *killed], "version", _describe_run_version)
     runs_by_setup: defaultdict[tuple[object, ...], list[ShardRun]] = defaultdict(list)
     for shard in usable_runs:
         runs_by_setup[shard.lab_setup].append(shard)
@@ -127,11 +121,15 @@ def describe_version(package: str, *, commit: str = "", is_clean: bool | None = 
     return (commit[:_COMMIT_DIGITS] or package) + (" and changes" if is_clean is False else "")
 
 
+def _describe_run_version(run: RunRecord) -> str:
+    return describe_version(run.swarmdrill, commit=run.commit, is_clean=run.clean)
+
+
 def _describe_profile(profile: ProfileRecord | None) -> str:
     return f"{profile.name} ({dict(sorted(profile.scenarios.items()))})" if profile else "none"
 
 
-def _check_age(shard: ShardRun, all_runs: Sequence[ShardRun], max_age: timedelta) -> Message | None:
+def _why_too_old(shard: ShardRun, all_runs: Sequence[ShardRun], max_age: timedelta) -> Message | None:
     """Return why a run is too old, by itself or compared with the other shards on its lab setup; otherwise None."""
     run = shard.stored.run
     same_setup = (each.stored.run for each in all_runs if each.lab_setup == shard.lab_setup)
@@ -174,7 +172,7 @@ def require_no_duplicates(names_by_directory: Sequence[tuple[Path, Sequence[str]
 def check_shard_age(
     directory: Path, started_at: float, start_times: Sequence[float], max_age: timedelta
 ) -> Message | None:
-    """Return why a shard is too old, or None. Its start and all `start_times` are in epoch seconds."""
+    """Return why a shard is too old, or None. `start_times` are those of its run's shards, all in epoch seconds."""
     now = time.time()
     if now - started_at > max_age.total_seconds():
         return message(

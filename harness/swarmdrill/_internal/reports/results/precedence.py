@@ -46,10 +46,10 @@ def find_workarounds_used(claim: str, record: ScenarioRecord) -> frozenset[str]:
 
     Verdicts are stored in order, and a scenario reports a known issue before the verdicts that its workaround enabled.
     """
-    known = all_claims()
-    last = max((index for index, verdict in enumerate(record.verdicts) if verdict.claim == claim), default=0)
-    reproduced = {verdict.claim for verdict in record.verdicts[:last] if verdict.outcome is Outcome.HELD}
-    return frozenset(id_ for id_ in reproduced - {claim} if id_ in known and known[id_].mended)
+    registry = all_claims()
+    last_index = max((index for index, verdict in enumerate(record.verdicts) if verdict.claim == claim), default=0)
+    reproduced = {verdict.claim for verdict in record.verdicts[:last_index] if verdict.outcome is Outcome.HELD}
+    return frozenset(id_ for id_ in reproduced - {claim} if id_ in registry and registry[id_].mended)
 
 
 def _decisive_outcomes(claim: str, engine: str) -> tuple[Outcome, ...]:
@@ -57,11 +57,11 @@ def _decisive_outcomes(claim: str, engine: str) -> tuple[Outcome, ...]:
 
     If the engine is unknown, this includes outcomes that contradict the registry on any version.
     """
-    known = all_claims().get(claim)
-    if known is None:
+    registered = all_claims().get(claim)
+    if registered is None:
         return (Outcome.REFUTED,)
-    expected = known.expected_outcomes(engine)
+    expected = registered.expected_outcomes(engine)
     # For a known issue, HELD means reproduced. In both pairs, the outcome that contradicts the registry comes first.
-    if known.kind == "trouble":
+    if registered.kind == "trouble":
         return (Outcome.REFUTED, Outcome.HELD) if Outcome.HELD in expected else (Outcome.HELD,)
     return (Outcome.HELD, Outcome.REFUTED) if Outcome.REFUTED in expected else (Outcome.REFUTED,)

@@ -79,8 +79,12 @@ def test_the_disk_has_a_boot_loader_the_kernel_and_the_root_file_system(
     table = json.loads(subprocess.run([sfdisk, "--json", disk], capture_output=True, check=True).stdout)
     boot, root = table["partitiontable"]["partitions"]
     # Offsets and sizes are in sectors. Partition type e is FAT16, and 83 is Linux.
-    assert (boot["start"], boot["type"], boot["bootable"]) == (2048, "e", True)
-    assert (root["start"], root["size"], root["type"]) == (133120, 32768, "83")
+    assert boot["start"] == 1 * MEGABYTE // SECTOR_BYTES
+    assert boot["type"] == "e"
+    assert boot["bootable"] is True
+    assert root["start"] == 65 * MEGABYTE // SECTOR_BYTES
+    assert root["size"] == 16 * MEGABYTE // SECTOR_BYTES
+    assert root["type"] == "83"
 
     content = disk.read_bytes()
     assert content[:MBR_CODE_BYTES] == virtualbox.MBR.read_bytes().ljust(MBR_CODE_BYTES, b"\0")[:MBR_CODE_BYTES]
@@ -131,9 +135,9 @@ def test_the_vmdk_can_be_read_from_front_to_back(libvirt_box: Box, scratch: Path
     assert disk == (scratch / "disk.raw").read_bytes()
     # Control: qemu-img's own output ends where the next marker should be.
     plain_convert = ["qemu-img", "convert", "-O", "vmdk", "-o", "subformat=streamOptimized"]
-    subprocess.run([*plain_convert, scratch / "disk.raw", scratch / "without.vmdk"], check=True)
+    subprocess.run([*plain_convert, scratch / "disk.raw", scratch / "without-end-marker.vmdk"], check=True)
     with pytest.raises(struct.error):
-        list(read_as_virtualbox_does(scratch / "without.vmdk"))
+        list(read_as_virtualbox_does(scratch / "without-end-marker.vmdk"))
 
 
 def test_box_contains_the_metadata_and_a_valid_ovf(libvirt_box: Box, scratch: Path) -> None:

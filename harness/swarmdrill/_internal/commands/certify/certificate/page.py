@@ -1,4 +1,4 @@
-"""Render a certificate as a printable HTML page without scripts, and as a badge for a README."""
+"""Render a certificate (a drill's signed result) as a printable HTML page without scripts, and as a README badge."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -80,8 +80,9 @@ _COLOURS = {
 
 def render_badge(certificate: Certificate) -> str:
     template = templates.create_environment(_PACKAGE, "page").get_template("badge.svg")
-    drilled, left_out = len(certificate.disasters), len(certificate.left_out)
-    caveats = f" ({drilled} of {drilled + left_out} drilled)" if left_out else ""
+    drilled_count = len(certificate.disasters)
+    total_count = drilled_count + len(certificate.left_out)
+    caveats = f" ({drilled_count} of {total_count} drilled)" if certificate.left_out else ""
     caveats += " (data not proven)" if certificate.unproven else ""
     text = f"{certificate.verdict.value}{caveats}, {certificate.issued:%Y-%m-%d}"
     return template.render(label="swarm restore", text=text, colour=_COLOURS[certificate.verdict])
@@ -141,17 +142,19 @@ def _measurement_cells(costs: Costs) -> Iterator[str]:
 
 def _phase_svgs(result: DisasterResult, language: str) -> Iterator[str]:
     """Yield a bar chart of the recovery's phases for each trial."""
-    # An older certificate has only the last trial's phases.
-    trials = {number: each.phases for number, each in enumerate(result.each_trial, 1)} or {result.trials: result.phases}
+    phases_by_trial = {number: trial.phases for number, trial in enumerate(result.each_trial, 1)}
+    if not phases_by_trial:  # an older certificate has only the last trial's; `trials` is the number of trials
+        phases_by_trial = {result.trials: result.phases}
     recovery_times = {number: each.rto for number, each in enumerate(result.measured, 1)}
-    for number, phases in trials.items():
+    for number, phases in phases_by_trial.items():
         spans = tuple(
             Span(_PHASE_LABELS.get(each.name) or from_stored_text(each.name), each.began, each.ended) for each in phases
         )
         if spans:
             # The RTO includes the wait for the restored data, which is not a stored phase. Add a bar for it.
             rto = recovery_times.get(number) or 0.0
-            if round(rto - spans[-1].ended) > 0 and any(each.status is Coverage.RESTORED for each in result.coverage):
+            has_restored_data = any(row.status is Coverage.RESTORED for row in result.coverage)
+            if has_restored_data and round(rto - spans[-1].ended) > 0:
                 spans += (Span(message("waiting for the data"), spans[-1].ended, rto),)
             title = _with_trial_number(message("from the first step of the restore"), number, result)
             yield timing_chart.render_timing_svg(Timed(at=0, step=0, title=title, spans=spans), language)
@@ -169,12 +172,14 @@ def _timeline_svgs(result: DisasterResult, language: str) -> Iterator[str]:
 
 
 def _backup_digests(result: DisasterResult) -> list[tuple[Message, str]]:
-    """Return each backup's machine and SHA-256, for every trial. An older certificate has only the last trial's."""
-    trials = {number: each.artifacts for number, each in enumerate(result.each_trial, 1)}
+    """Return each backup's machine and SHA-256, for every trial."""
+    digests_by_trial = {number: trial.artifacts for number, trial in enumerate(result.each_trial, 1)}
+    if not digests_by_trial:  # an older certificate has only the last trial's
+        digests_by_trial = {result.trials: result.artifacts}
     return [
         (_with_trial_number(quoted(machine), number, result), digest)
-        for number, artifacts in (trials or {result.trials: result.artifacts}).items()
-        for machine, digest in artifacts.items()
+        for number, digest_by_machine in digests_by_trial.items()
+        for machine, digest in digest_by_machine.items()
     ]
 
 
