@@ -41,35 +41,35 @@ def docker_objects_under(directory: Path) -> list[str]:
 @pytest.mark.usefixtures("whole_checkout")
 @pytest.mark.skipif(PROVIDER != "docker", reason="the boxes of virtual machines are kept per directory")
 @pytest.mark.parametrize(
-    ("arguments", "parallel"),
+    ("arguments", "worker_count"),
     [pytest.param((), 0, marks=pytest.mark.nightly), (("-n", "2"), 2)],
     ids=["serial", "two workers"],
 )
 def test_team_scenarios_run_and_leave_only_results(
-    team_repository: Repository, arguments: tuple[str, ...], parallel: int, tmp_path: Path
+    team_repository: Repository, arguments: tuple[str, ...], worker_count: int, tmp_path: Path
 ) -> None:
-    before = checkout_status()
+    status_before = checkout_status()
     assert not team_repository.installed().is_relative_to(ROOT), "the package must come from the wheel"
     reports = tmp_path / "reports"
 
-    done = team_repository.pytest("drills", f"--reports-dir={reports}", "--managers=3", *arguments)
+    process = team_repository.pytest("drills", f"--reports-dir={reports}", "--managers=3", *arguments)
 
-    assert done.returncode == 0, done.stdout
-    run = read_results(reports)
-    assert {each["name"]: each["status"] for each in run["scenarios"]} == dict.fromkeys(SCENARIOS, "passed")
-    assert run["run"]["parallel"] == parallel
-    assert run["run"]["managers"] == 3
+    assert process.returncode == 0, process.stdout
+    results = read_results(reports)
+    assert {each["name"]: each["status"] for each in results["scenarios"]} == dict.fromkeys(SCENARIOS, "passed")
+    assert results["run"]["parallel"] == worker_count
+    assert results["run"]["managers"] == 3
     assert len(list(reports.glob("allure-results/*-result.json"))) == len(SCENARIOS)
-    assert len(list(reports.glob("events*.jsonl"))) == max(parallel, 1)
+    assert len(list(reports.glob("events*.jsonl"))) == max(worker_count, 1)
     assert list((team_repository.root / ".swarmdrill").glob("labs/run-*")) == []
     assert (team_repository.root / ".swarmdrill" / ".gitignore").read_text().splitlines()[-1] == "*"
     assert docker_objects_under(team_repository.root) == []
-    assert checkout_status() == before
+    assert checkout_status() == status_before
 
 
 @pytest.mark.xdist_group("whole checkout")  # the same worker as above, so that the wheel is built once
 def test_teams_other_tests_do_not_start_a_drill(team_repository: Repository) -> None:
-    done = team_repository.pytest("test_plain.py")
-    assert done.returncode == 0, done.stdout
-    assert "1 passed" in done.stdout
+    process = team_repository.pytest("test_plain.py")
+    assert process.returncode == 0, process.stdout
+    assert "1 passed" in process.stdout
     assert not (team_repository.root / "reports").exists()

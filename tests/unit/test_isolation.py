@@ -73,7 +73,7 @@ OUTSIDE_TEST_BODY = {
     "@pytest.mark.parametrize('name', names())\ndef test_it(name):\n    pass",
 }
 # The bodies of tests that must pass. They are numbered after `HOST_ACCESSES`.
-ALLOWED = {
+ALLOWED_ACCESSES = {
     "its own directory": "(tmp_path / 'x').write_text('x')",
     "a temporary file": "import tempfile; tempfile.TemporaryFile().close()",
     "the checkout": f"open({str(CHECKOUT / 'README.md')!r}).close()",
@@ -98,7 +98,7 @@ def pytest_output(tmp_path_factory: pytest.TempPathFactory) -> str:
     (suite / "conftest.py").write_bytes(Path(__file__).with_name("conftest.py").read_bytes())
     tests = [
         f"def test_{number}(tmp_path):\n    {body}\n"
-        for number, body in enumerate([*HOST_ACCESSES.values(), *ALLOWED.values()])
+        for number, body in enumerate([*HOST_ACCESSES.values(), *ALLOWED_ACCESSES.values()])
     ]
     (suite / "test_planted.py").write_text("\n".join(tests), encoding="utf-8")
     for number, source in enumerate(OUTSIDE_TEST_BODY.values()):
@@ -131,6 +131,8 @@ def test_host_access_outside_the_test_body_is_an_error(pytest_output: str, numbe
     assert f"ERROR test_aside_{number}.py" in pytest_output
 
 
-@pytest.mark.parametrize("number", range(len(HOST_ACCESSES), len(HOST_ACCESSES) + len(ALLOWED)), ids=[*ALLOWED])
+@pytest.mark.parametrize(
+    "number", range(len(HOST_ACCESSES), len(HOST_ACCESSES) + len(ALLOWED_ACCESSES)), ids=[*ALLOWED_ACCESSES]
+)
 def test_allowed_access_passes(pytest_output: str, number: int) -> None:
     assert f"PASSED test_planted.py::test_{number}\n" in pytest_output

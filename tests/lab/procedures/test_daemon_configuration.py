@@ -25,6 +25,7 @@ CONFIG = HOST_SETTINGS | {
 }
 # The lab drops these host-specific keys, and must say so.
 NOT_COVERED_NOTE = "not covered: hosts, proxies"
+# Succeeds on a node only if its engine uses the image store and the data root of `CONFIG`.
 CHECK_CONFIG_COMMAND = f"docker info | grep io.containerd.snapshotter && docker info | grep 'Root Dir: {DATA_ROOT}$'"
 
 
@@ -37,7 +38,8 @@ def run_with_daemon_json(
     reports = product.tmp_path / "reports"
     process = product.swarmdrill(*argv, f"--daemon-json={file}", f"--reports-dir={reports}", seconds=1500)
     assert process.returncode == status, process.stdout + process.stderr
-    assert [each for each in reports.rglob("*") if each.is_file() and PASSWORD.encode() in each.read_bytes()] == []
+    report_files = [path for path in reports.rglob("*") if path.is_file()]
+    assert [path for path in report_files if PASSWORD.encode() in path.read_bytes()] == []
     return process
 
 
@@ -85,16 +87,16 @@ def test_verify_restores_into_the_data_root(product: Product, whole_checkout: No
     }} >&2; tar -czC {DATA_ROOT} swarm | base64"""
     try:
         run_with_daemon_json(product, "up", "--engine=28.5.2", "--managers=1")
-        packed = product.swarmdrill("ssh", "manager1", "--", script)
+        archive_result = product.swarmdrill("ssh", "manager1", "--", script)
         up_with_other_config = run_with_daemon_json(
             product, "up", "--engine=28.5.2", "--managers=1", config={}, status=2
         )
     finally:
         product.swarmdrill("down")
-    assert packed.returncode == 0, packed.stderr
+    assert archive_result.returncode == 0, archive_result.stderr
     assert "different --daemon-json" in up_with_other_config.stderr
     backup = product.tmp_path / "backup.tar.gz"
-    backup.write_bytes(b64decode(packed.stdout))
+    backup.write_bytes(b64decode(archive_result.stdout))
     report = json.loads(run_with_daemon_json(product, "verify", str(backup), "--json").stdout)
     assert [each["runs"] for each in report["objects"] if each["name"] == "web"] == [True]
     assert NOT_COVERED_NOTE in " ".join(report["notes"])
@@ -104,10 +106,10 @@ def test_an_upgrade_that_replaces_the_node_keeps_state_images_and_files(product:
     # Without apt the node has to be replaced. A fresh node has neither the file nor the image `mine`, so
     # the restore finds them only if the replacement kept them.
     prepare = [{"run": "rm /usr/bin/apt-get; touch /srv/data/mine; docker tag nginx mine", "on": "managers"}]
-    content = yaml.safe_load(write_drill(product).read_bytes())
+    default_drill = yaml.safe_load(write_drill(product).read_bytes())
     restore = [
         {"run": f"{CHECK_CONFIG_COMMAND} && ls /srv/data/mine && docker image inspect mine"},
-        *content["restore"],
+        *default_drill["restore"],
     ]
     file = write_drill(product, prepare=prepare, restore=restore)
     run_with_daemon_json(product, "upgrade", "--from=26.1.5", "--to=28.5.2", f"--drill={file}")

@@ -13,7 +13,8 @@ PASSWORD = "planted-password"
 
 
 def test_upgrade_of_one_manager_and_one_worker_is_a_go(product):
-    reports, drill = product.tmp_path / "reports", ROOT / "examples" / "procedures" / "document" / "drill.yaml"
+    reports = product.tmp_path / "reports"
+    drill = ROOT / "examples" / "procedures" / "document" / "drill.yaml"
     options = ("--from=26.1.5", f"--to={NEWER_ENGINE}", "--managers=1", "--workers=1", f"--drill={drill}")
     process = product.swarmdrill("upgrade", *options, f"--reports-dir={reports}", seconds=1200)
     assert process.returncode == 0, process.stdout + process.stderr
@@ -32,7 +33,8 @@ def test_upgrade_of_one_manager_and_one_worker_is_a_go(product):
 
 
 def test_verify_of_one_manager_restores_its_service(product, whole_checkout):
-    backup, reports = product.tmp_path / "manager1.tar.gz", product.tmp_path / "reports"
+    backup = product.tmp_path / "manager1.tar.gz"
+    reports = product.tmp_path / "reports"
     script = (
         f"docker service create --quiet --no-resolve-image --name web --env WORD={PASSWORD} nginx >/dev/null && "
         "sudo systemctl stop docker.socket docker && sudo tar -czC /var/lib/docker swarm | base64"

@@ -42,20 +42,22 @@ def fake_uv(tmp_path: Path) -> Path:
 
 def run_make_lock(checkout: Path, index: Path) -> subprocess.CompletedProcess[str]:
     """Run `make lock` with pip limited to the wheels in `index`."""
-    clean = {key: value for key, value in os.environ.items() if not key.startswith(("PIP_", "MAKE"))}
-    pip = {"PIP_CONFIG_FILE": os.devnull, "PIP_NO_INDEX": "1", "PIP_FIND_LINKS": str(index)}
-    return subprocess.run(["make", "lock"], cwd=checkout, env=clean | pip, capture_output=True, text=True, timeout=120)
+    inherited = {key: value for key, value in os.environ.items() if not key.startswith(("PIP_", "MAKE"))}
+    pip_settings = {"PIP_CONFIG_FILE": os.devnull, "PIP_NO_INDEX": "1", "PIP_FIND_LINKS": str(index)}
+    return subprocess.run(
+        ["make", "lock"], cwd=checkout, env=inherited | pip_settings, capture_output=True, text=True, timeout=120
+    )
 
 
 def test_uv_with_a_different_hash_is_not_run(checkout: Path, fake_uv: Path) -> None:
-    done = run_make_lock(checkout, fake_uv.parent)
-    assert done.returncode != 0
-    assert "DO NOT MATCH THE HASHES" in done.stderr
+    process = run_make_lock(checkout, fake_uv.parent)
+    assert process.returncode != 0
+    assert "DO NOT MATCH THE HASHES" in process.stderr
     assert not (checkout / "ran").exists()
 
     # Control: with its own hash pinned, the same wheel runs, so only the hash caused the refusal.
     digest = hashlib.sha256(fake_uv.read_bytes()).hexdigest()
     (checkout / "requirements-uv.lock").write_text(f"uv=={UV_VERSION} --hash=sha256:{digest}\n", encoding="utf-8")
-    done = run_make_lock(checkout, fake_uv.parent)
-    assert done.returncode == 0, done.stderr
+    process = run_make_lock(checkout, fake_uv.parent)
+    assert process.returncode == 0, process.stderr
     assert (checkout / "ran").exists()

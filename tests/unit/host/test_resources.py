@@ -42,7 +42,7 @@ def test_missing_temporary_directory_is_refused(monkeypatch: pytest.MonkeyPatch)
 
 
 def test_working_directory_is_refused_as_temporary_directory(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Python falls back to it if all others are full, which would leave sockets in a repository."""
+    """Python falls back to the working directory if the usual ones are full, leaving sockets in a repository."""
     monkeypatch.setattr(tempfile, "tempdir", str(Path.cwd()))
     monkeypatch.delenv("TMPDIR")
     with pytest.raises(UsageProblem, match="no writable temporary directory"):
@@ -98,4 +98,6 @@ def test_cgroup_v1_and_v2_limits_are_read(
     for name, text in files.items():
         (tmp_path / name).parent.mkdir(exist_ok=True)
         (tmp_path / name).write_text(text)
-    assert (resources.cgroup_cpu_limit(), resources.cgroup_memory_limit()) == cpus_and_bytes
+    expected_cpus, expected_bytes = cpus_and_bytes
+    assert resources.cgroup_cpu_limit() == expected_cpus
+    assert resources.cgroup_memory_limit() == expected_bytes

@@ -10,11 +10,20 @@ from swarmdrill._internal.base.waiting import Clock
 from swarmdrill._internal.pipeline.data import nodes
 
 
-def test_wait_ends_when_killed_tasks_are_gone_and_fails_if_one_remains(monkeypatch):
-    # The first listing still has the container "killed". All later ones have only "running".
+@pytest.fixture(autouse=True)
+def container_listings(monkeypatch):
+    """Make the node list the container "killed" once, and from then on only the container "running"."""
     listings = chain([[SimpleNamespace(id="killed")]], repeat([SimpleNamespace(id="running")]))
     monkeypatch.setattr(nodes, "_list_task_containers", lambda _: next(listings))
+    return listings
+
+
+def test_wait_ends_when_killed_tasks_are_gone():
     nodes._wait_for_killed_containers("manager1", ["killed"], Clock(scale=1))
-    # The container "running" never goes away. The small scale shortens the timeout.
+
+
+def test_wait_fails_if_a_killed_task_remains(container_listings):
+    next(container_listings)  # skip the listing that lacks "running"
+    short_timeouts = Clock(scale=0.001)
     with pytest.raises(LabBroken, match="could not be killed"):
-        nodes._wait_for_killed_containers("manager1", ["running"], Clock(scale=0.001))
+        nodes._wait_for_killed_containers("manager1", ["running"], short_timeouts)

@@ -48,9 +48,8 @@ def test_lock_covers_every_project_requirement() -> None:
 
 
 def test_allure_lock_pins_one_exact_version_by_hash() -> None:
-    dependencies = json.loads((allure_install.SOURCE_DIRECTORY / "package.json").read_text(encoding="utf-8"))[
-        "dependencies"
-    ]
+    package_json = json.loads((allure_install.SOURCE_DIRECTORY / "package.json").read_text(encoding="utf-8"))
+    dependencies = package_json["dependencies"]
     packages = json.loads(NPM_LOCK.read_text(encoding="utf-8"))["packages"]
     assert dependencies.keys() == {"allure"}
     assert re.fullmatch(r"3\.18\.\d+", dependencies["allure"])

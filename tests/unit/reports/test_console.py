@@ -91,6 +91,7 @@ def waiting_event(elapsed: float, *, at: float | None = None, why: str = "manage
             "! boot three managers  9.8 s broken: no route to manager2\n",
         ),
     ],
+    ids=["ok", "refused", "failed", "broken"],
 )
 def test_finished_phase_is_printed_as_one_line(status: StepStatus, error: str, line: str) -> None:
     stream = io.StringIO()
@@ -168,9 +169,11 @@ def test_only_unexpected_verdicts_are_red(claim: str, outcome: Outcome, verdict:
 
 
 def test_timing_is_printed_as_a_table(pipe: io.StringIO) -> None:
+    """A span has a name, a start and an end. One that also names a machine is left out of the table."""
+    span_of_one_machine = Span(message("x"), 1, 2, "m")
     trace.emit_timing(
         message("recovery"),
-        [Span(message("stop"), 1, 3.5), Span(message("served"), 3.5, 13.5), Span(message("x"), 1, 2, "m")],
+        [Span(message("stop"), 1, 3.5), Span(message("served"), 3.5, 13.5), span_of_one_machine],
     )
     assert pipe.getvalue() == (
         "  recovery: 12.5 s\n    stop        2.5 s  at    2.5 s\n    served     10.0 s  at   12.5 s\n"

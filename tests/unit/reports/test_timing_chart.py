@@ -9,6 +9,7 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.reports import timing_chart
 
 STOP, ELECT = message("stop"), message("elect <&> wait")
+# A span has a phase, a start and an end in seconds, and a machine. Without a machine it covers the whole swarm.
 RECOVERY = Timed(
     at=0,
     step=0,
@@ -20,11 +21,11 @@ RECOVERY = Timed(
         Span(ELECT, 102, 140),
     ),
 )
-WITHOUT_PARTS = Timed(at=0, step=0, title=message("nothing"), spans=())
+WITHOUT_SPANS = Timed(at=0, step=0, title=message("nothing"), spans=())
 
 
-def svg_labels(picture: str) -> list[str]:
-    return [each.text or "" for each in ElementTree.fromstring(picture).iter("{http://www.w3.org/2000/svg}text")]
+def svg_labels(svg: str) -> list[str]:
+    return [each.text or "" for each in ElementTree.fromstring(svg).iter("{http://www.w3.org/2000/svg}text")]
 
 
 def test_table_lists_swarm_wide_timings_but_not_per_machine_ones() -> None:
@@ -42,7 +43,9 @@ def test_chart_has_a_lane_for_each_machine() -> None:
 
 
 def test_bar_width_is_proportional_to_duration() -> None:
-    bars = timing_chart.layout_lanes(RECOVERY, 10)[0].bars
+    pixels_per_second = 10
+    swarm_lane, *_ = timing_chart.layout_lanes(RECOVERY, pixels_per_second)
+    bars = swarm_lane.bars
     assert [(bar.left, bar.width) for bar in bars] == [
         (timing_chart.LABEL_WIDTH, 20),
         (timing_chart.LABEL_WIDTH + 20, 380),
@@ -52,7 +55,7 @@ def test_bar_width_is_proportional_to_duration() -> None:
 @pytest.mark.parametrize("draw", [timing_chart.format_timing_table, timing_chart.render_timing_svg])
 def test_event_without_timings_is_rendered(draw: object) -> None:
     assert callable(draw)
-    assert draw(WITHOUT_PARTS) is not None
+    assert draw(WITHOUT_SPANS) is not None
 
 
 @pytest.mark.parametrize(("seconds", "step"), [(0.5, 1), (11, 2), (40, 5), (61, 10), (190, 20), (3600, 500)])

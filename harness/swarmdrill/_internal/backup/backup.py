@@ -19,7 +19,7 @@ STATE_FILES = {"certificates", "docker-state.json", "raft", "state.json", "worke
 class Backup:
     """A copy of each manager's state directory, stored in `directory` on that manager.
 
-    `manifests` list the files of each copy when it was taken, and `inspections` say what it held. Both are by machine.
+    `manifests` list each copy's files, and `inspections` describe its swarm state. Both are keyed by machine name.
     """
 
     directory: str

@@ -47,29 +47,24 @@ class ClusterState:
 
     def has_label(self, key: str, value: str) -> bool:
         """Whether any node has this label."""
-        return any(
-            each.fields["Spec"].get("Labels", {}).get(key) == value for each in self.objects_with_prefix("node/")
-        )
+        nodes = self.objects_with_prefix("node/")
+        return any(node.fields["Spec"].get("Labels", {}).get(key) == value for node in nodes)
 
     def vxlan_ids(self) -> tuple[str, ...]:
         """Return the sorted VXLAN ids of the overlay networks, including duplicates."""
-        networks = self.objects_with_prefix("network/")
-        return tuple(sorted(each.fields.get("Options", {}).get(VXLAN_ID_OPTION, "none") for each in networks))
+        return tuple(sorted(_vxlan_id(network) for network in self.objects_with_prefix("network/")))
 
     def network_allocations(self) -> Mapping[str, tuple[str, Any, str]]:
         """Return each network's id, subnets and VXLAN id, by name."""
         networks = self.objects_with_prefix("network/")
-        return {
-            each.name: (each.id, each.fields.get("IPAM"), each.fields.get("Options", {}).get(VXLAN_ID_OPTION, "none"))
-            for each in networks
-        }
+        return {each.name: (each.id, each.fields.get("IPAM"), _vxlan_id(each)) for each in networks}
 
     def without(self, fields: Iterable[IgnoredField]) -> "ClusterState":
         """Return a copy whose objects lack `fields`, so that comparisons ignore those fields."""
         ignored = tuple(fields)
 
         def strip_fields(swarm_object: SwarmObject) -> SwarmObject:
-            applicable = (each for each in ignored if each.name in ("", swarm_object.name))
+            applicable = (each for each in ignored if each.name in ("", swarm_object.name))  # "" means any object
             return replace(swarm_object, fields=without_fields(applicable, swarm_object.kind, swarm_object.fields))
 
         return ClusterState(tuple(map(strip_fields, self.objects)))
@@ -83,6 +78,10 @@ class ClusterState:
         """Return one line per object, with its `kind/name` and id."""
         lines = [message("{name} {id}", name=str(each), id=each.id) for each in self.objects]
         return message("{lines:lines}", lines=lines)
+
+
+def _vxlan_id(network: SwarmObject) -> Any:
+    return network.fields.get("Options", {}).get(VXLAN_ID_OPTION, "none")
 
 
 def _without_members(swarm_object: SwarmObject, node_ids: Collection[str]) -> SwarmObject:

@@ -40,8 +40,7 @@ class ManagersSnapshot:
             if address != self.addresses[name]:
                 changes.append(message("{machine} is listed at {address}", machine=name, address=address))
         for name, running in self.cluster.on_each(_running_container_ids, self.machines).items():
-            gone = self.containers[name] - running
-            if gone:
+            if gone := self.containers[name] - running:
                 changes.append(message("{machine} has stopped {number} containers", machine=name, number=len(gone)))
         elections = count_elections(self.log_mark)
         if elections.started:
@@ -49,7 +48,7 @@ class ManagersSnapshot:
         return tuple(changes)
 
     def watch_for_disturbance(self) -> tuple[bool, Message]:
-        """Return whether the swarm is disturbed within two elections (40 s, or longer on a slow host), and details."""
+        """Watch for 40 s (more on a slow host), enough for two elections. Return (is disturbed, description)."""
         what = message("the swarm is disturbed on {machines:,}", machines=self.machines)
         return try_wait(lambda: self.cluster.wait(what, self._poll_disturbance, seconds=WATCH_SECONDS))
 

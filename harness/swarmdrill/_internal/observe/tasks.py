@@ -21,7 +21,7 @@ _ALL_CONTAINERS = replace(CONTAINERS.full_documents, resource="/containers/json?
 _TASK_ID_LABEL, _SERVICE_LABEL = "com.docker.swarm.task.id", "com.docker.swarm.service.name"
 _ENDED_STATES = ("complete", "shutdown", "failed", "rejected", "orphaned", "remove")
 _DEFAULT_GRACE_SECONDS = 10
-# The log line of a fully started engine. A container that exits while this is the latest event was not interrupted.
+# Logged once the engine is up. If it is the engine's last event before a container exits, the engine was running.
 _ENGINE_READY_LINE = "Loading containers: done"
 # Prints the time of the engine's PID file, then the log lines of every start, readiness and shutdown.
 _ENGINE_EVENTS_SCRIPT = (
@@ -35,9 +35,6 @@ class Container:
     """A task's container. Times are Unix times by this host's clock.
 
     Args:
-        addresses: its IPv4 addresses, by network id.
-        ports: its exposed TCP ports.
-        directory: the engine's directory for its files.
         exit_reason: empty while it runs; `completed` if it exited with 0 without being stopped; `interrupted` if it
             went down with its engine; `unhealthy` if it was stopped while its health check was failing; else `other`.
     """
@@ -47,9 +44,9 @@ class Container:
     task_id: str
     slot: str
     pid: int
-    addresses: Mapping[str, str]
-    ports: tuple[int, ...]
-    directory: str
+    addresses: Mapping[str, str]  # IPv4, by network id
+    ports: tuple[int, ...]  # the exposed TCP ports
+    directory: str  # the engine's directory for the container's files
     started_at: float
     finished_at: float | None = None
     exit_reason: Literal["", "completed", "interrupted", "unhealthy", "other"] = ""
@@ -64,9 +61,8 @@ class TaskReader:
     """Tracks task containers throughout a drill. It remembers those that ended, because Docker soon removes them."""
 
     _inspected_containers: dict[tuple[str, str], Container] = field(default_factory=dict)  # by container id and state
-    # The ids of the tasks that were ever seen failed, and of those ever seen with a health check that had not passed.
-    _failed: set[str] = field(default_factory=set)
-    _unhealthy: set[str] = field(default_factory=set)
+    _failed_task_ids: set[str] = field(default_factory=set)  # ever seen failed
+    _unhealthy_task_ids: set[str] = field(default_factory=set)  # ever seen with a health check not yet passed
     _longest_run_seconds: dict[str, float] = field(default_factory=dict)  # by service name
     # Machine -> task id -> service, for every running container, healthy or not.
     _running: dict[str, dict[str, str]] = field(default_factory=dict)
@@ -90,7 +86,7 @@ class TaskReader:
                 container = _parse_container(machine, document, clock_offset)
                 self._inspected_containers[document["Id"], document["State"]["Status"]] = container
         healthy = [each for each in containers if not re.search("unhealthy|health: starting", each["Status"])]
-        self._unhealthy |= {each["Labels"][_TASK_ID_LABEL] for each in containers if each not in healthy}
+        self._unhealthy_task_ids |= {each["Labels"][_TASK_ID_LABEL] for each in containers if each not in healthy}
         running_keys = ((each["Id"], "running") for each in healthy if each["State"] == "running")
         return [self._inspected_containers[key] for key in running_keys if key in self._inspected_containers]
 
@@ -103,8 +99,9 @@ class TaskReader:
         """
         live = {(each.get("NodeID"), each["ID"]) for each in tasks if each["Status"]["State"] not in _ENDED_STATES}
         for each in tasks:
-            self._grace_seconds[each["ID"]] = (each["Spec"].get("ContainerSpec") or {}).get("StopGracePeriod", 0) / 1e9
-        unmanaged, now = [], time.monotonic()
+            self._grace_seconds[each["ID"]] = _container_spec(each["Spec"]).get("StopGracePeriod", 0) / 1e9
+        unmanaged = []
+        now = time.monotonic()
         for machine, node_id in node_ids.items():
             for task, service in self._running.get(machine, {}).items():
                 if (node_id, task) in live:
@@ -124,20 +121,22 @@ class TaskReader:
         action_ended_at: float,
     ) -> Service:
         """Summarize a service's tasks. The action is what is being tested, such as a restore; times are Unix times."""
-        name, mode, policy = spec["Name"], spec["Mode"], spec["TaskTemplate"].get("RestartPolicy") or {}
+        name, mode = spec["Name"], spec["Mode"]
+        policy = spec["TaskTemplate"].get("RestartPolicy") or {}
         scheduled = [each for each in tasks if each["DesiredState"] in ("ready", "running")]
         running_ids = {each["ID"] for each in scheduled if each["Status"]["State"] == "running"}
         runs = tuple(each.as_task_run() for each in running if each.task_id in running_ids)
         longest_so_far = self._longest_run_seconds.get(name, 0.0)
         self._longest_run_seconds[name] = max([longest_so_far, *(each.seconds for each in runs)])
-        self._failed |= {each["ID"] for each in tasks if each["Status"]["State"] == "failed"}
+        self._failed_task_ids |= {each["ID"] for each in tasks if each["Status"]["State"] == "failed"}
         ended = [each for each in self._inspected_containers.values() if each.service == name and each.exit_reason]
         recent = [each for each in ended if each.started_at >= action_started_at]
-        crashed = [each for each in recent if each.exit_reason == "other" and each.task_id in self._failed]
+        crashed = [each for each in recent if each.exit_reason == "other" and each.task_id in self._failed_task_ids]
         unhealthy = [each for each in recent if each.exit_reason == "unhealthy"]
-        errors = [each["Status"].get("Err") for each in sorted(tasks, key=lambda each: each["CreatedAt"], reverse=True)]
+        newest_first = sorted(tasks, key=lambda task: task["CreatedAt"], reverse=True)
+        errors = [task["Status"].get("Err") for task in newest_first]  # the first non-empty one is reported
         starting_ids = {each["ID"] for each in scheduled if each["Status"]["State"] == "starting"}
-        if unhealthy or starting_ids & self._unhealthy:
+        if unhealthy or starting_ids & self._unhealthy_task_ids:
             errors.insert(0, message("its health check has not passed"))
         # Report a task in state New explicitly: it has no error of its own, and an older task's error would mislead.
         if any(each["Status"]["State"] == "new" for each in scheduled):
@@ -160,9 +159,13 @@ class TaskReader:
         )
 
 
+def _container_spec(task_spec: Document) -> Document:
+    return task_spec.get("ContainerSpec") or {}
+
+
 def _may_be_one_off(spec: Document) -> bool:
     """Whether the service looks like a one-off command: one replica, a command, no health check and no ports."""
-    container = spec["TaskTemplate"].get("ContainerSpec") or {}
+    container = _container_spec(spec["TaskTemplate"])
     is_server = container.get("Healthcheck") or (spec.get("EndpointSpec") or {}).get("Ports")
     has_command = container.get("Command") or container.get("Args")
     return bool(spec["Mode"] == {"Replicated": {"Replicas": 1}} and has_command and not is_server)
@@ -191,9 +194,8 @@ def _parse_container(machine: Machine, inspected: Document, clock_offset: float)
     finished = datetime.fromisoformat(state["FinishedAt"]).timestamp()
     # Only config.v2.json, not the API, tells a finished task from a stopped server: both exit with 0.
     grep = f"""grep -qs '"HasBeenManuallyStopped":false' {shlex.quote(container.directory)}/config.v2.json"""
-    grep_status, pid_file_time, *log = machine.shell.run_untraced(
-        f"{grep}; echo $?; {_ENGINE_EVENTS_SCRIPT}"
-    ).splitlines()
+    output = machine.shell.run_untraced(f"{grep}; echo $?; {_ENGINE_EVENTS_SCRIPT}")
+    grep_status, pid_file_time, *log = output.splitlines()
     stop_requested = grep_status != "0"  # grep succeeds only if the container exited by itself
     # Use the engine's last event before the exit or, if there is none, the time of its PID file.
     earlier_events = [line for line in log if 0 < log_timestamp(line) <= finished]
@@ -217,18 +219,20 @@ def hash_mounted_files(
 
     Each has one HMAC per distinct content, and "" for a file that could not be read. Raises LabBroken.
     """
-    specs = {each["ID"]: each["Spec"].get("ContainerSpec") or {} for each in tasks}
+    specs = {each["ID"]: _container_spec(each["Spec"]) for each in tasks}
 
     def read_name_hash_pairs(machine: Machine) -> list[tuple[str, str]]:
-        names = {}  # `kind/name`, by the path of the mounted file
+        name_by_path = {}
         for container in (each for each in running if each.machine == machine.name):
-            for kind in ("Secret", "Config") if container.service.startswith(OWN_PREFIX) else ("Secret",):
+            kinds = ("Secret", "Config") if container.service.startswith(OWN_PREFIX) else ("Secret",)
+            for kind in kinds:
                 for reference in specs.get(container.task_id, {}).get(f"{kind}s") or ():
                     object_id, name = reference[f"{kind}ID"], reference[f"{kind}Name"]
-                    names[f"{container.directory}/mounts/secrets/{object_id}"] = f"{kind.lower()}/{name}"
-        lines = machine.shell.run_untraced(f"sha256sum {shlex.join(names)} || true").splitlines() if names else []
-        sums = {path: hmac_digest(checksum) for checksum, _, path in (line.partition("  ") for line in lines)}
-        return [(name, sums.get(path, "")) for path, name in names.items()]
+                    name_by_path[f"{container.directory}/mounts/secrets/{object_id}"] = f"{kind.lower()}/{name}"
+        output = machine.shell.run_untraced(f"sha256sum {shlex.join(name_by_path)} || true") if name_by_path else ""
+        columns = (line.partition("  ") for line in output.splitlines())
+        hmac_by_path = {path: hmac_digest(checksum) for checksum, _, path in columns}
+        return [(name, hmac_by_path.get(path, "")) for path, name in name_by_path.items()]
 
     pairs_by_machine = cluster.on_each(read_name_hash_pairs, cluster.machines)
     hashes: dict[str, tuple[str, ...]] = {}

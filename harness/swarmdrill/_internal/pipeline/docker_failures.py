@@ -31,10 +31,8 @@ _ABORTED_RESTORE_CAUSES = _NETWORK_CAUSES | _LOSS_CAUSES | {Cause.STEP_FAILED}
 
 @dataclass(frozen=True)
 class EngineLog:
-    """An engine's log, and the machine's time when it was read, in seconds since the epoch."""
-
     text: str
-    read_at: float
+    read_at: float  # the machine's Unix time when the log was read
 
 
 def read_engine_logs(cluster: Cluster) -> Mapping[str, EngineLog]:
@@ -52,10 +50,10 @@ def read_engine_logs(cluster: Cluster) -> Mapping[str, EngineLog]:
 def find_bugs_in_logs(logs: Mapping[str, EngineLog], runs: Sequence[StepRun] = ()) -> Iterator[DockerFailure]:
     """Find engines that could not create their networks (libnetwork#1765, moby#34864).
 
-    An engine that stays broken also explains failed `runs` of the restore, which may have waited for a task.
+    An engine that stays broken also explains failed restore steps in `runs`, which may have waited for a task.
     """
     failed_phases = {run.phase for run in runs if not run.succeeded and not run.step.allow_failure}
-    step_causes = _ABORTED_RESTORE_CAUSES | {Cause.STEP_TIMED_OUT} if failed_phases == {"restore"} else frozenset()
+    step_causes = (_ABORTED_RESTORE_CAUSES | {Cause.STEP_TIMED_OUT}) if failed_phases == {"restore"} else frozenset()
     for name, log in logs.items():
         # A leftover interface conflicts with a new one. It is soon removed, so only a recent error explains a failure.
         if conflicts := [line for line in log.text.splitlines() if STALE_INTERFACE_ERROR in line]:
@@ -76,10 +74,15 @@ def _log_message(machine: str, line: str) -> Message:
 def find_bugs_in_steps(runs: Sequence[StepRun]) -> Iterator[DockerFailure]:
     """Find a restore command that failed because leadership changed, provided no other step failed."""
     failed = [run for run in runs if not run.succeeded and not run.step.allow_failure]
-    last_lines = [(run, (run.result.output_tail.strip().splitlines() or [""])[-1]) for run in failed]
-    if all(run.phase == "restore" and LOST_LEADERSHIP in line for run, line in last_lines):
-        for run, line in last_lines:
+    if all(run.phase == "restore" and LOST_LEADERSHIP in _last_output_line(run) for run in failed):
+        for run in failed:
+            line = _last_output_line(run)
             yield DockerFailure(message("{machine}: {line}", machine=run.machine, line=line), _ABORTED_RESTORE_CAUSES)
+
+
+def _last_output_line(run: StepRun) -> str:
+    lines = run.result.output_tail.strip().splitlines()
+    return lines[-1] if lines else ""
 
 
 def find_bugs_in_tasks(reasons: Sequence[Reason]) -> Iterator[DockerFailure]:

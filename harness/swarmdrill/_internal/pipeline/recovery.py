@@ -18,8 +18,8 @@ from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS, STABILI
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext
 from swarmdrill._internal.pipeline.execution import servers
 
-# A network path that still fails after this long is recorded as not working in the baseline.
-_PATH_SECONDS = 15
+# A network path between tasks that still fails after this long is recorded as not working in the baseline.
+_PATH_WAIT_SECONDS = 15
 _NETWORK_CHECKS = judge_checks.check_discovery, judge_checks.check_traffic
 _BASELINE_CHECKS = *judge_checks.SWARM_CHECKS, *_NETWORK_CHECKS, judge_checks.check_objects, judge_checks.check_secrets
 
@@ -53,7 +53,7 @@ def wait_for_services(
 ) -> None:
     """Wait until every service has started or keeps crashing. `has_started` gets a service's name and state.
 
-    Raises ConditionNotMet after `seconds` (scaled), or as soon as `cannot_start` is true for a service.
+    Raises ConditionNotMet after `seconds` (more on a slow host), or as soon as `cannot_start` is true for a service.
     `pause_after` returns the seconds for which another observation of these services is not needed.
     """
     next_poll_at = 0.0
@@ -114,7 +114,7 @@ def record_baseline(observer: Observer) -> Observation:
         if problems := judge_checks.assess(Baseline(observation), observation, _BASELINE_CHECKS).problems:
             return NotYet(join_messages(problems))
         passing_since = passing_since or time.monotonic()
-        has_waited_enough = time.monotonic() - passing_since > observer.cluster.clock.seconds(_PATH_SECONDS)
+        has_waited_enough = time.monotonic() - passing_since > observer.cluster.clock.seconds(_PATH_WAIT_SECONDS)
         # An exposed port often has no listener, so a failing VIP is not worth waiting for.
         paths_work = all(each.works for each in observation.paths or () if each.kind != "vip")
         if paths_work or has_waited_enough:
@@ -144,7 +144,7 @@ def check_recovery(
     Raises LabBroken if nothing failed but a check lacks data.
     """
     if checks == judge_checks.ALL_CHECKS:
-        # `judge.stable_for` can lengthen the time that tasks must stay up. Extend the timeout by as much.
+        # The drill file's `judge.stable_for` can lengthen the time that tasks must stay up. Extend the timeout too.
         extra_seconds = max((context.drill.judge.stable_for or 0) - baseline.stable_seconds, 0)
         baseline = replace(baseline, stable_seconds=baseline.stable_seconds + extra_seconds)
         seconds += extra_seconds

@@ -17,7 +17,7 @@ from swarmdrill._internal.observe.observer import Observer
 SETTLE_SECONDS = 60
 _LONGEST_RESTART_DELAY = 120
 # A task counts as started after this time, in which it opens its empty volume and the managers notice lost tasks.
-_START_SECONDS = 3
+_TASK_START_SECONDS = 3
 _PERMANENT_ERRORS = ("no suitable node", "invalid mount config")
 
 
@@ -42,8 +42,8 @@ def wait_for_reactions(cluster: Cluster, baseline: Observation) -> None:
             quiet_times.clear()
             return NotYet(join_messages(pending))
         quiet_times.append(time.monotonic())
-        # If tasks are missing, the swarm must stay quiet for `_START_SECONDS`.
-        if any(_services_missing_tasks(baseline, observation)) and quiet_times[-1] - quiet_times[0] < _START_SECONDS:
+        quiet_seconds = quiet_times[-1] - quiet_times[0]
+        if any(_services_missing_tasks(baseline, observation)) and quiet_seconds < _TASK_START_SECONDS:
             return NotYet(message("the managers may not have noticed every lost task yet"))
         return Done(None)
 
@@ -60,21 +60,21 @@ def pending_reactions(baseline: Observation, observation: Observation) -> Iterat
         if len(remaining) > len(managers) / 2:  # only a majority can elect a leader
             yield message("no leader")
         return
-    alive = {each.node_id for each in observation.hosts.values() if not each.is_outside_swarm}
+    live_node_ids = {each.node_id for each in observation.hosts.values() if not each.is_outside_swarm}
     for member in observation.members or ():
-        if member.state == "ready" and member.id not in alive:
+        if member.state == "ready" and member.id not in live_node_ids:
             yield message("{machine} is still listed as ready", machine=member.hostname)
     if observation.services is None:
         yield join_messages(observation.unread.values())
     for name, service in _services_missing_tasks(baseline, observation):
-        is_complete = service.scheduled <= len(service.running)
+        all_tasks_run = service.scheduled <= len(service.running)
         cannot_start = (
             any(error in service.error for error in _PERMANENT_ERRORS)
             or is_missing_image_error(service.error)
             or is_crash_looping(service)
         )
-        is_starting = len(stable_tasks(service, _START_SECONDS)) < len(stable_tasks(service, 0))
-        if is_starting or not (is_complete or cannot_start):
+        is_starting = len(stable_tasks(service, _TASK_START_SECONDS)) < len(stable_tasks(service, 0))
+        if is_starting or not (all_tasks_run or cannot_start):
             yield message("{service} is restarting", service=name)
 
 
@@ -83,5 +83,5 @@ def _services_missing_tasks(baseline: Observation, observation: Observation) -> 
     for name, original in (baseline.services or {}).items():
         service = (observation.services or {}).get(name)
         is_long_running = original.mode != "job" and not original.completed and not name.startswith(OWN_PREFIX)
-        if service and is_long_running and len(stable_tasks(service, _START_SECONDS)) < len(original.running):
+        if service and is_long_running and len(stable_tasks(service, _TASK_START_SECONDS)) < len(original.running):
             yield name, service

@@ -29,10 +29,8 @@ REQUESTS_TIMEOUT_SECONDS = 15
 
 @dataclass(frozen=True)
 class FaultPlan:
-    """The secret plan of a game day: the challenge to inject, and the delay in seconds."""
-
-    challenge: str
-    delay_seconds: float
+    challenge: str  # the name of the repair exercise whose fault is injected
+    delay_seconds: float  # from the start of the game day
 
 
 @cache
@@ -81,8 +79,7 @@ def run_game_day(
     GameDayEvent.BEGAN.emit(at=state.at)
     day_over = _GameDayOver(cluster, lab, state, plan, minutes, on_tick)
     try:
-        # `day_over` ends the day by the wall clock. This timeout is only a backstop: twice the day, with the wait's
-        # own scaling cancelled out.
+        # `day_over` ends the day. The timeout, twice the day, is only a backstop; `wait` multiplies it by `scale`.
         cluster.wait(message("the swarm is repaired"), day_over, seconds=2 * minutes * 60 / cluster.clock.scale)
     except (LabBroken, ConditionNotMet) as problem:  # injecting the fault or the last check failed
         GameDayEvent.LAB_BROKE.emit(summarize_error(problem))

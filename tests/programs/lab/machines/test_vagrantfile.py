@@ -46,7 +46,10 @@ pytestmark = pytest.mark.skipif(not has_vagrant(), reason="Vagrant is not one of
 @pytest.fixture
 def lab(tmp_path: Path) -> Path:
     """The directory of a lab without a plan, with a fake `swarmdrill` command and its plan template."""
-    nodes = [{"name": name, "role": "manager", "address": f"10.254.77.{i}"} for i, name in enumerate(MANAGERS, 11)]
+    nodes = [
+        {"name": name, "role": "manager", "address": f"10.254.77.{octet}"}
+        for octet, name in enumerate(MANAGERS, start=11)
+    ]
     machine = {
         "image": "x",
         "run_arguments": ["--init"],
@@ -89,7 +92,7 @@ def load_vagrantfile(
     )
 
 
-def harness_calls(lab: Path) -> list[str]:
+def swarmdrill_calls(lab: Path) -> list[str]:
     """Return the logged calls of the fake `swarmdrill`."""
     return (lab / "calls").read_text().splitlines() if (lab / "calls").exists() else []
 
@@ -109,7 +112,7 @@ def test_up_plans_for_the_requested_provider(
     lab: Path, arguments: list[str], environment: dict[str, str], expected_call: str
 ) -> None:
     result = load_vagrantfile(lab, *arguments, **environment)
-    assert harness_calls(lab) == [expected_call], result.stderr
+    assert swarmdrill_calls(lab) == [expected_call], result.stderr
     assert result.returncode == 0, result.stderr
     provider = "libvirt" if expected_call.endswith("=libvirt") else "docker"
     assert result.stdout.splitlines() == [f"{name} {provider}" for name in MANAGERS]
@@ -117,7 +120,7 @@ def test_up_plans_for_the_requested_provider(
 
 def test_status_does_not_create_a_plan(lab: Path) -> None:
     assert load_vagrantfile(lab, "status").returncode == 0
-    assert harness_calls(lab) == []
+    assert swarmdrill_calls(lab) == []
 
 
 def test_a_lab_is_planned_once_and_for_one_provider(lab: Path) -> None:
@@ -126,7 +129,7 @@ def test_a_lab_is_planned_once_and_for_one_provider(lab: Path) -> None:
     result = load_vagrantfile(lab, "up", "--provider=libvirt")
     assert result.returncode != 0
     assert "this lab is planned for docker, not for libvirt: run `swarmdrill down` first" in result.stderr
-    assert harness_calls(lab) == ["plan"]
+    assert swarmdrill_calls(lab) == ["plan"]
 
 
 def test_an_unknown_provider_is_refused_by_the_harness(lab: Path) -> None:
@@ -137,6 +140,7 @@ def test_an_unknown_provider_is_refused_by_the_harness(lab: Path) -> None:
 
 
 def test_booting_one_machine_keeps_the_ssh_files_of_the_others(lab: Path) -> None:
+    """Booting a machine deletes its file in `ssh/`. `up` without a name boots all machines."""
     load_vagrantfile(lab, "up")
     (lab / "ssh").mkdir()
     for name in MANAGERS:

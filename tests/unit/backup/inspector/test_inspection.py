@@ -1,6 +1,6 @@
 """Inspection of a backup: its identity, replayed state, secrets, encryption keys and change history.
 
-A new `BackupBuilder` has Raft id 7 and three log entries of term 2. `encode_object` takes an id, a name and a version.
+A new `BackupBuilder` has Raft id 7 and three log entries of term 2. `encode_object` takes an id and a name.
 A finding with `Weight.TROUBLE` is a warning.
 """
 
@@ -82,10 +82,10 @@ def test_intact_backup_is_described_without_findings() -> None:
 class TestState:
     def test_has_the_latest_version_of_each_object(self) -> None:
         builder = BackupBuilder()
-        builder.change(SERVICE, encode_object("s1", "web", 3))
-        builder.change(SERVICE, encode_object("s2", "gone", 4))
-        builder.change(SERVICE, encode_object("s1", "web", 5, color="blue"), UPDATED)
-        builder.change(SERVICE, encode_object("s2", "gone", 4), REMOVED)
+        builder.change(SERVICE, encode_object("s1", "web", version=3))
+        builder.change(SERVICE, encode_object("s2", "gone", version=4))
+        builder.change(SERVICE, encode_object("s1", "web", version=5, color="blue"), UPDATED)
+        builder.change(SERVICE, encode_object("s2", "gone", version=4), REMOVED)
         inspection = inspect_builder(builder)
         assert inspection.state is not None
         assert [(each.name, list(each.labels)) for each in inspection.state.of_kind(ObjectKind.SERVICE)] == [
@@ -94,15 +94,15 @@ class TestState:
 
     def test_excludes_uncommitted_entries(self) -> None:
         builder = BackupBuilder()
-        builder.change(SERVICE, encode_object("s1", "kept", 3))
-        builder.change(SERVICE, encode_object("s2", "pending", 4))
+        builder.change(SERVICE, encode_object("s1", "kept", version=3))
+        builder.change(SERVICE, encode_object("s2", "pending", version=4))
         assert object_names(inspect_builder(builder, committed=4), ObjectKind.SERVICE) == ["kept"]
 
     def test_can_be_read_at_any_index_in_the_log(self) -> None:
         builder = BackupBuilder()
-        builder.change(SERVICE, encode_object("s1", "first", 3))
-        builder.change(SERVICE, encode_object("s2", "second", 4))
-        files = StateFiles("it", builder.build_files(), NOW)
+        builder.change(SERVICE, encode_object("s1", "first", version=3))
+        builder.change(SERVICE, encode_object("s2", "second", version=4))
+        files = StateFiles("backup", builder.build_files(), NOW)
         state = state_at(files, log_index=4)
         assert state is not None
         assert [each.name for each in state.of_kind(ObjectKind.SERVICE)] == ["first"]
@@ -111,9 +111,9 @@ class TestState:
 
     def test_starts_from_the_newest_intact_snapshot(self) -> None:
         builder = BackupBuilder()
-        builder.change(SERVICE, encode_object("s1", "old", 3))
-        builder.snapshot(index=4, store={SNAPSHOT_SERVICES_FIELD: encode_object("s3", "in the snapshot", 3)})
-        builder.change(SERVICE, encode_object("s2", "later", 4))
+        builder.change(SERVICE, encode_object("s1", "old", version=3))
+        builder.snapshot(index=4, store={SNAPSHOT_SERVICES_FIELD: encode_object("s3", "in the snapshot", version=3)})
+        builder.change(SERVICE, encode_object("s2", "later", version=4))
         # Two newer snapshots that are unusable: one is corrupt and one is empty.
         for index, content in ((5, b"\x08\x01\x12\x02xy"), (6, b"")):
             builder.files[f"{SNAPSHOTS}/{2:016x}-{index:016x}.snap"] = content
@@ -125,8 +125,8 @@ class TestState:
 
     def test_applies_membership_changes(self) -> None:
         builder = BackupBuilder()
-        add_manager(builder, 8, "n2", "10.0.0.2:2377")
-        add_manager(builder, 9, "n3", "10.0.0.3:2377")
+        add_manager(builder, raft_id=8, node_id="n2", address="10.0.0.2:2377")
+        add_manager(builder, raft_id=9, node_id="n3", address="10.0.0.3:2377")
         remove_manager(builder, raft_id=8)
         inspection = inspect_builder(builder)
         assert inspection.state is not None
@@ -137,7 +137,7 @@ class TestSecrets:
     def test_digests_are_equal_only_for_equal_contents(self) -> None:
         builder = BackupBuilder()
         for id_, kind, content in (("x1", SECRET, b"a"), ("x2", SECRET, b"a"), ("x3", CONFIG, b"b")):
-            builder.change(kind, encode_object(id_, id_, 3, {DATA_FIELD: content}))
+            builder.change(kind, encode_object(id_, id_, version=3, spec={DATA_FIELD: content}))
         inspection = inspect_builder(builder)
         assert inspection.state is not None
         secret, equal_secret = inspection.state.of_kind(ObjectKind.SECRET)
@@ -159,7 +159,7 @@ class TestSecrets:
         assert object_names(inspection, ObjectKind.NODE) == ["manager1"]
 
     def test_wrong_unlock_key_is_fatal(self) -> None:
-        inspection = inspect_builder(BackupBuilder(locked=True), unlock_keys=[DEK])
+        inspection = inspect_builder(BackupBuilder(locked=True), unlock_keys=[DEK])  # the log's key, not the unlock key
         assert fatal_findings(inspection) == ["the unlock key does not match this backup"]
         assert inspection.state is None
 
@@ -169,7 +169,7 @@ class TestKeys:
         """The log's current key (DEK) and the pending one are both stored in headers of the node's private key."""
         pending_key = b"p" * 32
         builder = BackupBuilder()
-        builder.write(encode_change(SERVICE, encode_object("s1", "late", 4)), key=pending_key)
+        builder.write(encode_change(SERVICE, encode_object("s1", "late", version=4)), key=pending_key)
         _, private_key = node_certificate("n1", "manager", 60)
         builder.files[NODE_KEY] = with_headers(
             private_key,
@@ -181,7 +181,7 @@ class TestKeys:
     def test_fips_entries_are_decrypted_with_fernet(self) -> None:
         builder = BackupBuilder()
         builder.last_index += 1
-        token = Fernet(urlsafe_b64encode(DEK)).encrypt(encode_change(SERVICE, encode_object("s1", "strict", 4)))
+        token = Fernet(urlsafe_b64encode(DEK)).encrypt(encode_change(SERVICE, encode_object("s1", "strict", version=4)))
         # An encrypted record: field 1 is the algorithm (2 for Fernet), and field 2 the data.
         builder.log.append_entry(builder.last_index, 2, encode_message({1: 2, 2: token}))
         assert object_names(inspect_builder(builder), ObjectKind.SERVICE) == ["strict"]
@@ -189,18 +189,18 @@ class TestKeys:
 
 def test_history_lists_every_change() -> None:
     builder = BackupBuilder()
-    builder.change(SERVICE, encode_object("s1", "web", 3))
+    builder.change(SERVICE, encode_object("s1", "web", version=3))
     builder.write(
-        encode_change(SERVICE, encode_object("s1", "web", 4), UPDATED)
-        + encode_change(CONFIG, encode_object("k1", "page", 4))
+        encode_change(SERVICE, encode_object("s1", "web", version=4), UPDATED)
+        + encode_change(CONFIG, encode_object("k1", "page", version=4))
     )
-    add_manager(builder, 8, "n2", "10.0.0.2:2377")
+    add_manager(builder, raft_id=8, node_id="n2", address="10.0.0.2:2377")
     remove_manager(builder, raft_id=8)
-    builder.write(encode_change(SERVICE, encode_object("s2", "late", 5)), key=b"x" * 32)  # an unknown key
+    builder.write(encode_change(SERVICE, encode_object("s2", "late", version=5)), key=b"x" * 32)  # an unknown key
     # A swarm object has a name, a Raft member has a node id, and an entry that cannot be decrypted has neither.
     history = [
         (each.index, str(each.kind), getattr(each.object, "name", "") or getattr(each.object, "node_id", ""))
-        for each in read_changes(StateFiles("it", builder.build_files(), NOW))
+        for each in read_changes(StateFiles("backup", builder.build_files(), NOW))
     ]
     assert history == [
         (1, "created", "n1"),
@@ -218,8 +218,8 @@ def test_history_lists_every_change() -> None:
 def test_history_includes_entries_before_the_snapshot_and_uncommitted_ones() -> None:
     builder = BackupBuilder()
     builder.snapshot(index=3, store={})
-    builder.change(SERVICE, encode_object("s1", "web", 4))
-    history = read_changes(StateFiles("it", builder.build_files(committed=3), NOW))
+    builder.change(SERVICE, encode_object("s1", "web", version=4))
+    history = read_changes(StateFiles("backup", builder.build_files(committed=3), NOW))
     assert [(each.index, each.committed) for each in history] == [(1, True), (2, True), (3, True), (4, False)]
 
 

@@ -48,7 +48,7 @@ def write_files(files):
         Path(name).write_text(text, encoding="utf-8")
 
 
-def init(files, *argv):
+def run_init(files, *argv):
     """Write the files, run `swarmdrill init`, and return the generated drill."""
     write_files(files)
     assert main(["init", *argv]) == ExitStatus.GOOD
@@ -56,7 +56,7 @@ def init(files, *argv):
 
 
 @pytest.mark.parametrize(
-    ("name", "text", "others"),
+    ("name", "text", "rival_files"),
     [
         ("docker-stack.yml", PLAIN_STACK, {"docker-compose.yml": PLAIN_STACK}),
         ("stacks/shop.yml", PLAIN_STACK, {"compose.yaml": DEVELOPMENT_STACK}),
@@ -72,8 +72,8 @@ def init(files, *argv):
         "not an example",
     ],
 )
-def test_init_finds_the_swarm_file(name, text, others):
-    assert init({name: text, **others}).stack == name
+def test_init_finds_the_swarm_file(name, text, rival_files):
+    assert run_init({name: text, **rival_files}).stack == name
 
 
 def test_init_refuses_to_choose_between_equally_likely_stack_files(capsys):
@@ -84,20 +84,20 @@ def test_init_refuses_to_choose_between_equally_likely_stack_files(capsys):
 
 
 def test_init_pairs_an_override_with_its_base():
-    (stack,) = init({"compose.yaml": PLAIN_STACK, "swarm.yml": "services: {a: {deploy: {replicas: 2}}}"}).stacks
+    (stack,) = run_init({"compose.yaml": PLAIN_STACK, "swarm.yml": "services: {a: {deploy: {replicas: 2}}}"}).stacks
     assert stack.file == "compose.yaml"
     assert stack.overrides == ["swarm.yml"]
 
 
 def test_stack_is_listed_after_the_one_that_creates_its_network():
     shop = PLAIN_STACK + "\nnetworks: {default: {external: true, name: proxy_default}}"
-    drill = init({"shop.yml": shop, "proxy.yml": PLAIN_STACK}, "shop.yml", "proxy.yml")
+    drill = run_init({"shop.yml": shop, "proxy.yml": PLAIN_STACK}, "shop.yml", "proxy.yml")
     assert [each.name for each in drill.stacks] == ["proxy", "shop"]
     assert drill.external.networks == []
 
 
 def test_init_declares_the_external_resources_that_the_check_requires():
-    drill = init({"stack.yml": STACK_WITH_EXTERNAL_NEEDS})
+    drill = run_init({"stack.yml": STACK_WITH_EXTERNAL_NEEDS})
     assert drill.external.model_dump(exclude_defaults=True) == {
         "networks": ["public"],
         "secrets": ["token"],
@@ -136,20 +136,23 @@ def test_all_problems_are_reported_at_once_with_line_numbers(options, capsys):
 
 
 def test_exported_values_are_used_but_never_written(monkeypatch, capsys):
+    """Every value but the password contains 7731, so that one search finds any of them."""
     values = {"SITE": "hunter2", "NET": "net-7731", "DATA": "/mnt/vol-7731/", "DISK": "nvme-7731", "PORT": "7731"}
     for name, value in values.items():
         monkeypatch.setenv(name, value)
     text = STACK_WITH_EXTERNAL_NEEDS.replace("public", "$NET").replace("/srv/data", "${DATA}").replace("ssd", "$DISK")
-    init({"stack.yml": text.replace("    secrets:", "    ports: ['${PORT}:80']\n    secrets:")})
+    run_init({"stack.yml": text.replace("    secrets:", "    ports: ['${PORT}:80']\n    secrets:")})
     assert "depend on PORT" in capsys.readouterr().out
-    assert not [each for each in ("7731", "hunter2") if each in Path("drill.yaml").read_text()]
+    drill_text = Path("drill.yaml").read_text()
+    assert "7731" not in drill_text
+    assert "hunter2" not in drill_text
     assert main(CHECK_COMMAND) == ExitStatus.GOOD
     assert "overlays: net-7731" in capsys.readouterr().out
 
 
 def test_only_http_ports_get_http_probes():
     ports = ["8080:80", "514:514/udp", "80:22", "15432:5432", "9000", "22:22"]
-    probes = init({"stack.yml": json.dumps({"services": {"a": {"image": "x", "ports": ports}}})}).probes
+    probes = run_init({"stack.yml": json.dumps({"services": {"a": {"image": "x", "ports": ports}}})}).probes
     assert [each.url for each in probes] == ["http://{node}:8080/", "tcp://{node}:80", "tcp://{node}:15432"]
     assert probes[0].status == "baseline"
 
@@ -208,6 +211,14 @@ def test_an_executable_script_gets_no_warning(capsys):
         ("lab: {nodes: {worker1: {}}}", ExitStatus.BAD_REQUEST, "no worker1"),
         ("probes: [{tcp: a}, {http: 'http://a/', status: ok}]", ExitStatus.BAD_REQUEST, "or baseline"),
     ],
+    ids=[
+        "YAML anchor",
+        "allow without isolation",
+        "invalid host",
+        "provider cannot isolate",
+        "unknown node",
+        "invalid status",
+    ],
 )
 def test_lab_and_probe_settings_are_validated(drill_lines, status, expected, capsys):
     write_files({"stack.yml": PLAIN_STACK, "drill.yaml": MINIMAL_DRILL + drill_lines})
@@ -216,7 +227,7 @@ def test_lab_and_probe_settings_are_validated(drill_lines, status, expected, cap
 
 
 def test_substitutions_are_reported_and_a_later_check_leaves_the_certificate_alone(monkeypatch, capsys):
-    init({"stack.yml": STACK_WITH_EXTERNAL_NEEDS})
+    run_init({"stack.yml": STACK_WITH_EXTERNAL_NEEDS})
     monkeypatch.setattr(launcher, "pytest_arguments", lambda *_: [])
     monkeypatch.setattr(pytest, "main", fake_pytest_main(DrillVerdict.RESTORES))
     assert main(["certify", "--stand-in"]) == ExitStatus.GOOD
@@ -235,7 +246,7 @@ def test_substitutions_are_reported_and_a_later_check_leaves_the_certificate_alo
 )
 def test_the_stand_in_of_a_periodic_task_exits(delay, ports, exits, capsys):
     service = {"image": "x", "ports": ports, "deploy": {"restart_policy": {"delay": delay}}}
-    init({"stack.yml": json.dumps({"services": {"a": service}})})
+    run_init({"stack.yml": json.dumps({"services": {"a": service}})})
     assert main(CHECK_COMMAND) == ExitStatus.GOOD
     assert ("exits 0" in capsys.readouterr().out) == exits
 
@@ -250,7 +261,7 @@ def test_init_and_the_check_name_what_a_deployment_rejects(capsys):
         "placement": {"constraints": ["node.role = manager"]},
     }
     services = {"b.x": {"image": "my/App:1", "volumes": ["/srv:data"], "deploy": deploy}, "ok": {"image": "app:RC1"}}
-    init({"stack.yml": json.dumps({"services": services, "configs": {"c": {"file": "big"}}}), "big": "x" * 2**20})
+    run_init({"stack.yml": json.dumps({"services": services, "configs": {"c": {"file": "big"}}}), "big": "x" * 2**20})
     Path("drill.yaml").unlink()
     warnings = capsys.readouterr().err
     assert main(["init"]) == ExitStatus.GOOD
@@ -265,7 +276,7 @@ def test_init_and_the_check_name_what_a_deployment_rejects(capsys):
 @pytest.mark.parametrize(("volume", "is_refused"), [("d", True), ("db", False)])
 def test_a_one_letter_volume_is_refused(capsys, volume, is_refused):
     stack = {"services": {"a": {"image": "nginx", "volumes": [f"{volume}:/data"]}}, "volumes": {volume: {}}}
-    init({"stack.yml": json.dumps(stack)})
+    run_init({"stack.yml": json.dumps(stack)})
     assert main(CHECK_COMMAND) == (ExitStatus.BAD_REQUEST if is_refused else ExitStatus.GOOD)
     assert ("Windows drive" in capsys.readouterr().err) == is_refused
 
@@ -284,7 +295,7 @@ def test_reservations_must_fit_a_node(capsys, monkeypatch, reserved, is_refused)
     monkeypatch.setattr("os.cpu_count", lambda: 2)
     monkeypatch.setattr("swarmdrill._internal.host.resources.read_meminfo", lambda _: 2**30)
     service = {"image": "nginx", "deploy": {"resources": {"reservations": reserved}}}
-    init({"stack.yml": json.dumps({"services": {"a": service}})})
+    run_init({"stack.yml": json.dumps({"services": {"a": service}})})
     assert main(["certify", "--check"]) == (ExitStatus.BAD_REQUEST if is_refused else ExitStatus.GOOD)
     assert ("reserves more" in capsys.readouterr().err) == is_refused
     assert main(CHECK_COMMAND) == ExitStatus.GOOD
@@ -292,7 +303,7 @@ def test_reservations_must_fit_a_node(capsys, monkeypatch, reserved, is_refused)
 
 def test_external_entries_keep_relative_paths_and_variables(monkeypatch):
     text = STACK_WITH_EXTERNAL_NEEDS.replace("public", "'net${V:-1}'").replace("./web.conf", "../web.conf")
-    external = init({"stack.yml": text.replace("    secrets:", "    env_file: .env\n    secrets:")}).external
+    external = run_init({"stack.yml": text.replace("    secrets:", "    env_file: .env\n    secrets:")}).external
     assert external.binds[-1] == "../web.conf"
     assert external.files[-1] == "./.env"
     monkeypatch.setenv("V", "2")
@@ -313,7 +324,7 @@ volumes: {rows: {}, unused: {}, named: {name: other}, nas: {driver_opts: {type: 
     ids=["with volumes", "without volumes"],
 )
 def test_init_backs_up_the_local_volumes(stack, volumes):
-    drill = init({"stack.yml": stack})
+    drill = run_init({"stack.yml": stack})
     assert drill.data.volumes == volumes
     assert ("everything-lost" in drill.disasters) == bool(volumes)
     assert main(CHECK_COMMAND) == ExitStatus.GOOD
@@ -378,7 +389,7 @@ def bind_volume(device):
     ids=["variable in the name", "periodic task", "job", "bound directory", "bound variable"],
 )
 def test_init_lists_every_volume_that_its_scripts_back_up(service, volume):
-    drill = init(stack_files_with({"volumes": ["rows:/rows"], **service}, volumes={"rows": volume}))
+    drill = run_init(stack_files_with({"volumes": ["rows:/rows"], **service}, volumes={"rows": volume}))
     assert drill.data.volumes == ["app_rows"]
     assert "everything-lost" in drill.disasters
     assert main(CHECK_COMMAND) == ExitStatus.GOOD
@@ -388,13 +399,13 @@ def test_the_volume_of_a_service_without_tasks_is_backed_up():
     """No task mounts the volume, so the drill cannot check it and lists no volumes. The drill still includes the
     disaster `everything-lost`, which `init` adds for stacks with volumes.
     """
-    drill = init(stack_files_with({"volumes": ["rows:/rows"], "deploy": {"replicas": 0}}, volumes={"rows": {}}))
+    drill = run_init(stack_files_with({"volumes": ["rows:/rows"], "deploy": {"replicas": 0}}, volumes={"rows": {}}))
     assert drill.data.volumes == []
     assert "everything-lost" in drill.disasters
 
 
 def test_bind_path_with_a_variable_passes_whether_or_not_it_is_set(monkeypatch):
-    drill = init(stack_files_with({"volumes": ["${ROOT}/files:/files"]}))
+    drill = run_init(stack_files_with({"volumes": ["${ROOT}/files:/files"]}))
     assert drill.external.binds == ["${ROOT}/files/"]
     assert drill.external.variables == {}
     assert main(CHECK_COMMAND) == ExitStatus.GOOD
@@ -408,7 +419,7 @@ def test_bind_path_with_a_variable_passes_whether_or_not_it_is_set(monkeypatch):
     ids=["health check", "health check disabled"],
 )
 def test_a_service_with_a_health_check_is_not_periodic(health_check, stand_in_exits, capsys):
-    init(stack_files_with({"healthcheck": {"test": health_check}, "deploy": {"restart_policy": {"delay": "60s"}}}))
+    run_init(stack_files_with({"healthcheck": {"test": health_check}, "deploy": {"restart_policy": {"delay": "60s"}}}))
     assert main(CHECK_COMMAND) == ExitStatus.GOOD
     assert ("exits 0" in capsys.readouterr().out) == stand_in_exits
 
@@ -419,13 +430,13 @@ def test_every_name_has_a_length_limit(kind, limit, excess, capsys):
     key = "n" * (limit + excess - len("app_"))  # Docker prefixes the key with the stack's name
     settings = {"file": "stack.yml"} if kind in ("secrets", "configs") else {}
     reference = f"{key}:/data" if kind == "volumes" else key
-    init(stack_files_with({kind: [reference]}, **{kind: {key: settings}}))
+    run_init(stack_files_with({kind: [reference]}, **{kind: {key: settings}}))
     assert main(CHECK_COMMAND) == (ExitStatus.BAD_REQUEST if excess else ExitStatus.GOOD)
     assert (f"longer than {limit} characters" in capsys.readouterr().err) == bool(excess)
 
 
 def test_bound_device_is_declared_as_a_device_and_not_as_a_directory(capsys):
-    drill = init(stack_files_with({"volumes": ["/dev/kmsg:/dev/kmsg", "/dev/net/tun:/tun", "/dev/dri:/dev/dri"]}))
+    drill = run_init(stack_files_with({"volumes": ["/dev/kmsg:/dev/kmsg", "/dev/net/tun:/tun", "/dev/dri:/dev/dri"]}))
     assert drill.external.binds == ["/dev/kmsg", "/dev/net/tun", "/dev/dri/"]
     assert main(CHECK_COMMAND) == ExitStatus.GOOD
     assert "device /dev/kmsg: the lab node's own" in capsys.readouterr().out
@@ -434,7 +445,7 @@ def test_bound_device_is_declared_as_a_device_and_not_as_a_directory(capsys):
 @pytest.mark.parametrize("text", ["09", "1e3", "0o17", "true", "null", "1.10"])
 def test_init_quotes_text_that_looks_like_another_type(text):
     service = {"deploy": {"placement": {"constraints": [f"node.labels.{text} == {text}"]}}}
-    assert init(stack_files_with(service)).lab.nodes["manager1"].labels == {text: text}
+    assert run_init(stack_files_with(service)).lab.nodes["manager1"].labels == {text: text}
 
 
 def test_init_leaves_no_drill_that_it_cannot_read(monkeypatch, capsys):
@@ -488,7 +499,7 @@ def test_a_service_without_tasks_needs_no_image_plugin_or_resources(deploy, caps
         ("/root/.ssh", ExitStatus.GOOD),
         ("~/.docker/config.json", ExitStatus.GOOD),
         ("/lib64", ExitStatus.GOOD),
-        ("~/db", ExitStatus.BAD_REQUEST),
+        ("~/db", ExitStatus.BAD_REQUEST),  # no node has this one, so it is an error instead
     ],
 )
 def test_a_path_that_nodes_may_have_gets_a_warning(path, status, capsys):

@@ -36,9 +36,8 @@ def roll_back(
     downgrade: "old", or "" if the installation failed.
     """
     monitor = Monitor(cluster(), machine("client"), [], lambda _: (), Path())
-    monitor.timed_writes = [
-        TimedWrite(name, at, at + 1) for name, at in (("before", 5), ("meanwhile", 15), ("after", 25))
-    ]
+    start_by_write = {"before": 5, "meanwhile": 15, "after": 25}
+    monitor.timed_writes = [TimedWrite(name, start, start + 1) for name, start in start_by_write.items()]
     context = SimpleNamespace(
         monitor=monitor, cluster=None, step_runner=SimpleNamespace(runs=[]), requires_same_ids=True
     )
@@ -50,7 +49,7 @@ def roll_back(
     monkeypatch.setattr(rollback, "current_leader", lambda *_: "")
     monkeypatch.setattr(rollback.RollbackTester, "_test_downgrade", lambda *_: [])
     tester = rollback.RollbackTester(installer, fake_guard(context), "old", [])
-    tester.test_rollback(1, SimpleNamespace(state=None))  # type: ignore[arg-type]
+    tester.test_rollback(step_number=1, restore_point=SimpleNamespace(state=None))  # type: ignore[arg-type]
     return tester.results[-1], [each.name for each in monitor.timed_writes]
 
 
@@ -66,6 +65,7 @@ def test_writes_since_the_backup_began_may_be_lost(monkeypatch: pytest.MonkeyPat
         ("", {"before"}, "could not be downgraded to Docker old"),
         ("old", {"before", "after"}, "the restore had no effect"),
     ],
+    ids=["downgrade failed", "a write from after the backup survived"],
 )
 def test_rollback_fails_without_a_downgrade_or_an_effective_restore(
     engine_version: str, restored_writes: set[str], expected: str, monkeypatch: pytest.MonkeyPatch
@@ -76,11 +76,12 @@ def test_rollback_fails_without_a_downgrade_or_an_effective_restore(
 
 
 def test_new_node_ids_are_reported_unless_replaced_on_purpose() -> None:
-    def state(**ids: str) -> ClusterState:
+    def state_with_nodes(**ids: str) -> ClusterState:
+        """Return a swarm state whose nodes have these ids, by name."""
         return ClusterState(tuple(SwarmObject("node", name, id_, {}) for name, id_ in ids.items()))
 
-    before = state(a="1", b="2")
-    now = state(a="1", b="3", client="4")
+    before = state_with_nodes(a="1", b="2")
+    now = state_with_nodes(a="1", b="3", client="4")
     # Each message starts with the node's name.
     assert [each.split()[0] for each in comparison.find_new_members(before, now)] == ["b", "client"]
     assert [each.split()[0] for each in comparison.find_new_members(before, now, replaced_machines=["b"])] == ["client"]
@@ -112,9 +113,10 @@ def test_downgrade_reports_whether_the_old_engines_read_the_state(
     engine_by_node = {"manager1": "" if "apt" in problem else "old"}  # "": the installation failed
     installer: Any = SimpleNamespace(cluster=cluster(machine("manager1")), engine_by_node=engine_by_node)
     tester = rollback.RollbackTester(installer, fake_guard(), "old", [])
-    tester.test_rollback(1, SimpleNamespace(state=None))  # type: ignore[arg-type]
+    tester.test_rollback(step_number=1, restore_point=SimpleNamespace(state=None))  # type: ignore[arg-type]
     downgrade, restore = tester.results
     assert downgrade.works == (not problem and not changes)
+    # `read` says whether the old engines could read the swarm's state. It applies only to a downgrade.
     assert downgrade.read is state_was_read
     assert restore.works
     assert restore.read is None

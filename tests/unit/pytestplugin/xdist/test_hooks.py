@@ -2,8 +2,7 @@
 
 A shape is the kind of lab that a scenario needs, such as one with five managers.
 
-`drill` runs pytest on the sample scenarios of fakes/drilled, without a lab. `-k some` selects two passing scenarios.
-`-k dies` selects one, which also passes: it kills its worker only if DIE is set, and no test here sets that.
+`drill` runs pytest on the sample scenarios of fakes/drilled, without a lab.
 """
 
 import json
@@ -27,6 +26,9 @@ from swarmdrill._internal.pytestplugin.xdist import hooks
 from swarmdrill._internal.pytestplugin.xdist.hooks import estimate_scenarios
 from swarmdrill._internal.reports.results import scenario_durations
 
+# This sample passes: it kills its worker only if DIE is set, and no test here sets that.
+SELECT_ONE_SCENARIO = ("-k", "dies")
+SELECT_TWO_SCENARIOS = ("-k", "some")  # some[leader] and some[follower], which both pass
 # Nine scenarios. Cases 2 and 4 and the skipped one need five managers, and the others the default lab. The long one is
 # estimated at 215 s and each case at 15 s, so one of two workers starts with the long one.
 SCENARIOS_WITH_SHAPES = """
@@ -137,7 +139,7 @@ def scheduling_of(directory: Path, *arguments: str) -> Scheduling:
 def test_unit_scheduler_is_used_unless_the_user_chooses_a_mode(
     tmp_path: Path, arguments: list[str], expected: Scheduling
 ) -> None:
-    assert scheduling_of(tmp_path, *arguments, "-k", "dies") == expected
+    assert scheduling_of(tmp_path, *arguments, *SELECT_ONE_SCENARIO) == expected
 
 
 @pytest.mark.session
@@ -156,20 +158,21 @@ def test_scenarios_of_one_shape_go_to_one_worker(tmp_path: Path) -> None:
 
 @pytest.mark.nightly
 def test_auto_starts_no_more_workers_than_scenarios(tmp_path: Path) -> None:
-    assert scheduling_of(tmp_path, "-nauto", "-k", "dies").workers == "1"
+    assert scheduling_of(tmp_path, "-nauto", *SELECT_ONE_SCENARIO).workers == "1"
 
 
 @pytest.mark.nightly
 def test_auto_works_in_any_plugin_order(tmp_path: Path) -> None:
     """A plugin named by `-p` is registered before installed ones such as xdist, and so is called after them."""
-    assert (
-        scheduling_of(tmp_path, "-p", "swarmdrill._internal.pytestplugin.hooks", "-nauto", "-k", "dies").workers == "1"
+    scheduling = scheduling_of(
+        tmp_path, "-p", "swarmdrill._internal.pytestplugin.hooks", "-nauto", *SELECT_ONE_SCENARIO
     )
+    assert scheduling.workers == "1"
 
 
 @pytest.mark.session
 def test_xdists_variable_overrides_auto(tmp_path: Path) -> None:
-    session = drill(tmp_path, "-nauto", "-k", "some", PYTEST_XDIST_AUTO_NUM_WORKERS="2")
+    session = drill(tmp_path, "-nauto", *SELECT_TWO_SCENARIOS, PYTEST_XDIST_AUTO_NUM_WORKERS="2")
     (document,) = session.stored_runs()
     assert document["run"]["parallel"] == 2
 
@@ -199,12 +202,12 @@ def test_failed_image_build_does_not_stop_the_others(
 
 @pytest.mark.nightly
 def test_slowest_scenario_of_the_last_run_starts_first(tmp_path: Path) -> None:
-    """Their markers give equal estimates, by which the leader's case would be first."""
-    last_run = drill(tmp_path, "-k", "some").stored_runs()[0]
+    """Without a stored run, both scenarios have the same estimate, and some[leader] would start first."""
+    last_run = drill(tmp_path, *SELECT_TWO_SCENARIOS).stored_runs()[0]
     for each in last_run["scenarios"]:
         each["seconds"] = 500.0 if "follower" in each["name"] else 1.0
     next(tmp_path.glob("reports/results/*")).write_text(json.dumps(last_run))
-    session = drill(tmp_path, "-n1", "-k", "some")
+    session = drill(tmp_path, "-n1", *SELECT_TWO_SCENARIOS)
     assert [each["name"] for each in session.stored_runs()[-1]["scenarios"]] == [
         "some[follower]",
         "some[leader]",
@@ -246,7 +249,11 @@ def test_estimate_is_the_longest_known_run_or_else_comes_from_the_marker(
     assert searched_directories == [settings_of(pytestconfig).stored_runs]
 
 
-@pytest.mark.parametrize("text", [None, "", "[", '{"a": {"name": "a"', '{"scenarios": {"a": {"name": "a"}}}', "{}"])
+@pytest.mark.parametrize(
+    "text",
+    [None, "", "[", '{"a": {"name": "a"', '{"scenarios": {"a": {"name": "a"}}}', "{}"],
+    ids=["missing", "empty", "unclosed list", "truncated", "incomplete scenario", "no scenarios key"],
+)
 def test_missing_or_invalid_collection_file_reads_as_empty(tmp_path: Path, text: str | None) -> None:
     path = tmp_path / "collected.json"
     if text is not None:

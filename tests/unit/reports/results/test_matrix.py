@@ -25,8 +25,14 @@ from fakes.stored_runs import (
     trials,
 )
 from swarmdrill._internal.base.events import Outcome
-from swarmdrill._internal.reports.results.cells import CellFinding, Column, version_sort_key
+from swarmdrill._internal.reports.results.cells import Cell, CellFinding, Column, version_sort_key
 from swarmdrill._internal.reports.results.evidence import MAX_OBSERVATIONS_SHOWN, TrialCounts, rerun_command
+from swarmdrill._internal.reports.results.records import ScenarioRecord
+
+
+def cell_for_trials(*records: ScenarioRecord) -> Cell:
+    """Return claim D1's cell in the matrix of a single run with these trials. `record` makes one trial."""
+    return only_cell(build([make_claim()], [make_run(*records)]))
 
 
 class TestCell:
@@ -56,8 +62,9 @@ class TestCell:
     def test_trials_combine_into_a_finding(
         self, scenarios: list[tuple[Outcome, ...]], finding: CellFinding, depends_on_scenario: bool
     ) -> None:
-        cell = only_cell(build([make_claim()], [make_run(*trials(*scenarios))]))
-        assert (cell.finding, cell.depends_on_scenario) == (finding, depends_on_scenario)
+        cell = cell_for_trials(*trials(*scenarios))
+        assert cell.finding == finding
+        assert cell.depends_on_scenario == depends_on_scenario
 
     def test_counts_add_up_across_runs(self) -> None:
         runs = [make_run(*trials((HELD, REFUTED)), id=id_) for id_ in map(run_id, (1, 2, 3))]
@@ -68,20 +75,20 @@ class TestCell:
 
     def test_few_trials_give_a_wide_confidence_interval(self) -> None:
         """The interval is that of the share of trials in which the claim holds."""
-        one_trial = only_cell(build([make_claim()], [make_run(*trials((HELD,)))]))
+        one_trial = cell_for_trials(*trials((HELD,)))
         assert one_trial.interval == pytest.approx((0.2065, 1), abs=1e-4)
-        two_trials = only_cell(build([make_claim()], [make_run(*trials((HELD,), (HELD,)))]))
+        two_trials = cell_for_trials(*trials((HELD,), (HELD,)))
         assert two_trials.interval == pytest.approx((0.3424, 1), abs=1e-4)
 
     def test_varying_result_has_an_interval_only_for_a_single_scenario(self) -> None:
-        one_scenario = only_cell(build([make_claim()], [make_run(*trials((HELD,) * 7 + (REFUTED,) * 5))]))
+        one_scenario = cell_for_trials(*trials((HELD,) * 7 + (REFUTED,) * 5))
         assert one_scenario.interval == pytest.approx((0.3195, 0.8067), abs=1e-4)
-        two_scenarios = only_cell(build([make_claim()], [make_run(*trials((HELD, REFUTED), (HELD,)))]))
+        two_scenarios = cell_for_trials(*trials((HELD, REFUTED), (HELD,)))
         assert two_scenarios.interval is None
 
     def test_broken_and_unknown_trials_are_counted_but_are_not_evidence(self) -> None:
         records = (*trials((HELD, UNKNOWN)), record(name="a-0", status="broken"))
-        cell = only_cell(build([make_claim()], [make_run(*records)]))
+        cell = cell_for_trials(*records)
         assert cell.counts == TrialCounts(held=1, unknown=1, broken=1)
         assert cell.counts.seen == 1
         assert cell.reason == ""
@@ -89,14 +96,15 @@ class TestCell:
     def test_trial_that_failed_before_the_claim_is_unknown_with_a_reason(self) -> None:
         held = [record(make_verdict("D1", HELD), claims=("D1",))] * 12
         failed = record(claims=("D1",), status="failed", reason="timed out after 90 s")
-        cell = only_cell(build([make_claim()], [make_run(*held, failed)]))
-        assert (cell.finding, cell.counts) == (CellFinding.HELD, TrialCounts(held=12, unknown=1))
+        cell = cell_for_trials(*held, failed)
+        assert cell.finding == CellFinding.HELD
+        assert cell.counts == TrialCounts(held=12, unknown=1)
         (unknown,) = (each for each in cell.scenarios[0].observations if each.outcome is UNKNOWN)
         assert unknown.comparisons[0].observed == "the scenario failed before this check: timed out after 90 s"
 
     def test_a_trial_that_failed_after_one_of_its_verdicts_leaves_the_claim_unknown(self) -> None:
         failed = record(make_verdict("D1", HELD), claims=("D1",), status="failed", reason="timed out after 90 s")
-        assert only_cell(build([make_claim()], [make_run(failed)])).counts == TrialCounts(unknown=1)
+        assert cell_for_trials(failed).counts == TrialCounts(unknown=1)
 
     @pytest.mark.parametrize("status", ["failed", "broken", "skipped"])
     def test_scenario_that_once_passed_without_a_verdict_on_a_claim_does_not_count_for_it(self, status: str) -> None:
@@ -105,7 +113,7 @@ class TestCell:
             record(make_verdict("D2", HELD), claims=("D1",)),
         ]
         with_verdict = record(make_verdict("D1", HELD), claims=("D1",), name="drill-a[other]")
-        cell = only_cell(build([make_claim()], [make_run(*without_verdict, with_verdict)]))
+        cell = cell_for_trials(*without_verdict, with_verdict)
         assert cell.counts == TrialCounts(held=1)
         assert [each.name for each in cell.scenarios] == [with_verdict.name]
 
@@ -126,6 +134,20 @@ class TestUnexpected:
             (VARIED, [(HELD, REFUTED)], False),
             (VARIED, [(HELD,)], False),
             (UNKNOWN, [(REFUTED,)], False),
+        ],
+        ids=[
+            "held as expected",
+            "refuted instead of held",
+            "mixed trials instead of held",
+            "scenarios disagree instead of held",
+            "not checked",
+            "refuted as expected",
+            "held instead of refuted",
+            "mixed trials instead of refuted",
+            "scenarios disagree instead of refuted",
+            "varied as expected",
+            "may vary but held",
+            "no expectation",
         ],
     )
     def test_result_that_contradicts_the_registry_is_unexpected(
@@ -161,24 +183,23 @@ class TestNotChecked:
 
     def test_skipped_scenario_gives_the_reason_for_the_claims_that_it_declares(self) -> None:
         skipped = record(claims=("D1",), status="skipped", reason="no snapshots here")
-        cell = only_cell(build([make_claim()], [make_run(skipped)]))
+        cell = cell_for_trials(skipped)
         assert cell.reason == "scenario skipped: no snapshots here"
 
     def test_reason_names_why_the_lab_broke(self) -> None:
         broken = record(make_verdict("D1", HELD), status="broken", reason="manager2 did not boot")
-        cell = only_cell(build([make_claim()], [make_run(broken, broken)]))
+        cell = cell_for_trials(broken, broken)
         assert cell.reason == "tried 2 times without a result: manager2 did not boot"
 
     def test_reason_quotes_an_unknown_verdict(self) -> None:
-        cell = only_cell(
-            build([make_claim()], [make_run(record(make_verdict("D1", UNKNOWN, "no answer"), status="failed"))])
-        )
+        cell = cell_for_trials(record(make_verdict("D1", UNKNOWN, "no answer"), status="failed"))
         assert cell.reason == "tried 1 time without a result: no answer"
 
     def test_reason_names_a_failure_before_the_claim(self) -> None:
         failed = record(make_verdict("D2", HELD), claims=("D1", "D2"), status="failed", reason="timed out after 90 s")
-        cell = only_cell(build([make_claim()], [make_run(failed)]))
-        assert (cell.finding, cell.counts) == (CellFinding.NOT_CHECKED, TrialCounts(unknown=1))
+        cell = cell_for_trials(failed)
+        assert cell.finding == CellFinding.NOT_CHECKED
+        assert cell.counts == TrialCounts(unknown=1)
         assert cell.reason == "tried 1 time without a result: timed out after 90 s"
 
     def test_reason_says_why_the_claim_is_out_of_reach(self) -> None:
@@ -187,7 +208,9 @@ class TestNotChecked:
 
     def test_claim_is_not_checked_without_runs(self) -> None:
         matrix = build([make_claim()], [])
-        assert (matrix.columns, matrix.runs, matrix.rows[0].cells) == ((), (), ())
+        assert matrix.columns == ()
+        assert matrix.runs == ()
+        assert matrix.rows[0].cells == ()
         assert matrix.rows[0].finding is CellFinding.NOT_CHECKED
 
 
@@ -236,7 +259,7 @@ class TestQuotedObservations:
         held = [
             record(make_verdict("D1", HELD, f"back after {number} s")) for number in range(MAX_OBSERVATIONS_SHOWN + 2)
         ]
-        cell = only_cell(build([make_claim()], [make_run(*held, record(make_verdict("D1", REFUTED, "gone")))]))
+        cell = cell_for_trials(*held, record(make_verdict("D1", REFUTED, "gone")))
         (scenario,) = cell.scenarios
         observed = [observation.comparisons[0].observed for observation in scenario.observations]
         newest_first = [trial.verdicts[0].observed for trial in reversed(held)]
@@ -244,9 +267,7 @@ class TestQuotedObservations:
         assert scenario.unlisted_trials == 2
 
     def test_only_deciding_verdicts_are_shown(self) -> None:
-        cell = only_cell(
-            build([make_claim()], [make_run(record(make_verdict("D1", HELD, "a"), make_verdict("D1", REFUTED, "b")))])
-        )
+        cell = cell_for_trials(record(make_verdict("D1", HELD, "a"), make_verdict("D1", REFUTED, "b")))
         (observation,) = cell.scenarios[0].observations
         assert [pair.observed for pair in observation.comparisons] == ["b"]
 
@@ -281,10 +302,12 @@ class TestProcedure:
 
     def test_other_procedure_is_not_evidence_for_the_default_one(self) -> None:
         matrix = build([make_claim()], self.RUNS)
-        assert (only_cell(matrix).finding, only_cell(matrix).counts.held) == (CellFinding.HELD, 2)
+        assert only_cell(matrix).finding == CellFinding.HELD
+        assert only_cell(matrix).counts.held == 2
         assert [stored.run.id for stored in matrix.runs] == [run_id(1)]
 
     def test_selected_procedure_uses_its_own_results(self) -> None:
         # A scenario without a procedure, or with its own, counts for every procedure.
         counts = only_cell(build([make_claim()], self.RUNS, procedure="nightly")).counts
-        assert (counts.held, counts.refuted) == (1, 1)
+        assert counts.held == 1
+        assert counts.refuted == 1

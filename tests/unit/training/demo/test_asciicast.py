@@ -16,7 +16,7 @@ PAGES = [
     Page(PageKind.STEP, "stop"),
     Page(PageKind.RESULT, lines=("$ docker",)),
     Page(PageKind.QUESTION, "is it <back>?", choices=("yes",)),
-    Page(PageKind.ANSWER, "yes", ("3 of 3",)),
+    Page(PageKind.ANSWER, "yes", prose=("3 of 3",)),
 ]
 
 
@@ -66,7 +66,7 @@ def test_record_option_writes_cast_and_captions_but_overwrites_no_foreign_file(
             str(file.with_suffix(suffix)) for suffix in (".cast", ".en.vtt", ".ja.vtt")
         ]
     english, japanese = (file.with_suffix(f".{each}.vtt").read_text(encoding="utf-8") for each in LANGUAGES)
-    assert "理由" in japanese
+    assert "理由" in japanese  # "Why"
     assert "Why" in english
     # Both languages have the same timings.
     assert re.findall(".* --> .*", english) == re.findall(".* --> .*", japanese)

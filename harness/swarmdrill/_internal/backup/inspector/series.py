@@ -60,25 +60,26 @@ def name_words(path: str, *, keep_host_numbers: bool = False) -> Words:
 
     With `keep_host_numbers`, a number at the end of a word is kept, so that node1 and node2 differ.
     """
-    return tuple(
-        word for word in _split_words(_EXTENSIONS.sub(" ", path), keep_host_numbers) if word not in _ROTATION_WORDS
-    )
+    words = _split_words(_EXTENSIONS.sub(" ", path), keep_host_numbers)
+    return tuple(word for word in words if word not in _ROTATION_WORDS)
 
 
-def _split_words(text: str, host_numbers: bool = False) -> Iterator[str]:
-    """Yield the lower-case words, without dates, hashes and random names. `host_numbers` keeps the 1 of node1."""
-    if not host_numbers:
+def _split_words(text: str, keep_host_numbers: bool = False) -> Iterator[str]:
+    """Yield the lower-case words, without dates, hashes and random names. See `name_words` for the option."""
+    if not keep_host_numbers:
         text = _TIMESTAMPS.sub(" ", _VOLUME_ID.sub(" digest ", text))
     for token in _TOKEN.findall(text):
         if not (_HASH.fullmatch(token) or _looks_random(token)):
             for word, number in re.findall(r"(\D+)(\d*)", token.casefold()):
-                if word not in _DATE_WORDS and not (host_numbers and word in ("t", "z")):  # as in 20261229T0300Z
-                    yield word + number if host_numbers else word
+                is_timestamp_letter = keep_host_numbers and word in ("t", "z")  # as in 20261229T0300Z
+                if word not in _DATE_WORDS and not is_timestamp_letter:
+                    yield word + number if keep_host_numbers else word
 
 
 def _looks_random(token: str) -> bool:
     character_classes = ["digit" if each.isdigit() else "upper" if each.isupper() else "lower" for each in token]
-    changes = [(a, b) for a, b in pairwise(character_classes) if a != b and (a, b) != ("upper", "lower")]  # as in Word
+    # A change from upper to lower case does not count, because every capitalised word has one.
+    changes = [(a, b) for a, b in pairwise(character_classes) if a != b and (a, b) != ("upper", "lower")]
     return len(token) >= _MIN_RANDOM_LENGTH and len(changes) >= _MIN_CLASS_CHANGES
 
 
@@ -92,14 +93,14 @@ class BackupSeries:
 
     def __init__(self, location: str) -> None:
         self._location = location
-        # The words of a name -> a backup's path. The second index keeps extensions, for names unlike an archive's.
-        self._by_name = dict[Words, str]()
-        self._by_name_and_extension = dict[Words, str]()
+        # The words of a name -> a backup's path. The second index, with extensions, is for non-archive names.
+        self._path_by_words = dict[Words, str]()
+        self._path_by_words_and_extension = dict[Words, str]()
         self._stems = set[str]()  # the backups' paths without archive extensions
         # Finds names that differ in one word: the word's context (words before, words after) -> node id -> word -> path
         self._paths_by_context = defaultdict[tuple[Words, Words], dict[str, dict[str, str]]](lambda: defaultdict(dict))
         # `StateFiles.other_paths_checksum` (a checksum of file names) -> the time and path of the newest such archive
-        self._by_paths_checksum = dict[int, tuple[float, str]]()
+        self._newest_by_checksum = dict[int, tuple[float, str]]()
 
     def __bool__(self) -> bool:
         return bool(self._stems)
@@ -118,30 +119,29 @@ class BackupSeries:
                 continue
             name = path.removeprefix(self._location + "/")
             words = name_words(name)
-            self._by_name[words] = path
+            self._path_by_words[words] = path
             if not has_definite_archive_name(Path(path)):
-                self._by_name_and_extension[tuple(_split_words(name))] = path
+                self._path_by_words_and_extension[tuple(_split_words(name))] = path
             for word, context in zip(words, _word_contexts(words), strict=True):
                 if any(context):  # the name has other words
                     self._paths_by_context[context][files.node_id][word] = path
         if files.other_paths_checksum:
             newest = (files.modified_at.timestamp(), str(source))
-            previous = self._by_paths_checksum.get(files.other_paths_checksum, newest)
-            self._by_paths_checksum[files.other_paths_checksum] = max(previous, newest)
+            previous = self._newest_by_checksum.get(files.other_paths_checksum, newest)
+            self._newest_by_checksum[files.other_paths_checksum] = max(previous, newest)
 
     def find_similar_backup(self, file: UnidentifiedFile) -> str:
         """Return the path of a backup from another run of the job that wrote `file`, or "" if there is none."""
         name = file.path.removeprefix(self._location + "/")
         if not file.is_archive:
-            if not self._by_name_and_extension or Path(name).name.startswith("."):
+            if not self._path_by_words_and_extension or Path(name).name.startswith("."):
                 return ""
-            return self._by_name_and_extension.get(tuple(_split_words(name)), "")
+            return self._path_by_words_and_extension.get(tuple(_split_words(name)), "")
         if _EXTENSIONS.sub("", file.path) in self._stems:
             return ""  # the same run in another format, such as an encrypted copy
         words = name_words(name)
-        return (
-            self._by_name.get(words) or self._match_except_varying_word(words) or self._match_by_file_names(file, words)
-        )
+        similar = self._path_by_words.get(words) or self._match_except_varying_word(words)
+        return similar or self._match_by_file_names(file, words)
 
     def _match_except_varying_word(self, words: Words) -> str:
         """Return a backup whose name matches `words` except for a word that varies among its node's backups."""
@@ -153,8 +153,8 @@ class BackupSeries:
 
     def _match_by_file_names(self, file: UnidentifiedFile, words: Words) -> str:
         """Return an earlier backup that has the same non-state file names as `file`, and shares one of `words`."""
-        written, path = self._by_paths_checksum.get(file.paths_checksum, (file.modified_at, ""))
-        is_later = file.modified_at - written > SAME_RUN_WINDOW.total_seconds()
+        backup_time, path = self._newest_by_checksum.get(file.paths_checksum, (file.modified_at, ""))
+        is_later = file.modified_at - backup_time > SAME_RUN_WINDOW.total_seconds()
         shared_words = set(words) & set(name_words(path.removeprefix(self._location + "/")))
         return path if is_later and shared_words else ""
 
@@ -166,5 +166,5 @@ def find_stateless_siblings(
     with_state = {folder for root in roots for folder in (root, *root.parents)}
     by_parent_and_words = {(each.parent, name_words(each.name)): each for each in sorted(with_state) if each.name}
     stateless = [each for each in sorted(folders - with_state) if each.parent in with_state]
-    siblings = {each: by_parent_and_words.get((each.parent, name_words(each.name))) for each in stateless}
-    return {folder: sibling for folder, sibling in siblings.items() if sibling}
+    keys = {folder: (folder.parent, name_words(folder.name)) for folder in stateless}
+    return {folder: by_parent_and_words[key] for folder, key in keys.items() if key in by_parent_and_words}

@@ -28,9 +28,9 @@ class RaftMessageKind(StrEnum):
 class RaftMessage:
     """A message from one manager to another. `term` is the sender's at the time of sending.
 
-    `index` and `log_term` identify a candidate's last entry, the one before `entries`, or the one that a follower
-    accepted or rejected. `commit` is the highest index that the leader knows to be committed on both sides. In a
-    rejection, `reject_hint` is the last index at which the logs may match.
+    `index` and `log_term` identify an entry: in a VOTE, the candidate's last one; in an APPEND, the one before
+    `entries`; in an APPEND_ANSWER, the one accepted or rejected. `commit` is the highest index that the leader knows to
+    be committed on both sides. In a rejection, `reject_hint` is the last index at which the logs may match.
     """
 
     kind: RaftMessageKind
@@ -49,8 +49,7 @@ class RaftMessage:
 class FollowerProgress:
     """The leader's view of a follower: it has every entry up to `match_index`, and `next_index` is the next to send.
 
-    Flow control by size and snapshots are left out.
-    Source: etcd raft `tracker/progress.go`, in 3.3 `progress.go`.
+    Snapshots and flow control by size are left out. Source: etcd raft `tracker/progress.go`, in 3.3 `progress.go`.
 
     Args:
         is_replicating: entries are streamed (StateReplicate); otherwise one message is sent per response (StateProbe).
@@ -186,12 +185,13 @@ class Replica:
             self.outbox.append(RaftMessage(RaftMessageKind.VOTE, self.name, peer, self.term, index, log_term))
 
     def _count_votes(self) -> None:
-        granted = sum(self.votes.values())
-        if granted >= self.quorum:
+        votes = list(self.votes.values())
+        member_count = len(self.peers) + 1
+        if votes.count(True) >= self.quorum:
             self._reset(self.term)
             self.leader, self.role = self.name, ReplicaRole.LEADER
             self.propose("")  # the empty entry that starts each term
-        elif len(self.votes) - granted > len(self.peers) + 1 - self.quorum:  # too many refusals for a quorum
+        elif votes.count(False) > member_count - self.quorum:  # too many refusals for a quorum
             self._become_follower(self.term, leader="")
 
     def propose(self, content: str) -> None:
@@ -296,15 +296,16 @@ class Replica:
             self._handle_rejection(peer, message)
         else:
             was_paused = progress.is_paused
-            if progress.try_advance(message.index):
-                if not progress.is_replicating:
-                    progress.start_replicating()
-                if self._commit():
-                    self._broadcast()
-                elif was_paused:
-                    self._send_append(peer)
-                if self.log.entries_from(progress.next_index):
-                    self._send_append(peer)
+            if not progress.try_advance(message.index):
+                return
+            if not progress.is_replicating:
+                progress.start_replicating()
+            if self._commit():
+                self._broadcast()
+            elif was_paused:
+                self._send_append(peer)
+            if self.log.entries_from(progress.next_index):
+                self._send_append(peer)
 
     def _handle_rejection(self, peer: str, message: RaftMessage) -> None:
         progress = self.progress[peer]

@@ -21,8 +21,8 @@ _DOWNLOADS_GLOB = "packages-*"
 
 def restore(cache: Path, host: Host) -> None:
     """Load the cached images, and copy the downloads to the work directory. A damaged image is dropped."""
-    if not _is_current(cache):
-        for entry in _entries(cache):
+    if not _is_fresh(cache):
+        for entry in _list_contents(cache):
             shutil.rmtree(entry) if entry.is_dir() else entry.unlink()
         cache.mkdir(parents=True, exist_ok=True)
         (cache / _CREATION_DATE_FILE).write_text(_today().isoformat(), encoding="ascii")
@@ -38,23 +38,23 @@ def restore(cache: Path, host: Host) -> None:
 
 def save(cache: Path, host: Host) -> str:
     """Add new images and downloads. Return a digest of the cache's contents, or "" if they have not changed."""
-    before = _entries(cache)
+    before = _list_contents(cache)
     for image in host.docker("images", "--format={{.Repository}}:{{.Tag}}", _NODE_REPOSITORY).split():
         archive = cache / f"node-{image.partition(':')[2]}.tar"  # named after the tag
         if not archive.exists():
             # Docker writes to a temporary file first, so a failure leaves no partial archive.
             host.docker("save", f"--output={archive}", image, timeout=TRANSFER_SECONDS)
     _copy_new_downloads(releases.engines_directory(), cache)
-    if (after := _entries(cache)) == before:
-        return ""
-    return sha256(repr((_today(), [each.name for each in after])).encode()).hexdigest()[:16]
+    after = _list_contents(cache)
+    date_and_names = repr((_today(), [each.name for each in after]))
+    return "" if after == before else sha256(date_and_names.encode()).hexdigest()[:16]
 
 
-def _entries(cache: Path) -> list[Path]:
+def _list_contents(cache: Path) -> list[Path]:
     return sorted([*cache.glob("node-*.tar"), *cache.glob(_DOWNLOADS_GLOB)])
 
 
-def _is_current(cache: Path) -> bool:
+def _is_fresh(cache: Path) -> bool:
     try:
         return _today() - date.fromisoformat((cache / _CREATION_DATE_FILE).read_text(encoding="ascii")) <= MAX_AGE
     except (OSError, ValueError):

@@ -40,7 +40,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     if arguments.lab is not None:
         removal.remove_labelled_resources(arguments.lab, host, include_kept_by_others=arguments.everybody)
         return ExitStatus.GOOD
-    skipped = _clean_labs(host, settings, include_kept_by_others=arguments.everybody)
+    skipped = _remove_labs(host, settings, include_kept_by_others=arguments.everybody)
     sandbox.remove_interrupted_builds()
     print_to_stderr(*(reason for _, reason in skipped))
     has_failed = any(_is_own_lab(Lab(Path(directory)), settings) for directory, _ in skipped)
@@ -105,13 +105,13 @@ def _stop_engine() -> None:
         host_engine.stop()
 
 
-def _clean_labs(host: Host, settings: Settings, *, include_kept_by_others: bool) -> list[tuple[str, str]]:
+def _remove_labs(host: Host, settings: Settings, *, include_kept_by_others: bool) -> list[tuple[str, str]]:
     """Remove the labs that may be removed. Return the directory of each remaining lab, with the reason why it stays."""
     with removal.removal_lock():
         discovered = removal.discover_labs(host)
         skipped = [(foreign_lab.directory, foreign_lab.describe()) for foreign_lab in discovered.unverified]
         for lab in discovered.labs:
-            if refusal := _clean_lab(lab, settings, include_kept_by_others=include_kept_by_others):
+            if refusal := _try_remove_lab(lab, settings, include_kept_by_others=include_kept_by_others):
                 skipped.append((str(lab.directory), refusal))
     return skipped
 
@@ -121,7 +121,7 @@ def _is_own_lab(lab: Lab, settings: Settings) -> bool:
     return lab.directory.parent == labs_dir() and ("state_dir" in settings.named or lab.other_project() is None)
 
 
-def _clean_lab(lab: Lab, settings: Settings, *, include_kept_by_others: bool) -> str:
+def _try_remove_lab(lab: Lab, settings: Settings, *, include_kept_by_others: bool) -> str:
     """Remove the lab and return "" if that is allowed; otherwise return a line that says why not."""
     try:
         with lab.lock(LockPurpose.REMOVAL):
@@ -138,6 +138,6 @@ def _clean_lab(lab: Lab, settings: Settings, *, include_kept_by_others: bool) ->
                 removal_phase = trace.phase("remove the lab in {directory}", directory=lab.directory)
             with removal_phase:
                 removal.remove_without_vagrant(lab)
-    except UsageProblem:
+    except UsageProblem:  # another process holds the lock
         return message("not removed: {directory} is in use", directory=lab.directory)
     return ""

@@ -36,10 +36,10 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         quick.reject_conflicting_options(arguments, settings)
         if (status := quick.install_requirements(settings)) is not ExitStatus.GOOD:
             return status
-        scenarios = [each.scenario for each in quick.QUESTIONS]
+        scenarios = [question.scenario for question in quick.QUESTIONS]
         user_argv = [f"-n{quick.count_workers(settings)}", *user_argv]
         plugins.append(quick.QuickOutput())
-    # Each pytest option maps to its origin, for error messages (see `pytest_arguments`).
+    # Each value names the swarmdrill option that the pytest option came from, so that error messages can cite it.
     selection = {f"--swarmdrill-scenario={id_}": "swarmdrill_scenario=--scenario" for id_ in scenarios}
     pytest_argv = pytest_arguments(user_argv, selection, settings, locations.scenarios_directory())
     if hosts := load_remote_hosts(arguments.hosts, arguments.host):

@@ -1,4 +1,4 @@
-"""Turn the options of `swarmdrill upgrade` into a rehearsal request."""
+"""Turn the options of `swarmdrill upgrade` into a request for a rehearsal, which is a trial upgrade in a lab."""
 
 import argparse
 from hashlib import sha256
@@ -58,14 +58,16 @@ def build_request(
     if arguments.moves is not None and arguments.order:
         raise UsageProblem(message("use --order or --moves, not both"))
     if arguments.trials is not None and (order is not MemberOrder.RANDOM or arguments.trials < 1):
-        raise UsageProblem(
-            message("--trials {number}: expected 1 or more, together with --order=random", number=arguments.trials)
-        )
-    moves = arguments.moves
+        error = message("--trials {number}: expected 1 or more, together with --order=random", number=arguments.trials)
+        raise UsageProblem(error)
+    if arguments.moves is None:
+        moves, order_name = swarm_size.generate_moves(order, arguments.seed), order.value
+    else:
+        moves, order_name = swarm_size.parse_moves(arguments.moves), "moves as given"
     return UpgradeRequest(
         versions=engine_names,
-        moves=swarm_size.parse_moves(moves) if moves is not None else swarm_size.generate_moves(order, arguments.seed),
-        order="moves as given" if moves is not None else order.value,
+        moves=moves,
+        order=order_name,
         depth=_parse_choice(Depth, "--depth", arguments.depth),
         seed=arguments.seed,
         max_outage=max_outage,
@@ -90,7 +92,7 @@ def load_upgrade_drill(arguments: argparse.Namespace, settings: Settings) -> Loa
         "stack": str(Path(arguments.stack).resolve()),
         "probes": [{"http": f"http://{{node}}:{port}/"} for port in arguments.http_port or tcp_ports],
     }
-    if arguments.plan:
+    if arguments.plan:  # --plan must not write to the work directory
         with TemporaryDirectory() as directory:
             return _write_drill(document, Path(directory))
     settings.state_dir.mkdir(parents=True, exist_ok=True)
@@ -107,7 +109,6 @@ def _write_drill(document: object, directory: Path) -> LoadedDrill:
 
 def _parse_choice(choices: type[Choice], option: str, value: str) -> Choice:
     if value not in list(choices):
-        raise UsageProblem(
-            message("{option} {word}: choose {choices:,}", option=option, word=value, choices=list(choices))
-        )
+        error = message("{option} {word}: choose {choices:,}", option=option, word=value, choices=list(choices))
+        raise UsageProblem(error)
     return choices(value)

@@ -43,8 +43,7 @@ NEEDS_FULL_DEPTH = (
     message("interrupted upgrades (--depth=full)"),
 )
 DAEMON_JSON_NOT_COVERED = message("your daemon configuration (--daemon-json)")
-# The advice for each cause of a NO-GO.
-ADVICE = {
+ADVICE = {  # by the cause of a NO-GO
     **{cause.value: cause.advice for cause in Cause},
     "check": message("Fix the failed preflight check before you upgrade."),
     "not-back": message("Read the node's engine log. Check daemon.json and the packages against the new version."),
@@ -89,7 +88,8 @@ def decide(results: UpgradeResults, lab_failure: Message = NO_MESSAGE) -> Upgrad
     findings: list[Reason] = []
     causes: set[str] = set()
     for cause, finding, lag_seconds in _no_go_reasons(results):
-        # A timeout is only a doubt if the host was overloaded, which shows as requests sent behind schedule (`late`).
+        # On an overloaded host, a timeout is a doubt instead of a finding. Overload shows as lag: how far behind
+        # schedule the load generator sent its requests. `requests.late` is the lag's 99th percentile.
         if is_timeout(finding) and is_overloaded(max(lag_seconds, results.load.requests.late), results.speed.pace):
             if not _was_host_overloaded(results) and _overload_message(lag_seconds) not in doubts:
                 doubts.append(_overload_message(lag_seconds))
@@ -154,10 +154,10 @@ def _format_version_change(earlier: str, later: str) -> str:
 def _coverage_gaps(results: UpgradeResults) -> Iterator[Message]:
     """Yield a message for each thing that this run did not test."""
     request = results.plan.request
-    restored_after = [each.after for each in results.rollbacks if each.way is RollbackMethod.LATER_BACKUP]
+    steps_with_later_backup = [each.after for each in results.rollbacks if each.way is RollbackMethod.LATER_BACKUP]
     if request.depth is not Depth.FULL:
         yield from NEEDS_FULL_DEPTH
-    elif len(results.steps) not in restored_after:  # the last test restores a backup from after the last step
+    elif len(results.steps) not in steps_with_later_backup:  # the final test restores a backup of the last step
         yield message("the remaining rollbacks and interruptions (the drill ended early)")
     yield from results.notes.not_covered
     yield from (each.finding for each in results.checks if each.id == FROM_VERSION_CHECK_ID)
@@ -189,11 +189,11 @@ def _no_go_reasons(results: UpgradeResults) -> Iterator[tuple[str, Reason, float
     # Skip timeouts that a step has already reported. Keep conclusive failures, which overload cannot excuse.
     reported = {text for step in results.steps for text in step.findings.values()}
     yield from (("changed", each, 0) for each in results.changes if not (is_timeout(each) and each.text in reported))
-    # `attribution` has already ended the drill if the lab could explain a failed rollback or repair.
+    # Failed rollbacks and repairs are conclusive: if the lab could explain one, the drill would have ended there.
     for rollback in results.rollbacks:
         if rollback.way is RollbackMethod.BACKUP and not rollback.works:
-            after, why = rollback.after, rollback.found
-            text = message("rollback from the backup failed after step {n}: {why}", n=after, why=why)
+            step_number, error = rollback.after, rollback.found
+            text = message("rollback from the backup failed after step {n}: {why}", n=step_number, why=error)
             yield "no-way-back", difference_finding(text), 0
     for each in results.interruptions:
         if each.problem:
@@ -216,25 +216,25 @@ def _exceeded_limits(results: UpgradeResults) -> Iterator[Message]:
 
 
 def _unmeasured_seconds(results: UpgradeResults) -> float:
-    """Return the longest stall plus the longest gap between requests, ignoring those within the resolution."""
+    """Return the longest stall plus the longest gap between requests. Each counts only above the resolution."""
     gap = results.load.requests.gap
-    return _stall_seconds(results) + (gap if gap > RESOLUTION_SECONDS else 0.0)
+    return _longest_stall_seconds(results) + (gap if gap > RESOLUTION_SECONDS else 0.0)
 
 
-def _stall_seconds(results: UpgradeResults) -> float:
-    """Return the most that a request was behind schedule (`latest`); 0 if within the measurement's resolution."""
-    return results.load.requests.latest if results.load.requests.latest > RESOLUTION_SECONDS else 0.0
+def _longest_stall_seconds(results: UpgradeResults) -> float:
+    max_lag = results.load.requests.latest
+    return max_lag if max_lag > RESOLUTION_SECONDS else 0.0
 
 
 def _is_near_a_limit(results: UpgradeResults) -> bool:
     """Whether a gap in the measurement could change the result of --max-outage or --max-failed."""
     request, requests = results.plan.request, results.load.requests
     unmeasured = _unmeasured_seconds(results)
-    rate = REQUESTS_PER_SECOND / rate_divisor(results.speed.pace)
+    requests_per_second = REQUESTS_PER_SECOND / rate_divisor(results.speed.pace)
     is_near_max_outage = (
         request.max_outage is not None and abs(requests.longest_outage_seconds - request.max_outage) <= unmeasured
     )
-    unsent_requests = _stall_seconds(results) * rate
+    unsent_requests = _longest_stall_seconds(results) * requests_per_second
     is_near_max_failed = request.max_failed is not None and 0 <= request.max_failed - requests.failed < unsent_requests
     return bool(unmeasured) and (is_near_max_outage or is_near_max_failed)
 
@@ -259,7 +259,7 @@ def _unknown_causes(results: UpgradeResults) -> Iterator[Message]:
     if not results.plan.swarm_size.is_complete_plan(moves):
         yield message("the plan does not upgrade every node")
     elif len(results.steps) == len(moves):
-        # A service command that fails after the last step makes it UNKNOWN: one attempt is too few for a NO-GO.
+        # A service command that fails after the last step gives UNKNOWN: one attempt is too few for a NO-GO.
         for call in results.steps[-1].calls:
             # The secrets remount race is reported as Docker's failure instead; a later task has run since.
             if call.problem and call.name in SERVICE_COMMANDS and not is_secrets_remount_race(call.problem):

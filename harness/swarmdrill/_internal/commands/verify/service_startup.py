@@ -22,7 +22,7 @@ from swarmdrill._internal.lab.workload.services import list_task_containers
 STARTUP_TIMEOUT_SECONDS = 60
 TIMEOUT_WITHOUT_ERROR = message("no task started in time, and Docker reports no error")
 _WHY = message("check which services can run in the lab")
-# A task whose program exits at once is also briefly listed as running.
+# Services must keep running this long, because a task whose program exits at once is also briefly listed as running.
 STEADY_SECONDS = 2
 # The image does not have the service's command or user (runc libcontainer; moby daemon/oci_linux.go).
 _NOT_IN_IMAGE_ERRORS = ("exec: ", "unable to find user", "unable to find group")
@@ -46,7 +46,7 @@ _SERVICE_NEEDS_ENDPOINT = replace(
 _NODE_TRAITS_ENDPOINT = replace(NODES, columns={"ID": NODES.columns["ID"], "Traits": _engine_traits_json})
 _TASKS_ENDPOINT = replace(
     TASKS,
-    columns={**TASKS.columns, "Made": itemgetter("CreatedAt"), "Error": lambda task: task["Status"].get("Err", "")},
+    columns={**TASKS.columns, "Created": itemgetter("CreatedAt"), "Error": lambda task: task["Status"].get("Err", "")},
 )
 
 
@@ -57,12 +57,13 @@ def find_startup_blockers(
     services = _wait_for_listing(cluster, manager, _SERVICE_NEEDS_ENDPOINT)
     needs = {row["ID"]: requirements.ServiceNeeds(**json.loads(row["Needs"])) for row in services}
     listed_nodes = _wait_for_listing(cluster, manager, _NODE_TRAITS_ENDPOINT)
-    others = [row for row in listed_nodes if row["ID"] not in restored_node_ids]
+    unrestored_nodes = [row for row in listed_nodes if row["ID"] not in restored_node_ids]
     stored_nodes = [each for each in objects if each.kind is ObjectKind.NODE]
-    engines = {row["ID"]: EngineTraits(*json.loads(row["Traits"])) for row in others}
+    engines = {row["ID"]: EngineTraits(*json.loads(row["Traits"])) for row in unrestored_nodes}
     nodes = requirements.BackedUpNodes(stored_nodes, restored_node_ids, engines)
     drivers = {each.id: str(each.details["driver"]) for each in objects if each.kind is ObjectKind.NETWORK}
-    resources = _read_resources(manager, sorted({path for each in needs.values() for path in each.bind_paths}))
+    bind_paths = sorted({path for each in needs.values() for path in each.bind_paths})
+    resources = _read_resources(manager, bind_paths)
     return {id_: requirements.unmet_requirements(each, resources, nodes, drivers) for id_, each in needs.items()}
 
 
@@ -81,8 +82,8 @@ def _read_resources(machine: Machine, paths: Sequence[str]) -> NodeResources:
     system, architecture, plugins, cpus, memory = json.loads(answer)
     script = "\n".join(f"if [ -e {shlex.quote(path)} ]; then echo {number}; fi" for number, path in enumerate(paths))
     existing = [paths[int(number)] for number in machine.run(script, why=_WHY).stdout.split()] if paths else []
-    # The engines of a lab have no labels.
-    return NodeResources(EngineTraits(system, architecture, labels={}), plugins, existing, cpus, memory)
+    engine = EngineTraits(system, architecture, labels={})  # the engines of a lab have no labels
+    return NodeResources(engine, plugins, bind_paths=existing, cpus=cpus, memory_bytes=memory)
 
 
 @dataclass
@@ -98,7 +99,7 @@ class ServiceStartup:
     stale_task_ids: Collection[str]  # the tasks stored in the backup
     _tasks: Sequence[Row] | None = field(default=None, init=False)
     # The tasks with a container, according to the nodes. A manager also lists those that ran at backup time.
-    _tasks_with_container: Collection[str] = field(default=(), init=False)
+    _task_ids_with_container: Collection[str] = field(default=(), init=False)
 
     def find_idle_services(self, cluster: Cluster, manager: Machine) -> dict[str, UnmetRequirement]:
         """Return why each idle service has no task, by id. Waits up to 60 s (scaled) for those that can start.
@@ -121,42 +122,42 @@ class ServiceStartup:
             return answer
         self._tasks = answer.value
         containers = cluster.on_each(list_task_containers, cluster.managers).values()
-        self._tasks_with_container = {each.task_id for on_node in containers for each in on_node}
+        self._task_ids_with_container = {each.task_id for on_node in containers for each in on_node}
         idle = (each for each in self.name_by_id if not self._is_running(each))
         if pending := [self.name_by_id[each] for each in idle if not self._permanent_failure(each)]:
             return NotYet(message("not running: {names:,}", names=pending))
         return Done(message("each service is running or cannot start"))
 
-    def _new_tasks(self, service: str) -> list[Row]:
+    def _new_tasks(self, service_id: str) -> list[Row]:
         """Return the tasks created since the restore, on lab nodes or unassigned, newest first."""
-        own = (task for task in self._tasks or () if task["ServiceID"] == service)
+        own = (task for task in self._tasks or () if task["ServiceID"] == service_id)
         new = (task for task in own if task["ID"] not in self.stale_task_ids)
         in_lab = (task for task in new if task["NodeID"] in ("", *self.restored_node_ids))
-        return sorted(in_lab, key=lambda task: task["Made"], reverse=True)
+        return sorted(in_lab, key=lambda task: task["Created"], reverse=True)
 
-    def _is_running(self, service: str) -> bool:
-        listed = self._tasks or ()
-        own = (task for task in listed if task["ServiceID"] == service and task["ID"] in self._tasks_with_container)
-        return any(task["CurrentState"] == task["DesiredState"] == "Running" for task in own)
+    def _is_running(self, service_id: str) -> bool:
+        own = (task for task in self._tasks or () if task["ServiceID"] == service_id)
+        with_container = (task for task in own if task["ID"] in self._task_ids_with_container)
+        return any(task["CurrentState"] == task["DesiredState"] == "Running" for task in with_container)
 
-    def _permanent_failure(self, service: str) -> UnmetRequirement | None:
+    def _permanent_failure(self, service_id: str) -> UnmetRequirement | None:
         """Return a task's failure if a retry would fail the same way."""
-        for task in self._new_tasks(service):
+        for task in self._new_tasks(service_id):
             error = task["Error"]
             if _LOG_DRIVER_ERROR in error:
                 return UnmetRequirement(RequirementKind.LOG_DRIVER, error)
             is_complete = task["CurrentState"] == "Complete"
             has_ended = is_complete or any(marker in error for marker in (*_NOT_IN_IMAGE_ERRORS, *_EXIT_ERRORS))
-            if service in self.stand_in_service_ids and has_ended:
+            if service_id in self.stand_in_service_ids and has_ended:
                 return _stand_in_failure(error or task["CurrentState"].lower())
             if any(marker in error for marker in _NOT_IN_IMAGE_ERRORS):
                 return UnmetRequirement(RequirementKind.OTHER, error)
         return None
 
-    def _latest_problem(self, service: str) -> UnmetRequirement:
-        tasks = self._new_tasks(service)
+    def _latest_problem(self, service_id: str) -> UnmetRequirement:
+        tasks = self._new_tasks(service_id)
         # A task is starting until its health check passes.
-        if service in self.stand_in_service_ids and any(task["CurrentState"] == "Starting" for task in tasks):
+        if service_id in self.stand_in_service_ids and any(task["CurrentState"] == "Starting" for task in tasks):
             return _stand_in_failure("starting")
         error = next((task["Error"] for task in tasks if task["Error"]), "")
         return UnmetRequirement(RequirementKind.OTHER, error or TIMEOUT_WITHOUT_ERROR)

@@ -24,7 +24,7 @@ def sync_with_host(machine: Machine) -> None:
     """
     machine.run(_PRINT_UNIX_TIME, why=message("read the clock before it is set"))
     machine.run(f"date --utc --set=@{time.time():.3f}", why=message("reset the clock"))
-    machine.taken.discard(InjectedFault.CLOCK)  # `taken` is the set of faults injected into the machine
+    machine.taken.discard(InjectedFault.CLOCK)
 
 
 def shift_clocks(cluster: Cluster, *, days: int) -> None:

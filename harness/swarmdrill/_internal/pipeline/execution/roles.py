@@ -18,8 +18,6 @@ LEADER_WAIT_SECONDS, ANSWER_SECONDS = 30, 2
 
 @dataclass(frozen=True)
 class MachineRoles:
-    """The machines' roles at one moment."""
-
     cluster: Cluster
     client: Machine  # the machine outside the swarm from which it is managed
     leader: str = ""  # empty if the managers report none
@@ -71,8 +69,9 @@ class MachineRoles:
             case On.ANY_FOLLOWER:
                 return tuple(each for each in managers if each.name == self.any_follower)
         # The target is a machine's name. If that machine was replaced under a new name, use its replacement.
-        successor = next((new for new, (old, _) in self.predecessors.items() if old == target), target)
-        return tuple(machine for machine in self.cluster.machines if machine.name == successor)
+        new_names = (new_name for new_name, (old_name, _) in self.predecessors.items() if old_name == target)
+        current_name = next(new_names, target)
+        return tuple(machine for machine in self.cluster.machines if machine.name == current_name)
 
     def step_environment(self, machine: Machine, leader: str) -> dict[str, str]:
         """Return a step's environment variables on a machine. `leader` is the leader when the step begins."""
@@ -90,7 +89,7 @@ class MachineRoles:
 
 
 def wait_for_leader(cluster: Cluster) -> Machine:
-    """Wait for a leader and return its machine. Raises ConditionNotMet after 30 s (scaled)."""
+    """Wait for a leader and return its machine. Raises ConditionNotMet after 30 s (more on a slow host)."""
     return cluster.wait(message("a leader is elected"), partial(_poll_leader, cluster), seconds=LEADER_WAIT_SECONDS)
 
 
@@ -122,7 +121,7 @@ def read_manager_views(cluster: Cluster) -> tuple[ManagerView, ...]:
 
 
 def wait_for_members(cluster: Cluster) -> Sequence[NodeView]:
-    """List the nodes, once a manager reports a leader. Raises ConditionNotMet after 30 s (scaled)."""
+    """List the nodes, once a manager reports a leader. Raises ConditionNotMet after 30 s (more on a slow host)."""
     what = message("a manager lists the nodes")
     return cluster.wait(what, partial(_poll_nodes, cluster), seconds=LEADER_WAIT_SECONDS)
 

@@ -36,9 +36,8 @@ from swarmdrill._internal.pipeline.faults.watcher import Activity, Trigger, Trig
 from swarmdrill._internal.pipeline.restore import RestorePoint, read_restore_point
 from swarmdrill._internal.pipeline.settle_wait import wait_for_reactions
 
-_WRITE_SECONDS = 30
-# A fault lasts for up to this many nightly backups, while each one leaves files that pruning may count as a backup.
-_MAX_RUNS_UNDER_FAULT = 7
+_WRITE_WAIT_SECONDS = 30
+_MAX_RUNS_UNDER_FAULT = 7  # a fault lasts for up to a week of nightly backups
 # A small file is written in milliseconds, so a signal can come too late.
 _MAX_SIGNAL_ATTEMPTS = 3
 
@@ -71,41 +70,38 @@ class PendingRestore:
 
 
 class BackupRunner:
-    """Runs the backups of one fault drill.
-
-    `good_backups` has those that worked, oldest first. While `needs_triggers` is set, backups are watched, and
-    `triggers` collects the moments at which a later one can be signalled, such as its first deletion.
-    If the `operator`, which repairs the swarm between faults, cannot undo the damage, `blocked_reason` says so.
-    """
+    """Runs the backups of one fault drill. `destinations` receive them, and `operator` repairs the swarm."""
 
     def __init__(self, deployment: Deployment, destinations: Destinations, operator: Operator) -> None:
         self._deployment, self._context = deployment, deployment.context
         self._destinations, self._operator = destinations, operator
         self._backup_number = 0
         self._last_backup_ended_at = time.time()
-        self._listing = destinations.list_files()  # as the last backup left them
-        self.good_backups: list[GoodBackup] = []
+        self._listing = destinations.list_files()  # the files as the last backup left them
+        self.good_backups: list[GoodBackup] = []  # oldest first
+        # The moments at which a backup can be signalled, such as its first deletion. They are found by watching
+        # normal backups while `needs_triggers` is set.
         self.triggers: dict[TriggerPoint, Trigger] = {}
         self.needs_triggers = False
         self._backup_before_faults: GoodBackup | None = None
-        self.blocked_reason: Message = NO_MESSAGE
+        self.blocked_reason: Message = NO_MESSAGE  # why no more faults can be tested
         self.is_swarm_running = True
         self._is_last_backup_good = False
         self._last_fault: Fault | None = None
 
     def run_without_fault(self) -> tuple[BackupObservation, tuple[Message, ...]]:
         """Change the data and run a backup. Return its observation, and any lab failures that may explain a bad one."""
-        first_run = len(self._context.step_runner.runs)
+        first_step_index = len(self._context.step_runner.runs)
         backup = self._run_normal_backup(self.change_data())
-        return backup, find_lab_failures(self._context, assess_backup(backup).failures, first_run)
+        return backup, find_lab_failures(self._context, assess_backup(backup).failures, first_step_index)
 
     def run_trial(self, fault: Fault, inject: Injector) -> tuple[FaultTrial, PendingRestore | None]:
-        """Run the backup under `fault`, then once without it. Return the trial and the restore that remains to be
-        tested, if any. The trial's `doubts` say why its result cannot be trusted.
+        """Run the backup under `fault`, then once without it. Return the trial, and any restore still to be tested.
 
+        The trial's `doubts` say why its result cannot be trusted.
         Raises NotApplicable, or LabBroken or ConditionNotMet if the fault cannot be caused.
         """
-        first_run = len(self._context.step_runner.runs)
+        first_step_index = len(self._context.step_runner.runs)
         self._backup_before_faults = self._backup_before_faults or self.good_backups[-1]
         for _ in range(_MAX_SIGNAL_ATTEMPTS):
             restore_point = self.change_data()
@@ -119,7 +115,7 @@ class BackupRunner:
             self._add_good_backup(restore_point, self.good_backups[-1].files.listing)
             if not injection.missed_a_write:
                 return FaultTrial(fault, skipped=injection.miss_reason), None
-        else:
+        else:  # every signal came too late
             doubt = message("{why}. Seed more data, so that writing takes longer.", why=injection.miss_reason)
             return FaultTrial(fault, doubts=(doubt,)), None
         last_good = self.good_backups[-1]
@@ -136,7 +132,8 @@ class BackupRunner:
         if wrote_nothing:
             next_backup = self._run_normal_backup(self.change_data())
         swarm_failures = backup.swarm.assess().failures if backup.swarm else ()
-        doubts = find_lab_failures(self._context, [*swarm_failures, *assess_backup(next_backup).failures], first_run)
+        failures = [*swarm_failures, *assess_backup(next_backup).failures]
+        doubts = find_lab_failures(self._context, failures, first_step_index)
         trial = FaultTrial(fault, effect=injection.effect, doubts=doubts, backup=backup, next_backup=next_backup)
         return replace(trial, blocks_every_write=injection.blocks_every_write, had_idle_backup=wrote_nothing), pending
 
@@ -173,36 +170,34 @@ class BackupRunner:
         context.refresh_roles()
         context.data_tracker.before_backup(context.roles, self._backup_number, is_healthy=True)
         poll_write = partial(context.monitor.poll_write_since, self._last_backup_ended_at)
-        context.cluster.wait(message("a write succeeds after the last backup"), poll_write, seconds=_WRITE_SECONDS)
+        context.cluster.wait(message("a write succeeds after the last backup"), poll_write, seconds=_WRITE_WAIT_SECONDS)
         leader = wait_for_leader(context.cluster)
         # The monitor keeps creating configs (`timed_writes`). Forget those that an earlier restore has removed.
         written = {each.name for each in context.monitor.timed_writes}
         context.monitor.discard_writes(written - {*list_object_names(leader.engine, "config")})
-        state, now = read_user_objects(leader).without(context.ignored_fields), time.time()
+        state = read_user_objects(leader).without(context.ignored_fields)
+        now = time.time()
         # `read_restore_point` takes the state from the journal's last backup.
         context.journal.backups.append(TakenBackup(state, started_at=now, ended_at=now, machine_backups={}))
         self._restore_point = read_restore_point(self._deployment)
         return self._restore_point
 
     def _repeat_under_fault(self, fault: Fault, inject: Injector) -> tuple[Injection, BackupObservation]:
-        """Run the backup under a fault. Repeat it while each failed run leaves new files beside the last good backup,
-        because a retention rule may count them as backups and delete the good one.
-        """
+        """Repeat the faulty backup while it leaves files that pruning may keep instead of the last good backup."""
         max_runs = 1 if fault in (Fault.INTERRUPTED, Fault.KILLED) else _MAX_RUNS_UNDER_FAULT
         for run_number in range(1, max_runs + 1):
-            before = self._listing
+            previous_listing = self._listing
             injection, backup = self._run_under_fault(fault, inject)
             if run_number > 1:
-                injection.effect = message(
-                    "{effect}, for {count} backups in a row", effect=injection.effect, count=run_number
-                )
+                effect = injection.effect
+                injection.effect = message("{effect}, for {count} backups in a row", effect=effect, count=run_number)
             failed_cleanly = backup.steps.failures and backup.swarm and not backup.swarm.assess().problems
-            if not (failed_cleanly and may_displace(self.good_backups[-1].new_files, before, self._listing)):
+            if not (failed_cleanly and may_displace(self.good_backups[-1].new_files, previous_listing, self._listing)):
                 break
         return injection, backup
 
     def _run_under_fault(self, fault: Fault, inject: Injector) -> tuple[Injection, BackupObservation]:
-        began = time.time()
+        started_at = time.time()
         with trace.phase("backup under the fault {fault}", fault=fault.value), inject() as injection:
             if injection.effect:
                 trace.observe(message("the fault"), injection.effect)
@@ -213,56 +208,58 @@ class BackupRunner:
             # In production the next backup comes a night later, and not while Swarm is still restarting tasks.
             with suppress(ConditionNotMet):
                 wait_for_reactions(self._context.cluster, self._deployment.baseline)
-        return injection, self._observe_backup(steps, began, checks_swarm=not is_killed)
+        return injection, self._observe_backup(steps, started_at, checks_swarm=not is_killed)
 
-    def _run_normal_backup(self, point: RestorePoint) -> BackupObservation:
-        before, began = self._listing, time.time()
+    def _run_normal_backup(self, restore_point: RestorePoint) -> BackupObservation:
+        previous_listing = self._listing
+        started_at = time.time()
         watcher = watching(self._deployment, self._destinations) if self.needs_triggers else nullcontext(Activity())
         with trace.phase("backup without a fault"), watcher as activity:
             steps = self._run_steps()
-        backup = self._observe_backup(steps, began)
+        backup = self._observe_backup(steps, started_at)
         if not assess_backup(backup).problems:
             self.triggers |= activity.triggers()
-            self._add_good_backup(point, before)
+            self._add_good_backup(restore_point, previous_listing)
         return backup
 
     def _run_steps(self, node_down: Machine | None = None) -> StepResults:
         """Run the backup's steps. A step that should have run on `node_down` counts as failed."""
-        context, steps = self._context, self._context.drill.backup
+        context = self._context
         if node_down is None:
             return summarize_steps(context.procedure.backup(context.roles))
         others = [each for each in context.roles.all_machines if each != node_down]
         not_run = [
             message("`{line}` could not run on {machine}", line=title_of(each), machine=node_down)
-            for each in steps
+            for each in context.drill.backup
             if node_down in context.roles.machines_for(each.on) and not each.allow_failure
         ]
-        return summarize_steps(context.step_runner.run("backup", steps, context.roles, only=others), not_run)
+        runs = context.step_runner.run("backup", context.drill.backup, context.roles, only=others)
+        return summarize_steps(runs, not_run)
 
-    def _observe_backup(self, steps: StepResults, began: float, *, checks_swarm: bool = True) -> BackupObservation:
-        before, self._listing = self._listing, self._destinations.list_files()
+    def _observe_backup(self, steps: StepResults, since: float, *, checks_swarm: bool = True) -> BackupObservation:
+        previous_listing, self._listing = self._listing, self._destinations.list_files()
         self._last_backup_ended_at = time.time()
         self._is_last_backup_good = False  # until `_add_good_backup`
         swarm = None
         if checks_swarm:
             with trace.phase("wait until the swarm runs after the backup"):
-                swarm = check_running(self._deployment, began)
+                swarm = check_running(self._deployment, since)
             if not swarm.assess().problems:
                 self._context.data_tracker.after_backup()
         if self._destinations.why_unknown:
             return BackupObservation(steps, swarm=swarm)
         is_unchanged = bool(self.good_backups) and self._listing == self.good_backups[-1].files.listing
-        new_files = find_new_files(self._listing, before)
+        new_files = find_new_files(self._listing, previous_listing)
         return BackupObservation(steps, new_files=len(new_files), is_unchanged=is_unchanged, swarm=swarm)
 
-    def _snapshot_contents(self, point: RestorePoint) -> SwarmContents:
-        return SwarmContents(point, self._context.data_tracker.fork())
+    def _snapshot_contents(self, restore_point: RestorePoint) -> SwarmContents:
+        return SwarmContents(restore_point, self._context.data_tracker.fork())
 
-    def _add_good_backup(self, point: RestorePoint, before: Listing) -> None:
+    def _add_good_backup(self, restore_point: RestorePoint, previous_listing: Listing) -> None:
         # Only the newest good backup and the one before the faults are ever restored.
         if self.good_backups and self.good_backups[-1] is not self._backup_before_faults:
             self.good_backups[-1].files.delete_archives()
         files = self._destinations.save(self._listing)
         self._is_last_backup_good = True
-        new_files = find_new_files(self._listing, before)
-        self.good_backups.append(GoodBackup(self._snapshot_contents(point), files, new_files))
+        new_files = find_new_files(self._listing, previous_listing)
+        self.good_backups.append(GoodBackup(self._snapshot_contents(restore_point), files, new_files))

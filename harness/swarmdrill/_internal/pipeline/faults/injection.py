@@ -10,23 +10,14 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 
 @dataclass
 class Injection:
-    """An active fault. For a signal, `effect` and `miss_reason` are set only when the `with` block ends.
+    """An active fault. For a signal, `effect` and `miss_reason` are set only when the `with` block ends."""
 
-    Args:
-        effect: the evidence that the fault took effect.
-        miss_reason: why the backup finished without being hit.
-        missed_a_write: whether the signal came too late for a file that was being written, so that a retry may hit it.
-        blocks_every_write: whether the fault leaves the backup no place to write to.
-        node_down: the machine on which no step can run.
-        stopped_services: the services that the lab stopped, and that Swarm may not restart by itself.
-    """
-
-    effect: Message = NO_MESSAGE
-    miss_reason: Message = NO_MESSAGE
-    missed_a_write: bool = False
-    blocks_every_write: bool = False
-    node_down: Machine | None = None
-    stopped_services: Sequence[str] = ()
+    effect: Message = NO_MESSAGE  # the evidence that the fault took effect
+    miss_reason: Message = NO_MESSAGE  # why the backup finished without being hit
+    missed_a_write: bool = False  # the signal came too late for a file that was being written, so a retry may hit it
+    blocks_every_write: bool = False  # the fault leaves the backup no place to write to
+    node_down: Machine | None = None  # the machine on which no step can run
+    stopped_services: Sequence[str] = ()  # stopped by the lab; Swarm may not restart them by itself
 
 
 # Entering the context causes the fault, and raises LabBroken or ConditionNotMet if it has no effect.

@@ -49,7 +49,8 @@ def with_pattern_description(description: str) -> pydantic.WrapValidator:
 
 def _validate_probe_address(address: str) -> str:
     """Refuse a host that is some other placeholder than `{node}`, because nothing would replace it."""
-    host = re.split("[/?#]", address.split("://", 1)[-1])[0].rpartition("@")[2]
+    authority, *_ = re.split("[/?#]", address.split("://", 1)[-1])  # [user@]host[:port]
+    host = authority.split("@")[-1]
     if re.search(r"[{}$<>]|%[A-Za-z_]+%", host.replace("{node}", "node")):
         raise ValueError(f"{host} has an unknown placeholder; write {{node}} for the address of each node")
     return address

@@ -111,9 +111,9 @@ class ExpectedStates:
     def check_after_start(self, prediction: Prediction, observation: LeaderState) -> None:
         """Check the observation after a start of all managers against the prediction."""
         # The model names each state by the text of its bounds (see `predict`), so map the names back to bounds.
-        bounds = {str(each.mark_bounds.describe()): each.mark_bounds for each in self.directories.values()}
-        eligible = [bounds[state_name] for state_name in sorted(prediction.possible_states)]
-        matching = (each for each in prediction.possible_outcomes if bounds[each.state_name].allows(observation.marks))
+        by_name = {str(each.mark_bounds.describe()): each.mark_bounds for each in self.directories.values()}
+        eligible = [by_name[state_name] for state_name in sorted(prediction.possible_states)]
+        matching = (each for each in prediction.possible_outcomes if by_name[each.state_name].allows(observation.marks))
         are_logs_alike = {outcome.fate for outcome in matching} == {ReplicaFate.ALIKE}
         self._accept_leader_state(observation, eligible, followers_in_sync=self.is_consistent and are_logs_alike)
 
@@ -126,16 +126,15 @@ class ExpectedStates:
         """
         leader_state = MarkBounds.exactly(observed.marks)
         if not any(bounds.allows(observed.marks) for bounds in eligible):
-            raise ClaimRefuted(
-                message(
-                    "the leader, {leader}, shows {shown}; the model allows {allowed:or}",
-                    leader=observed.leader,
-                    shown=leader_state.describe(),
-                    allowed=dict.fromkeys(bounds.describe() for bounds in eligible),
-                )
+            error = message(
+                "the leader, {leader}, shows {shown}; the model allows {allowed:or}",
+                leader=observed.leader,
+                shown=leader_state.describe(),
+                allowed=dict.fromkeys(bounds.describe() for bounds in eligible),
             )
+            raise ClaimRefuted(error)
         for name, directory in self.directories.items():
             has_leader_state = followers_in_sync or name == observed.leader
             bounds = leader_state if has_leader_state else directory.mark_bounds.widened_by(observed.marks)
-            self.directories[name] = ExpectedDirectory(bounds, followers_in_sync)
+            self.directories[name] = ExpectedDirectory(bounds, is_consistent=followers_in_sync)
         self.last_observation = observed

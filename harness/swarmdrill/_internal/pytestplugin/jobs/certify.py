@@ -39,11 +39,11 @@ from swarmdrill._internal.reports.transcript import transcript_name
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
-    disasters = _request(metafunc.config).disasters
+    disasters = _load_request(metafunc.config).disasters
     metafunc.parametrize("disaster", disasters, ids=[each.value for each in disasters])
 
 
-def _request(config: pytest.Config) -> DrillRequest:
+def _load_request(config: pytest.Config) -> DrillRequest:
     """Return the command's request. A session that is started directly names its drill in ini options."""
     if job := job_of(config):
         request: DrillRequest = job.request
@@ -82,7 +82,7 @@ def test_disaster(
     cluster: Cluster, disaster: DisasterName, pytestconfig: pytest.Config, request: pytest.FixtureRequest
 ) -> None:
     """Deploys the user's stack, runs the backup twice, causes the disaster, runs the restore and checks the result."""
-    drill_request = _request(pytestconfig)
+    drill_request = _load_request(pytestconfig)
     cluster.lab.mark_not_reusable()  # a procedure can change anything on a machine
     # `outside` is the client: the machine outside the swarm from which the swarm is managed.
     assert cluster.outside is not None, "the lab was booted without a client"

@@ -88,7 +88,7 @@ def status_cells(machine: MachineState) -> dict[Message, Message | str]:
     log, sample = machine.log, machine.sample
     has_term = machine.term and machine.role not in (*DOWN_ROLES, EngineRole.RUNS, EngineRole.UNKNOWN)
     is_reachable = sample is not None and sample.runs is not None
-    answering, listening = sample.probes if sample else (0, 0)
+    answering, listening = sample.probes if sample else (0, 0)  # numbers of probes
     return {
         message("engine"): as_message(machine.role),
         message("term"): str(machine.term) if has_term else _EMPTY_CELL,

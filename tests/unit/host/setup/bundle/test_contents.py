@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from swarmdrill._internal.base.errors import UsageProblem
+from swarmdrill._internal.base.errors import ExitStatus, UsageProblem
 from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.host.setup import allure_install
 from swarmdrill._internal.host.setup.bundle import contents, offline
@@ -78,7 +78,7 @@ def test_other_format_or_architecture_is_refused(bundle: Path, fields: dict[str,
 
 
 def test_bundle_with_other_image_tags_is_refused(bundle: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    assert main(["setup", f"--bundle={bundle}"]) == 2
+    assert main(["setup", f"--bundle={bundle}"]) == ExitStatus.BAD_REQUEST
     assert "is for another version of swarmdrill" in capsys.readouterr().err
 
 

@@ -19,7 +19,7 @@ _GENERAL, _NOT_CHECKED, _PASSED = message("Before any upgrade:"), message("Not c
 
 
 def exit_status(checks: Sequence[Check]) -> ExitStatus:
-    """Return FAILED on an error; LAB_BROKE if a requested check did not run or the rules do not cover the target."""
+    """Return FAILED on an error; LAB_BROKE (unknown) if a requested check did not run or no rules cover the target."""
     if any(each.result is CheckResult.ERROR for each in checks):
         return ExitStatus.FAILED
     is_unknown = any(each.is_requested_but_unchecked or each.id == COVERAGE_CHECK_ID for each in checks)
@@ -28,20 +28,24 @@ def exit_status(checks: Sequence[Check]) -> ExitStatus:
 
 def format_answer(checks: Sequence[Check], target_version: str) -> Iterator[str]:
     """Yield the opening lines, which say whether the upgrade can go ahead. `target_version` may be empty."""
-    yield from _wrap(_answer(checks, target_version), "", "  ")
+    yield from _wrap(_upgrade_verdict(checks, target_version), first_indent="", indent="  ")
 
 
 def format_checks(checks: Sequence[Check], *, show_passed: bool = True) -> Iterator[str]:
     """Yield the checks with their advice, under headings and the most severe first."""
     problem_headings = [_MUST_FIX, _AFFECTED, _WHOLE_SWARM, _GENERAL, _NOT_CHECKED]
-    for heading in [*problem_headings, _PASSED] if show_passed else problem_headings:
-        if section := [each for each in checks if _heading(each) == heading]:
+    headings = [*problem_headings, _PASSED] if show_passed else problem_headings
+    for heading in headings:
+        if section := [each for each in checks if _choose_heading(each) == heading]:
             yield from ("", localized(heading))
         for check in section:
-            yield from _format_risk(check, check.risk) if check.risk else _format_general_check(check)
+            if check.risk:
+                yield from _format_risk(check, check.risk)
+            else:
+                yield from (*_format_title(check, check.finding), *_wrap(check.advice))
 
 
-def _answer(checks: Sequence[Check], version: str) -> Message:
+def _upgrade_verdict(checks: Sequence[Check], version: str) -> Message:
     if error_count := len([each for each in checks if each.result is CheckResult.ERROR]):
         if not version:
             return message("✗ Do not upgrade yet. Problems to fix first: {number}.", number=error_count)
@@ -52,8 +56,8 @@ def _answer(checks: Sequence[Check], version: str) -> Message:
         )
     if not version:
         return message("✓ The general checks found nothing that blocks an upgrade.")
-    if coverage := next((each for each in checks if each.id == COVERAGE_CHECK_ID), None):
-        return message("? Docker {version} may have unknown risks: {reason}.", version=version, reason=coverage.finding)
+    if gaps := [each.finding for each in checks if each.id == COVERAGE_CHECK_ID]:  # the rules do not cover `version`
+        return message("? Docker {version} may have unknown risks: {reason}.", version=version, reason=gaps[0])
     if unchecked := [each.id for each in checks if each.is_requested_but_unchecked]:
         return message(
             "? No answer for Docker {version}, because these checks could not run: {checks:,}.",
@@ -69,7 +73,7 @@ def _answer(checks: Sequence[Check], version: str) -> Message:
     return message("✓ No known risk of Docker {version} applies to what was checked.", version=version)
 
 
-def _heading(check: Check) -> Message:
+def _choose_heading(check: Check) -> Message:
     if check.result is not CheckResult.WARNING:
         return {CheckResult.ERROR: _MUST_FIX, CheckResult.UNKNOWN: _NOT_CHECKED}.get(check.result, _PASSED)
     if not check.risk:
@@ -88,10 +92,6 @@ def _format_risk(check: Check, risk: RiskMatch) -> Iterator[str]:
     if risk.undetermined:
         yield from _wrap(message("This also depends on {values}.", values=risk.undetermined))
     yield from _wrap(check.advice)
-
-
-def _format_general_check(check: Check) -> list[str]:
-    return [*_format_title(check, check.finding), *_wrap(check.advice)]
 
 
 def _format_title(check: Check, title: str) -> list[str]:

@@ -55,7 +55,7 @@ def swarm_subjects(facts: SwarmFacts, min_api: str) -> Iterator[Subject]:
     """Yield the swarm, its services, swarm-scoped networks and volumes. `min_api` is the target engine's minimum."""
     yield whole_swarm_subject(facts.state_bytes)
     yield from (_service_subject(each, facts, min_api) for each in facts.services)
-    used = {target for service in facts.services for target in _network_ids(service["Spec"])}
+    used_network_ids = {id_ for service in facts.services for id_ in _network_ids(service["Spec"])}
     for network in facts.networks:
         if network.get("Scope") != "local" and not network.get("External"):
             attributes = {
@@ -63,7 +63,7 @@ def swarm_subjects(facts: SwarmFacts, min_api: str) -> Iterator[Subject]:
                 "subnet": subnets(network),
                 "encrypted": "encrypted" in (network.get("Options") or ()),
                 "config_from": bool(lookup(network, "ConfigFrom.Network")),
-                "used": network.get("Id") in used,
+                "used": network.get("Id") in used_network_ids,
             }
             yield Subject("network", network["Name"], attributes, documents={"spec": network})
     volumes = {each["Name"]: each for each in (*_mounted_volumes(facts), *facts.cluster_volumes)}
@@ -79,7 +79,7 @@ def node_attributes(nodes: Sequence[Document], target_version: str, previous_ver
     """Return the attributes that depend on the nodes. `previous_version`, if given, overrides what they run."""
     versions = [previous_version] if previous_version else sorted({*map(engine_version, nodes)})
     target = parse_version(target_version)
-    current = [parse_version(each)[: len(target)] for each in versions if each]
+    current = [parse_version(each)[: len(target)] for each in versions if each]  # cut to the target's precision
     return {
         "current_version": versions or None,
         "target_version": target_version,
@@ -144,10 +144,10 @@ def _service_attributes(spec: Document, min_api: str) -> dict[str, Value]:
     repository, tag, _ = split_image(container.get("Image", ""))
     env_entries = (each.partition("=") for each in container.get("Env") or ())
     api_version = {name: value for name, _, value in env_entries}.get("DOCKER_API_VERSION")
-    mounts = [each for each in container.get("Mounts") or () if each.get("Source")]
-    binds = [each for each in mounts if each.get("Type") == "bind"]
-    volumes = [each for each in mounts if each.get("Type") == "volume"]
-    unnamed = [each for each in container.get("Mounts") or () if not each.get("Source")]
+    named_mounts = [each for each in container.get("Mounts") or () if each.get("Source")]
+    binds = [each for each in named_mounts if each.get("Type") == "bind"]
+    volumes = [each for each in named_mounts if each.get("Type") == "volume"]
+    anonymous_mounts = [each for each in container.get("Mounts") or () if not each.get("Source")]
     return {
         "image": repository,
         "registry": image_registry(repository),
@@ -162,7 +162,7 @@ def _service_attributes(spec: Document, min_api: str) -> dict[str, Value]:
         "docker_socket": any(map(_exposes_docker_socket, binds)),
         "api_too_old": matches(api_version or (), [f"<{min_api}"]),
         "local_volume": any(map(_is_local, volumes)),
-        "anonymous_volume": any(each.get("Type") == "volume" and _is_local(each) for each in unnamed),
+        "anonymous_volume": any(each.get("Type") == "volume" and _is_local(each) for each in anonymous_mounts),
         "writable_bind": any(not each.get("ReadOnly") and not _is_system_path(each["Source"]) for each in binds),
         "volume_type": [*filter(None, map(_filesystem_type, volumes))],
     }

@@ -32,9 +32,8 @@ def bundle_requirements(file: Path, index: BundleIndex, docker_host: str) -> lis
     An optional requirement is omitted if neither the bundle nor the host has it. One requirement is added for each
     node image and each folder of upgrade packages in the bundle.
     """
-    online_requirements = [
-        each for each in requirements.list_requirements("docker", docker_host) if each.name not in UNNEEDED_REQUIREMENTS
-    ]
+    all_requirements = requirements.list_requirements("docker", docker_host)
+    online_requirements = [each for each in all_requirements if each.name not in UNNEEDED_REQUIREMENTS]
     is_same_system = index.system == contents.this_system()
     adapted = []
     for each in online_requirements:
@@ -72,7 +71,8 @@ def _bundled_packages(requirement: Requirement, index: BundleIndex) -> Sequence[
     """Return the names of the requirement's packages if the bundle has them all, else none. `a|b` means either."""
     debs = [Path(name) for name in index.files if name.startswith(contents.DEBS)]
     bundled = {deb.name.partition("_")[0] for deb in debs}  # PACKAGE_VERSION_ARCHITECTURE.deb
-    names = [next((name for name in entry.split("|") if name in bundled), "") for entry in requirement.packages]
+    alternatives = [entry.split("|") for entry in requirement.packages]
+    names = [next((name for name in choices if name in bundled), "") for choices in alternatives]
     return names if all(names) else ()
 
 
@@ -87,7 +87,7 @@ def _install_debs(file: Path, index: BundleIndex, requirement: Requirement) -> N
             system=contents.this_system(),
         )
         raise steps.UserMustAct(reason)
-    if (prefix := apt.root_prefix()) is None:
+    if (sudo_prefix := apt.root_prefix()) is None:
         if requirement.optional:
             raise steps.StepFailed(message("root is needed to install {packages}", packages=" ".join(names)))
         raise steps.UserMustAct(message("root is needed to install {packages:,}: run `sudo -v` first", packages=names))
@@ -95,7 +95,7 @@ def _install_debs(file: Path, index: BundleIndex, requirement: Requirement) -> N
         debs = "".join(f'"{each}";\n' for each in contents.extract_files(file, contents.DEBS, directory))
         (directory / "apt.conf").write_text(f"APT::Sources::With {{\n{debs}}};\n", encoding="utf-8")
         options = (*_NO_SOURCES_OPTIONS, f"--config-file={directory / 'apt.conf'}")
-        steps.run(apt.install_command(names, prefix, options), timeout=apt.INSTALL_SECONDS)
+        steps.run(apt.install_command(names, sudo_prefix, options), timeout=apt.INSTALL_SECONDS)
         if problem := requirement.check().problem:
             raise steps.StepFailed(message("{name}: {error}", name=requirement.name, error=problem))
 

@@ -1,4 +1,4 @@
-"""Build the history grid: one column per run, and one row per claim, scenario, procedure or upgrade."""
+"""Build the history grid: a column per run, and a row per claim about Docker, scenario, procedure or upgrade."""
 
 import re
 from collections import Counter
@@ -58,7 +58,7 @@ class GridColumn:
 
 @dataclass(frozen=True)
 class GridCell:
-    """The number of trials with each outcome, for one row in one run."""
+    """The number of trials (executions of a scenario) with each outcome, for one row in one run."""
 
     counts: Mapping[str, int]
 
@@ -145,15 +145,15 @@ class Grid:
         newest, *older = self.columns
         for column, before in zip(older, row.cells[1:], strict=True):
             is_same_setup = column.first.lab_setup == newest.first.lab_setup
-            if before is None or not is_same_setup or _may_be_incomplete(column, before, after):
+            if before is None or not is_same_setup or _is_due_to_missing_trials(column, before, after):
                 continue
-            is_change = after.differs_from(before) and not _may_be_incomplete(newest, after, before)
+            is_change = after.differs_from(before) and not _is_due_to_missing_trials(newest, after, before)
             return RowChange(row, before, after, column) if is_change else None
         return None
 
 
-def _may_be_incomplete(column: GridColumn, cell: GridCell, other: GridCell) -> bool:
-    """Whether missing scenarios could explain why `cell` differs from `other`. A worse outcome is always a change."""
+def _is_due_to_missing_trials(column: GridColumn, cell: GridCell, other: GridCell) -> bool:
+    """Whether `column`'s missing scenarios can explain why its `cell` differs from `other`. False if it is worse."""
     is_worse = _WORST_FIRST.index(cell.outcome) < _WORST_FIRST.index(other.outcome)
     return column.missing_count > 0 and cell.trial_count < other.trial_count and not is_worse
 
@@ -180,8 +180,8 @@ def _group_shards(runs: Iterable[IndexedRun]) -> Iterator[GridColumn]:
         if group and is_new_shard and is_same_run(_start_time(group[0]) - _start_time(run)):
             group.append(run)
         else:
-            last_group_by_plan[plan] = [run]
-            groups.append(last_group_by_plan[plan])
+            new_group = last_group_by_plan[plan] = [run]
+            groups.append(new_group)
     return (GridColumn(tuple(group)) for group in groups)
 
 

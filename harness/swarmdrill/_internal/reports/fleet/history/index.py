@@ -27,40 +27,31 @@ CREATE INDEX by_run ON found (path);
 
 @dataclass(frozen=True)
 class IndexedRun:
-    """A stored run in the index. `commit` is empty if unknown.
-
-    `lab_setup` identifies the lab setup and procedure; runs that differ in it are different experiments. For a shard,
-    `partition` is a digest of how the run was split. `scenario_count` counts this run's scenarios, and
-    `planned_count` those of all shards.
-    """
+    """A stored run in the index. A shard is one of the parts of a run that was split among several jobs."""
 
     path: str
     id: str
     started: str
-    commit: str
-    lab_setup: str
+    commit: str  # empty if unknown
+    lab_setup: str  # the provider, engine, size and procedures; runs that differ in it are different experiments
     engine: str
     provider: str
-    partition: str
+    partition: str  # for a shard, a digest of how the run was split
     shard_number: int
-    scenario_count: int
-    planned_count: int
+    scenario_count: int  # in this run or shard
+    planned_count: int  # the scenarios of all shards
 
 
 @dataclass(frozen=True)
 class IndexedResult:
-    """The number of trials of a claim or scenario that had one outcome in one run.
-
-    `kind` is "claim" or "scenario". `outcome` is the claim's outcome or the scenario's status. `reason` explains a
-    failed, broken or skipped scenario.
-    """
+    """The number of trials of a claim or scenario that had one outcome in one run."""
 
     run_path: str
-    kind: str
+    kind: str  # "claim" or "scenario"
     name: str
     title: str
-    outcome: str
-    reason: str
+    outcome: str  # the claim's outcome or the scenario's status
+    reason: str  # why a scenario failed, broke or was skipped
     trial_count: int
 
 
@@ -109,10 +100,10 @@ class RunIndex:
         run = stored.run
         procedures = sorted({record.procedure for record in stored.scenarios if record.procedure})
         lab_setup = " ".join((run.provider, run.engine, f"{run.managers}+{run.workers}", *procedures))
-        identity = (path, stamp, run.id, run.started, run.commit, lab_setup, run.engine, run.provider)
-        partition_and_number = (run.shard.partition, run.shard.number) if run.shard else ("", 0)
+        partition, shard_number = (run.shard.partition, run.shard.number) if run.shard else ("", 0)
         planned_count = sum(map(len, run.shard.planned)) if run.shard else len(run.selected)
-        row = (*identity, *partition_and_number, len(stored.scenarios), planned_count)
+        identity = (path, stamp, run.id, run.started, run.commit, lab_setup, run.engine, run.provider)
+        row = (*identity, partition, shard_number, len(stored.scenarios), planned_count)
         self._database.execute("INSERT INTO run VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", row)
 
     def _add_results(self, path: str) -> None:
@@ -155,7 +146,8 @@ def _result_rows(stored: StoredRun) -> Iterator[tuple[str, str, str, str, str]]:
         name = f"{record.name}[{stored.run.job}]" if stored.run.job else record.name
         yield "scenario", name, record.title, record.status, record.reason
         for claim in dict.fromkeys((*record.claims, *(verdict.claim for verdict in record.verdicts))):
-            if (outcome := trial_verdict(claim, record, stored.run.engine)) is not None:
+            outcome = trial_verdict(claim, record, stored.run.engine)
+            if outcome is not None:
                 yield "claim", claim, "", outcome.value, ""
 
 

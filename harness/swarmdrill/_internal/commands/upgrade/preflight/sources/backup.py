@@ -28,7 +28,7 @@ _OBJECT_TYPES = {
 
 
 def read_backups(directories: Sequence[StateFiles], unlock_keys: Sequence[bytes] = ()) -> SwarmFacts:
-    """Return the swarm in the backup with the highest Raft index. It is empty if all are damaged.
+    """Return facts about the swarm in the backup with the highest Raft index; empty ones if all are damaged.
 
     Raises UsageProblem if none can be read for another reason, such as a missing unlock key.
     """
@@ -90,7 +90,8 @@ def service_document(service: StoredObject, decoded: Document) -> Document:
     mode_key = str(service.details["mode"]).title().replace(" ", "")  # "replicated job" is ReplicatedJob in the API
     spec["Mode"] = {mode_key: mode_settings}
     # SwarmKit stores the process limit in the container, but the API shows it under the resource limits.
-    if pids := (lookup(spec, "TaskTemplate.ContainerSpec") or {}).pop("PidsLimit", 0):
+    container = lookup(spec, "TaskTemplate.ContainerSpec") or {}
+    if pids := container.pop("PidsLimit", 0):
         spec["TaskTemplate"].setdefault("Resources", {}).setdefault("Limits", {})["Pids"] = pids
     return {**decoded, "Spec": spec}
 
