@@ -88,7 +88,7 @@ def status_cells(machine: MachineState) -> dict[Message, Message | str]:
     log, sample = machine.log, machine.sample
     has_term = machine.term and machine.role not in (*DOWN_ROLES, EngineRole.RUNS, EngineRole.UNKNOWN)
     is_reachable = sample is not None and sample.runs is not None
-    answering, listening = sample.probes if sample else (0, 0)  # numbers of probes
+    answering_tasks, probed_tasks = sample.probes if sample else (0, 0)
     return {
         message("engine"): as_message(machine.role),
         message("term"): str(machine.term) if has_term else _EMPTY_CELL,
@@ -97,5 +97,5 @@ def status_cells(machine: MachineState) -> dict[Message, Message | str]:
         message("state"): (machine.state_letter or "?") if log else _EMPTY_CELL,
         message("backup"): " ".join(each or "?" for each in machine.backup_letters) or _EMPTY_CELL,
         message("tasks"): str(sample.tasks) if sample and is_reachable else _EMPTY_CELL,
-        message("probes"): describe_probes(answering, listening) if listening else _EMPTY_CELL,
+        message("probes"): describe_probes(answering_tasks, probed_tasks) if probed_tasks else _EMPTY_CELL,
     }
