@@ -15,10 +15,10 @@ from swarmdrill._internal.lab.workload.objects import create_config, create_secr
 from swarmdrill._internal.observe.assertions import expect
 from swarmdrill._internal.pytestplugin.markers import scenario
 
-# The client truncates these kinds' ids without --no-trunc.
-KINDS_WITH_SHORT_IDS = (lists.NETWORKS, lists.IMAGES, lists.CONTAINERS, lists.TASKS)
-# The kinds whose full documents are compared too.
-KINDS_COMPARED_IN_FULL = (lists.NODES, lists.CONFIGS, lists.SECRETS)
+# The client truncates these endpoints' ids without --no-trunc.
+ENDPOINTS_WITH_SHORT_IDS = (lists.NETWORKS, lists.IMAGES, lists.CONTAINERS, lists.TASKS)
+# The endpoints whose full documents are compared too.
+ENDPOINTS_COMPARED_IN_FULL = (lists.NODES, lists.CONFIGS, lists.SECRETS)
 
 
 @scenario(id="lists-without-a-client", title="Lists without a client")
@@ -31,10 +31,10 @@ def test_lists(cluster: Cluster) -> None:
     for volume in ("--driver=absent --type=mount of-the-swarm", "of-the-machine"):
         cluster.managers[0].engine.docker("volume", "create", *volume.split()).or_raise()
     endpoints = [each for each in vars(lists).values() if isinstance(each, lists.ListEndpoint)]
-    kinds = [each for each in endpoints if each is not lists.CLUSTER_VOLUMES]
+    endpoints_with_format = [each for each in endpoints if each is not lists.CLUSTER_VOLUMES]
     for engine in (machine.engine for machine in cluster.managers):
-        differences = [compare_rows(engine, kind) for kind in kinds]
-        differences += [compare_documents(engine, kind) for kind in KINDS_COMPARED_IN_FULL]
+        differences = [compare_rows(engine, endpoint) for endpoint in endpoints_with_format]
+        differences += [compare_documents(engine, endpoint) for endpoint in ENDPOINTS_COMPARED_IN_FULL]
         differences.append(compare_volumes(engine))
         expect(
             (),
@@ -46,17 +46,17 @@ def test_lists(cluster: Cluster) -> None:
         )
 
 
-def compare_rows(engine: Engine, kind: lists.ListEndpoint) -> Message:
+def compare_rows(engine: Engine, endpoint: lists.ListEndpoint) -> Message:
     """Describe both lists if their objects or shared columns differ; otherwise return an empty message.
 
     The client truncates service ids, and appends the age to a task's state.
     """
     # `command` is the equivalent client command. For tasks, it ends in a `$(...)` that lists the services.
-    command, _, substitution = kind.command.partition(" $(")
+    command, _, substitution = endpoint.command.partition(" $(")
     service_ids = engine.docker("service", "ls", "--quiet").or_raise().split() if substitution else []
-    no_trunc = ["--no-trunc"] if kind in KINDS_WITH_SHORT_IDS else []
+    no_trunc = ["--no-trunc"] if endpoint in ENDPOINTS_WITH_SHORT_IDS else []
     client_rows = engine.docker(*command.split(), *service_ids, *no_trunc, "--format", "{{json .}}").rows()
-    api_rows = engine.listed(kind).rows()
+    api_rows = engine.listed(endpoint).rows()
     pairs = [
         (api_row, client_row)
         for api_row in api_rows
@@ -69,7 +69,7 @@ def compare_rows(engine: Engine, kind: lists.ListEndpoint) -> Message:
         for column in api_row.keys() & client_row.keys()
         if column != "ID"
     )
-    all_rows_paired = len(pairs) == len(api_rows) == len(client_rows) > 0
+    all_rows_paired = bool(pairs) and len(pairs) == len(api_rows) == len(client_rows)
     return NO_MESSAGE if columns_match and all_rows_paired else describe_both(api_rows, client_rows)
 
 
@@ -81,15 +81,15 @@ def compare_volumes(engine: Engine) -> Message:
     return NO_MESSAGE if from_api == from_client == [{"Name": "of-the-swarm"}] else describe_both(from_api, from_client)
 
 
-def compare_documents(engine: Engine, kind: lists.ListEndpoint) -> Message:
+def compare_documents(engine: Engine, endpoint: lists.ListEndpoint) -> Message:
     """Describe both lists of documents if they differ; otherwise return an empty message."""
-    name = kind.command.split()[0]
-    ids = engine.docker(name, "ls", "--quiet").or_raise().split()
-    from_client = json.loads(engine.docker(name, "inspect", *ids).or_raise())
-    from_api = engine.listed(kind.full_documents).documents()
+    object_type = endpoint.command.split()[0]  # "node" in "node ls"
+    ids = engine.docker(object_type, "ls", "--quiet").or_raise().split()
+    from_client = json.loads(engine.docker(object_type, "inspect", *ids).or_raise())
+    from_api = engine.listed(endpoint.full_documents).documents()
     # The order of the documents and of their fields differs.
-    same = all(each in from_client for each in from_api) and len(from_api) == len(from_client) > 0
-    return NO_MESSAGE if same else describe_both(from_api, from_client)
+    are_equal = all(each in from_client for each in from_api) and len(from_api) == len(from_client) > 0
+    return NO_MESSAGE if are_equal else describe_both(from_api, from_client)
 
 
 def describe_both(from_api: Sequence[lists.Document], from_client: Sequence[lists.Document]) -> Message:

@@ -77,7 +77,7 @@ def test_no_secret_is_written(product: Product, tmp_path: Path) -> None:
     secrets = json.loads(secrets_file.read_text())
     # The needles are the parts of the secrets to search for.
     needles = {name: _distinctive_part(value) for name, value in secrets.items()}
-    assert len(needles) == 4
+    assert len(needles) == 4  # two join tokens, the unlock key and a private key
     artefacts = {str(path): _searchable_text(path) for path in run.reports.rglob("*") if path.is_file()}
     artefacts["terminal"] = run.text()
     assert any("show every secret" in text.lower() for text in artefacts.values())
@@ -97,12 +97,14 @@ def test_a_failed_scenario_is_paused_and_exported(product: Product, tmp_path: Pa
     secrets = json.loads(secrets_file.read_text())
     lab = f"run-{run.children()[0]}"
     assert len(leftovers(lab)["machines"]) == 3
-    names = ["manager1", "manager2", "manager3"]
-    commands = "hostname; sudo docker swarm join-token --quiet manager"
+    machine_names = ["manager1", "manager2", "manager3"]
+    remote_script = "hostname; sudo docker swarm join-token --quiet manager"
     printed_ssh_commands = re.findall(r"^  (ssh -F .*)$", run.text(), re.MULTILINE)
-    for name, line in zip(names, printed_ssh_commands, strict=True):
-        answer = subprocess.check_output(["sh", "-c", line], input=commands, cwd=tmp_path, text=True, timeout=SECONDS)
-        assert answer.split()[-2:] == [name, secrets["manager token"]], "a swarm that was reset has another token"
+    for name, line in zip(machine_names, printed_ssh_commands, strict=True):
+        output = subprocess.check_output(
+            ["sh", "-c", line], input=remote_script, cwd=tmp_path, text=True, timeout=SECONDS
+        )
+        assert output.split()[-2:] == [name, secrets["manager token"]], "a swarm that was reset has another token"
 
     run.process.communicate("\n", timeout=SECONDS)
 
@@ -115,7 +117,7 @@ def test_a_failed_scenario_is_paused_and_exported(product: Product, tmp_path: Pa
             Path(each).name: _searchable_text(Path(archive.extract(each, tmp_path))) for each in archive.namelist()
         }
     assert texts.keys() == {"index.html", "transcript.txt", "events.jsonl", "results.json"}
-    assert all(name in texts["index.html"] for name in names)
+    assert all(name in texts["index.html"] for name in machine_names)
     assert all("SWMTKN-[redacted]" in text for text in texts.values()), "the scenario showed its tokens to each"
     # The middle of a token is the digest of the swarm's certificate; its end is what lets a machine join.
     needles = [*map(_distinctive_part, secrets.values()), secrets["manager token"][-16:], secrets["worker token"][-16:]]
@@ -125,7 +127,8 @@ def test_a_failed_scenario_is_paused_and_exported(product: Product, tmp_path: Pa
 def test_secret_search_finds_a_base64_encoded_secret(tmp_path: Path) -> None:
     """The HTML report stores its data in base64."""
     page = tmp_path / "index.html"
-    page.write_text(f"<script>d('x','{base64.b64encode(b'before SWMTKN-1-middle-of-it after' * 9).decode()}')</script>")
+    encoded = base64.b64encode(b"before SWMTKN-1-middle-of-it after" * 9).decode()  # only long strings are decoded
+    page.write_text(f"<script>d('x','{encoded}')</script>")
     assert "middle-of-it" in _searchable_text(page)
 
 

@@ -1,6 +1,6 @@
-"""Legacy API: judge a restore, by delegating to the current observations, checks and failure attribution. A `Course` is
-the state of one drill, and a restore point is the swarm's state at the backup. Marks are configs that the drill writes
-at known times, to find out which writes survive.
+"""Legacy API: judge a restore, by delegating to the current observations, checks and failure attribution.
+
+A `Course` is the state of one drill. Marks are configs written at known times, to find out which writes survive.
 """
 
 import time
@@ -120,16 +120,16 @@ def _healthy_observation(point: RestorePoint) -> Observation:
 
 
 def restore_and_judge(course: Course, before: RestorePoint, *, state_goes_on: bool) -> Judge:
-    """Restore the last backup, and return a `Judge` that holds the result. `state_goes_on` is true if the managers
-    still run on newer state, which the restore must replace.
+    """Restore the last backup, and return a `Judge` that holds the result. Its `look` checks the swarm again.
 
-    Call `Judge.look` to check the swarm again.
+    `state_goes_on` is true if the managers still run on newer state, which the restore must replace.
     """
     started = RaftStarts.from_current_logs(course.cast.cluster) if state_goes_on else None
     result = restore(course, before, state_goes_on=state_goes_on)
     assert course.way_back, "the restore has begun"
     judge = Judge(before, course.cast, course.way_back, started, same_ids=course.same_ids)
-    judge.reasons, judge.marks = [*result.failures], result.surviving_writes
+    judge.reasons = list(result.failures)
+    judge.marks = result.surviving_writes
     return judge
 
 

@@ -9,13 +9,12 @@ from swarmdrill._internal.pipeline.outcome import MESSAGE_KEYS_PROPERTY, OUTCOME
 
 
 class Outcomes:
-    """A pytest plugin that collects each drill's outcome from its report."""
+    """A pytest plugin that collects each drill's outcome from its report, whichever worker ran the drill."""
 
     def __init__(self) -> None:
         self.outcomes: list[DrillOutcome] = []
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
-        """Collect the outcome from a report. pytest calls this for each phase of each drill, on any worker."""
         if report.when != "call":
             return
         for name, value in report.user_properties:

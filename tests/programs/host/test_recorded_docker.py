@@ -31,7 +31,8 @@ class Recorder:
     ledger: CallLedger
     bin_directory: Path
 
-    def fake_docker(self, body: str) -> None:
+    def install_fake_docker(self, body: str) -> None:
+        """Install a `docker` program that runs the shell code `body`."""
         program = self.bin_directory / "docker"
         program.write_text(f"#!/bin/sh\n{body}\n")
         program.chmod(0o755)
@@ -39,6 +40,7 @@ class Recorder:
     def call(
         self, *arguments: str, timeout_seconds: float = 20, stdin: bytes = b""
     ) -> subprocess.CompletedProcess[bytes]:
+        """Run the fake client through the wrapper."""
         return subprocess.run(
             [*self.ledger.command_prefix(timeout_seconds, "docker"), *arguments],
             env={"PATH": f"{self.bin_directory}{os.pathsep}{os.environ['PATH']}"},
@@ -60,7 +62,7 @@ def recorder(tmp_path: Path) -> Iterator[Recorder]:
 
 
 def test_a_call_is_passed_on_and_recorded(recorder: Recorder) -> None:
-    recorder.fake_docker('echo "out $1"; echo "err $2" >&2; exit 3')
+    recorder.install_fake_docker('echo "out $1"; echo "err $2" >&2; exit 3')
     result = recorder.call("node", "ls")
     assert (result.returncode, result.stdout, result.stderr) == (3, b"out node\n", b"err ls\n")
     record = recorder.only_record()
@@ -70,27 +72,27 @@ def test_a_call_is_passed_on_and_recorded(recorder: Recorder) -> None:
 
 @pytest.mark.parametrize("status", [0, 1, 125, 126, 137])
 def test_the_exit_status_is_the_clients(recorder: Recorder, status: int) -> None:
-    recorder.fake_docker(f"exit {status}")
+    recorder.install_fake_docker(f"exit {status}")
     assert recorder.call("x").returncode == status
     assert recorder.only_record().status == status
 
 
 def test_arguments_are_passed_unchanged(recorder: Recorder) -> None:
     arguments = ["with blank", "", "new\nline", "tab\t", "*", "$HOME `id` \\n %s", "'\"", "-e", "ü"]
-    recorder.fake_docker("printf '%s\\0' \"$@\"")
+    recorder.install_fake_docker("printf '%s\\0' \"$@\"")
     expected = b"".join(argument.encode() + b"\0" for argument in arguments)
     assert recorder.call(*arguments).stdout == expected
     assert recorder.only_record().argv == tuple(arguments)
 
 
 def test_the_client_reads_our_stdin(recorder: Recorder) -> None:
-    recorder.fake_docker("cat")
+    recorder.install_fake_docker("cat")
     content = b"secret\n\0binary\xff without newline"
     assert recorder.call("secret", "create", "x", "-", stdin=content).stdout == content
 
 
 def test_large_output_is_not_truncated(recorder: Recorder) -> None:
-    recorder.fake_docker("head -c 3000000 /dev/zero; head -c 1000000 /dev/zero >&2")
+    recorder.install_fake_docker("head -c 3000000 /dev/zero; head -c 1000000 /dev/zero >&2")
     result = recorder.call("logs")
     assert (len(result.stdout), len(result.stderr)) == (3_000_000, 1_000_000)
     record = recorder.only_record()
@@ -98,7 +100,7 @@ def test_large_output_is_not_truncated(recorder: Recorder) -> None:
 
 
 def test_timeout_kills_the_client_and_returns_124(recorder: Recorder, tmp_path: Path) -> None:
-    recorder.fake_docker(f"echo half; echo $$ > {shlex.quote(str(tmp_path / 'pid'))}; exec sleep 60")
+    recorder.install_fake_docker(f"echo half; echo $$ > {shlex.quote(str(tmp_path / 'pid'))}; exec sleep 60")
     started = time.monotonic()
     result = recorder.call("node", "ls", timeout_seconds=1)
     assert 1 <= time.monotonic() - started < 15
@@ -108,14 +110,14 @@ def test_timeout_kills_the_client_and_returns_124(recorder: Recorder, tmp_path: 
 
 
 def test_fast_call_does_not_wait_for_the_timeout(recorder: Recorder) -> None:
-    recorder.fake_docker("exit 0")
+    recorder.install_fake_docker("exit 0")
     started = time.monotonic()
     assert recorder.call("version", timeout_seconds=20).returncode == 0
     assert time.monotonic() - started < 15
 
 
 def test_start_and_end_can_be_read_from_the_record(recorder: Recorder) -> None:
-    recorder.fake_docker("sleep 0.2")
+    recorder.install_fake_docker("sleep 0.2")
     recorder.call("x")
     record = recorder.only_record()
     assert 0.2 < record.ended - record.started < 15
@@ -123,7 +125,7 @@ def test_start_and_end_can_be_read_from_the_record(recorder: Recorder) -> None:
 
 
 def test_each_call_has_a_record_of_its_own(recorder: Recorder) -> None:
-    recorder.fake_docker('echo "$1"')
+    recorder.install_fake_docker('echo "$1"')
     for word in ("one", "two"):
         recorder.call(word)
     assert [(record.argv, record.stdout) for record in recorder.ledger.read()] == [
@@ -133,10 +135,10 @@ def test_each_call_has_a_record_of_its_own(recorder: Recorder) -> None:
 
 
 def test_without_a_ledger_the_client_is_not_started(recorder: Recorder, tmp_path: Path) -> None:
-    recorder.fake_docker(f"touch {shlex.quote(str(tmp_path / 'started'))}")
-    with recorded_calls.open_ledger() as closed:
+    recorder.install_fake_docker(f"touch {shlex.quote(str(tmp_path / 'started'))}")
+    with recorded_calls.open_ledger() as closed_ledger:
         pass
-    result = Recorder(closed, recorder.bin_directory).call("x")
+    result = Recorder(closed_ledger, recorder.bin_directory).call("x")
     assert result.returncode == WRAPPER_FAILED
     assert b"is closed" in result.stderr
     assert not (tmp_path / "started").exists()
@@ -146,27 +148,27 @@ def test_without_a_ledger_the_client_is_not_started(recorder: Recorder, tmp_path
 def test_file_that_reuses_a_closed_ledgers_descriptor_is_untouched(
     recorder: Recorder, tmp_path: Path, kind: str
 ) -> None:
-    recorder.fake_docker("echo written")
+    recorder.install_fake_docker("echo written")
     (tmp_path / "file").write_text("somebody else's\n", encoding="utf-8")
-    with ExitStack() as stack, recorded_calls.open_ledger() as other:
+    with ExitStack() as stack, recorded_calls.open_ledger() as other_ledger:
         if kind == "a pipe":
             descriptor, write_fd = os.pipe()
             stack.callback(os.close, write_fd)
             stack.callback(os.close, descriptor)
         elif kind == "another ledger":
-            descriptor = other.calls_fd
+            descriptor = other_ledger.calls_fd
         else:
             descriptor = os.open(tmp_path / "file", os.O_RDWR)
         stale_ledger = CallLedger(calls_fd=descriptor, stdout_fd=descriptor, stderr_fd=descriptor)
         result = Recorder(stale_ledger, recorder.bin_directory).call("x")
         assert (result.returncode, result.stdout) == (WRAPPER_FAILED, b"")
-        assert other.read() == []
+        assert other_ledger.read() == []
     assert (tmp_path / "file").read_text(encoding="utf-8") == "somebody else's\n"
 
 
 def test_interrupted_call_keeps_its_partial_output(recorder: Recorder) -> None:
     # The client's parent is `timeout`, and field 4 of its stat file is the PID of the wrapper to kill.
-    recorder.fake_docker("echo half; kill -KILL $(cut -d' ' -f4 /proc/$PPID/stat); sleep 0.1")
+    recorder.install_fake_docker("echo half; kill -KILL $(cut -d' ' -f4 /proc/$PPID/stat); sleep 0.1")
     assert recorder.call("node", "ls").returncode == -signal.SIGKILL
     record = recorder.only_record()
     assert (record.argv, record.stdout, record.status) == (("node", "ls"), "half\n", None)
@@ -174,13 +176,13 @@ def test_interrupted_call_keeps_its_partial_output(recorder: Recorder) -> None:
 
 
 def test_call_without_arguments_records_empty_argv(recorder: Recorder) -> None:
-    recorder.fake_docker("exit 0")
+    recorder.install_fake_docker("exit 0")
     recorder.call()
     assert recorder.only_record().argv == ()
 
 
 def test_client_does_not_inherit_the_ledger_descriptor(recorder: Recorder) -> None:
-    recorder.fake_docker("readlink /proc/$$/fd/*")
+    recorder.install_fake_docker("readlink /proc/$$/fd/*")
     assert b"memfd:swarmdrill-calls" not in recorder.call("x").stdout
     assert b"memfd:swarmdrill-stdout" in recorder.call("x").stdout, (
         "control: inherited descriptors must show up in this listing"
@@ -203,10 +205,10 @@ def test_killed_caller_leaves_no_token_on_disk(recorder: Recorder, tmp_path: Pat
     print_token = f"echo {TOKEN}; touch {token_printed}; "
     # Either the client or its caller blocks until it is killed.
     if when == "during the call":
-        recorder.fake_docker(print_token + "exec sleep 60")
+        recorder.install_fake_docker(print_token + "exec sleep 60")
         caller = CALLER_SCRIPT
     else:
-        recorder.fake_docker(print_token)
+        recorder.install_fake_docker(print_token)
         caller = CALLER_SCRIPT + "    input()\n"
     environment = {**os.environ, "TMPDIR": str(files), "HOME": str(files), "PYTHONPATH": os.pathsep.join(sys.path)}
     process = subprocess.Popen(

@@ -45,7 +45,7 @@ def results(tmp_path: Path) -> Path:
 
 @pytest.mark.parametrize("start", ["preloaded", pytest.param("preloaded, but killed", marks=pytest.mark.nightly)])
 def test_generator_writes_one_file_without_external_requests(results: Path, tmp_path: Path, start: str) -> None:
-    # The preloaded generator is a process started in advance. `generator` is the fallback, which fails if it is used.
+    # The preloaded generator is a process started in advance. `generator` is the fallback, to be used only if it died.
     preloaded = PreloadedGenerator(INSTALLED_GENERATOR)
     generator = Path("/bin/false")
     if start != "preloaded":
@@ -64,9 +64,8 @@ def test_generator_writes_one_file_without_external_requests(results: Path, tmp_
         name: base64.b64decode(content).decode("utf-8")
         for name, content in re.findall(r'd\("([^"]+\.json)","([^"]*)"\)', text)
     }
-    (category,) = [
-        node for node in json.loads(embedded_files["widgets/categories.json"])["nodes"].values() if "cat:" in node["id"]
-    ]
+    category_nodes = json.loads(embedded_files["widgets/categories.json"])["nodes"].values()
+    (category,) = [node for node in category_nodes if "cat:" in node["id"]]
     assert category["name"] == "Claim refuted"
     # The tree groups results by suite, not by feature.
     assert "Restore" in embedded_files["widgets/tree.json"]

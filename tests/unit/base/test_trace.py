@@ -1,6 +1,6 @@
 """The event stream: nesting of steps, their statuses, and redaction.
 
-An event's `step` is the id of the step that encloses it, or 0 outside any step. A phase is a step that gets its
+An event's `step` is the id of the step that encloses it, or NO_STEP. A phase is a step that gets its
 own line in the terminal.
 """
 
@@ -36,6 +36,7 @@ from swarmdrill._internal.base.events import (
 )
 from swarmdrill._internal.base.messages import message, quoted
 
+NO_STEP = 0
 SECRETS = (f"SWMTKN-1-{'a1' * 25}-{'b2' * 12}", f"SWMKEY-1-{'Zx9' * 14}A")
 TEXT_WITH_SECRETS = " and ".join(SECRETS)
 
@@ -49,7 +50,7 @@ def events(monkeypatch: pytest.MonkeyPatch) -> Iterator[list[Event]]:
     return received
 
 
-def of_type(kind: type[Event], events: list[Event]) -> list:
+def events_of_type(kind: type[Event], events: list[Event]) -> list:
     return [event for event in events if isinstance(event, kind)]
 
 
@@ -61,21 +62,21 @@ class TestNesting:
                 trace.observe(message("inside"), "")
             trace.emit_waiting(message("x"), message("y"), 1)
         trace.observe(message("after"), "")
-        outer, inner = of_type(StepStarted, events)
-        assert (outer.title, outer.step, outer.phase) == ("outer", 0, False)
+        outer, inner = events_of_type(StepStarted, events)
+        assert (outer.title, outer.step, outer.phase) == ("outer", NO_STEP, False)
         assert (inner.title, inner.step, inner.phase) == ("inner", outer.id, True)
-        assert [event.step for event in of_type(Observation, events)] == [0, inner.id, 0]
-        assert of_type(Waiting, events)[0].step == outer.id
-        assert [(e.id, e.step, e.phase) for e in of_type(StepFinished, events)] == [
+        assert [event.step for event in events_of_type(Observation, events)] == [NO_STEP, inner.id, NO_STEP]
+        assert events_of_type(Waiting, events)[0].step == outer.id
+        assert [(event.id, event.step, event.phase) for event in events_of_type(StepFinished, events)] == [
             (inner.id, outer.id, True),
-            (outer.id, 0, False),
+            (outer.id, NO_STEP, False),
         ]
 
     def test_ids_are_unique_and_the_order_is_that_of_emission(self, events: list[Event]) -> None:
         for title in ("a", "b", "c"):
             with trace.step(title):
                 pass
-        assert len({event.id for event in of_type(StepStarted, events)}) == 3
+        assert len({event.id for event in events_of_type(StepStarted, events)}) == 3
         assert [type(event) for event in events] == [StepStarted, StepFinished] * 3
 
     def test_parent_is_current_again_after_a_step_raises(self, events: list[Event]) -> None:
@@ -83,9 +84,9 @@ class TestNesting:
             with suppress(LabBroken), trace.step("inner"):
                 raise LabBroken(message("x"))
             trace.observe(message("after"), "")
-        outer = of_type(StepStarted, events)[0]
-        assert of_type(Observation, events)[0].step == outer.id
-        assert [event.status for event in of_type(StepFinished, events)] == [StepStatus.BROKEN, StepStatus.OK]
+        outer = events_of_type(StepStarted, events)[0]
+        assert events_of_type(Observation, events)[0].step == outer.id
+        assert [event.status for event in events_of_type(StepFinished, events)] == [StepStatus.BROKEN, StepStatus.OK]
 
     def test_duration_matches_the_timestamps(self, events: list[Event]) -> None:
         with trace.step("x"):
@@ -101,19 +102,19 @@ class TestThreads:
                 trace.observe(quoted(name), "")
 
         with trace.step("everywhere"), ThreadPoolExecutor(4) as pool:
-            for done in [pool.submit(copy_context().run, work, f"manager{i}") for i in range(4)]:
-                done.result()
-        parent, *thread_steps = of_type(StepStarted, events)
+            for future in [pool.submit(copy_context().run, work, f"manager{i}") for i in range(4)]:
+                future.result()
+        parent, *thread_steps = events_of_type(StepStarted, events)
         assert {step.step for step in thread_steps} == {parent.id}
         step_ids_by_machine = {step.title.removeprefix("on "): step.id for step in thread_steps}
-        assert {event.title: event.step for event in of_type(Observation, events)} == step_ids_by_machine
+        assert {event.title: event.step for event in events_of_type(Observation, events)} == step_ids_by_machine
 
     def test_thread_without_the_context_belongs_to_no_step(self, events: list[Event]) -> None:
         with trace.step("outer"):
             thread = threading.Thread(target=trace.observe, args=(message("lost"), ""))
             thread.start()
             thread.join()
-        assert of_type(Observation, events)[0].step == 0
+        assert events_of_type(Observation, events)[0].step == NO_STEP
 
     def test_a_subscriber_gets_one_event_at_a_time(self, events: list[Event]) -> None:
         active_calls, most_at_once = 0, 0
@@ -174,7 +175,7 @@ class TestStatus:
             raise LabBroken(message("gone"))
         assert events[-1].status is StepStatus.BROKEN
 
-    def test_ok_has_no_error(self, events: list[Event]) -> None:
+    def test_successful_step_has_no_error(self, events: list[Event]) -> None:
         with trace.step("x"):
             pass
         assert (events[-1].status, events[-1].error) == (StepStatus.OK, "")
@@ -235,7 +236,9 @@ IDENTIFIERS = {"machine", "claims", "status", "name", "engine"}
 def leaking_fields(event: Event) -> list[str]:
     """Return the names of the fields that contain a secret."""
     return [
-        field.name for field in dataclasses.fields(event) if any(s in str(getattr(event, field.name)) for s in SECRETS)
+        field.name
+        for field in dataclasses.fields(event)
+        if any(secret in str(getattr(event, field.name)) for secret in SECRETS)
     ]
 
 
@@ -246,7 +249,7 @@ class TestRedaction:
     @pytest.mark.parametrize("kind", EMITTERS)
     def test_no_text_field_shows_a_secret(self, events: list[Event], kind: type[Event]) -> None:
         EMITTERS[kind]()
-        (event,) = of_type(kind, events)
+        (event,) = events_of_type(kind, events)
         assert leaking_fields(event) == []
         text_fields = [field.name for field in dataclasses.fields(event) if field.type in ("str", str)]
         for name in text_fields:
@@ -266,7 +269,7 @@ class TestRedaction:
 def test_a_step_can_fail_without_an_exception(events):
     with trace.step("outer"), trace.step("inner"):
         trace.fail_step(quoted("no leader"))
-    assert [(each.status, each.error) for each in of_type(StepFinished, events)] == [
+    assert [(each.status, each.error) for each in events_of_type(StepFinished, events)] == [
         ("failed", "no leader"),
         ("ok", ""),
     ]

@@ -44,13 +44,16 @@ def test_a_recorded_step_keeps_its_narration():
 
 def test_a_reworded_expectation_keeps_its_stored_frequency():
     """The stored frequency of a scenario's outcome can be looked up by the outcome's current text or by its old one."""
-    share = frequency_of("manager-joins-a-large-swarm", "the new manager never becomes a follower")
-    assert share is not None
-    assert share == frequency_of("manager-joins-a-large-swarm", "it never is a manager that follows")
+    frequency = frequency_of("manager-joins-a-large-swarm", "the new manager never becomes a follower")
+    assert frequency is not None
+    assert frequency == frequency_of("manager-joins-a-large-swarm", "it never is a manager that follows")
 
 
 def test_a_trial_survives_a_rewording_but_not_a_change_of_its_claim():
-    """The stored run (trial) has an older wording of claim D6. It still counts, unless D6 now says something else."""
+    """A trial is one stored run of a scenario.
+
+    This one has an older wording of claim D6. It still counts, unless D6 now says something else.
+    """
     stored = read_run(store.COMMITTED_RUNS / "20261225T214015Z-docker-26.1.5-c26427.json")
     record = next(each for each in stored.scenarios if each.name == "restore-one[leader]")
     current_text = all_claims()["D6"].text

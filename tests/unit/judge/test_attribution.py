@@ -49,7 +49,7 @@ def raises_lab_broken(call, cluster):
     return False
 
 
-def blames_the_lab(cluster):
+def lab_blamed_by_mode(cluster):
     """Return, for scenarios, certify, verify and upgrade, whether each reports a lab failure."""
     context = SimpleNamespace(journal=Journal())
     findings = [Reason(Cause.NODES_LOST, NO_MESSAGE)]
@@ -86,7 +86,7 @@ def test_engine_exit_blames_the_lab_unless_docker_rejected_its_state(
     simulation, cluster, last_log_line, is_lab_failure, restarted
 ):
     kill_engine(simulation, last_log_line, restarted)
-    blamed_by_mode = blames_the_lab(cluster)
+    blamed_by_mode = lab_blamed_by_mode(cluster)
     assert blamed_by_mode == dict.fromkeys(blamed_by_mode, is_lab_failure)
 
 
@@ -97,14 +97,14 @@ def test_engine_exit_blames_the_lab_unless_docker_rejected_its_state(
 def test_every_machine_failure_blames_the_lab(simulation, cluster, failure):
     if failure:
         simulation.die("manager2", failure)
-    blamed_by_mode = blames_the_lab(cluster)
+    blamed_by_mode = lab_blamed_by_mode(cluster)
     assert blamed_by_mode == dict.fromkeys(blamed_by_mode, failure is not None)
 
 
 def test_only_a_user_script_may_leave_an_engine_stopped(simulation, cluster):
     """Certify and upgrade run the user's steps, which may have stopped the engine."""
     simulation.daemons["manager2"].stop(simulation.now)
-    assert blames_the_lab(cluster) == {"scenarios": True, "certify": False, "verify": True, "upgrade": False}
+    assert lab_blamed_by_mode(cluster) == {"scenarios": True, "certify": False, "verify": True, "upgrade": False}
 
 
 @pytest.mark.parametrize(

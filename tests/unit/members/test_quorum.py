@@ -37,6 +37,7 @@ def manager(name: str, *answers: CannedReply, log: str = "") -> Machine:
 
 
 def verify_leaderless(*managers: Machine) -> str:
+    """Verify that these managers stay without a leader, and return the evidence as text."""
     return quorum.verify_leaderless(cluster(*managers, clock=Clock(1)), managers)
 
 

@@ -51,9 +51,8 @@ def test_the_smallest_lab_places_every_service(services, node_count):
 
 
 def test_an_impossible_constraint_adds_no_node():
-    assert placement.design_lab([service("node.role==manager", "node.role==worker")], managers=1, workers=0) == {
-        "manager1": {}
-    }
+    impossible = service("node.role==manager", "node.role==worker")
+    assert placement.design_lab([impossible], managers=1, workers=0) == {"manager1": {}}
 
 
 @pytest.fixture
@@ -90,6 +89,7 @@ def test_bind_content_above_the_size_limit_is_reported(project, monkeypatch):
         ("example.test:5000/api", {}, Source.HOST),
         ("saved:2", {}, Source.MISSING),
     ],
+    ids=["archive first", "then a stand-in", "then the registry", "then the built-in nginx", "then the host", "none"],
 )
 def test_image_comes_from_the_first_source_that_has_it(image, options, source):
     """The drill has `saved:latest` in an image archive, and the host's Docker lists three images."""
@@ -119,6 +119,7 @@ def test_probes_are_simplified_or_dropped_only_for_stand_in_services(tmp_path):
         ("No such image: shop:1", True, False),
         ("task: non-zero exit (1)", False, False),
     ],
+    ids=["no node matches", "a node is unavailable", "invalid mount", "missing image", "task exits"],
 )
 def test_only_permanent_errors_end_the_deployment(error, permanent_if_nodes_alike, permanent_if_nodes_differ):
     assert is_permanent_task_error(error, nodes_differ=False) == permanent_if_nodes_alike

@@ -12,7 +12,7 @@ SCENARIOS = sorted((ROOT / "scenarios").rglob("*.py"))
 # Attributes that hold the output of Docker or a machine.
 OUTPUT_ATTRIBUTES = {"stdout", "stderr", "text", "error", "exit_status"}
 # Functions that put output into the report.
-REPORTERS = {"message", "quoted", "message_from_error", "observe", "join_messages", "trial"}
+REPORTING_FUNCTIONS = {"message", "quoted", "message_from_error", "observe", "join_messages", "trial"}
 
 
 def find_output_inspections(source: str) -> list[str]:
@@ -34,15 +34,15 @@ def function_name(node: ast.Call) -> str:
 def is_description_reported(node: ast.AST, parents: Mapping[ast.AST, ast.AST]) -> bool:
     """Return whether the text from a call such as `state.describe()` goes to the report.
 
-    It does as an argument of a reporter, as a keyword argument, as a lambda's result, or as an item of a list, which
-    is assumed to collect observations. `parents` maps each AST node to the node that contains it.
+    It does as an argument of a reporting function, as a keyword argument, as a lambda's result, or as an item of a
+    list, which is assumed to collect observations. `parents` maps each AST node to the node that contains it.
     """
     # Skip the enclosing expressions that only hand the value on.
     parent = parents[node]
     while isinstance(parent, ast.IfExp | ast.GeneratorExp | ast.Tuple):
         node, parent = parent, parents[parent]
     if isinstance(parent, ast.Call):
-        return node is not parent.func and function_name(parent) in REPORTERS | {"append"}
+        return node is not parent.func and function_name(parent) in REPORTING_FUNCTIONS | {"append"}
     return isinstance(parent, ast.keyword | ast.List | ast.ListComp | ast.Lambda)
 
 
@@ -58,7 +58,7 @@ def is_passed_on(node: ast.AST, parents: Mapping[ast.AST, ast.AST]) -> bool:
         node, parent = parent, parents[parent]
     if isinstance(parent, ast.Attribute):
         return parent.attr not in OUTPUT_ATTRIBUTES
-    return isinstance(parent, ast.Call) and node is not parent.func and function_name(parent) in REPORTERS
+    return isinstance(parent, ast.Call) and node is not parent.func and function_name(parent) in REPORTING_FUNCTIONS
 
 
 def is_output(node: ast.expr) -> bool:

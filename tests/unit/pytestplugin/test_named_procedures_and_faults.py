@@ -16,7 +16,7 @@ from swarmdrill._internal.base import plugins, settings
 
 pytestmark = pytest.mark.session
 
-PROCEDURES = """
+PROCEDURES_SOURCE = """
 class Nightly:
     def backup(self, cluster): ...
     def restore(self, cluster, backup, *, only=None): ...
@@ -49,7 +49,7 @@ def test_steps(procedure: DocumentProcedure):
 def test_none():
     pass
 """
-OWN_FIXTURE = """
+SCENARIO_WITH_OWN_FIXTURE = """
 import pytest
 from swarmdrill._internal.pytestplugin.markers import scenario
 
@@ -61,7 +61,7 @@ def procedure():
 def test_own(procedure):
     assert procedure == "ours"
 """
-FAULTS = """
+FAULTS_SOURCE = """
 from swarmdrill._internal.base.messages import message
 
 class Clock:
@@ -76,7 +76,7 @@ class Meteor(Clock):
     def available(self, cluster):
         return message("these machines have a roof")
 """
-USES_FAULTS = """
+SCENARIO_USING_FAULTS = """
 import pytest
 from swarmdrill._internal.pytestplugin.markers import scenario
 
@@ -96,9 +96,9 @@ def site(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """A directory with the third-party packages installed."""
     entry_points = "nightly = theirs:Nightly\nhalf = theirs:Half\nkept = theirs:kept"
     site = tmp_path / "site"
-    install(site, monkeypatch, group=plugins.PROCEDURES, points=entry_points, code=PROCEDURES)
+    install(site, monkeypatch, group=plugins.PROCEDURES, points=entry_points, code=PROCEDURES_SOURCE)
     entry_points = "clock-stopped = broken:Clock\nmeteor = broken:Meteor"
-    install(site, monkeypatch, group=plugins.FAULTS, points=entry_points, code=FAULTS, package="broken")
+    install(site, monkeypatch, group=plugins.FAULTS, points=entry_points, code=FAULTS_SOURCE, package="broken")
     return site
 
 
@@ -150,7 +150,8 @@ def test_third_party_procedure_is_used_and_recorded(site: Path, workers: tuple[s
         "none": ("passed", ""),
     }
     reason = "needs the steps of the cold backup, which the procedure nightly lacks"
-    assert session.scenarios()["steps", None]["reason"].endswith(reason)
+    steps_record = session.scenarios()["steps", None]  # by name and trial number
+    assert steps_record["reason"].endswith(reason)
     assert "procedure=nightly" in read_allure_environment(session).replace(" ", "")
     values = allure_procedure_parameters(session)
     assert "'nightly'" in values or "nightly" in values  # Allure may store the value's repr
@@ -162,7 +163,7 @@ def test_third_party_document_procedure_skips_no_scenario(site: Path) -> None:
 
 
 def test_users_fixture_overrides_the_option_and_is_recorded_by_location(site: Path) -> None:
-    session = run_drill_with_plugins(site, OWN_FIXTURE, "--procedure=nightly")
+    session = run_drill_with_plugins(site, SCENARIO_WITH_OWN_FIXTURE, "--procedure=nightly")
     assert stored_outcomes(session) == {"own": ("passed", "test_theirs:procedure")}
     assert "procedure=test_theirs:procedure" in read_allure_environment(session)
 
@@ -174,6 +175,7 @@ def test_users_fixture_overrides_the_option_and_is_recorded_by_location(site: Pa
         ("nigthly", f"--procedure 'nigthly': choose one of {', '.join(settings.PROCEDURES)}, half, kept, nightly"),
         ("half", "half is not a procedure: it needs backup(cluster) and restore(cluster, backup, only=None)"),
     ],
+    ids=["unknown", "incomplete"],
 )
 def test_unknown_or_incomplete_procedure_is_a_usage_error(
     site: Path, name: str, error: str, workers: tuple[str, ...]
@@ -185,7 +187,7 @@ def test_unknown_or_incomplete_procedure_is_a_usage_error(
 
 
 def test_faults_fixture_looks_up_faults_by_name(site: Path) -> None:
-    session = run_drill_with_plugins(site, USES_FAULTS)
+    session = run_drill_with_plugins(site, SCENARIO_USING_FAULTS)
     records = {name: record for (name, _trial), record in session.scenarios().items()}
 
     supported = records["breaks[clock-stopped]"]

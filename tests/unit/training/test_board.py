@@ -22,8 +22,8 @@ from swarmdrill._internal.training.board.node_status import NodePoller, SwarmRol
 class BoardViewer:
     """Polls a simulated swarm into a board, as the screen does."""
 
-    def __init__(self, world: Simulation, cluster: Cluster) -> None:
-        self.world = world
+    def __init__(self, simulation: Simulation, cluster: Cluster) -> None:
+        self.simulation = simulation
         self.cluster = cluster
         self.board = Board()
         self._pollers = [NodePoller(each) for each in cluster.machines]
@@ -56,7 +56,7 @@ def viewer(fake_time: FakeClock) -> Iterator[BoardViewer]:
     viewer = BoardViewer(*simulated_lab(fake_time, workers=1))
     viewer.poll()
     yield viewer
-    assert not viewer.world.unknown_commands, "the simulator got commands that it does not support"
+    assert not viewer.simulation.unknown_commands, "the simulator got commands that it does not support"
 
 
 def test_board_shows_one_leader_and_its_followers(viewer: BoardViewer) -> None:
@@ -77,12 +77,12 @@ def test_stopped_manager_is_reported_and_falls_behind(viewer: BoardViewer) -> No
     viewer.create_configs([f"late-{number}" for number in range(9)])
     viewer.poll()
     assert viewer.role(follower.name) is SwarmRole.STOPPED
-    behind = viewer.row(follower.name, "swarm/")
-    assert "behind" in behind.text
-    assert not behind.is_newest
-    # `share` is this log's length as a fraction of the newest log's.
-    assert behind.bar_fraction is not None
-    assert 0 < behind.bar_fraction < 1
+    log_row = viewer.row(follower.name, "swarm/")
+    assert "behind" in log_row.text
+    assert not log_row.is_newest
+    # The bar shows this log's length as a fraction of the newest log's.
+    assert log_row.bar_fraction is not None
+    assert 0 < log_row.bar_fraction < 1
     follower.start_docker()
     viewer.cluster.wait_ready()
     assert f"{follower.name}: Docker was started" in viewer.poll()
@@ -127,7 +127,7 @@ def test_manager_is_leaderless_without_a_majority(viewer: BoardViewer) -> None:
 
 
 def test_unreachable_machine_is_shown_instead_of_raising(viewer: BoardViewer) -> None:
-    viewer.world.die("manager2", MachineFailure.UNREACHABLE)
+    viewer.simulation.die("manager2", MachineFailure.UNREACHABLE)
     viewer.poll()
     assert viewer.role("manager2") is SwarmRole.UNREACHABLE
     assert [row.text for row in viewer.board.rows_for(viewer.board.statuses["manager2"])] == ["cannot be reached"]

@@ -29,10 +29,13 @@ from swarmdrill._internal.training.classroom import scores
 from swarmdrill._internal.training.debrief import GameDay
 from swarmdrill._internal.training.node_facts import NodeFacts
 
+DONE_STEPS = 13
+
 
 class HalfSolvedChallenge:
-    """The challenge named `document`, with its first 13 steps done and an engine that times out. `calls` records the
-    scripts that were run and the score entries.
+    """The challenge named `document`, with its first DONE_STEPS steps done and an engine that times out.
+
+    `calls` records the scripts that were run and the score entries.
     """
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
@@ -49,7 +52,8 @@ class HalfSolvedChallenge:
             swarm_id="ours",
         )
         self.calls: list[str] = []
-        challenge_state.ChallengeState("document", at=1, held=(), done=frozenset(range(1, 14))).save(self.lab)
+        done_step_numbers = frozenset(range(1, DONE_STEPS + 1))
+        challenge_state.ChallengeState("document", at=1, held=(), done=done_step_numbers).save(self.lab)
         monkeypatch.setattr(challenge, "default_lab", lambda: self.lab)
         monkeypatch.setattr(challenge, "_connect_to_lab", lambda *_: nullcontext(self.cluster))
         monkeypatch.setattr(judging, "read_node_facts", lambda *_: self.facts)
@@ -85,14 +89,15 @@ def test_stopped_engine_counts_as_the_trainees_mistake(
 
 
 def test_completed_step_stays_done(half_solved: HalfSolvedChallenge) -> None:
-    assert half_solved.run("check", "8") is ExitStatus.GOOD
+    step_number = "8"  # one of the first DONE_STEPS
+    assert half_solved.run("check", step_number) is ExitStatus.GOOD
 
 
 def test_solve_is_recorded_first_and_runs_only_the_remaining_steps(
     half_solved: HalfSolvedChallenge, capsys: pytest.CaptureFixture[str]
 ) -> None:
     half_solved.run("solve")
-    assert half_solved.calls == ["shown", *(each.run for each in load_challenge("document").solve[13:])]
+    assert half_solved.calls == ["shown", *(each.run for each in load_challenge("document").solve[DONE_STEPS:])]
     assert "`swarmdrill challenge check` once more" in capsys.readouterr().out
 
 
@@ -120,10 +125,10 @@ def test_game_day_result_follows_its_last_check(
     monkeypatch.setattr(gameday, "judge_challenge", lambda *_: verdict)
     # With no time left, the first check is also the last.
     plan = gameday.FaultPlan(challenge="", delay_seconds=0)
-    check = gameday._GameDayOver(
+    check_game_day_over = gameday._GameDayOver(
         half_solved.cluster, half_solved.lab, state, plan, minutes=0, on_tick=lambda _: None, fault_injected=True
     )
-    check()
+    check_game_day_over()
     _print_debrief(day, title="", explain="", language="en")
     assert EXIT_STATUSES[day.repair_status] == exit_status
     assert f"\n{text}" in capsys.readouterr().out

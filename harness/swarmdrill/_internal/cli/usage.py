@@ -9,11 +9,9 @@ from swarmdrill._internal.base.settings import OPTIONS
 
 @dataclass(frozen=True)
 class Usage:
-    """A command's `example` arguments, the `settings` that affect it, and the meaning of exit code 1."""
-
-    example: str = ""
-    settings: frozenset[str] = frozenset()
-    failure_meaning: Message = NO_MESSAGE
+    example: str = ""  # the arguments of an example command line
+    settings: frozenset[str] = frozenset()  # the names of the settings that affect the command
+    failure_meaning: Message = NO_MESSAGE  # the meaning of exit code 1
 
 
 # The groups of settings that commands list in their help.
@@ -27,10 +25,14 @@ _SIZE_SETTINGS = frozenset({"managers", "workers", "even_managers"})
 _LAB_SETTINGS = _BOOT_SETTINGS | _SIZE_SETTINGS | {"client", "registry", "daemon_json"}
 _RECORDING_SETTINGS = _REPORT_SETTINGS | {"export", "record_states"}
 _JOB_SETTINGS = _LAB_SETTINGS | _RECORDING_SETTINGS | {"pause", "shard", "profile"}
+# The meanings of exit code 1.
 _REQUIREMENT_MISSING = message("a requirement is missing or could not be installed")
 _SCENARIO_FAILED = message("a scenario or job failed")
 _NOT_REMOVED = message("something could not be removed")
 _BAD_BACKUP = message("a backup is unusable or does not meet your requirements")
+_NOT_RESTORED = message("the procedure did not fully restore the swarm")
+_BAD_CERTIFICATES = message("a certificate was altered or removed, or --max-age or --require-latest is not met")
+_BAD_SIGNATURE = message("the certificate was altered or signed with another key")
 
 COMMAND_GROUPS: Mapping[Message, Mapping[str, Usage]] = {
     message("Get started"): {
@@ -47,24 +49,14 @@ COMMAND_GROUPS: Mapping[Message, Mapping[str, Usage]] = {
     },
     message("Test your procedure or an upgrade"): {
         "init": Usage("compose.yaml"),
-        "certify": Usage(
-            "drill.yaml", _JOB_SETTINGS | {"keep"}, message("the procedure did not fully restore the swarm")
-        ),
+        "certify": Usage("drill.yaml", _JOB_SETTINGS | {"keep"}, _NOT_RESTORED),
         "upgrade": Usage(
             "--from=26.1.5 --to=28.5.2 --stack=compose.yaml",
             _JOB_SETTINGS - {"engine"},
             message("NO-GO, or a preflight check failed"),
         ),
-        "certificates": Usage(
-            "--max-age=7d --require-latest",
-            failure_meaning=message(
-                "a certificate was altered or removed, or --max-age or --require-latest is not met"
-            ),
-        ),
-        "verify-certificate": Usage(
-            "--key=ops.key.pub reports",
-            failure_meaning=message("the certificate was altered or signed with another key"),
-        ),
+        "certificates": Usage("--max-age=7d --require-latest", failure_meaning=_BAD_CERTIFICATES),
+        "verify-certificate": Usage("--key=ops.key.pub reports", failure_meaning=_BAD_SIGNATURE),
         "keygen": Usage("ops.key"),
     },
     message("Work with a lab"): {

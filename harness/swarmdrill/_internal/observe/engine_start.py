@@ -14,10 +14,8 @@ from swarmdrill._internal.observe.engine_state import START_OUTCOME_SECONDS, doc
 
 @dataclass(frozen=True)
 class EngineStartResult:
-    """The outcome of an engine's start: its `panic` message or its swarm's `error`. Both are empty on success."""
-
-    panic: str = ""
-    error: Message = NO_MESSAGE
+    panic: str = ""  # the panic message, if the engine panicked
+    error: Message = NO_MESSAGE  # the swarm's error, if the engine runs but its swarm did not start
 
     @property
     def failed(self) -> bool:
@@ -34,8 +32,14 @@ def find_panics(log: str) -> tuple[str, ...]:
     is used for faults and for panics that logrus did not log.
     """
     lines = log.splitlines()
-    logged = [line.partition(" msg=")[2].split(" module=")[0].strip('"') for line in lines if "level=panic" in line]
-    return tuple(logged or [line for line in lines if line.startswith(("panic: ", "fatal error: "))])
+    logrus_panics = [_logrus_message(line) for line in lines if "level=panic" in line]
+    runtime_panics = [line for line in lines if line.startswith(("panic: ", "fatal error: "))]
+    return tuple(logrus_panics or runtime_panics)
+
+
+def _logrus_message(line: str) -> str:
+    _, _, after_msg = line.partition(" msg=")
+    return after_msg.split(" module=")[0].strip('"')
 
 
 def poll_start_outcome(machine: Machine, mark: LogMark) -> Answer[EngineStartResult]:

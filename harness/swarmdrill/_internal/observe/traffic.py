@@ -5,6 +5,7 @@ import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from importlib.resources import files
+from typing import NamedTuple
 
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import message
@@ -17,9 +18,13 @@ from swarmdrill._internal.observe.tasks import Container
 
 _REPLY_SECONDS = 1
 _HOST_NAMESPACE_PID = 1  # the init process, which is in the machine's own network namespace
-# A path to test (its `works` is filled in later), the PID whose network namespace it starts in, and the target address
-# and port.
-_PlannedPath = tuple[NetworkPath, int, str, int]
+
+
+class _PlannedPath(NamedTuple):
+    path: NetworkPath  # its `works` is a placeholder until the path is tested
+    source_pid: int  # the traffic starts in this process's network namespace
+    address: str
+    port: int
 
 
 def send_traffic(
@@ -36,14 +41,13 @@ def send_traffic(
         plan += _ingress_paths(cluster, machine.name, containers, vip_services)
         if not plan:
             return []
-        request = json.dumps([(pid, path.kind, address, port) for path, pid, address, port in plan])
+        request = json.dumps([(each.source_pid, each.path.kind, each.address, each.port) for each in plan])
         command = f"python3 -ISc {program} {cluster.clock.seconds(_REPLY_SECONDS)}"
-        results = json.loads(machine.shell.run_untraced(command, request))
+        results = json.loads(machine.shell.run_untraced(command, stdin=request))
         if None in results:
-            raise LabBroken(
-                message("A container's network namespace on {machine} could not be entered", machine=machine)
-            )
-        return [replace(path, works=works) for (path, *_), works in zip(plan, results, strict=True)]
+            problem = message("A container's network namespace on {machine} could not be entered", machine=machine)
+            raise LabBroken(problem)
+        return [replace(planned.path, works=works) for planned, works in zip(plan, results, strict=True)]
 
     return tuple(path for paths in cluster.on_each(send, cluster.machines).values() for path in paths)
 
@@ -63,7 +67,7 @@ def _overlay_paths(
         for target in (each for each in attached if each != source):
             for kind in ("ping", "full-size", "tcp"):
                 path = NetworkPath(network, kind, source_machine, target.machine, target.service, works=False)
-                yield path, source.pid, target.addresses[network_id], DISCARD_PORT
+                yield _PlannedPath(path, source.pid, target.addresses[network_id], DISCARD_PORT)
         for service in vip_services:
             name = service["Spec"]["Name"]
             ports = {port for each in attached if each.service == name for port in each.ports}
@@ -72,9 +76,10 @@ def _overlay_paths(
                 ports |= {each["TargetPort"] for each in _tcp_ports(service)}
             vips = [each for each in service["Endpoint"].get("VirtualIPs") or () if each["NetworkID"] == network_id]
             for vip in vips:
+                address, _, _prefix_length = vip["Addr"].partition("/")
                 for port in sorted(ports):
                     path = NetworkPath(network, "vip", source_machine, f"{name}:{port}", name, works=False)
-                    yield path, source.pid, vip["Addr"].partition("/")[0], port
+                    yield _PlannedPath(path, source.pid, address, port)
 
 
 def _tcp_ports(service: Document) -> list[Document]:
@@ -92,4 +97,4 @@ def _ingress_paths(
                 name = f"{service['Spec']['Name']}:{port['TargetPort']}"
                 for target in cluster.machines:
                     path = NetworkPath("ingress", "ingress", source_machine, target.name, name, works=False)
-                    yield path, _HOST_NAMESPACE_PID, target.address, port["PublishedPort"]
+                    yield _PlannedPath(path, _HOST_NAMESPACE_PID, target.address, port["PublishedPort"])

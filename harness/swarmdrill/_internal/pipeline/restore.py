@@ -34,7 +34,7 @@ class RestorePoint:
 
     state: ClusterState  # without the `ignored_fields`
     secret_digests: Mapping[str, str]  # of the readable secrets
-    timed_write_names: Sequence[str]  # the configs that the monitor had created before that backup
+    timed_write_names: Sequence[str]  # configs that the monitor created at known times before that backup
     node_ids: Mapping[str, str]
     newest_log_position: tuple[int, int]  # the Raft log's last term and index before the disaster
     required_responses: Mapping[str, int]  # the number of nodes that must answer each probe
@@ -44,16 +44,15 @@ class RestorePoint:
 
 @dataclass(frozen=True)
 class RestoreResult:
-    """A restore's failed checks, the monitor's timed writes that survived, and all findings."""
-
-    failures: list[Reason]
-    surviving_writes: frozenset[str]
-    findings: Sequence[Reason] = ()
+    failures: list[Reason]  # the checks that the restored swarm failed
+    surviving_writes: frozenset[str]  # the names of the monitor's timed writes that exist after the restore
+    findings: Sequence[Reason] = ()  # all findings of this restore, including `failures`
 
 
 def read_restore_point(deployment: Deployment) -> RestorePoint:
     """Return the state that a restore of the last backup must bring back."""
-    context, contents = deployment.context, deployment.baseline.contents or {}
+    context = deployment.context
+    contents = deployment.baseline.contents or {}  # the digests of each mounted object, by a name like "secret/NAME"
     backup = context.journal.backups[-1]
     newest_position = read_raft_log(wait_for_leader(context.cluster)).recency_key  # the last term and index
     secrets = {name.removeprefix("secret/"): each for name, each in contents.items() if name.startswith("secret/")}
@@ -87,23 +86,23 @@ def run_restore(
     context = deployment.context
     baseline = _prepare_restore(deployment, restore_point, disaster)
     cluster, journal = context.cluster, context.journal
-    first_finding = len(journal.findings)
+    earlier_finding_count = len(journal.findings)
     impact = assess_state_impact(deployment, disaster, baseline)
-    starts = RaftStarts.from_current_logs(cluster)
+    raft_starts = RaftStarts.from_current_logs(cluster)
     # A Python procedure may check, as the built-in one does, that the managers hold nothing newer than its backup.
     writes_paused = context.monitor.pause_writes() if context.request.coded else nullcontext()
     with writes_paused, trace.phase("restore"):
         times = RecoveryTimes(time.time())
         journal.recovery_times.append(times)
         journal.findings += backup_checks.check_steps(context.procedure.restore(context.roles))
-    positions = starts.first_positions_with_log()
-    journal.findings += backup_checks.check_log_positions(positions)
+    log_positions = raft_starts.first_positions_with_log()
+    journal.findings += backup_checks.check_log_positions(log_positions)
     observer = create_observer(deployment, times.began)
     if managers_run_newer_state:
         managers = [each.name for each in cluster.managers]
         activity = backup_checks.read_engine_activity(cluster)
         journal.findings += backup_checks.check_restart_order(activity, managers, times.began)
-        observer.read_unrestored = partial(starts.unrestored_managers, restore_point.newest_log_position)
+        observer.read_unrestored = partial(raft_starts.unrestored_managers, restore_point.newest_log_position)
     with trace.phase("check the restored swarm"):
         record = partial(times.record, baseline)
         checkpoint = check_recovery(
@@ -111,12 +110,13 @@ def run_restore(
         )
     observed = checkpoint.observation
     source = find_state_source(
-        context, impact, baseline, observed, managers_with_log={*positions}, restore_started_at=times.began
+        context, impact, baseline, observed, managers_with_log={*log_positions}, restore_started_at=times.began
     )
     journal.checkpoints[-1] = replace(checkpoint, state_source=source)
     failures = [*checkpoint.assess().failures]
     journal.findings += failures
-    return RestoreResult(failures, frozenset(observed.marks or ()), journal.findings[first_finding:])
+    surviving_writes = frozenset(observed.marks or ())
+    return RestoreResult(failures, surviving_writes, journal.findings[earlier_finding_count:])
 
 
 def _prepare_restore(deployment: Deployment, restore_point: RestorePoint, disaster: DisasterName | None) -> Baseline:
@@ -128,7 +128,7 @@ def _prepare_restore(deployment: Deployment, restore_point: RestorePoint, disast
     if unsettled_note:
         context.step_runner.add_remark(unsettled_note)
     data = context.data_tracker.before_restore(context.roles)
-    if any(map(data.destroyed_copies, data.stores)):
+    if any(data.destroyed_copies(store) for store in data.stores):  # a store is a volume or bind mount
         failing = probes.failing_content_probes(context.monitor, context.request.stacks, deployment.required_responses)
         data = replace(data, probes=failing)
     same_ids = context.requires_same_ids

@@ -13,8 +13,7 @@ from swarmdrill._internal.base.messages import Message, message, quoted
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.pytestplugin.markers import CASE_MARKER, MARKER, CaseInfo, ScenarioInfo, Shape
 
-# Fixture names.
-TRIAL = "trial"
+TRIAL = "trial"  # the name of a fixture, and the prefix of its parameter ids
 CLUSTER_FIXTURE = "cluster"
 PROCEDURE_FIXTURE = "procedure"
 # Estimates for containers: the base cost of a scenario, and the election after each restart of all managers.
@@ -41,7 +40,9 @@ def title_of(item: pytest.Item) -> Message:
 def case_of(item: pytest.Item) -> str:
     """Return the id of the item's parameters, without the trial; empty if it has none."""
     callspec: Any = getattr(item, "callspec", None)
-    return without_trial(f"[{callspec.id}]", trial_of(item))[1:-1] if callspec else ""  # [1:-1] drops the brackets
+    if not callspec:
+        return ""
+    return without_trial(f"[{callspec.id}]", trial_of(item)).removeprefix("[").removesuffix("]")
 
 
 def trial_of(item: pytest.Item) -> int | None:
@@ -51,7 +52,7 @@ def trial_of(item: pytest.Item) -> int | None:
 
 
 def stored_name_of(item: pytest.Item) -> str:
-    """Return the name under which all trials (repetitions) of the item are stored: `restore-one[leader]`.
+    """Return the name under which all trials of the item are stored: `restore-one[leader]`.
 
     It contains no path, so that files can be moved. A test that is not a scenario is stored under its node id.
     """
@@ -112,22 +113,22 @@ def uses_chosen_procedure(item: pytest.Item) -> bool:
 
 def needs_document_procedure(item: pytest.Item) -> bool:
     """Whether the item needs the documented procedure's steps, as shown by a `DocumentProcedure` annotation."""
-    annotation = getattr(getattr(item, "function", None), "__annotations__", {}).get(PROCEDURE_FIXTURE)
+    function = getattr(item, "function", None)
+    annotation = getattr(function, "__annotations__", {}).get(PROCEDURE_FIXTURE)
     return getattr(annotation, "__name__", annotation) == "DocumentProcedure"  # a class or a string
 
 
 def prefer_other_plugins_fixtures(item: pytest.Item) -> None:
-    """Make other plugins' fixtures win over this plugin's of the same name. Pytest uses the last definition.
-
-    The fixtures that only this plugin's versions depend on are dropped too.
-    """
+    """Make other plugins' fixtures win over ours of the same name, and drop the fixtures that only ours depend on."""
     fixture_info: Any = getattr(item, "_fixtureinfo", None)
     definitions = getattr(fixture_info, "name2fixturedefs", {})
     clashing = [name for name, fixtures in definitions.items() if len(fixtures) > 1 and _is_ours(fixtures[-1])]
     if not clashing:
         return
     for name in clashing:
-        definitions[name] = sorted(definitions[name], key=_is_ours, reverse=True)  # ours first
+        definitions[name] = sorted(
+            definitions[name], key=_is_ours, reverse=True
+        )  # ours first: pytest uses the last one
     still_ours = {name for name, fixtures in definitions.items() if fixtures and _is_ours(fixtures[-1])}
     our_dependencies = still_ours - set(fixture_info.initialnames)  # `initialnames` are those that the test requests
     fixture_info.names_closure[:] = [name for name in fixture_info.names_closure if name not in our_dependencies]
@@ -163,8 +164,8 @@ def engines_of(item: pytest.Item, settings: Settings) -> tuple[str, ...]:
     """Return the initial Docker version, then any that the scenario switches to. Raises UsageProblem if unknown."""
     initial = settings_for(item, settings).engine
     for shape in reversed(_shapes_of(item)):
-        if after := shape.engine_after:
-            return (initial, after(settings.engine) if callable(after) else after)
+        if later_engine := shape.engine_after:
+            return (initial, later_engine(settings.engine) if callable(later_engine) else later_engine)
     return (initial,)
 
 

@@ -69,9 +69,8 @@ class SpanRecorder:
         parent = self._parent_span(event)
         # Ignore the process's current context, so that each scenario is a separate trace.
         context = set_span_in_context(parent, Context()) if parent else Context()
-        return self._tracer.start_span(
-            str(event.message), context, start_time=_nanoseconds(at), attributes=dict(attributes)
-        )
+        name = str(event.message)
+        return self._tracer.start_span(name, context, start_time=_nanoseconds(at), attributes=dict(attributes))
 
     def _end_span(self, step: int, at: float, status: str, error: str) -> None:
         span = self._open_spans.pop(step)

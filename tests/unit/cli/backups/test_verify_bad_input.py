@@ -57,7 +57,7 @@ def verify(input_dir: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pyt
     return run
 
 
-def archive_with(input_dir: Path, name: str, kind: bytes = tarfile.REGTYPE, link: str = "") -> Path:
+def write_archive_with_member(input_dir: Path, name: str, kind: bytes = tarfile.REGTYPE, link: str = "") -> Path:
     """Write an archive of a good backup, with one extra member."""
     archive = pack_state(BackupBuilder(days=CENTURY_DAYS).write_to(input_dir / "backup"))
     with tarfile.open(archive, "a") as file:
@@ -90,7 +90,7 @@ def archive_with(input_dir: Path, name: str, kind: bytes = tarfile.REGTYPE, link
 def test_links_devices_and_escaping_paths_fail(
     name: str, kind: bytes, link: str, expected: str, verify: Verify, input_dir: Path
 ) -> None:
-    archive = archive_with(input_dir, name, kind, link)
+    archive = write_archive_with_member(input_dir, name, kind, link)
     status, line = verify(archive)
     assert status == ExitStatus.FAILED, line
     assert str(archive) in line
@@ -109,6 +109,7 @@ def test_decompression_bomb_fails(megabytes: int, expected: str, verify: Verify,
     member.size = megabytes * 2**20
     bomb = input_dir / "bomb.tar.gz"
     compressed_megabyte = gzip.compress(bytes(2**20))
+    # The header declares the full size. The data needs only to exceed the limit of 128 MB.
     bomb.write_bytes(gzip.compress(member.tobuf()) + compressed_megabyte * 130)
     status, line = verify(bomb)
     assert status == ExitStatus.FAILED, line

@@ -47,13 +47,13 @@ def test_it(procedure):
 """
 
 
-@pytest.mark.parametrize("workers", [[], ["-n1"]], ids=["one process", "a worker"])
-def test_procedure_from_the_projects_conftest_is_used_and_recorded(project: Path, workers: list[str]) -> None:
+@pytest.mark.parametrize("worker_options", [[], ["-n1"]], ids=["one process", "a worker"])
+def test_procedure_from_the_projects_conftest_is_used_and_recorded(project: Path, worker_options: list[str]) -> None:
     """Otherwise the default procedure would run, and its results would be taken for the project's."""
     (project.parent / "scenarios" / "test_it.py").write_text(SCENARIO_USING_PROCEDURE, encoding="utf-8")
     (project / "beside.py").write_text("NAME = 'our own'\n", encoding="utf-8")
     (project / "conftest.py").write_text(CONFTEST_WITH_PROCEDURE, encoding="utf-8")
-    result = drill(project, *workers)
+    result = drill(project, *worker_options)
     assert result.returncode == ExitStatus.GOOD, result.stdout
     (stored,) = (project / "reports" / "results").glob("*.json")
     (record,) = json.loads(stored.read_text())["scenarios"]
@@ -73,13 +73,13 @@ import pytest
 def mine():
     return "{mine}"
 """
-# Two ways to alias the decorator: from the API, and from its released path.
+# By scenario name: two ways to import `scenario` as `drill`, from the API and from its path in an earlier release.
 DECORATOR_ALIASES = {
     "good": "from swarmdrill import api\ndrill = api.scenario",
     "bad": "from swarmdrill.pytestplugin.markers import scenario as drill",
 }
 SCENARIO_TEMPLATE = """
-{renamed}
+{import_decorator}
 
 @drill(id="{name}", title="One of two")
 def test_it(mine):
@@ -87,15 +87,15 @@ def test_it(mine):
 """
 
 
-@pytest.mark.parametrize("workers", [[], ["-n2"]], ids=["one process", "two workers"])
-def test_same_named_files_in_two_directories_stay_distinct(project: Path, workers: list[str]) -> None:
+@pytest.mark.parametrize("worker_options", [[], ["-n2"]], ids=["one process", "two workers"])
+def test_same_named_files_in_two_directories_stay_distinct(project: Path, worker_options: list[str]) -> None:
     """Both define `test_it`, and each must get the fixture of its own conftest.py. Only one passes."""
     # Each test expects its own name from the fixture `mine`, so "good" passes and "bad" fails.
     elsewhere = project.parent / "elsewhere"
     hooks = (HERE / "hooks.py").read_text(encoding="utf-8")
     for directory, name, fixture_value in ((elsewhere, "bad", "of another"), (project, "good", "good")):
         conftest = hooks + FIXTURE_TEMPLATE.format(mine=fixture_value)
-        scenario = SCENARIO_TEMPLATE.format(name=name, renamed=DECORATOR_ALIASES[name])
+        scenario = SCENARIO_TEMPLATE.format(name=name, import_decorator=DECORATOR_ALIASES[name])
         (directory / "drills").mkdir(parents=True)
         (directory / "conftest.py").write_text(conftest, encoding="utf-8")
         (directory / "drills" / "test_it.py").write_text(scenario, encoding="utf-8")
@@ -103,7 +103,7 @@ def test_same_named_files_in_two_directories_stay_distinct(project: Path, worker
     installed = project / "venv" / "scenarios"
     shutil.copytree(project.parent / "scenarios", installed)
     files = ["drills/test_it.py", str(elsewhere / "drills" / "test_it.py")]
-    result = drill(project, *workers, *files, catalogue=installed)
+    result = drill(project, *worker_options, *files, catalogue=installed)
     assert result.returncode == ExitStatus.FAILED, result.stdout
     (stored,) = (project / "reports" / "results").glob("*.json")
     statuses = {each["name"]: each["status"] for each in json.loads(stored.read_text())["scenarios"]}

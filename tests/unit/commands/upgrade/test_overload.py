@@ -1,4 +1,7 @@
-"""`upgrade` blames the lab, not the new version, only for failures that overload or a known Docker bug explains."""
+"""`upgrade` blames the lab, not the new version, only for failures that overload or a known Docker bug explains.
+
+Such a failure is "excused": the upgrade raises LabBroken instead of reporting it.
+"""
 
 from dataclasses import replace
 from types import SimpleNamespace
@@ -22,11 +25,11 @@ OVERLOADED = LabHealth((MachineHealth("manager1", overloaded=True),))
 KNOWN_BUG = replace(HEALTHY, docker=(DockerFailure("vxlan exists", frozenset({Cause.SERVICE_DEGRADED})),))
 PANIC = EngineExit(kind=ExitKind.CRASHED, line="panic: runtime error: nil", restarted=False)
 CRASHED = LabHealth((MachineHealth("manager1", exits=(PANIC,)),))
-DEGRADED = {"failures": {"service-degraded": "web runs 0/1"}}
+DEGRADED_STEP = {"failures": {"service-degraded": "web runs 0/1"}}
 CLUSTER = SimpleNamespace(machines=["manager1", "manager2", "manager3"])
 
 
-def is_excused(action: Any, *arguments: object) -> bool:
+def raises_lab_broken(action: Any, *arguments: object) -> bool:
     """Return whether `action` blames the lab by raising LabBroken."""
     try:
         action(*arguments)
@@ -36,21 +39,21 @@ def is_excused(action: Any, *arguments: object) -> bool:
 
 
 @pytest.mark.parametrize(
-    # `changed` overrides fields of a successful step, which has 12 failed requests and an outage of 0.4 s.
+    # `step_fields` overrides fields of a successful step, which has 12 failed requests and an outage of 0.4 s.
     # `unmanaged` is the management outage in seconds.
-    ("lab", "changed", "limits", "excused"),
+    ("lab_health", "step_fields", "limits", "excused"),
     [
-        pytest.param(OVERLOADED, DEGRADED, {}, True, id="overload-explains-degraded-service"),
+        pytest.param(OVERLOADED, DEGRADED_STEP, {}, True, id="overload-explains-degraded-service"),
         pytest.param(OVERLOADED, {"problem": "manager1 is not ready"}, {}, True, id="overload-explains-unready-node"),
         pytest.param(OVERLOADED, {"unmanaged": 30}, {}, True, id="overload-explains-management-outage"),
         pytest.param(OVERLOADED, {}, {"max_outage": 0.1}, True, id="overload-explains-outage"),
         pytest.param(OVERLOADED, {}, {"max_failed": 11}, True, id="overload-explains-failed-requests"),
-        pytest.param(KNOWN_BUG, DEGRADED, {}, True, id="bug-explains-degraded-service"),
-        pytest.param(HEALTHY, DEGRADED, {}, False, id="healthy-lab"),
+        pytest.param(KNOWN_BUG, DEGRADED_STEP, {}, True, id="bug-explains-degraded-service"),
+        pytest.param(HEALTHY, DEGRADED_STEP, {}, False, id="healthy-lab"),
         pytest.param(OVERLOADED, {}, {"max_outage": 1, "max_failed": 12}, False, id="nothing-to-excuse"),
         pytest.param(
             OVERLOADED,
-            {"failures": {**DEGRADED["failures"], "objects-lost": "gone"}},
+            {"failures": {**DEGRADED_STEP["failures"], "objects-lost": "gone"}},
             {},
             False,
             id="overload-does-not-explain-loss",
@@ -62,16 +65,20 @@ def is_excused(action: Any, *arguments: object) -> bool:
     ],
 )
 def test_failed_step_is_excused_only_if_the_lab_explains_all_of_it(
-    monkeypatch: pytest.MonkeyPatch, lab: LabHealth, changed: dict[str, Any], limits: dict[str, Any], excused: bool
+    monkeypatch: pytest.MonkeyPatch,
+    lab_health: LabHealth,
+    step_fields: dict[str, Any],
+    limits: dict[str, Any],
+    excused: bool,
 ) -> None:
-    monkeypatch.setattr(health, "read_drill_health", lambda *_, **__: lab)
+    monkeypatch.setattr(health, "read_drill_health", lambda *_, **__: lab_health)
     monkeypatch.setattr(run, "wait_for_leader", lambda _: "manager1")
-    monkeypatch.setattr(run, "_run_step", lambda *_, **__: step(**changed))
+    monkeypatch.setattr(run, "_run_step", lambda *_, **__: step(**step_fields))
     request = UpgradeRequest(VERSIONS, (Move(("follower1",)),), **limits)
     upgrade = successful_upgrade(steps=[], roster=SwarmSize(managers=3, workers=0), request=request)
     installer = SimpleNamespace(cluster=CLUSTER, engine_by_node={"manager1": VERSIONS[0]})
     membership = SimpleNamespace(describe_misnamed_nodes=lambda: "", describe_missing_ingress=lambda _: None)
-    assert is_excused(run._run_steps, installer, None, membership, upgrade) is excused
+    assert raises_lab_broken(run._run_steps, installer, None, membership, upgrade) is excused
 
 
 @pytest.mark.parametrize(
@@ -82,13 +89,14 @@ def test_failed_step_is_excused_only_if_the_lab_explains_all_of_it(
         (Reason(Cause.SERVICE_DEGRADED, message("web is down"), final_after=5), False),
         (Reason(Cause.OBJECTS_LOST, message("secret/token is lost")), False),
     ],
+    ids=["degraded at the timeout", "conclusively degraded", "object lost"],
 )
 def test_comparison_is_withdrawn_if_overload_explains_it(
     monkeypatch: pytest.MonkeyPatch, reason: Reason, excused: bool
 ) -> None:
     monkeypatch.setattr(health, "read_drill_health", lambda *_, **__: OVERLOADED)
     upgrade = successful_upgrade(changes=[reason])
-    assert is_excused(run._require_changes_caused_by_upgrade, CLUSTER, upgrade) is excused
+    assert raises_lab_broken(run._require_changes_caused_by_upgrade, CLUSTER, upgrade) is excused
     outcome = decide_outcome(upgrade)
     assert outcome.compared is not excused
     assert outcome.changes == ([] if excused else [reason.text])

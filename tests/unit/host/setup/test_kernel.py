@@ -10,7 +10,7 @@ import pytest
 
 from fakes.hosts import host
 from fakes.programs import Shim, only_shims
-from swarmdrill._internal.base.errors import UsageProblem
+from swarmdrill._internal.base.errors import ExitStatus, UsageProblem
 from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.host import kernel, support
 from swarmdrill._internal.host.setup import apt, install, requirements
@@ -62,7 +62,7 @@ def test_only_br_netfilter_is_required(
 def test_no_module_is_loaded_on_a_kernel_without_module_support(capsys: pytest.CaptureFixture[str]) -> None:
     (kernel.PROC / "modules").unlink()
     with pytest.raises(UserMustAct, match="not supported: the kernel module br_netfilter is not available"):
-        set_up("Vagrant")
+        set_up("Vagrant")  # Vagrant is missing too, but the error is about the kernel
     kernel.proc_file(kernel.BR_NETFILTER).touch()
     set_up()
     assert capsys.readouterr().out.startswith("nothing to set up")
@@ -98,19 +98,19 @@ def test_installed_ip_vs_module_is_assumed_to_work_until_a_lab_has_tried_it(monk
 
 
 @pytest.mark.parametrize(
-    ("system", "provider", "message"),
+    ("system", "provider", "expected_error"),
     [("darwin", "docker", "runs macOS"), ("linux", "libvirt", "is aarch64"), ("linux", "virtualbox", "is aarch64")],
 )
 def test_an_unsupported_host_gets_one_message(
-    system: str, provider: str, message: str, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+    system: str, provider: str, expected_error: str, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(support, "SYSTEM", system)
     monkeypatch.setattr(support, "ARCHITECTURE", "aarch64")
     for command in ("setup", "doctor"):
-        assert main([command, f"--provider={provider}"]) == 2
+        assert main([command, f"--provider={provider}"]) == ExitStatus.BAD_REQUEST
         (line,) = "".join(capsys.readouterr()).splitlines()
-        assert message in line
-    with pytest.raises(UsageProblem, match=message):
+        assert expected_error in line
+    with pytest.raises(UsageProblem, match=expected_error):
         registry.create_provider(provider, host()).require()
 
 

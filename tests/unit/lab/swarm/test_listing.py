@@ -1,6 +1,6 @@
 """Listing and inspecting objects through the docker client.
 
-On the fake engine, `lists` sets a command's rows, `knows` sets its raw output, and `asked` records the calls.
+On the fake engine, `set_rows` and `set_reply` define the output of a docker command.
 """
 
 import pytest
@@ -34,7 +34,7 @@ def test_empty_list_is_not_inspected(fake_engine: FakeEngine) -> None:
 
 
 @pytest.mark.parametrize(
-    ("desired", "current", "runs"),
+    ("desired", "current", "is_running"),
     [
         ("Running", "Running 3 seconds ago", True),
         ("Running", "Running less than a second ago", True),
@@ -44,9 +44,9 @@ def test_empty_list_is_not_inspected(fake_engine: FakeEngine) -> None:
         ("Running", "", False),
     ],
 )
-def test_task_is_running_only_if_desired_and_current_state_are(desired: str, current: str, runs: bool) -> None:
+def test_task_is_running_only_if_desired_and_current_state_are(desired: str, current: str, is_running: bool) -> None:
     task = {"DesiredState": desired, "CurrentState": current}
-    assert listing.filter_running_tasks([task]) == ((task,) if runs else ())
+    assert listing.filter_running_tasks([task]) == ((task,) if is_running else ())
 
 
 def test_swarm_section_is_read_from_docker_info(fake_engine: FakeEngine) -> None:

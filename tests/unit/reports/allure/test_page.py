@@ -9,6 +9,7 @@ from fakes.programs import only_shims, script
 from swarmdrill._internal.reports.allure import conclusions, page as allure_page
 from swarmdrill._internal.reports.allure.session import write_session
 
+NO_HISTORY = None  # in place of the path of a history file
 PAGE = """<html><body><script>report()</script>
     <script async src="https://www.googletagmanager.com/gtag/js?id=G-X"></script>
     <script>
@@ -56,7 +57,8 @@ def test_conclusion_is_shown_atop_the_page_and_as_the_title_of_its_scenario(
     """A conclusion is the question that a scenario asks, with its answer. Only the scenario "one" has one."""
 
     def generate() -> str:
-        return allure_page.generate(results, tmp_path / "out", None, generator=generator).read_text(encoding="utf-8")
+        page = allure_page.generate(results, tmp_path / "out", NO_HISTORY, generator=generator)
+        return page.read_text(encoding="utf-8")
 
     (results / "2-result.json").write_text(json.dumps({**RESULT, "fullName": "swarmdrill#one"}), encoding="utf-8")
     assert "<section" not in generate()
@@ -69,7 +71,7 @@ def test_conclusion_is_shown_atop_the_page_and_as_the_title_of_its_scenario(
 
 
 def test_analytics_are_removed_from_the_page(results: Path, generator: Path, tmp_path: Path) -> None:
-    page = allure_page.generate(results, tmp_path / "out", None, generator=generator)
+    page = allure_page.generate(results, tmp_path / "out", NO_HISTORY, generator=generator)
     assert page == tmp_path / "out" / "index.html"
     text = page.read_text(encoding="utf-8")
     assert "report()" in text
@@ -80,11 +82,11 @@ def test_analytics_are_removed_from_the_page(results: Path, generator: Path, tmp
 
 
 def test_history_is_configured_only_if_a_file_is_given(results: Path, generator: Path, tmp_path: Path) -> None:
-    allure_page.generate(results, tmp_path / "out", None, generator=generator)
+    allure_page.generate(results, tmp_path / "out", NO_HISTORY, generator=generator)
     assert "historyPath" not in json.loads((tmp_path / "used.json").read_text(encoding="utf-8"))
     allure_page.generate(results, tmp_path / "out", tmp_path / "state" / "history.jsonl", generator=generator)
-    used = json.loads((tmp_path / "used.json").read_text(encoding="utf-8"))
-    assert used["historyPath"] == str(tmp_path / "state" / "history.jsonl")
+    config = json.loads((tmp_path / "used.json").read_text(encoding="utf-8"))
+    assert config["historyPath"] == str(tmp_path / "state" / "history.jsonl")
     assert (tmp_path / "state").is_dir()
 
 
@@ -102,22 +104,22 @@ def test_generator_failure_is_reported_with_its_output(
 ) -> None:
     script(generator, shell_code)
     with pytest.raises(allure_page.ReportError, match=error) as caught:
-        allure_page.generate(results, tmp_path / "out", None, generator=generator, timeout_seconds=1)
+        allure_page.generate(results, tmp_path / "out", NO_HISTORY, generator=generator, timeout_seconds=1)
     assert str(results) in str(caught.value)
 
 
 def test_missing_node_is_reported(results: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PATH", str(tmp_path))
     with pytest.raises(allure_page.ReportError, match=r"Node.js is missing.*the results are in") as caught:
-        allure_page.generate(results, tmp_path / "out", None)
+        allure_page.generate(results, tmp_path / "out", NO_HISTORY)
     assert str(results) in str(caught.value)
 
 
 def test_missing_generator_is_reported(results: Path, generator: Path, tmp_path: Path) -> None:
     with pytest.raises(allure_page.ReportError, match="Allure generator is missing"):
-        allure_page.generate(results, tmp_path / "out", None, generator=generator.with_name("none"))
+        allure_page.generate(results, tmp_path / "out", NO_HISTORY, generator=generator.with_name("none"))
 
 
 def test_empty_results_directory_is_reported(generator: Path, tmp_path: Path) -> None:
     with pytest.raises(allure_page.ReportError, match="nothing to report"):
-        allure_page.generate(tmp_path, tmp_path / "out", None, generator=generator)
+        allure_page.generate(tmp_path, tmp_path / "out", NO_HISTORY, generator=generator)

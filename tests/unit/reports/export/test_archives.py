@@ -22,13 +22,13 @@ from swarmdrill._internal.reports.export import archives
 from swarmdrill._internal.reports.results.records import ScenarioRecord, StoredRun, write_run
 from swarmdrill._internal.reports.transcript import Transcript
 
-HOSTILE = "<script>alert(1)</script>"
+SCRIPT_TAG = "<script>alert(1)</script>"
 
 
 def write_events(reports: Path, *scenarios: str, log: str = "level=fatal") -> Transcript:
     """Write the events of consecutive scenarios, as one process would.
 
-    Each has the title "Restore", a phase "start every manager", an engine log with `log` and HOSTILE, and a timing.
+    Each has the title "Restore", a phase "start every manager", an engine log with `log` and SCRIPT_TAG, and a timing.
     """
     transcript = Transcript(reports)
     unsubscribe = trace.TRACE.subscribe(transcript)
@@ -37,7 +37,7 @@ def write_events(reports: Path, *scenarios: str, log: str = "level=fatal") -> Tr
         with trace.phase("start every manager"):
             trace.emit_waiting(message("a leader"), message("nobody votes"), 3.0)
             trace.emit_command_finished("manager1", "docker info", exit_status=0, stdout=name, stderr="", duration=0.1)
-        trace.observe(message("its engine's log"), f"{log} {HOSTILE}", machine="manager1")
+        trace.observe(message("its engine's log"), f"{log} {SCRIPT_TAG}", machine="manager1")
         trace.emit_timing(
             message("recovery"), [Span(message("elect"), 10, 22.5), Span(message("elect"), 11, 22, "manager1")]
         )
@@ -73,7 +73,7 @@ def test_each_failed_or_broken_scenario_gets_its_own_events_and_result(tmp_path:
     assert "start every manager" in files["index.html"]
     assert "<svg" in files["index.html"]
     assert "level=fatal" in files["index.html"]
-    assert HOSTILE not in files["index.html"]
+    assert SCRIPT_TAG not in files["index.html"]
 
 
 def test_events_survive_a_round_trip(tmp_path: Path) -> None:
@@ -207,13 +207,14 @@ from swarmdrill._internal.cli.main import main
 sys.addaudithook(lambda act, args: act in ("os.link", "os.rename") and ".zip" in str(args) and os.kill(os.getpid(), 9))
 main()
 """
-    done = subprocess.run([sys.executable, "-c", program, "export", f"--reports-dir={tmp_path}"], check=False)
-    assert done.returncode == -signal.SIGKILL
+    process = subprocess.run([sys.executable, "-c", program, "export", f"--reports-dir={tmp_path}"], check=False)
+    assert process.returncode == -signal.SIGKILL
     assert [*tmp_path.glob("export/*/*")] == []
 
 
 @pytest.mark.parametrize("flag", [os.O_TMPFILE, os.O_DIRECTORY], ids=["O_TMPFILE works", "O_TMPFILE fails"])
 def test_a_second_export_replaces_the_first(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, flag: int) -> None:
+    # Opening a directory for writing fails, so O_DIRECTORY imitates a file system without O_TMPFILE.
     monkeypatch.setattr(os, "O_TMPFILE", flag)
     for reason in ("first reason", "second reason"):
         (archive,) = archives.export(recent_run(record(status="failed", reason=reason)), tmp_path, tmp_path / "out")

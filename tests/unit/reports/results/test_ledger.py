@@ -23,7 +23,7 @@ from swarmdrill._internal.reports.results.records import ScenarioRecord, write_r
 from swarmdrill._internal.reports.results.source_digests import current_digests
 
 # The digest of drill-a is "new" today and at commit c0ffee, and was "old" at commit 0ld.
-DIGESTS = CurrentSources(
+CURRENT_SOURCES = CurrentSources(
     digests={"drill-a": "new"}, digests_by_commit={"c0ffee": {"drill-a": "new"}, "0ld": {"drill-a": "old"}}
 )
 
@@ -56,7 +56,7 @@ def test_evidence_status_follows_the_digest_or_else_the_commit(
 ) -> None:
     """`source` is the digest stored with the trial, if any. `clean` means that the checkout had no local changes."""
     run = make_run(record(name="drill-a[2 of 3]", source=source), commit=commit, clean=clean)
-    (entry,) = classify_runs([run], DIGESTS)
+    (entry,) = classify_runs([run], CURRENT_SOURCES)
     (actual,) = entry.evidence_statuses
     assert actual is evidence_status
 
@@ -68,7 +68,7 @@ def test_evidence_status_does_not_depend_on_the_outcome() -> None:
         for status in ("passed", "failed", "broken", "skipped")
         for verdicts in ((), (make_verdict("D1", HELD),), (make_verdict("D1", REFUTED),))
     ]
-    (entry,) = classify_runs([make_run(*records)], DIGESTS)
+    (entry,) = classify_runs([make_run(*records)], CURRENT_SOURCES)
     by_source = {each.source: set() for each in records}
     for each, evidence_status in zip(records, entry.evidence_statuses, strict=True):
         by_source[each.source].add(evidence_status)
@@ -83,19 +83,19 @@ def test_evidence_status_does_not_depend_on_the_outcome() -> None:
 def test_verdict_on_a_reworded_claim_is_outdated(text: str, evidence_status: EvidenceStatus) -> None:
     verdict = replace(make_verdict("D1", HELD), text=text)
     (entry,) = classify_runs(
-        [make_run(record(verdict, source="new"))], replace(DIGESTS, claim_texts={"D1": "It holds."})
+        [make_run(record(verdict, source="new"))], replace(CURRENT_SOURCES, claim_texts={"D1": "It holds."})
     )
     assert entry.evidence_statuses == (evidence_status,)
 
 
 def test_removed_scenario_is_outdated() -> None:
-    (entry,) = classify_runs([make_run(record(name="gone", source="new"))], DIGESTS)
+    (entry,) = classify_runs([make_run(record(name="gone", source="new"))], CURRENT_SOURCES)
     assert entry.evidence_statuses == (EvidenceStatus.OUTDATED,)
 
 
 def test_runs_are_deduplicated_and_sorted_oldest_first() -> None:
     runs = [make_run(id=run_id(number)) for number in (2, 1, 2)]
-    assert [entry.stored.run.id for entry in classify_runs(runs, DIGESTS)] == [run_id(1), run_id(2)]
+    assert [entry.stored.run.id for entry in classify_runs(runs, CURRENT_SOURCES)] == [run_id(1), run_id(2)]
 
 
 def test_third_party_scenario_takes_its_digest_from_the_newest_run() -> None:
@@ -111,8 +111,8 @@ def test_stored_runs_are_compared_with_the_current_scenarios(tmp_path: Path) -> 
     write_run(make_run(current_trial, id=run_id(1)), tmp_path)
     write_run(make_run(outdated_trial, current_trial, id=run_id(2)), tmp_path)
     matrix = store.load_matrix([tmp_path])
-    (d6,) = (row for row in matrix.rows if row.claim.id == "D6")
-    (cell,) = d6.cells
+    (claim_row,) = (row for row in matrix.rows if row.claim.id == "D6")
+    (cell,) = claim_row.cells
     assert (cell.counts.held, cell.counts.refuted) == (2, 0)
     assert cell.outdated.refuted == 1
     assert [entry.count_with_status("failed") for entry in matrix.ledger] == [0, 1]
@@ -134,7 +134,7 @@ def test_committed_runs_without_digests_have_a_commit_table() -> None:
 
 @pytest.mark.parametrize("status", ["passed", "failed", "broken", "skipped"])
 @pytest.mark.parametrize(
-    ("revision", "source", "current", "evidence_status"),
+    ("revision", "source", "current_revision", "evidence_status"),
     [
         (1, "refactored", 1, EvidenceStatus.TODAY),
         (1, "new", 2, EvidenceStatus.OUTDATED),
@@ -152,13 +152,17 @@ def test_committed_runs_without_digests_have_a_commit_table() -> None:
         "no revision and an unknown digest",
     ],
 )
-def test_evidence_status_follows_the_revision_regardless_of_outcome(status, revision, source, current, evidence_status):
-    """`revision` and `source` (a digest) are stored with the trial, and `current` is the scenario's revision today. A
-    trial without a revision counts as revision 1 if its digest is the one recorded for that revision.
+def test_evidence_status_follows_the_revision_regardless_of_outcome(
+    status, revision, source, current_revision, evidence_status
+):
+    """`revision` and `source` (a digest) are stored with the trial.
+
+    A trial without a revision counts as revision 1 if its digest is the one recorded for that revision.
     """
     run = make_run(record(name="full-flow", status=status, revision=revision, source=source))
     (entry,) = classify_runs(
-        [run], CurrentSources(digests={"full-flow": "new"}, digests_by_commit={}, revisions={"full-flow": current})
+        [run],
+        CurrentSources(digests={"full-flow": "new"}, digests_by_commit={}, revisions={"full-flow": current_revision}),
     )
     assert entry.evidence_statuses == (evidence_status,)
 
@@ -172,6 +176,7 @@ def test_evidence_status_follows_the_revision_regardless_of_outcome(status, revi
         (None, 1, EvidenceStatus.OUTDATED),
         (1, None, EvidenceStatus.OUTDATED),
     ],
+    ids=["same revision", "revision raised", "no revisions", "revision added", "revision removed"],
 )
 def test_an_edited_third_party_scenario_follows_its_newest_run(tmp_path, old_revision, new_revision, evidence_status):
     """The scenario was edited between two runs. `evidence_status` is that of the older run."""

@@ -35,10 +35,10 @@ def test_keys_answer_a_question_explain_it_and_go_back(language: str) -> None:
         await pilot.wait_for_scheduled_animations()  # the text scrolls one frame after it is drawn
         return "\n".join(strip.text for strip in screen.screen._compositor.render_strips())
 
-    async def show() -> None:
+    async def play_demo() -> None:
         async with screen.run_test(size=(100, 30)) as pilot:
             assert localized(raft_term_label) in await screen_after(pilot)
-            assert "3) " in await screen_after(pilot)
+            assert "3) " in await screen_after(pilot)  # the question's third choice
             await screen_after(pilot, "space")
             assert "Q2: " in await screen_after(pilot, "space")
             answer_screen = await screen_after(pilot, "1")
@@ -51,7 +51,7 @@ def test_keys_answer_a_question_explain_it_and_go_back(language: str) -> None:
             assert localized(correct_feedback) not in await screen_after(pilot, "b")
 
     with using_language(language):
-        asyncio.run(show())
+        asyncio.run(play_demo())
 
 
 def test_a_small_terminal_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -78,8 +78,9 @@ class Inspection:
     @property
     def exact_engine(self) -> str:
         """The Docker version that the swarm's state records for this node; empty if the state cannot be read."""
-        nodes = self.state.of_kind(ObjectKind.NODE) if self.state else ()
-        own_nodes = (each for each in nodes if self.identity and each.id == self.identity.node_id)
+        if not self.state or not self.identity:
+            return ""
+        own_nodes = (node for node in self.state.of_kind(ObjectKind.NODE) if node.id == self.identity.node_id)
         return next((str(each.details["engine"]) for each in own_nodes), "")
 
     @property
@@ -100,7 +101,7 @@ def inspect(files: StateFiles, now: datetime, *, unlock_keys: Sequence[bytes] = 
     state = inspector.replay_state(log) if log else None
     return Inspection(
         name=files.name,
-        digest=_fingerprint(files),
+        digest=_hash_files(files),
         written=files.modified_at,
         identity=inspector.identity,
         engine=identity.infer_docker_version(inspector.settings),
@@ -137,7 +138,7 @@ def read_changes(files: StateFiles, *, unlock_keys: Sequence[bytes] = ()) -> Ite
         return
 
 
-def _fingerprint(files: StateFiles) -> str:
+def _hash_files(files: StateFiles) -> str:
     """Hash all paths and contents. Users store the result, so any change needs a new `json_format.SCHEMA_VERSION`."""
     digest = hashlib.sha256()
     for path in sorted(files.contents):
@@ -165,17 +166,23 @@ class _Inspector:
         unlock_key = None if self._is_still_locked else self.keyring.unlock_key
         self.findings += findings.check_state_files(files, self.identity, now, unlock_key)
         self.snapshots, self._damaged_snapshots = parse_snapshots(files.files_in(SNAPSHOTS))
-        self._snapshot_index = self.snapshots[0].index if self.snapshots else 0
+        self._snapshot_index = self.snapshots[0].index if self.snapshots else 0  # of the newest intact snapshot
 
     def _add_fatal(self, problem: Message, effect: Message) -> None:
-        self._add_finding(Weight.FATAL, problem, effect)
+        self.findings.append(Finding(Weight.FATAL, problem, effect))
 
-    def _add_finding(self, weight: Weight, problem: Message, effect: Message) -> None:
-        self.findings.append(Finding(weight, problem, effect))
+    def _add_warning(self, problem: Message, effect: Message) -> None:
+        self.findings.append(Finding(Weight.TROUBLE, problem, effect))
 
     def log_extent(self, log: RaftLog) -> LogExtent:
-        term, commit = log.state.term, log.state.commit
-        return LogExtent(term, log.last_term, log.last_index, commit, self._snapshot_index, len(log.entries))
+        return LogExtent(
+            term=log.state.term,
+            last_term=log.last_term,
+            last_index=log.last_index,
+            committed=log.state.commit,
+            snapshot=self._snapshot_index,
+            entries=len(log.entries),
+        )
 
     def read_log(self) -> RaftLog | None:
         """Return the manager's Raft log, or None if it is missing or unreadable."""
@@ -194,8 +201,7 @@ class _Inspector:
             )
             return None
         if old_damage := self._files.damage_before_snapshot:
-            self._add_finding(
-                Weight.TROUBLE,
+            self._add_warning(
                 message("an old part of its log is damaged: {problem}", problem=old_damage),
                 message("Docker starts from the snapshot and does not read that part"),
             )
@@ -214,8 +220,7 @@ class _Inspector:
     def replay_state(self, log: RaftLog) -> StoredState | None:
         """Replay the log and return the state, or None if that is not possible."""
         if self._damaged_snapshots:
-            self._add_finding(
-                Weight.TROUBLE,
+            self._add_warning(
                 message("damaged snapshots: {names:,}", names=self._damaged_snapshots),
                 message("Docker uses the newest intact snapshot and needs the log from that point on"),
             )
@@ -223,17 +228,15 @@ class _Inspector:
             return None
         if self._is_still_locked:
             if not any(finding.weight is Weight.FATAL for finding in self.findings):
-                self._add_finding(
-                    Weight.NOTE,
-                    message("it is locked, so its contents cannot be read without the unlock key"),
-                    message("after a restore, each manager needs the unlock key that was valid at backup time"),
-                )
+                problem = message("it is locked, so its contents cannot be read without the unlock key")
+                effect = message("after a restore, each manager needs the unlock key that was valid at backup time")
+                self.findings.append(Finding(Weight.NOTE, problem, effect))
             return None
         try:
             state = Replay(log, self.snapshots, self.keyring).state()
-        except (DecryptionFailed, InvalidProtobuf) as problem:
+        except (DecryptionFailed, InvalidProtobuf) as error:
             self._add_fatal(
-                message("its log cannot be opened: {problem}", problem=quoted(str(problem))),
+                message("its log cannot be opened: {problem}", problem=quoted(str(error))),
                 message("a manager needs the key that its own log was encrypted with"),
             )
             return None

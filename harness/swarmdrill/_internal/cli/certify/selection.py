@@ -15,7 +15,8 @@ def select_faults(arguments: argparse.Namespace, drill: Drill) -> list[Fault]:
     if unknown := [each for each in names if each not in (*Fault, ALL_FAULTS)]:
         choices = [*map(str, Fault), ALL_FAULTS]
         raise UsageProblem(message("--fault {name}: choose from {choices:,}", name=unknown[0], choices=choices))
-    return expand_faults(names if names or arguments.disaster else drill.faults)
+    command_line_overrides_drill = names or arguments.disaster
+    return expand_faults(names if command_line_overrides_drill else drill.faults)
 
 
 def has_only_faults(arguments: argparse.Namespace) -> bool:

@@ -97,21 +97,14 @@ def _boot_class(arguments: argparse.Namespace, settings: Settings, language: str
     min_seats = len(class_roster.seats) or 1
     if not min_seats <= seat_count <= MAX_SEATS:
         raise UsageProblem(message("--labs: expected a number from {least} to {most}", least=min_seats, most=MAX_SEATS))
-    node_limits = _read_limits(arguments.memory, arguments.cpus)
+    node_limits = _resolve_node_limits(arguments.memory, arguments.cpus)
     folders = [locations.expand_home(each).resolve() for each in arguments.offer]
-    offered = {folder.name: str(folder) for folder in folders}
-    for folder in offered.values():
-        challenge.load_challenge(folder)
-    # Keep the settings of an existing class, except for those that the trainer has set explicitly now.
-    shared = {
-        each.environment_variable: str(getattr(settings, each.name))
-        for each in OPTIONS
-        if each.name in SHARED_SETTINGS
-        and (each.name in settings.named or each.environment_variable not in class_roster.settings)
-    }
-    class_roster = replace(
-        class_roster, settings={**class_roster.settings, **shared}, challenges={**class_roster.challenges, **offered}
-    )
+    custom_challenges = {folder.name: str(folder) for folder in folders}
+    for folder in custom_challenges.values():
+        challenge.load_challenge(folder)  # raises if the challenge is invalid
+    class_variables = _merge_shared_settings(class_roster, settings)
+    all_challenges = {**class_roster.challenges, **custom_challenges}
+    class_roster = replace(class_roster, settings=class_variables, challenges=all_challenges)
     class_roster = class_roster.with_seats(seat_count)
     seats_to_boot = [seat for seat in class_roster.seats if not seat.lab.is_kept and not seat.lab.in_use()]
     show_progress()
@@ -127,17 +120,27 @@ def _boot_class(arguments: argparse.Namespace, settings: Settings, language: str
     return status
 
 
+def _merge_shared_settings(class_roster: ClassRoster, settings: Settings) -> dict[str, str]:
+    """Return the class's settings by environment variable. Stored values stay, unless the trainer sets them now."""
+    variables = dict(class_roster.settings)
+    for option in OPTIONS:
+        is_explicit = option.name in settings.named
+        if option.name in SHARED_SETTINGS and (is_explicit or option.environment_variable not in variables):
+            variables[option.environment_variable] = str(getattr(settings, option.name))
+    return variables
+
+
 def _start_challenge(name: str, notice_seconds: int, language: str) -> ExitStatus:
     if not 0 <= notice_seconds <= MAX_NOTICE_SECONDS:
         raise UsageProblem(message("--notice: expected 0 to {most} seconds", most=MAX_NOTICE_SECONDS))
     class_roster = roster.load_roster()
-    allowlist.resolve_challenge(name, class_roster.challenges)
+    allowlist.resolve_challenge(name, class_roster.challenges)  # raises if the challenge is unknown
     note = message("warning the trainees; their labs are replaced in {seconds} s", seconds=notice_seconds)
     _print_line(note, language)
     return _report_seats(all_seats.start_for_each_seat(class_roster, name, language, notice_seconds), language)
 
 
-def _read_limits(memory: int | None, cpus: float | None) -> MachineLimits:
+def _resolve_node_limits(memory: int | None, cpus: float | None) -> MachineLimits:
     current = limits.load_class_limits()
     cores = os.cpu_count() or 1
     node_limits = MachineLimits(current.memory if memory is None else memory, current.cpus if cpus is None else cpus)

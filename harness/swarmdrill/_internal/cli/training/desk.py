@@ -38,8 +38,6 @@ HELP = {
 
 
 class TraineeShell:
-    """A restricted shell that runs only the commands that a trainee is allowed to use."""
-
     def __init__(self, language: str) -> None:
         self.language = language
         self._is_at_prompt = False
@@ -73,7 +71,8 @@ class TraineeShell:
             case words:
                 custom_challenges = roster.load_roster().challenges
                 for command in allowlist.host_commands_for(line, default_lab(), custom_challenges):
-                    if status := programs.run_interactively([*self._language_prefix(), *command]):
+                    status = programs.run_interactively([*self._language_prefix(), *command])
+                    if status != 0:
                         return status
                 if custom_challenges and words in (["challenge"], ["challenge", "list"]):
                     print(*custom_challenges, sep="\n")
@@ -87,7 +86,7 @@ class TraineeShell:
     def show_notice(self, notice: Notice) -> None:
         """Print news from the trainer, even if the trainee is typing or has a shell on a node."""
         text = f"\n\a*** {self._describe_notice(notice)}\n\n"
-        if self._is_at_prompt:
+        if self._is_at_prompt:  # redraw the prompt and the text typed so far
             text += _prompt() + (self._readline.get_line_buffer() if self._readline else "")
         # While ssh runs, the terminal is raw and does not return to the first column by itself.
         print(text.replace("\n", "\r\n"), end="", flush=True)
@@ -146,8 +145,9 @@ def run(arguments: argparse.Namespace, _: Settings) -> int:
     # Restore the signal handlers, because a server under nohup or in the background passes them down as ignored.
     signal.signal(signal.SIGHUP, signal.SIG_DFL)
     signal.signal(signal.SIGINT, signal.default_int_handler)
+    # A session leader needs a controlling terminal to get Ctrl-C, and a hang-up when the server is killed.
     if sys.stdin.isatty() and os.getsid(0) == os.getpid():
-        fcntl.ioctl(sys.stdin, termios.TIOCSCTTY, 0)  # for Ctrl-C, and for a hang-up when the server is killed
+        fcntl.ioctl(sys.stdin, termios.TIOCSCTTY, 0)
     shell = TraineeShell(resolve_language(language))
     if line and not sys.stdout.isatty():  # a notice would corrupt a script's output
         return shell.run_line(line)

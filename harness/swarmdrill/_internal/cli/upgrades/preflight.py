@@ -37,6 +37,7 @@ from swarmdrill._internal.lab.machines.build import releases
 _API_CLIENT = re.compile(r"(?:.+=)?1\.\d+")
 # A version, also as a tag or a package version: docker-v29.0.0, 5:29.0.0-1~debian.13~trixie.
 _VERSION = re.compile(r"(?:(?:docker-)?v|\d:)?([0-9]{1,4}(?:\.[0-9]{1,4}){0,2})(?:[-+~][\w.+~-]+)?")
+# The options of a rehearsal, which is a trial upgrade in a lab.
 _REHEARSAL_OPTIONS = ("via", "http_port", "drill", "order", "trials", "moves", "plan", "max_outage", "max_failed")
 
 
@@ -72,13 +73,13 @@ def run_checks(
     extra_swarms: Sequence[SwarmFacts] = (),
 ) -> list[Check]:
     """Check the inputs and `extra_swarms` against each target version. `current_version` is --from, if given."""
-    json_text = read_daemon_json(arguments)
+    daemon_text = read_daemon_json(arguments)
     clients = arguments.api_client
     rule_files = getattr(arguments, "rules", ())
-    if not target_versions and (json_text or clients or rule_files):
+    if not target_versions and (daemon_text or clients or rule_files):
         raise UsageProblem(message("--daemon-json, --api-client and --rules require --to=VERSION"))
     rules = load_rules(rule_files)
-    config = json.loads(json_text) if json_text else None
+    daemon_config = json.loads(daemon_text) if daemon_text else None
     swarms = [*extra_swarms, *_read_sources(arguments)]
     results: list[Check] = []
     for swarm in swarms:
@@ -93,23 +94,24 @@ def run_checks(
             Check(KNOWN_RISKS_CHECK_ID, CheckResult.UNKNOWN, message("not checked: add --to=VERSION"), source="Docker")
         )
     # An empty start version makes the rules use the versions that the user's nodes run.
-    start = "" if any(each.nodes for each in swarms) else current_version
-    for previous, target in zip((start, *target_versions), target_versions, strict=False):
-        results += check_risks(rules, target, swarms, config, previous)
-        if (json_text or clients) and target in releases.known_releases():
-            results += _check_with_engine(target, json_text, clients, settings)
+    start_version = "" if any(each.nodes for each in swarms) else current_version
+    for previous, target in zip((start_version, *target_versions), target_versions, strict=False):
+        results += check_risks(rules, target, swarms, daemon_config, previous)
+        if (daemon_text or clients) and target in releases.known_releases():
+            results += _check_with_engine(target, daemon_text, clients, settings)
         else:
             why = message("not checked: this needs the target engine; pass the path to its packages as --to")
-            results += check_without_engine(target, config, clients, why, rules.default_min_api(target))
+            results += check_without_engine(target, daemon_config, clients, why, rules.default_min_api(target))
     return results
 
 
 def _resolve_target(arguments: argparse.Namespace, settings: Settings) -> str:
     """Return the engine or version that --to names. A version need not be in the catalogue."""
     requested = arguments.after
-    if (name := releases.resolve_version(requested)) in releases.known_releases():
+    name = releases.resolve_version(requested)
+    if name in releases.known_releases():
         needs_engine = arguments.daemon_json or arguments.api_client
-    else:
+    else:  # an unknown name needs an engine only if it is a path to packages
         needs_engine = "/" in requested or (requested and locations.resolve_in_project(requested).exists())
     if needs_engine:
         from swarmdrill._internal.cli import engine_choice
@@ -140,7 +142,7 @@ def _read_sources(arguments: argparse.Namespace) -> Iterator[SwarmFacts]:
         yield read_stack(Path(stack), process_environment())
 
 
-def _check_with_engine(target: str, json_text: str, clients: Sequence[str], settings: Settings) -> Iterator[Check]:
+def _check_with_engine(target: str, daemon_text: str, clients: Sequence[str], settings: Settings) -> Iterator[Check]:
     from swarmdrill._internal.cli import progress
     from swarmdrill._internal.commands.upgrade.preflight import engine
     from swarmdrill._internal.lab.machines import registry
@@ -150,7 +152,7 @@ def _check_with_engine(target: str, json_text: str, clients: Sequence[str], sett
     # Building the node image can take minutes.
     unsubscribe = progress.show_progress()
     try:
-        yield from engine.check_with_engine(releases.find_release(target), containers, json_text, clients)
+        yield from engine.check_with_engine(releases.find_release(target), containers, daemon_text, clients)
     finally:
         unsubscribe()
 

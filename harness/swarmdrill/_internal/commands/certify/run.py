@@ -57,7 +57,9 @@ def run_drill(request: DrillRequest, disaster: DisasterName, cluster: Cluster, c
     began = time.time()
     context = DrillContext.create(request, cluster, client)
     # Start with empty results, so that a drill that stops early still has an outcome.
-    deployment, measured, disaster_began = Deployment(context), Costs(), 0.0
+    deployment = Deployment(context)
+    measurements = Costs()
+    disaster_began = 0.0
     engine_activity: backup_checks.EngineActivity = {}
     try:
         deployment = deploy_workload(context, probe_restarts_last=True)
@@ -70,13 +72,13 @@ def run_drill(request: DrillRequest, disaster: DisasterName, cluster: Cluster, c
                     disaster_began = time.time()
                     _cause_disaster(context, disaster, restore_point)
                 restored = _restore(deployment, disaster, restore_point)
-                measured = _measure_and_check_targets(deployment, restored, disaster_began)
+                measurements = _measure_and_check_targets(deployment, restored, disaster_began)
     except (ConditionNotMet, LabBroken) as problem:
         restore_began = bool(context.journal.recovery_times)
         _record_abort(context, problem, during_disaster=bool(disaster_began) and not restore_began)
     finally:
         context.monitor.stop()
-    return _build_outcome(deployment, disaster, measured, engine_activity, time.time() - began)
+    return _build_outcome(deployment, disaster, measurements, engine_activity, time.time() - began)
 
 
 def _run_both_backups(deployment: Deployment) -> bool:
@@ -84,9 +86,8 @@ def _run_both_backups(deployment: Deployment) -> bool:
     first = run_backup(deployment, 1, download=False, state_before=deployment.baseline.state)
     if not first.has_leader:
         return False
-    return run_backup(
-        deployment, 2, download=True, earlier_findings=first.findings, state_before=first.state_after
-    ).has_leader
+    second = run_backup(deployment, 2, download=True, earlier_findings=first.findings, state_before=first.state_after)
+    return second.has_leader
 
 
 def _wait_for_canary_write(context: DrillContext) -> None:
@@ -108,24 +109,25 @@ def _restore(
     deployment: Deployment, disaster: DisasterName, restore_point: restore.RestorePoint
 ) -> restore.RestoreResult:
     reported = restore.failure_keys_blamed_on_backups(deployment.context.journal)
-    has_state = disaster in _STATE_SURVIVES
+    state_survives = disaster in _STATE_SURVIVES
     return restore.run_restore(
-        deployment, restore_point, managers_run_newer_state=has_state, disaster=disaster, reported_keys=reported
+        deployment, restore_point, managers_run_newer_state=state_survives, disaster=disaster, reported_keys=reported
     )
 
 
 def _measure_and_check_targets(
     deployment: Deployment, restore_result: restore.RestoreResult, disaster_began: float
 ) -> Costs:
-    context, required_responses = deployment.context, deployment.required_responses
-    monitor, journal, times = context.monitor, context.journal, context.journal.recovery_times[-1]
+    monitor, journal = deployment.context.monitor, deployment.context.journal
+    required_responses = deployment.required_responses
+    times = journal.recovery_times[-1]
     monitor.sample_tasks()
     times.spans = measure.time_recovery_phases(monitor, times.spans, times.began, required_responses)
-    measured = measure.measure_costs(
+    measurements = measure.measure_costs(
         monitor, journal.backups, times, required_responses, disaster_began, restore_result.surviving_writes
     )
-    journal.findings += measure.find_missed_targets(measured, context.drill.targets)
-    return measured
+    journal.findings += measure.find_missed_targets(measurements, deployment.context.drill.targets)
+    return measurements
 
 
 def _record_abort(context: DrillContext, problem: ConditionNotMet | LabBroken, *, during_disaster: bool) -> None:
@@ -135,15 +137,15 @@ def _record_abort(context: DrillContext, problem: ConditionNotMet | LabBroken, *
     if during_disaster:  # the disaster failed, not the procedure
         journal.unknown_causes.append(doubt)
         return
-    runs = [run for run in context.step_runner.runs if run.phase != "prepare"]
-    # By machine name: the last command that lost its connection, and those after which the machine stayed unreachable.
-    disconnecting = {run.machine: run.step.run for run in runs if run.result.connection_lost}
-    machines = context.roles.all_machines
-    cut_off = {name: command for name, command in disconnecting.items() if not _is_reachable(machines, name)}
-    for name, command in cut_off.items():
-        journal.findings.append(Reason(Cause.NODES_LOST, message("unreachable since `{line}`", line=command), name))
-    reachable = cluster.of_machines([machine for machine in cluster.machines if machine.name not in cut_off])
-    if not cut_off and isinstance(problem, ConditionNotMet) and runs and not current_leader(reachable):
+    step_runs = [run for run in context.step_runner.runs if run.phase != "prepare"]
+    # A machine is lost if a step's command broke the connection to it, and it is still unreachable.
+    command_by_machine = {run.machine: run.step.run for run in step_runs if run.result.connection_lost}
+    lost_machines = [name for name in command_by_machine if not _is_reachable(context.roles.all_machines, name)]
+    for name in lost_machines:
+        text = message("unreachable since `{line}`", line=command_by_machine[name])
+        journal.findings.append(Reason(Cause.NODES_LOST, text, name))
+    reachable = cluster.of_machines([machine for machine in cluster.machines if machine.name not in lost_machines])
+    if not lost_machines and isinstance(problem, ConditionNotMet) and step_runs and not current_leader(reachable):
         journal.findings.append(Reason(Cause.NO_LEADER, summarize_error(problem)))
     else:
         journal.unknown_causes.append(doubt)
@@ -175,8 +177,9 @@ def _is_target_clearly_missed(context: DrillContext, measurements: Costs) -> boo
     max_delay = max((each.delay_seconds for samples in samples_by_probe for each in samples), default=0.0)
     targets = context.drill.targets
     probe_targets = {"rto": targets.rto, "service_outage": targets.service_outage}
-    relaxed = {name: seconds + max_delay for name, seconds in probe_targets.items() if seconds is not None}
-    return any(True for _ in measure.find_missed_targets(measurements, targets.model_copy(update=relaxed)))
+    relaxed_targets = {name: seconds + max_delay for name, seconds in probe_targets.items() if seconds is not None}
+    missed_targets = measure.find_missed_targets(measurements, targets.model_copy(update=relaxed_targets))
+    return next(missed_targets, None) is not None
 
 
 def _read_health(

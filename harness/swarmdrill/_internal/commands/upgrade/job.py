@@ -29,27 +29,21 @@ QUORUM_SECONDS = 10
 
 @dataclass(frozen=True)
 class UpgradePlan:
-    """An upgrade request and its node counts. `swarm_copy` is the user's swarm, if restored from a backup."""
-
     request: UpgradeRequest
     swarm_size: SwarmSize
-    swarm_copy: SwarmCopy | None = field(default=None, repr=False)
+    swarm_copy: SwarmCopy | None = field(default=None, repr=False)  # the user's swarm, if restored from a backup
 
 
 @dataclass(frozen=True)
 class LabSpeed:
-    """The lab's slowdown factor (`pace`), and the longest management outage that a leader election may cause."""
-
-    pace: float = 1.0
-    election_seconds: float = 0.0
+    pace: float = 1.0  # the lab's slowdown factor
+    election_seconds: float = 0.0  # the longest management outage that a leader election may cause
 
 
 @dataclass(frozen=True)
 class LoadResult:
-    """The requests during all steps, and the targets whose monitoring stopped early."""
-
-    requests: Requests = field(default_factory=Requests)
-    unmonitored: Sequence[str] = ()
+    requests: Requests = field(default_factory=Requests)  # the client requests sent during all steps
+    unmonitored: Sequence[str] = ()  # the targets whose monitoring stopped early
 
 
 @dataclass(frozen=True)
@@ -73,7 +67,7 @@ class Ending:
 
 @dataclass
 class UpgradeNotes:
-    """Observations that any stage can add. `docker_failures` has Docker's own failures, and the workarounds used."""
+    """Notes that any stage can add. `docker_failures` also lists the workarounds that were used."""
 
     not_covered: list[Message] = field(default_factory=list)
     docker_failures: list[Message] = field(default_factory=list)
@@ -90,7 +84,7 @@ class UpgradeResults:
     checks: Sequence[Check] = ()
     steps: list[UpgradeStep] = field(default_factory=list)
     load: LoadResult = LoadResult()
-    changes: list[Reason] = field(default_factory=list)
+    changes: list[Reason] = field(default_factory=list)  # the differences from the swarm before the upgrade
     comparison: ComparisonResult = ComparisonResult()
     rollbacks: list[RollbackResult] = field(default_factory=list)
     interruptions: list[Interruption] = field(default_factory=list)
@@ -98,22 +92,19 @@ class UpgradeResults:
     ending: Ending = Ending()
 
     def lost_quorum(self, step: UpgradeStep) -> bool:
-        """Whether a step that stopped only a minority of the managers left the swarm unmanageable for too long.
-
-        `step.unmanaged` is the outage in seconds, and `step.led` is whether the step included the leader.
-        """
-        stopped_managers = sum(name.startswith("manager") for name in step.machines)
+        """Whether a step that stopped only a minority of the managers left the swarm unmanageable for too long."""
+        outage_seconds, included_leader = step.unmanaged, step.led
+        stopped_managers = len([name for name in step.machines if name.startswith("manager")])
         # If the leader was upgraded, allow a full election. Otherwise allow only QUORUM_SECONDS, scaled to the lab's
         # speed: `election_seconds` is LEADERLESS_SECONDS times that scale.
-        limit = self.speed.election_seconds * (1 if step.led else QUORUM_SECONDS / LEADERLESS_SECONDS)
-        return step.unmanaged > limit and 2 * stopped_managers < self.plan.swarm_size.managers
+        allowed_fraction = 1 if included_leader else QUORUM_SECONDS / LEADERLESS_SECONDS
+        is_minority = stopped_managers < self.plan.swarm_size.managers / 2
+        return is_minority and outage_seconds > self.speed.election_seconds * allowed_fraction
 
 
 @dataclass
 class UpgradeJob:
-    """The drill and stacks to upgrade. `publish_as_host` publishes every port in host mode."""
-
     drill: LoadedDrill
     stacks: Mapping[str, ComposeFile]
     results: UpgradeResults
-    publish_as_host: bool = False
+    publish_as_host: bool = False  # publish every port in host mode

@@ -16,10 +16,11 @@ from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 
 LEADER = "leader"
-# Probabilities in a random plan: a downgrade per upgrade of the swarm; a management test and a pause per move.
-_DOWNGRADE_CHANCE, _MIXED_CHANCE, _PAUSE_CHANCE = 0.8, 0.6, 0.5
+_DOWNGRADE_CHANCE = 0.8  # in a random plan, per upgrade of the swarm
+_MIXED_VERSION_TEST_CHANCE = 0.6  # per move
+_PAUSE_CHANCE = 0.5  # per move
 _MAX_PAUSE_SECONDS = 10
-# WHO[+WHO][:back][:mixed][:5s]
+_MOVE_SYNTAX = "WHO[+WHO][:back][:mixed][:5s]"
 _MOVE_PATTERN = re.compile(r"([a-z0-9+]+)(:back)?(:mixed)?(?::(\d{1,4})s)?")
 
 
@@ -36,10 +37,10 @@ class MemberOrder(StrEnum):
 class Move:
     """One step of a plan, in which some nodes move to the next version together."""
 
-    roles: tuple[str, ...]  # the nodes' roles
+    roles: tuple[str, ...]
     is_downgrade: bool = False  # move to the previous version instead
     tests_mixed_versions: bool = False  # then test management commands on the mix of versions
-    pause_seconds: int = 0  # the seconds to wait afterwards
+    pause_seconds: int = 0  # after the move
 
     def __str__(self) -> str:
         suffixes = {
@@ -55,11 +56,9 @@ Moves = tuple[Move, ...]
 
 @dataclass(frozen=True)
 class SwarmSize:
-    """The size of the swarm, and the number of upgrades (`upgrade_count`) that each node goes through."""
-
     managers: int
     workers: int
-    upgrade_count: int = 1
+    upgrade_count: int = 1  # the number of upgrades that each node goes through
 
     @property
     def follower_roles(self) -> tuple[str, ...]:
@@ -83,7 +82,8 @@ class SwarmSize:
             MemberOrder.LEADER_FIRST: [(each,) for each in self.roles],
             MemberOrder.TOGETHER: [(LEADER, *self.follower_roles), self.worker_roles],
         }
-        return tuple(Move(who, tests_mixed_versions=True) for who in groups[order] if who) * self.upgrade_count
+        one_upgrade = tuple(Move(roles, tests_mixed_versions=True) for roles in groups[order] if roles)
+        return one_upgrade * self.upgrade_count
 
     def _random_moves(self, rng: random.Random) -> Iterator[Move]:
         moves = [Move((each,)) for each in rng.sample(self.roles, len(self.roles))]
@@ -94,18 +94,16 @@ class SwarmSize:
             moves[index:index] = [replace(repeated_move, is_downgrade=True), repeated_move]
         for move in moves:
             pause = rng.randint(1, _MAX_PAUSE_SECONDS) if rng.random() < _PAUSE_CHANCE else 0
-            yield replace(move, tests_mixed_versions=rng.random() < _MIXED_CHANCE, pause_seconds=pause)
+            yield replace(move, tests_mixed_versions=rng.random() < _MIXED_VERSION_TEST_CHANCE, pause_seconds=pause)
 
     def with_target_versions(self, moves: Sequence[Move]) -> Iterator[tuple[Move, int]]:
-        """Yield each move with the index of its target version.
-
-        Raises ValueError if a move has an unknown or repeated role, or no single valid target.
-        """
-        version_index = Counter[str]()
+        """Yield each move with the index of its target version (0 is the first). Raises ValueError if it is invalid."""
+        version_index_by_role = Counter[str]()
         for move in moves:
-            version_index.update(dict.fromkeys(move.roles, -1 if move.is_downgrade else 1))
+            for role in set(move.roles):
+                version_index_by_role[role] += -1 if move.is_downgrade else 1
             # The unpacking raises ValueError if the nodes would reach different versions.
-            (target_index,) = {version_index[each] for each in move.roles}
+            (target_index,) = {version_index_by_role[each] for each in move.roles}
             has_unknown_or_repeated_role = len({*move.roles} & {*self.roles}) < len(move.roles)
             if has_unknown_or_repeated_role or not 0 <= target_index <= self.upgrade_count:
                 raise ValueError(move)
@@ -119,8 +117,10 @@ class SwarmSize:
 
     def is_complete_plan(self, moves: Sequence[Move]) -> bool:
         """Whether every node ends on the last version."""
-        last = {who: target_index for move, target_index in self.with_target_versions(moves) for who in move.roles}
-        return all(last.get(each) == self.upgrade_count for each in self.roles)
+        final_index = {
+            role: target_index for move, target_index in self.with_target_versions(moves) for role in move.roles
+        }
+        return all(final_index.get(each) == self.upgrade_count for each in self.roles)
 
     def parse_moves(self, text: str) -> Moves:
         """Parse the value of --moves. Raises UsageProblem if it is invalid."""
@@ -128,15 +128,15 @@ class SwarmSize:
         for word in text.split(","):
             if match := _MOVE_PATTERN.fullmatch(word):
                 roles, back, mixed, pause = match.groups()
-                moves.append(Move(tuple(roles.split("+")), bool(back), bool(mixed), int(pause or 0)))
+                move = Move(tuple(roles.split("+")), is_downgrade=bool(back), tests_mixed_versions=bool(mixed))
+                moves.append(replace(move, pause_seconds=int(pause or 0)))
             if not match or not self.is_valid_plan(moves):
-                form = "WHO[+WHO][:back][:mixed][:5s]"
-                what = message(
+                problem = message(
                     "each step must have the form {form} and stay within the given versions; the roles are {parts:,}",
-                    form=form,
+                    form=_MOVE_SYNTAX,
                     parts=self.roles,
                 )
-                raise UsageProblem(message("--moves {word!r}: {problem}", word=word, problem=what))
+                raise UsageProblem(message("--moves {word!r}: {problem}", word=word, problem=problem))
         return tuple(moves)
 
     def shrink_plan(self, moves: Moves, still_fails: Callable[[Moves], bool]) -> Moves:

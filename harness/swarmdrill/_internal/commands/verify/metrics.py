@@ -16,23 +16,23 @@ class _RunMetrics:
 
     def __init__(self, began: datetime, verdict: BackupVerdict, *, offline: bool) -> None:
         self.registry = CollectorRegistry()
-        self.gauge("last_run_timestamp_seconds", "Time of the last verification").set(began.timestamp())
-        self.gauge("offline", "1 if only the files were checked, without a restore").set(offline)
-        verdicts = self.gauge("verdict", "1 for the verdict of the last run, 0 for the others", "verdict")
+        self.add_gauge("last_run_timestamp_seconds", "Time of the last verification").set(began.timestamp())
+        self.add_gauge("offline", "1 if only the files were checked, without a restore").set(offline)
+        verdicts = self.add_gauge("verdict", "1 for the verdict of the last run, 0 for the others", "verdict")
         for each in BackupVerdict:
             verdicts.labels(each.value).set(each is verdict)
-        self.backup_time = self.gauge(
+        self.backup_time = self.add_gauge(
             "backup_timestamp_seconds", "When the newest file of a backup was written", "backup", "node"
         )
 
-    def gauge(self, name: str, description: str, *labels: str) -> Gauge:
+    def add_gauge(self, name: str, description: str, *labels: str) -> Gauge:
         return Gauge(f"{_PREFIX}_{name}", description, labels, registry=self.registry)
 
 
 def write(result: Verification, file: Path) -> None:
     """Write the verdict, the run's time and each backup's times."""
     metrics = _RunMetrics(result.looked, result.verdict, offline=result.offline)
-    certificate_expiry = metrics.gauge(
+    certificate_expiry = metrics.add_gauge(
         "certificate_end_timestamp_seconds", "When the certificate in a backup expires", "backup", "node"
     )
     for backup in result.backups:
@@ -47,16 +47,14 @@ def write_for_drill(result: DrillVerification, file: Path) -> None:
     metrics = _RunMetrics(result.issued, result.verdict, offline=False)
     if result.backup_written:
         metrics.backup_time.labels(result.backup, "").set(result.backup_written.timestamp())
-    for name, description, value in (
+    recovery_description = "Time from the first restore step until all checks passed"
+    measurements = (
         ("backup_size_bytes", "Size of the backup's files", result.backup_bytes),
         ("restored_size_bytes", "Size of the listed volumes after the restore", result.restored_bytes),
         ("restore_duration_seconds", "Time that the restore steps took", result.restore_seconds),
-        (
-            "recovery_duration_seconds",
-            "Time from the first restore step until all checks passed",
-            result.recovery_seconds,
-        ),
-    ):
+        ("recovery_duration_seconds", recovery_description, result.recovery_seconds),
+    )
+    for name, description, value in measurements:
         if value is not None:
-            metrics.gauge(name, description).set(value)
+            metrics.add_gauge(name, description).set(value)
     write_to_textfile(str(file), metrics.registry)

@@ -60,7 +60,7 @@ class Requirement:
 
 def _check_python() -> ToolStatus:
     version = platform.python_version()
-    if locations.CHECKOUT is None:
+    if locations.CHECKOUT is None:  # installed from a wheel, so no virtual environment has to be created
         return ToolStatus(version)
     # Debian packages ensurepip separately: without python3-venv, venv imports but cannot create an environment.
     importlib.invalidate_caches()
@@ -182,7 +182,7 @@ _COMMON_REQUIREMENTS: tuple[Requirement, ...] = (
 
 # Needed only in a checkout, which has the tests.
 _BUBBLEWRAP = _program_requirement(
-    "bubblewrap", message("isolates the unit tests from this host"), "bubblewrap", "bwrap"
+    "bubblewrap", message("isolates the unit tests from this host"), package="bubblewrap", program="bwrap"
 )
 
 
@@ -332,7 +332,8 @@ def list_requirements(provider: str, docker_host: str = AUTO) -> tuple[Requireme
         for each in _COMMON_REQUIREMENTS
     )
     for_checkout = (replace(_BUBBLEWRAP, optional=True),) if locations.CHECKOUT else ()
-    return (*common, *for_checkout, *(list_for_provider(docker_host) if list_for_provider else ()))
+    for_provider = list_for_provider(docker_host) if list_for_provider else ()
+    return (*common, *for_checkout, *for_provider)
 
 
 def check_requirements(required: Sequence[Requirement]) -> Mapping[str, ToolStatus]:

@@ -37,9 +37,9 @@ def assess_restore(restore: RestoreObservation, accepted: Collection[Generation]
     """Return the failures of a restore that should have yielded one of the `accepted` generations."""
     output = restore.steps.output
     failed_steps = [Reason(Cause.STEP_FAILED, quoted(each), evidence=output) for each in restore.steps.failures]
-    swarm, contents = restore.swarm.assess(), assess_contents(restore.contents, accepted)
-    failures = (*failed_steps, *swarm.failures, *contents.failures)
-    return Assessment(failures, (*swarm.not_checked, *contents.not_checked))
+    swarm = restore.swarm.assess()
+    contents = assess_contents(restore.contents, accepted)
+    return Assessment((*failed_steps, *swarm.failures, *contents.failures), (*swarm.not_checked, *contents.not_checked))
 
 
 def is_damage_unnoticed(trial: FaultTrial) -> bool:
@@ -59,9 +59,9 @@ def assess_contents(contents: Mapping[Generation, Checkpoint], accepted: Collect
     assessments = [contents[each].assess() for each in accepted if each in contents]
     if not assessments:
         return Assessment(failures=(), not_checked=())
-    mismatches_per_generation = [set(map(_part_of, each.failures)) for each in assessments]
-    never_matching = set.intersection(*mismatches_per_generation)
-    failures = tuple(each for each in assessments[0].failures if _part_of(each) in never_matching)
+    failed_parts_per_generation = [set(map(_part_of, each.failures)) for each in assessments]
+    parts_matching_no_generation = set.intersection(*failed_parts_per_generation)
+    failures = tuple(each for each in assessments[0].failures if _part_of(each) in parts_matching_no_generation)
     return Assessment(failures, assessments[0].not_checked)
 
 

@@ -36,12 +36,11 @@ def issue_certificate(host: Machine, names: Iterable[str]) -> None:
 
 def configure_name_and_trust(host: Machine, machine: Machine, addresses: Mapping[str, str]) -> None:
     """Add `addresses` (IP by host name) to /etc/hosts on `machine`, and make it trust the CA created on `host`."""
-    machine.shell.run_untraced(
-        "cat >> /etc/hosts", "".join(f"{address} {name}\n" for name, address in addresses.items())
-    )
+    hosts_lines = "".join(f"{address} {name}\n" for name, address in addresses.items())
+    machine.shell.run_untraced("cat >> /etc/hosts", stdin=hosts_lines)
     # Also store the CA certificate as a file of its own, so that update-ca-certificates keeps it in the bundle.
-    trust = f"tee /usr/local/share/ca-certificates/swarmdrill.crt >> {CA_BUNDLE}"
-    machine.shell.run_untraced(trust, stdin=host.shell.run_untraced(f"cat {CA_CERTIFICATE}"))
+    install_ca_command = f"tee /usr/local/share/ca-certificates/swarmdrill.crt >> {CA_BUNDLE}"
+    machine.shell.run_untraced(install_ca_command, stdin=host.shell.run_untraced(f"cat {CA_CERTIFICATE}"))
 
 
 def start_dns(lab: Lab, host: Machine, addresses: Mapping[str, str]) -> None:

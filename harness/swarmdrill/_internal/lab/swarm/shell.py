@@ -21,11 +21,9 @@ class CommandFailed(LabBroken):
 
 @dataclass(frozen=True)
 class Shell:
-    """A root shell on the machine `name`. `clock` scales the timeouts of its commands."""
-
-    name: str
+    name: str  # the machine's name
     remote: SshConnection
-    clock: Clock
+    clock: Clock  # scales every `timeout`, given in seconds, to the lab's speed
 
     def run(
         self,
@@ -66,10 +64,7 @@ class Shell:
         return f"timeout {self.clock.seconds(seconds):g} {command}"
 
     def run_untraced(self, command: str, stdin: str = "", *, timeout: float = COMMAND_SECONDS) -> str:
-        """Run a command line without recording it, and return its output.
-
-        `timeout` is in seconds before scaling. Raises CommandFailed, or LabBroken if the machine is unreachable.
-        """
+        """Run a command line without recording it, and return its output. Raises the same errors as `run`."""
         result = self.remote.run(command, timeout=self.clock.seconds(timeout), stdin=stdin)
         return self._stdout_or_raise(command, result)
 

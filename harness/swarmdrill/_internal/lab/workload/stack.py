@@ -48,12 +48,8 @@ class StackView:
 
     @property
     def is_running(self) -> bool:
-        return (
-            not self.error
-            and self.is_listed
-            and bool(self.services)
-            and set(self.services) == set(self.running_services)
-        )
+        all_services_run = bool(self.services) and set(self.services) == set(self.running_services)
+        return not self.error and self.is_listed and all_services_run
 
     def describe(self) -> Message:
         if self.error:
@@ -194,11 +190,11 @@ class Stack:
         return NotYet(message("{machines:,}", machines=descriptions)) if descriptions else Done(None)
 
     def _wait_for_views(
-        self, cluster: Cluster, what: Message, seconds: float, holds: Callable[[StackView], bool]
+        self, cluster: Cluster, what: Message, seconds: float, condition: Callable[[StackView], bool]
     ) -> Message:
         def poll_views() -> Answer[Message]:
-            views = cluster.ask_managers(self.view, holds)
-            return done_if(join_messages(view.describe() for view in views), holds=all(map(holds, views)))
+            views = cluster.ask_managers(self.view, condition)
+            return done_if(join_messages(view.describe() for view in views), holds=all(map(condition, views)))
 
         return cluster.wait(what, poll_views, seconds=seconds, last_words=lambda: describe_views(self.views(cluster)))
 

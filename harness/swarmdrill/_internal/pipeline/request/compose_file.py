@@ -40,8 +40,6 @@ class Adaptation:
 
 
 class ComposeFile:
-    """A stack's Compose document and its variables."""
-
     def __init__(self, file: YamlFile, variables: Mapping[str, str]) -> None:
         self.file, self.variables = file, variables
         self.sources: tuple[YamlFile, ...] = (file,)  # the YAML files that the document came from
@@ -54,13 +52,15 @@ class ComposeFile:
 
     def ports(self) -> tuple[PublishedPort, ...]:
         """The published ports. Malformed entries are left for Docker to report."""
-        ports = ((name, port) for name, service in self.services.items() for port in (service or {}).get("ports") or ())
-        return tuple(filter(None, (self._parse_port(name, port) for name, port in ports)))
+        ports = []
+        for name, service in self.services.items():
+            ports += [self._parse_port(name, entry) for entry in (service or {}).get("ports") or ()]
+        return tuple(port for port in ports if port is not None)
 
     @cached_property
     def tcp_ports_by_number(self) -> Mapping[int, PublishedPort]:
         """The first entry that publishes each TCP port."""
-        ports = (each for each in reversed(self.ports()) if not each.udp)
+        ports = (each for each in reversed(self.ports()) if not each.udp)  # reversed, so that the first entry wins
         return {number: each for each in ports for number in range(each.first, min(each.last, _MAX_PORT) + 1)}
 
     def _parse_port(self, service: str, port: object) -> PublishedPort | None:
@@ -69,8 +69,8 @@ class ComposeFile:
             first, _, last = published.partition("-")
             if not (first.isdecimal() and (last or first).isdecimal()):
                 return None
-            mesh, udp = port.get("mode", "ingress") != "host", port.get("protocol") == "udp"
-            return PublishedPort(service, int(first), int(last or first), mesh, udp)
+            mesh = port.get("mode", "ingress") != "host"
+            return PublishedPort(service, int(first), int(last or first), mesh=mesh, udp=port.get("protocol") == "udp")
         match = _SHORT_PORT.fullmatch(self.expand_variables(port))
         if not match:
             return None
@@ -78,7 +78,6 @@ class ComposeFile:
         return PublishedPort(service, int(first), int(last or first), mesh=True, udp=protocol.lower() == "udp")
 
     def expand_variables(self, value: object) -> str:
-        """Return the value as text, with the stack's variables interpolated."""
         return interpolate(str(value), self.variables)
 
     def referenced_files(self) -> Iterator[Path]:
@@ -117,7 +116,7 @@ class ComposeFile:
         try:
             entries = expand_port_entry(port if isinstance(port, Mapping) else self.expand_variables(port))
             yield from [{**each, "mode": "host"} for each in entries]
-        except ValueError:
+        except ValueError:  # malformed, which Docker will report
             yield port
 
 
@@ -126,7 +125,7 @@ def expand_port_entry(port: object) -> list[dict[str, Any]]:
     if isinstance(port, Mapping):
         return [dict(port)]
 
-    def numbers(text: str) -> range:
+    def parse_port_range(text: str) -> range:
         first, _, last = text.partition("-")
         if not 0 <= int(first) <= int(last or first) <= _MAX_PORT:
             raise ValueError(f"invalid port {text}")
@@ -135,10 +134,10 @@ def expand_port_entry(port: object) -> list[dict[str, Any]]:
     mapping, _, protocol = str(port).partition("/")
     # The colon in front makes `published` empty for a lone target port. Any host address is dropped.
     *_, published, target = f":{mapping}".split(":")
-    targets = [{"target": each, "protocol": protocol.lower() or "tcp"} for each in numbers(target)]
+    targets = [{"target": each, "protocol": protocol.lower() or "tcp"} for each in parse_port_range(target)]
     if not published:
         return targets
-    return [{"published": number, **each} for number, each in zip(numbers(published), cycle(targets))]
+    return [{"published": number, **each} for number, each in zip(parse_port_range(published), cycle(targets))]
 
 
 def read_services(path: Path) -> YamlFile:

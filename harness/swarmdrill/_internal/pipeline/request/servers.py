@@ -8,8 +8,8 @@ from pydantic import AfterValidator, BaseModel, ConfigDict, Field, field_validat
 
 from swarmdrill._internal.pipeline.request.fields import MACHINE_NAME, with_pattern_description
 
-_LABEL = r"[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?"
-_HOST = re.compile(rf"(?P<name>(?:{_LABEL}\.)*(?=[a-z]){_LABEL})(?::(?P<port>[1-9][0-9]{{0,4}}))?")
+_DNS_LABEL = r"[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?"
+_HOST = re.compile(rf"(?P<name>(?:{_DNS_LABEL}\.)*(?=[a-z]){_DNS_LABEL})(?::(?P<port>[1-9][0-9]{{0,4}}))?")
 _MAX_PORT = 65535
 _User = Annotated[
     str,
@@ -49,7 +49,7 @@ class RegistryServer(_Section):
 
     @field_validator("host")
     @classmethod
-    def _is_private(cls, host: str) -> str:
+    def _reject_docker_hub(cls, host: str) -> str:
         if ("." not in host and ":" not in host) or f".{host}".endswith(".docker.io"):
             raise ValueError("Docker looks for such images on Docker Hub; use a name such as registry.example.com")
         return host
@@ -75,7 +75,7 @@ class S3Server(_Section):
 
     @field_validator("endpoint")
     @classmethod
-    def _is_url(cls, endpoint: str) -> str:
+    def _validate_endpoint(cls, endpoint: str) -> str:
         scheme, _, host = endpoint.partition("://")
         if scheme not in ("http", "https"):
             raise ValueError("expected a URL such as https://s3.example.com")
@@ -90,7 +90,7 @@ class Servers(_Section):
     s3: S3Server | None = None
 
     @model_validator(mode="after")
-    def _have_own_ports(self) -> "Servers":
+    def _reject_empty_or_conflicting_servers(self) -> "Servers":
         if empty := sorted(name for name in self.model_fields_set if getattr(self, name) is None):
             raise ValueError(f"{empty[0]} is empty; give it a host or an endpoint, or remove it")
         if len({*self.endpoints.values()}) < len(self.endpoints):
@@ -107,8 +107,8 @@ class Servers(_Section):
             "sftp": urlsplit(f"ssh://{self.sftp.host}") if self.sftp else None,
             "s3": urlsplit(self.s3.endpoint) if self.s3 else None,
         }
-        ports = {"ssh": 22, "http": 80, "https": 443}
-        return {kind: (str(url.hostname), url.port or ports[url.scheme]) for kind, url in urls.items() if url}
+        default_ports = {"ssh": 22, "http": 80, "https": 443}
+        return {kind: (str(url.hostname), url.port or default_ports[url.scheme]) for kind, url in urls.items() if url}
 
     def hosts_image(self, image: str) -> bool:
         """Whether nodes pull this image from the lab's registry."""

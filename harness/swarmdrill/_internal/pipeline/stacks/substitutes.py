@@ -1,6 +1,6 @@
-"""Rewrite a stack so that it runs in a lab. Each rewrite edits the parsed Compose file (the model), and yields a
-description of its change. A stand-in is a stub nginx that replaces a service's real image, and answers on the same
-ports.
+"""Rewrite a stack to run in a lab. Each rewrite edits the parsed Compose file (the model) and describes its change.
+
+A stand-in is a stub nginx that replaces a service's real image, and answers on the same ports.
 """
 
 import json
@@ -85,11 +85,11 @@ def adapt(name: str, stack: ResolvedStack, lab: LabTraits) -> Adaptation:
 def render(model: Mapping[str, object], root: str = "") -> str:
     """Return a Compose file that Docker reads as exactly this model. The files that it names are below `root`."""
 
-    def escaped(value: object) -> object:
+    def escape_dollars(value: object) -> object:
         if isinstance(value, dict):
-            return {key: escaped(each) for key, each in value.items()}
+            return {key: escape_dollars(each) for key, each in value.items()}
         if isinstance(value, list):
-            return [escaped(each) for each in value]
+            return [escape_dollars(each) for each in value]
         return value.replace("$", "$$") if isinstance(value, str) else value
 
     document: Model = deepcopy({key: each for key, each in model.items() if not key.startswith("x-")})
@@ -102,22 +102,23 @@ def render(model: Mapping[str, object], root: str = "") -> str:
     # The long syntax is not valid in the oldest formats. "3" means the client's newest.
     document["version"] = "3" if any(key in json.dumps(document) for key in _NEWER_KEYS) else "3.9"
     # Every text is quoted and every other value tagged, so that no YAML version reads one as another type.
-    return yaml.safe_dump(escaped(document), default_style='"', sort_keys=False)
+    return yaml.safe_dump(escape_dollars(document), default_style='"', sort_keys=False)
 
 
 def _use_stand_in(service: Model) -> Iterator[Message]:
     """Make the service an nginx that answers 200 on its TCP ports, or that exits at once if it is a batch job."""
     ports = sorted({port["target"] for port in service.get("ports") or () if port.get("protocol", "tcp") == "tcp"})
     paths = "".join(f"{kind}_temp_path {_TEMP_PATH};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
-    server = f"server {{ {''.join(f'listen {port};' for port in ports)} return 200 stand-in; }}" if ports else ""
+    listen_directives = "".join(f"listen {port};" for port in ports)
+    server = f"server {{ {listen_directives} return 200 stand-in; }}" if ports else ""
     # A single process never changes its user or the owner of a file, so it needs no capability.
     config = (
         f"daemon off; master_process off; user root; pid {_TEMP_PATH}.pid; error_log stderr; "
         f"events {{ worker_connections {len(ports) + 256}; }} http {{ access_log off; {paths} {server} }}"
     )
-    serve = f"echo {shlex.quote(config)} > {_TEMP_PATH}.conf && exec /usr/sbin/nginx -c {_TEMP_PATH}.conf"
+    serve_script = f"echo {shlex.quote(config)} > {_TEMP_PATH}.conf && exec /usr/sbin/nginx -c {_TEMP_PATH}.conf"
     exits_at_once = is_batch_job(service)
-    script = "exit 0" if exits_at_once else serve
+    script = "exit 0" if exits_at_once else serve_script
     service.update(image=STAND_IN_IMAGE, entrypoint=["/bin/sh", "-c"], command=[script], healthcheck={"disable": True})
     yield message("a stand-in replaces the image, entrypoint, command and health check")
     if exits_at_once:
@@ -129,10 +130,10 @@ def _use_stand_in(service: Model) -> Iterator[Message]:
         yield message("the stand-in runs without {setting}", setting=key)
     # The names of users and groups exist only in the real image.
     user = str(service.get("user") or "root")
-    numeric = ":".join(each if each.isdecimal() or each == "root" else _NOBODY_ID for each in user.split(":"))
-    if numeric != user:
-        service["user"] = numeric
-        yield message("user {old} becomes {new}", old=user, new=numeric)
+    numeric_user = ":".join(each if each.isdecimal() or each == "root" else _NOBODY_ID for each in user.split(":"))
+    if numeric_user != user:
+        service["user"] = numeric_user
+        yield message("user {old} becomes {new}", old=user, new=numeric_user)
 
 
 def is_batch_job(service: Model) -> bool:
@@ -140,8 +141,9 @@ def is_batch_job(service: Model) -> bool:
     policy, health = section(service, "deploy", "restart_policy"), section(service, "healthcheck")
     has_health_check = bool(health) and not health.get("disable") and health.get("test") != ["NONE"]
     is_server = service.get("ports") or service.get("expose") or has_health_check
-    repeats = policy.get("condition", "any") == "any" and not policy.get("max_attempts") and not is_server
-    is_periodic = repeats and (parse_seconds(str(policy.get("delay"))) or 0) >= _SCHEDULE_SECONDS
+    restarts_forever = policy.get("condition", "any") == "any" and not policy.get("max_attempts")
+    may_be_periodic = restarts_forever and not is_server
+    is_periodic = may_be_periodic and (parse_seconds(str(policy.get("delay"))) or 0) >= _SCHEDULE_SECONDS
     return is_periodic or str(section(service, "deploy").get("mode")).endswith("-job")
 
 
@@ -154,7 +156,8 @@ def _use_host_image(service: Model, source: Source) -> Iterator[Message]:
 
 
 def _use_local_logging(service: Model) -> Iterator[Message]:
-    if (driver := section(service, "logging").get("driver")) and driver not in _LOCAL_LOG_DRIVERS:
+    driver = section(service, "logging").get("driver")
+    if driver and driver not in _LOCAL_LOG_DRIVERS:
         service["logging"] = {"driver": "json-file"}
         yield message("json-file replaces the log driver {driver}", driver=str(driver))
 
@@ -162,8 +165,8 @@ def _use_local_logging(service: Model) -> Iterator[Message]:
 def needs_remote_storage(volume: Model) -> bool:
     """Return whether a volume needs a plugin, a file server or a device."""
     options = section(volume, "driver_opts")
-    is_local = not options or options.get("type") == "tmpfs" or is_bound_volume(volume)
-    return (volume.get("driver") or "local") != "local" or not is_local
+    has_local_options = not options or options.get("type") == "tmpfs" or is_bound_volume(volume)
+    return (volume.get("driver") or "local") != "local" or not has_local_options
 
 
 def _use_local_drivers(model: Model) -> Iterator[Message]:
@@ -175,7 +178,8 @@ def _use_local_drivers(model: Model) -> Iterator[Message]:
             volume.update(driver="local", driver_opts={})
             yield message("volume {name}: a local volume replaces {driver}", name=name, driver=str(driver))
     for name, network in section(model, "networks").items():
-        if network and (driver := network.get("driver") or "overlay") != "overlay":
+        driver = network.get("driver") if network else None
+        if driver and driver != "overlay":
             network.update(driver="overlay", driver_opts={})
             yield message("network {name}: an overlay replaces {driver}", name=name, driver=str(driver))
 
@@ -211,6 +215,7 @@ def _publish_in_host_mode(service: Model, lab: LabTraits) -> Iterator[Message]:
 def _rewrite_constraints(service: Model, nodes: placement.Nodes) -> Iterator[Message]:
     constraints = section(service, "deploy", "placement").get("constraints") or []
     for number, old in enumerate(constraints):
-        if (new := placement.rewrite_constraint(old, nodes)) != old:
+        new = placement.rewrite_constraint(old, nodes)
+        if new != old:
             constraints[number] = new
             yield message("the constraint `{old}` becomes `{new}`", old=old, new=new)

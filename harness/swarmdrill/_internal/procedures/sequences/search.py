@@ -29,9 +29,9 @@ from swarmdrill._internal.procedures.sequences.runner import Contradiction, Sequ
 configuration.set_hypothesis_home_dir(locations.state_directory() / "hypothesis")
 
 MAX_ACTIONS = 7
-# Hypothesis may generate this many sequences, plus some per requested example. Most roll back no change, so they are
-# skipped and cost nothing.
-_BASE_GENERATED, _GENERATED_PER_EXAMPLE = 2000, 200
+# Limits on generated sequences. They are high because most sequences roll back no change, and are skipped at no cost.
+_BASE_GENERATED = 2000
+_GENERATED_PER_EXAMPLE = 200
 # Hypothesis shrinks for at most five minutes per round, and the next round resumes from there.
 _SHRINK_ROUNDS = 10
 _MAX_REPLAYED_CONTRADICTIONS = 2
@@ -43,8 +43,6 @@ _UNSHRUNK_KEY = _DATABASE_KEY + b".secondary"
 
 @dataclass(frozen=True)
 class SearchResult:
-    """The result of a search."""
-
     sequence_count: int  # excludes the runs for shrinking
     contradiction: Message = NO_MESSAGE  # the shortest failing sequence, with the observed and the allowed states
     early_end_counts: Mapping[ActionKind, int] = field(default_factory=dict)  # by the kind of the last step that ran
@@ -131,21 +129,21 @@ def search(
 
     # First replay a contradiction from an earlier search. Without one, generate new sequences.
     runner.is_replaying = True
-    failing = resume_shrinking()
+    failing_actions = resume_shrinking()
     runner.is_replaying = False
-    if not failing:
+    if not failing_actions:
         max_generated = _BASE_GENERATED + _GENERATED_PER_EXAMPLE * examples
-        failing = find_shortest(Phase.generate, Phase.shrink, max_examples=max_generated)
+        failing_actions = find_shortest(Phase.generate, Phase.shrink, max_examples=max_generated)
     # Keep shrinking until a round runs no new sequence.
     runs_before = 0
     for _ in range(_SHRINK_ROUNDS):
-        if not failing or runner.lab_failure is not None or runner.run_count == runs_before:
+        if not failing_actions or runner.lab_failure is not None or runner.run_count == runs_before:
             break
         runs_before = runner.run_count
-        failing = resume_shrinking() or failing
-    if runner.lab_failure is not None and not failing:
+        failing_actions = resume_shrinking() or failing_actions
+    if runner.lab_failure is not None and not failing_actions:
         raise runner.lab_failure
-    contradiction = runner.contradiction_of(failing)
+    contradiction = runner.contradiction_of(failing_actions)
     if runner.lab_failure:
         contradiction = message(
             "{contradiction}\nThe lab broke while shrinking the sequence: {problem}",
@@ -186,8 +184,8 @@ class _SequenceRunner:
         if is_done or self.lab_failure is not None:
             raise _StopSearch
         steps = plan_steps(actions, self._manager_names)
-        runs = 0 if self.contradiction_of(actions) else self._runs_needed(steps, _choice_count(actions))
-        for _ in range(runs):
+        runs_needed = 0 if self.contradiction_of(actions) else self._runs_needed(steps, _choice_count(actions))
+        for _ in range(runs_needed):
             self._run(steps)
             if self.lab_failure is not None:
                 raise _StopSearch
@@ -245,7 +243,7 @@ class _SequenceRunner:
         except Exception as problem:
             self.lab_failure = problem
         else:
-            if early_end_step and not self._contradictions:
+            if early_end_step and not self._contradictions:  # steps are numbered from 1
                 kind = steps[early_end_step - 1].kind
                 self.early_end_counts[kind] += 1
                 self.early_end_details.append(f"step {early_end_step} of {len(steps)}, {kind.name}: {description}")

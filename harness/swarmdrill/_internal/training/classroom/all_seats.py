@@ -28,10 +28,7 @@ MAX_PARALLEL = 4
 
 
 def prepare_host(settings: Settings, seat_count: int, labs_to_start: int) -> None:
-    """Check that the host has room for the class, and build the node image. Raises UsageProblem if it has not.
-
-    `seat_count` is the total number of labs, and `labs_to_start` the number of those that are not running yet.
-    """
+    """Check that the host has room for the class (else raise UsageProblem), and build the node image."""
     if settings.provider != "docker":
         raise UsageProblem(message("classes support only container nodes: use --provider=docker"))
     release = releases.find_release(settings.engine)
@@ -91,13 +88,13 @@ def remove_class() -> int:
         terminate_marked_processes(mark)
     labs = [lab for lab in list_labs() if lab.belongs_to_trainee]
     with ThreadPoolExecutor(MAX_PARALLEL) as pool:
-        for future in [pool.submit(_remove, lab) for lab in labs]:
+        for future in [pool.submit(_remove_lab, lab) for lab in labs]:
             future.result()
     remove_if_owned(locations.classroom_directory())
     return len(labs)
 
 
-def _remove(lab: Lab) -> None:
+def _remove_lab(lab: Lab) -> None:
     removal.require_ownership(lab)
     with lab.lock(LockPurpose.REMOVAL):
         removal.remove_without_vagrant(lab)

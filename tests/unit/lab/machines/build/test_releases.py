@@ -18,9 +18,9 @@ BUILT_IN = releases.builtin_releases()
 
 
 def test_unknown_version_error_lists_the_catalogue() -> None:
-    with pytest.raises(UsageProblem) as refused:
+    with pytest.raises(UsageProblem) as caught:
         releases.find_release("1.2.3")
-    assert str(refused.value) == (
+    assert str(caught.value) == (
         f"Docker Engine '1.2.3' is not in the catalogue; choose one of {', '.join(BUILT_IN)}, "
         "or any full version from 20.10 on, such as 29.1.3"
     )
@@ -130,10 +130,10 @@ class TestUserCatalogue:
     )
     def test_invalid_entry_is_reported_with_the_file_name(self, catalogue_file: Path, text: str, problem: str) -> None:
         catalogue_file.write_text(text)
-        with pytest.raises(UsageProblem) as refused:
+        with pytest.raises(UsageProblem) as caught:
             releases.find_release("26.1.5")
-        assert str(refused.value).startswith(str(catalogue_file))
-        assert problem in str(refused.value)
+        assert str(caught.value).startswith(str(catalogue_file))
+        assert problem in str(caught.value)
 
 
 @pytest.mark.parametrize("name", ["26", "26.1", "v26.1.5", "5:26.1.5-1~ubuntu.22.04~jammy", "26.1.5+dfsg1"])

@@ -29,16 +29,17 @@ def draft_from_files(file_groups: Sequence[Sequence[Path]], environment: Mapping
     files = [file for group in sources for file in group]
     exported = {use.name: environment[use.name] for use in find_uses(files) if use.name in environment}
     placeholders = choose_placeholders(files, exported)
-    resolved = (resolve(group, exported | placeholders) for group in sources)
+    variables = exported | placeholders
+    resolved = (resolve(group, variables) for group in sources)
     names = _stack_names([main_file for main_file, *_overrides in file_groups])
     stacks = _in_deployment_order(dict(zip(names, resolved, strict=True)))
-    restorer = _VariableRestorer(list(find_uses(files)), exported | placeholders)
+    restorer = _VariableRestorer(list(find_uses(files)), variables)
     external: dict[str, Any] = {}
     for need in find_needs(stacks):
         external.setdefault(need.kind, []).append(_external_entry(need, restorer))
     lab = _lab_section(stacks, restorer)
     draft = Draft({**_stacks_section(stacks), "lab": lab, "external": external, "probes": []})
-    draft.sections["data"] = data_section(stacks) | _bind_data(stacks, restorer)
+    draft.sections["data"] = data_section(stacks) | _bind_data_section(stacks, restorer)
     draft.stacks = stacks
     draft.hosts = _host_names(lab)
     if placeholders:
@@ -54,22 +55,22 @@ class _VariableRestorer:
 
     def __init__(self, uses: Sequence[VariableUse], values: Mapping[str, str]) -> None:
         self._values = values
-        # Each use is listed under every key of its path.
-        self._uses_by_key: dict[str | int, list[VariableUse]] = {}
+        self._uses_by_key: dict[str | int, list[VariableUse]] = {}  # a use is listed under every key of its YAML path
         for use in (each for each in uses if values.get(each.name)):
             for key in use.key_path:
                 self._uses_by_key.setdefault(key, []).append(use)
 
     def variable_names(self, key_path: Sequence[str | int]) -> list[str]:
         """Return the names of the non-empty variables that the stack file uses under the YAML keys `key_path`."""
-        uses = min((self._uses_by_key.get(key, []) for key in key_path), key=len)  # the shortest list has them all
-        return sorted({each.name for each in uses if {*key_path} <= {*each.key_path}})
+        # A matching use is listed under each of the keys, so it is enough to search the shortest list.
+        candidates = min((self._uses_by_key.get(key, []) for key in key_path), key=len)
+        return sorted({use.name for use in candidates if set(key_path) <= set(use.key_path)})
 
     def uninterpolate(self, text: str, key_path: Sequence[str | int]) -> str:
         """Return `text` with the values of the variables used under the YAML keys `key_path` replaced by `${NAME}`."""
-        references = {"$": "$$"} | {self._values[name]: f"${{{name}}}" for name in self.variable_names(key_path)}
-        pattern = "|".join(map(re.escape, sorted(references, key=len, reverse=True)))
-        return re.sub(pattern, lambda match: references[match[0]], text)
+        replacements = {"$": "$$"} | {self._values[name]: f"${{{name}}}" for name in self.variable_names(key_path)}
+        pattern = "|".join(map(re.escape, sorted(replacements, key=len, reverse=True)))
+        return re.sub(pattern, lambda match: replacements[match[0]], text)
 
 
 def _external_entry(need: Need, restorer: _VariableRestorer) -> str:
@@ -88,7 +89,7 @@ def _external_entry(need: Need, restorer: _VariableRestorer) -> str:
     return restorer.uninterpolate(entry, need.key_path[:3])  # such as services, NAME, volumes
 
 
-def _bind_data(stacks: Mapping[str, ResolvedStack], restorer: _VariableRestorer) -> dict[str, list[str]]:
+def _bind_data_section(stacks: Mapping[str, ResolvedStack], restorer: _VariableRestorer) -> dict[str, list[str]]:
     """Return `data.binds`: the host paths that services with tasks mount."""
     mounted = {
         os.path.normpath(mount["source"])
@@ -132,10 +133,10 @@ def _stack_names(files: Sequence[Path]) -> Iterator[str]:
     """Yield a unique stack name for each file, from its name or its directory's. A single stack is called `app`."""
     used_names = set()
     for number, file in enumerate(files, 1):
-        parts = re.findall("[a-z0-9]+", (file.parent.name if file.name in STACK_FILE_NAMES else file.stem).lower())
-        name = "-".join(each for each in parts if each not in ("docker", "compose", "stack"))[:_MAX_NAME_LENGTH].strip(
-            "-"
-        )
+        source_name = file.parent.name if file.name in STACK_FILE_NAMES else file.stem
+        words = re.findall("[a-z0-9]+", source_name.lower())
+        name = "-".join(word for word in words if word not in ("docker", "compose", "stack"))
+        name = name[:_MAX_NAME_LENGTH].strip("-")
         name = name if name and len(files) > 1 else "app"
         while name in used_names:
             name += f"-{number}"
@@ -145,11 +146,11 @@ def _stack_names(files: Sequence[Path]) -> Iterator[str]:
 
 def _in_deployment_order(stacks: Mapping[str, ResolvedStack]) -> dict[str, ResolvedStack]:
     """Put each stack after those that create its external objects."""
-    creates = {name: objects_created_by(name, stack) for name, stack in stacks.items()}
+    created_objects = {name: objects_created_by(name, stack) for name, stack in stacks.items()}
     needs = {name: {(each.kind, each.name) for each in find_needs({name: stack})} for name, stack in stacks.items()}
     ordered: dict[str, ResolvedStack] = {}
     while remaining := [name for name in stacks if name not in ordered]:
-        ready = (name for name in remaining if not any(needs[name] & creates[other] for other in remaining))
+        ready = (name for name in remaining if not any(needs[name] & created_objects[other] for other in remaining))
         name = next(ready, remaining[0])
         ordered[name] = stacks[name]
     return ordered
@@ -167,7 +168,7 @@ def _stacks_section(stacks: Mapping[str, ResolvedStack]) -> dict[str, Any]:
 
 def _lab_section(stacks: Mapping[str, ResolvedStack], restorer: _VariableRestorer) -> dict[str, Any]:
     services = (each for stack in stacks.values() for each in stack.services.values())
-    nodes = placement.design_lab(services, _DEFAULT_MANAGERS, 0)
+    nodes = placement.design_lab(services, managers=_DEFAULT_MANAGERS, workers=0)
     # The last character of a node's name is its number, as in `worker2`.
     managers = max((int(name[-1]) for name in nodes if name.startswith("manager")), default=0)
     workers = max((int(name[-1]) for name in nodes if name.startswith("worker")), default=0)
@@ -178,16 +179,16 @@ def _lab_section(stacks: Mapping[str, ResolvedStack], restorer: _VariableRestore
         return restorer.uninterpolate(value, ["constraints"])
 
     declared = {name: placement.to_node_entry(node).model_dump(exclude_defaults=True) for name, node in nodes.items()}
+    odd_managers = managers if managers % 2 else managers + 1
     lab = {
         "network": "isolated",
-        # Round up to an odd number. None omits the key, so that the default applies.
-        "managers": managers | 1 if managers > _DEFAULT_MANAGERS else None,
+        "managers": odd_managers if managers > _DEFAULT_MANAGERS else None,
         "workers": workers,
         "nodes": {
             name: {key: with_variables(each) for key, each in node.items()} for name, node in declared.items() if node
         },
     }
-    return {key: value for key, value in lab.items() if value}
+    return {key: value for key, value in lab.items() if value}  # an omitted key gets its default
 
 
 def _add_probes(draft: Draft, stack: ResolvedStack, restorer: _VariableRestorer) -> None:

@@ -121,18 +121,19 @@ class Libvirt:
         if missing := [program for program in programs if shutil.which(program) is None]:
             why = message("missing: {programs:,}: run `{setup}`", programs=missing, setup=setup)
             return ProviderReport(self.name, usable=False, reason=why)
-        answer = libvirt.query_libvirt()
-        if answer.error:
-            why = message("libvirt does not answer ({error}): run `{setup}`", error=answer.error, setup=setup)
+        status = libvirt.query_libvirt()
+        if status.error:
+            why = message("libvirt does not answer ({error}): run `{setup}`", error=status.error, setup=setup)
             return ProviderReport(self.name, usable=False, reason=why)
         acceleration = detect_acceleration()
-        speed = message(
+        speed_note = message(
             "{why}; expect {time:.0f} s for three machines to boot",
             why=acceleration.reason,
             time=acceleration.boot_seconds,
         )
-        supported = {message("acceleration"): (acceleration.driver == "kvm", speed), **abilities(self)}
-        return ProviderReport(self.name, usable=True, reason=f"libvirt {answer.version}", capabilities=supported)
+        has_kvm = acceleration.driver == "kvm"
+        supported = {message("acceleration"): (has_kvm, speed_note), **abilities(self)}
+        return ProviderReport(self.name, usable=True, reason=f"libvirt {status.version}", capabilities=supported)
 
     def versions(self) -> dict[str, str]:
         return {"libvirt": libvirt.query_libvirt().version, "qemu": tools.check_program("qemu-system-x86_64").version}
@@ -263,7 +264,7 @@ class Libvirt:
         return {
             "uri": URI,
             "box": box.BOX_NAME,
-            "box_version": made_from,
+            "box_version": made_from,  # the result of `prepare`
             "box_url": box.catalogue_path().as_uri(),
             "vagrant_home": str(self.vagrant_home()),
             "driver": acceleration.driver,
@@ -279,7 +280,8 @@ class Libvirt:
         """Return the lab label of each network. A lab's network is created first and removed last."""
         labels = []
         for name in self._virsh("net-list", "--all", "--name").splitlines():
-            if name.startswith(PREFIX) and (directory := self._read_lab_directory(name)) is not None:
+            directory = self._read_lab_directory(name) if name.startswith(PREFIX) else None
+            if directory is not None:
                 labels.append(Label(name.removeprefix(PREFIX), directory, f"network {name}"))
         return labels
 
@@ -302,7 +304,7 @@ class Libvirt:
         network = f"{PREFIX}{lab}"
         networks = self._virsh("net-list", "--all", "--name").splitlines()
         if network in networks and directory is not None and self._read_lab_directory(network) != directory:
-            return
+            return  # the lab of this name belongs to another directory
         machine_or_disk = re.compile(rf"{re.escape(network)}-{MACHINE_NAME_PATTERN}(?P<disk_suffix>[.-].+)?")
         running = set(self._virsh("list", "--name").splitlines())
         for domain in self._virsh("list", "--all", "--name").splitlines():
@@ -321,11 +323,8 @@ class Libvirt:
             self._virsh("net-undefine", network)
 
     def remove_built(self) -> list[Message]:
-        """Remove all boxes from the pool, and the pool itself if it is then empty.
-
-        Volumes are recognised by name: box files, and also machine disks, because no lab is left at this point.
-        """
-        remaining = []
+        """Remove all boxes and machine disks (no lab is left by now), then the pool if empty. Describe what remains."""
+        kept_volumes = []
         if POOL in self._virsh("pool-list", "--all", "--name").split():
             with trace.phase("remove the boxes"):
                 self._ensure_pool()
@@ -333,12 +332,12 @@ class Libvirt:
                     if OWN_VOLUME.fullmatch(name) and not is_being_uploaded(name):
                         self._virsh("vol-delete", name, "--pool", POOL)
                     else:
-                        remaining.append(name)
-                if not remaining:
+                        kept_volumes.append(name)
+                if not kept_volumes:
                     self._virsh("pool-destroy", POOL)
                     self._virsh("pool-delete", POOL)
                     self._virsh("pool-undefine", POOL)
-        return [_describe_kept_volume(name) for name in remaining]
+        return [_describe_kept_volume(name) for name in kept_volumes]
 
 
 def _describe_kept_volume(name: str) -> Message:

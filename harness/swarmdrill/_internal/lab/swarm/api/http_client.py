@@ -25,10 +25,8 @@ class ResponseTimeout(NoAnswer):
 
 @dataclass(frozen=True)
 class ApiResponse:
-    """The daemon's response: a JSON document, or an error message in `error`."""
-
-    document: Any
-    error: str = ""
+    document: Any  # the parsed JSON; None if the daemon returned an error
+    error: str = ""  # the daemon's error message
 
 
 class _UnixConnection(HTTPConnection):

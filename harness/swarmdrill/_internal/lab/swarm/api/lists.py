@@ -42,7 +42,7 @@ class ListEndpoint:
     def request_path(self, filters: Filters) -> str:
         if not filters:
             return self.resource
-        values = {name: [each] if isinstance(each, str) else list(each) for name, each in filters.items()}
+        values = {name: [value] if isinstance(value, str) else list(value) for name, value in filters.items()}
         return f"{self.resource}?{urlencode({'filters': json.dumps(values)})}"
 
     def extract_documents(self, response: Any) -> list[Document]:
