@@ -18,19 +18,20 @@ def test_exchange(cluster: Cluster, drill_settings: Settings) -> None:
     """Replace a machine with the same Docker version: it keeps its volume, name and address."""
     create_config(cluster.client, "kept", "made before")
     machine = cluster.followers()[0]
-    log_offset, log_before = machine.engine_log_position(), machine.engine_log(0)
+    log_offset = machine.engine_log_position()
+    log_before = machine.engine_log(0)
     upgrade.change_engine(cluster, [machine], drill_settings.engine)
     cluster.wait_ready()
     wait_everywhere(cluster, "config/kept")
     names = read_cluster_state(machine.engine).names
     # The engine keeps logging between the two reads.
-    log_after, log_since_offset = machine.engine_log(0), machine.engine_log(log_offset)
+    log_after = machine.engine_log(0)
+    log_since_offset = machine.engine_log(log_offset)
+    is_log_continued = log_after.startswith(log_before) and log_since_offset.startswith(log_after[log_offset:])
     expect(
         (),
         message("it is the manager that it was, and its engine's log goes on"),
-        holds=f"node/{machine.name}" in names
-        and log_after.startswith(log_before)
-        and log_since_offset.startswith(log_after[log_offset:]),
+        holds=f"node/{machine.name}" in names and is_log_continued,
         observed=quoted(f"{len(log_before)} and {len(log_after)} characters of log; {', '.join(names)}"),
     )
 

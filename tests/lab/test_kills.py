@@ -34,7 +34,7 @@ def in_teardown(run: Run) -> None:
     run.wait_for("StepStarted", title="take the lab down")
 
 
-def nightly_except(chosen: signal.Signals) -> list[object]:
+def signals_nightly_except(chosen: signal.Signals) -> list[object]:
     """Return all signals as parameters, with all but `chosen` marked as nightly."""
     return [pytest.param(each, id=each.name, marks=[] if each is chosen else pytest.mark.nightly) for each in SIGNALS]
 
@@ -96,16 +96,16 @@ def test_a_killed_worker_leaves_nothing(product: Product) -> None:
     """With -n, the controller removes a killed worker's lab before it exits."""
     run = product.drill(QUICK_SCENARIOS, "-n", "1", "--max-worker-restart=0")
     run.wait_for("CommandFinished", worker="gw0", command="systemctl start docker")
-    worker = run.children()[0]
-    lab = f"run-{worker}"
+    worker_pid = run.children()[0]
+    lab = f"run-{worker_pid}"
     assert "machines" in leftovers(lab)
-    os.kill(worker, signal.SIGKILL)
+    os.kill(worker_pid, signal.SIGKILL)
     assert run.wait() != 0
     assert leftovers(lab) == {}, run.text()
 
 
 @pytest.mark.usefixtures("whole_checkout")
-@pytest.mark.parametrize("signum", nightly_except(signal.SIGKILL))
+@pytest.mark.parametrize("signum", signals_nightly_except(signal.SIGKILL))
 def test_killed_up_command_leaves_nothing(product: Product, signum: signal.Signals) -> None:
     """`up` keeps its lab only once the lab has finished booting."""
     run = product.up()
@@ -117,7 +117,7 @@ def test_killed_up_command_leaves_nothing(product: Product, signum: signal.Signa
 
 
 @pytest.fixture
-def shared_memory() -> Iterator[Path]:
+def shared_memory_file() -> Iterator[Path]:
     """A file in /dev/shm. A build mounts that directory into its root file system, and cleanup must not delete it."""
     file = Path("/dev/shm") / f"not-a-build's-{os.getpid()}"
     file.touch()
@@ -127,8 +127,10 @@ def shared_memory() -> Iterator[Path]:
 
 @pytest.mark.usefixtures("whole_checkout")
 @pytest.mark.skipif(PROVIDER != "docker", reason="what is killed here is the build of a container image")
-@pytest.mark.parametrize("signum", nightly_except(signal.SIGTERM))
-def test_a_build_that_was_killed_leaves_nothing(product: Product, shared_memory: Path, signum: signal.Signals) -> None:
+@pytest.mark.parametrize("signum", signals_nightly_except(signal.SIGTERM))
+def test_a_build_that_was_killed_leaves_nothing(
+    product: Product, shared_memory_file: Path, signum: signal.Signals
+) -> None:
     """No scratch directory, mount or build process remains, and nothing else is removed."""
     # No other test uses this client package, so the image is never cached and must be built.
     run = product.drill(QUICK_SCENARIOS, "--client=cowsay")
@@ -141,7 +143,7 @@ def test_a_build_that_was_killed_leaves_nothing(product: Product, shared_memory:
     assert list(sandbox.build_directory().iterdir()) == [], status.stderr
     assert not sandbox.mmdebstrap_directory().exists()
     assert str(sandbox.mmdebstrap_directory()) not in Path("/proc/mounts").read_text()
-    assert shared_memory.exists()
+    assert shared_memory_file.exists()
 
 
 def _build_pids() -> list[int]:

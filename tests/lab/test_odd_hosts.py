@@ -51,18 +51,20 @@ swarmdrill drill -k full_flow -q --reports-dir="$TMPDIR/../reports"
 
 
 def run_on_odd_host(tmp_path: Path, *command: str) -> subprocess.CompletedProcess[str]:
-    odd = tmp_path / ODD_NAME
-    for path in (tmp_path / "engine", odd / "tmp"):
+    """Run `command` in new namespaces that `HOST_SCRIPT` has set up, with the state directory below `ODD_NAME`."""
+    odd_directory = tmp_path / ODD_NAME
+    for path in (tmp_path / "engine", odd_directory / "tmp"):
         path.mkdir(parents=True)
-    saved = tmp_path / "node.tar"
+    image_archive = tmp_path / "node.tar"
     tag = image.ensure_image(find_release(ENGINE), this_host())
-    subprocess.run(["docker", "save", "--output", saved, tag], check=True)
+    subprocess.run(["docker", "save", "--output", image_archive, tag], check=True)
     unshare = ["unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "--net"]
     variables = {k: v for k, v in os.environ.items() if not k.startswith("SWARMDRILL_") and k != "DOCKER_HOST"}
     variables["PATH"] = f"{Path(sys.executable).parent}{os.pathsep}{variables['PATH']}"
+    script_arguments = [str(tmp_path / "engine"), str(image_archive), str(odd_directory), *command]
     try:
         return subprocess.run(
-            [*unshare, "sh", "-c", HOST_SCRIPT, "sh", str(tmp_path / "engine"), str(saved), str(odd), *command],
+            [*unshare, "sh", "-c", HOST_SCRIPT, "sh", *script_arguments],
             cwd=ROOT,
             env=variables,
             stdout=subprocess.PIPE,
@@ -77,11 +79,11 @@ def run_on_odd_host(tmp_path: Path, *command: str) -> subprocess.CompletedProces
 @pytest.mark.nightly
 @pytest.mark.skipif(os.geteuid() != 0, reason="namespaces with an engine of their own need root")
 def test_drill_passes_on_an_odd_host(tmp_path: Path) -> None:
-    done = run_on_odd_host(tmp_path, "sh", "-euc", DRILL_SCRIPT)
-    assert done.returncode == 0, done.stdout
-    assert "✓ wait for the Docker Engine to answer" in done.stdout
-    assert "manager1 reports leader" in done.stdout
-    assert "1 passed" in done.stdout
+    process = run_on_odd_host(tmp_path, "sh", "-euc", DRILL_SCRIPT)
+    assert process.returncode == 0, process.stdout
+    assert "✓ wait for the Docker Engine to answer" in process.stdout
+    assert "manager1 reports leader" in process.stdout
+    assert "1 passed" in process.stdout
     assert list((tmp_path / ODD_NAME / "reports" / "results").glob("*.json"))
     # Only pytest's own directory may remain, in which it keeps its last sessions.
     assert {path.name for path in (tmp_path / ODD_NAME / "tmp").iterdir()} <= {"pytest-of-root"}

@@ -18,9 +18,9 @@ from swarmdrill._internal.lab.swarm.files import read_manifest
 from swarmdrill._internal.lab.swarm.shell import CommandFailed
 
 CERTIFICATE = "certificates/swarm-node.crt"
-DIGEST_FILES = shlex.join([sys.executable, "-IS", str(NODES_DIRECTORY / "common/usr/local/sbin/digest-files")])
+DIGEST_FILES_COMMAND = shlex.join([sys.executable, "-IS", str(NODES_DIRECTORY / "common/usr/local/sbin/digest-files")])
 # The digest of a file containing "content": the offset of its only block, the block, and the file's size.
-DIGEST = hashlib.blake2b(bytes(8) + b"content" + bytes(7) + b"\x07").hexdigest()
+CONTENT_DIGEST = hashlib.blake2b((0).to_bytes(8, "big") + b"content" + len(b"content").to_bytes(8, "big")).hexdigest()
 BLOCK_BYTES = 1 << 16
 
 
@@ -32,7 +32,7 @@ class LocalMachine:
     name: str = "manager1"
 
     def run(self, command: str, *, why: str = "") -> CommandResult:
-        command = command.replace("digest-files", DIGEST_FILES)
+        command = command.replace("digest-files", DIGEST_FILES_COMMAND)
         process = subprocess.run(["sh", "-c", command], capture_output=True, text=True)
         if process.returncode:
             raise CommandFailed(quoted(process.stderr))
@@ -40,7 +40,7 @@ class LocalMachine:
         for old, new in self.output_replacements.items():
             assert old in output
             output = output.replace(old, new)
-        return CommandResult(0, output, process.stderr, 0.0)
+        return CommandResult(exit_status=0, stdout=output, stderr=process.stderr, duration=0.0)
 
 
 class TestReadManifest:
@@ -71,7 +71,7 @@ class TestReadManifest:
     def test_unusual_file_names_are_read(self, tmp_path: Path, name: str) -> None:
         self.write_files(tmp_path, **{name: "content", "other": ""})
         manifest = read_manifest(LocalMachine(), str(tmp_path))
-        assert manifest[name] == File(size=7, digest=DIGEST, mode="640")
+        assert manifest[name] == File(size=7, digest=CONTENT_DIGEST, mode="640")
         assert manifest.keys() == {name, "other"}
 
     def test_name_with_a_newline_is_rejected(self, tmp_path: Path) -> None:
@@ -99,7 +99,7 @@ class TestReadManifest:
         """The file is in the list of sizes, but its line is missing from the digests that are read afterwards."""
         self.write_files(tmp_path, gone="content", stays="x")
         with pytest.raises(LabBroken, match=r"manager1: .*/gone vanished"):
-            read_manifest(LocalMachine({f"{DIGEST}  ./gone\n": ""}), str(tmp_path))
+            read_manifest(LocalMachine({f"{CONTENT_DIGEST}  ./gone\n": ""}), str(tmp_path))
 
     def test_file_that_appears_during_the_read_raises(self, tmp_path: Path) -> None:
         """The file has a digest, but its line is missing from the earlier list of sizes."""

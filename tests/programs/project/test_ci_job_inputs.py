@@ -1,7 +1,7 @@
 """The GitHub action and the GitLab template pass a job's inputs to the drill, but withhold credentials from forks.
 
 The runner's fake programs log to files that `runner.read` returns: `docker`, `commands` (swarmdrill's), `steps` (those
-of `cli.ci_job`) and `used.key` (the signing key). The first argument of a job is the drill's exit status.
+of `cli.ci_job`) and `used.key` (the signing key). `drill_result` is the fake drill's exit status.
 """
 
 import pytest
@@ -83,7 +83,9 @@ def test_action_passes_the_variables_and_images_that_the_drill_uses(runner):
     ]
 
 
-@pytest.mark.parametrize("context", [pull_request("me/app"), {"event_name": "merge_group"}])
+@pytest.mark.parametrize(
+    "context", [pull_request("me/app"), {"event_name": "merge_group"}], ids=["same repository", "merge queue"]
+)
 def test_pull_request_gets_logins_but_neither_the_key_nor_earlier_certificates(runner, context):
     run = runner.github(context=context, env=JOB_VARIABLES, key=runner.read("ops.key"))
     assert run.status == 0, run.log
@@ -133,18 +135,21 @@ def test_template_takes_images_from_artifacts_and_from_the_projects_registry(run
     assert runner.read("steps").splitlines()[-1] == "save-cache .swarmdrill-cache"
 
 
-@pytest.mark.parametrize(("variables", "is_fork"), [(MERGE_REQUEST, False), (FORKED_MERGE_REQUEST, True)])
+@pytest.mark.parametrize(
+    ("variables", "is_fork"), [(MERGE_REQUEST, False), (FORKED_MERGE_REQUEST, True)], ids=["same project", "fork"]
+)
 def test_merge_request_gets_a_throwaway_key_and_a_fork_no_credentials(runner, variables, is_fork):
     run = runner.gitlab(key=runner.read("ops.key"), DB_PASSWORD="x", TAG="1", **GITLAB_LOGIN, **variables)
     assert run.status == 0, run.log
     assert not signed_with_real_key(runner)
     assert "certificates" not in runner.read("commands")
-    assert ("private/db:1" not in runner.drill_environment()["SWARMDRILL_JOB_IMAGES"]) is is_fork
+    has_private_image = "private/db:1" in runner.drill_environment()["SWARMDRILL_JOB_IMAGES"]
+    assert has_private_image == (not is_fork)
     assert variables_passed_to_drill(runner).keys() == ({"TAG"} if is_fork else {"TAG", "DB_PASSWORD"})
 
 
 @pytest.mark.parametrize(
-    ("command", "options", "expected", "is_signed"),
+    ("command", "options", "passed_options", "is_signed"),
     [
         ("upgrade", "--from=26.1.5 --to=28.5.2", "--from=26.1.5 --to=28.5.2 --drill=drill.yaml", True),
         ("upgrade", "--from 1 --to=2 --stack=c.yaml", "--from 1 --to=2 --stack=c.yaml", True),
@@ -152,15 +157,16 @@ def test_merge_request_gets_a_throwaway_key_and_a_fork_no_credentials(runner, va
         ("verify", "backup.tar $(touch${IFS}x) *", "backup.tar $(touch${IFS}x) *", False),
         ("verify", "--drill=drill.yaml backup", "--drill=drill.yaml backup", True),
     ],
+    ids=["drill file is added", "stack instead of a drill", "checks only", "no shell expansion", "verify a drill"],
 )
-def test_jobs_run_upgrade_and_verify(runner, command, options, expected, is_signed):
-    run = runner.github("1", command=command, options=options)
+def test_jobs_run_upgrade_and_verify(runner, command, options, passed_options, is_signed):
+    run = runner.github(drill_result="1", command=command, options=options)
     assert run.status == 1
     assert run.outputs["verdict"] == "failed"
-    assert runner.gitlab("1", options=options, DRILL_COMMAND=command).status == 1
+    assert runner.gitlab(drill_result="1", options=options, DRILL_COMMAND=command).status == 1
     github_call, gitlab_call = (line for line in runner.read("commands").splitlines() if line != "setup")
     for call in (github_call, gitlab_call):
-        assert call.endswith(f" {expected}")
+        assert call.endswith(f" {passed_options}")
         assert ("--key=" in call) is is_signed
 
 
@@ -182,7 +188,7 @@ def test_failed_setup_is_no_verdict_on_the_backup(runner):
 
 
 def test_timeout_is_no_verdict_on_the_backup(runner):
-    run = runner.github("124")  # the exit status of `timeout`
+    run = runner.github(drill_result="124")  # the exit status of `timeout`
     assert run.status == NO_VERDICT_STATUS
     assert "did not end within 50 minutes" in run.summary
 

@@ -16,7 +16,7 @@ IMAGE = YAML(typ="safe", pure=True).load(CI / "gitlab" / ".gitlab-ci.yml")["defa
 
 @pytest.fixture
 def checkout(tmp_path: Path) -> Path:
-    """A repository with the scripts, and fake programs that print their arguments."""
+    """A repository with the scripts, and fake programs that print their arguments and exit with $DOCKER_STATUS."""
     root = tmp_path / "a repository"
     shutil.copytree(CI, root / "ci" / "swarmdrill")
     (tmp_path / "bin").mkdir()
@@ -36,7 +36,7 @@ def run_script(checkout: Path, script: str, *command: str, **variables: str) -> 
         key: value for key, value in os.environ.items() if not key.startswith(("GITHUB_", "OWNER", "SWARMDRILL_"))
     }
     path = f"{checkout.parent / 'bin'}{os.pathsep}{inherited['PATH']}"
-    done = subprocess.run(
+    process = subprocess.run(
         [checkout / "ci" / "swarmdrill" / script, *command],
         cwd=checkout.parent,
         env={
@@ -51,18 +51,19 @@ def run_script(checkout: Path, script: str, *command: str, **variables: str) -> 
         stderr=subprocess.STDOUT,
         text=True,
     )
-    return done.returncode, done.stdout.splitlines()
+    return process.returncode, process.stdout.splitlines()
 
 
 def test_in_debian_runs_the_command_in_a_privileged_container(checkout: Path) -> None:
     status, output = run_script(checkout, "in-debian", "swarmdrill", "drill", "-n", "auto", SWARMDRILL_ENGINE="28.5.2")
     assert status == 0
-    assert output[0].startswith("docker run --rm --init")
-    assert f"--privileged --volume /var/lib/docker --volume {checkout}:{checkout} --workdir {checkout}" in output[0]
-    assert output[0].endswith(f" {IMAGE} {checkout}/ci/swarmdrill/prepare-debian swarmdrill drill -n auto")
-    assert "--env SWARMDRILL_ENGINE " in output[0]
-    assert "--env PACKAGE " in output[0]
-    assert "GITHUB_STEP_SUMMARY" not in output[0]
+    docker_call = output[0]
+    assert docker_call.startswith("docker run --rm --init")
+    assert f"--privileged --volume /var/lib/docker --volume {checkout}:{checkout} --workdir {checkout}" in docker_call
+    assert docker_call.endswith(f" {IMAGE} {checkout}/ci/swarmdrill/prepare-debian swarmdrill drill -n auto")
+    assert "--env SWARMDRILL_ENGINE " in docker_call
+    assert "--env PACKAGE " in docker_call
+    assert "GITHUB_STEP_SUMMARY" not in docker_call
 
 
 def test_in_debian_mounts_githubs_summary_file(checkout: Path) -> None:

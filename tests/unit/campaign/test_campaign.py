@@ -44,6 +44,7 @@ def ledger_of(*runs: StoredRun) -> tuple[LedgerEntry, ...]:
 
 
 def missing_trials(entries: tuple[LedgerEntry, ...], column: Column = COLUMN) -> dict[str, int]:
+    """Return the number of trials that `column` still requires, by scenario."""
     return {each.name: each.trials for each in find_missing_trials(column, SECONDS_BY_SCENARIO, entries, all_claims())}
 
 
@@ -79,37 +80,41 @@ def test_varying_claim_needs_more_trials() -> None:
     entries = ledger_of(
         make_run(record(make_verdict(VARYING_CLAIM, HELD), name="drill-a", source="new", claims=(VARYING_CLAIM,)))
     )
-    assert missing_trials(entries) == {"drill-a": 19, "drill-b[leader]": 3}
+    assert missing_trials(entries) == {"drill-a": COLUMN.varying - 1, "drill-b[leader]": 3}
 
 
 @pytest.mark.parametrize(
-    ("second", "expected_missing"),
+    ("second_verdict", "expected_missing"),
     [
-        (make_verdict(VARYING_CLAIM, UNKNOWN), (10, 10)),
-        (make_verdict(VARYING_CLAIM, REFUTED), (9, 9)),
-        (make_verdict("D1", HELD), (19, 2)),
+        (make_verdict(VARYING_CLAIM, UNKNOWN), {"drill-a": 10, "drill-b[leader]": 10}),
+        (make_verdict(VARYING_CLAIM, REFUTED), {"drill-a": 9, "drill-b[leader]": 9}),
+        (make_verdict("D1", HELD), {"drill-a": 19, "drill-b[leader]": 2}),
     ],
-    ids=["an unknown verdict is no trial", "either outcome is one", "a scenario that never judges it has no share"],
+    ids=[
+        "an unknown verdict is no trial",
+        "a refutation counts too",
+        "a scenario without a verdict on the claim has no share",
+    ],
 )
-def test_the_scenarios_of_a_claim_share_its_trials(second: Verdict, expected_missing: tuple[int, int]) -> None:
-    """The claim needs 20 verdicts, and drill-a has given one. `second` is the verdict of drill-b's one trial."""
-    given_verdicts = {"drill-a": make_verdict(VARYING_CLAIM, HELD), "drill-b[leader]": second}
+def test_the_scenarios_of_a_claim_share_its_trials(second_verdict: Verdict, expected_missing: dict[str, int]) -> None:
+    """The claim needs 20 verdicts, and drill-a has given one. drill-b's only trial gives `second_verdict`."""
+    given_verdicts = {"drill-a": make_verdict(VARYING_CLAIM, HELD), "drill-b[leader]": second_verdict}
     entries = ledger_of(
         make_run(
             *(record(each, name=name, source="new", claims=(VARYING_CLAIM,)) for name, each in given_verdicts.items())
         )
     )
-    assert missing_trials(entries) == dict(zip(SECONDS_BY_SCENARIO, expected_missing, strict=True))
+    assert missing_trials(entries) == expected_missing
 
 
 @pytest.mark.parametrize(
-    ("second", "expected_missing"),
+    ("second_claim", "expected_missing"),
     [("D1", {"drill-a": 1, "drill-b[leader]": 1}), (VARYING_CLAIM, {"drill-b[leader]": 19, "drill-a": 2})],
     ids=["two scenarios share a claim", "each has its own, and one varies"],
 )
-def test_each_claim_needs_its_number_of_verdicts(second: str, expected_missing: dict[str, int]) -> None:
-    """Each scenario has given one verdict: drill-a on D1, and drill-b on the claim `second`."""
-    claim_by_scenario = {"drill-a": "D1", "drill-b[leader]": second}
+def test_each_claim_needs_its_number_of_verdicts(second_claim: str, expected_missing: dict[str, int]) -> None:
+    """Each scenario has given one verdict: drill-a on D1, and drill-b on the claim `second_claim`."""
+    claim_by_scenario = {"drill-a": "D1", "drill-b[leader]": second_claim}
     trials = (
         record(make_verdict(id_, HELD), name=name, source="new", claims=(id_,))
         for name, id_ in claim_by_scenario.items()
@@ -171,9 +176,12 @@ def test_failed_trial_without_a_verdict_counts() -> None:
     [(10, "a", 60), (99, "a", 60), (100, "ab", 100), (199, "abc", 140), (240, "abcab", 240), (9999, "abcaba", 300)],
 )
 def test_session_takes_the_trials_that_fit_but_at_least_one(seconds: int, trials: str, planned_seconds: int) -> None:
-    plan = plan_session(
-        [MissingTrials("a", 3, 60.0), MissingTrials("b", 2, 40.0), MissingTrials("c", 1, 40.0)], seconds
-    )
+    missing = [
+        MissingTrials("a", trials=3, seconds=60.0),
+        MissingTrials("b", trials=2, seconds=40.0),
+        MissingTrials("c", trials=1, seconds=40.0),
+    ]
+    plan = plan_session(missing, seconds)
     assert plan == SessionPlan(Counter(trials), planned_seconds)
 
 
@@ -199,9 +207,11 @@ def test_speedup_comes_from_the_newest_comparable_runs() -> None:
 
     broken = make_run(*[record(name="drill-a", status="broken")] * 8, id=run_id(7), seconds=1.0, parallel=2)
     # Not comparable: broken trials, fewer than four trials per cluster, and another number of clusters.
-    incomparable = broken, run(8, 1.0, trials=7), run(9, 1.0, trials=12, parallel=3)
+    incomparable = broken, run(8, seconds=1.0, trials=7), run(9, seconds=1.0, trials=12, parallel=3)
     assert speedup("docker", 2, SECONDS_BY_SCENARIO, ledger_of(*incomparable)) == 2
-    entries = ledger_of(run(1, 1.0), run(2, 1.0), run(3, 960.0), run(4, 320.0), run(5, 240.0), *incomparable)
+    older = run(1, seconds=1.0), run(2, seconds=1.0)
+    newest = run(3, seconds=960.0), run(4, seconds=320.0), run(5, seconds=240.0)
+    entries = ledger_of(*older, *newest, *incomparable)
     assert speedup("docker", 2, SECONDS_BY_SCENARIO, entries) == 8 * 60 / 320  # run 4: eight 60 s trials in 320 s
     assert speedup("libvirt", 2, SECONDS_BY_SCENARIO, entries) == 2
 
@@ -221,6 +231,7 @@ def test_profile_names_only_existing_scenarios_and_engines() -> None:
         ('[[column]]\nprovider = "docker"\nengine = "26.1.5"\ntrials = 0', "column.0.trials: "),
         ("[[column]", "line 1"),
     ],
+    ids=["no column", "zero trials", "invalid TOML"],
 )
 def test_a_bad_profile_is_refused_in_one_line(tmp_path: Path, text: str, reason: str) -> None:
     path = tmp_path / "profile.toml"

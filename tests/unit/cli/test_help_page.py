@@ -95,6 +95,15 @@ def test_argparse_errors_are_translated_and_argparse_is_restored(capsys: pytest.
         ("diff a b --lang en", {LANGUAGE_VARIABLE: "ja"}, True),
         ("diff -- a --lang=ja", {}, True),
     ],
+    ids=[
+        "option before the command",
+        "option among the arguments",
+        "unknown command",
+        "locale",
+        "variable overrides locale",
+        "option overrides variable",
+        "not an option after two dashes",
+    ],
 )
 def test_lang_option_overrides_the_variable_which_overrides_the_locale(
     command_line: str,
@@ -111,15 +120,15 @@ def test_lang_option_overrides_the_variable_which_overrides_the_locale(
 
 
 @pytest.mark.parametrize(
-    ("command_line", "named"),
+    ("command_line", "bad_setting"),
     [("--lang=fr up", "--lang fr"), ("up --lang", "--lang"), ("up", f"{LANGUAGE_VARIABLE}=de")],
 )
 def test_unknown_language_gives_a_one_line_error(
-    command_line: str, named: str, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+    command_line: str, bad_setting: str, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv(LANGUAGE_VARIABLE, "de")
     assert main(command_line.split()) == ExitStatus.BAD_REQUEST
-    assert capsys.readouterr().err == f"swarmdrill: {named}: choose en, ja\n"
+    assert capsys.readouterr().err == f"swarmdrill: {bad_setting}: choose en, ja\n"
 
 
 @pytest.mark.parametrize("name", PUBLIC_COMMANDS)

@@ -115,6 +115,7 @@ class FakeMachine:
 
 @pytest.fixture
 def fake_cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeCluster:
+    """Three managers on Docker 26.1.5. Image builds, machine replacement and the version check are faked."""
     lab = Lab(tmp_path / "run-1")
     lab.directory.mkdir()
     nodes = tuple(Node(f"manager{i}", "manager", f"10.213.7.1{i}") for i in (1, 2, 3))
@@ -145,21 +146,23 @@ def fake_cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeCluster
     return cluster
 
 
+def upgrade_to_28_5_2(cluster: FakeCluster, machine: FakeMachine) -> None:
+    upgrade.change_engine(cast(Cluster, cluster), [cast(Machine, machine)], "28.5.2")
+
+
 class TestEngineChange:
     def test_docker_is_stopped_first_and_its_log_is_kept(self, fake_cluster: FakeCluster) -> None:
         machine = FakeMachine("manager2")
-        upgrade.change_engine(cast(Cluster, fake_cluster), [cast(Machine, machine)], "28.5.2")
+        upgrade_to_28_5_2(fake_cluster, machine)
         assert fake_cluster.calls == ["stop manager2", "disconnect", "recreate manager2 with manager2 28.5.2", "wait"]
         assert machine.log == "log of manager2"
         assert machine.taken == set(), "the new engine is subject to health checks again"
-        # Each node's new image.
+        # `made_from` is the image of a node that was replaced.
         assert [node.made_from for node in fake_cluster.lab.plan().nodes] == [None, "node:28.5.2", None]
 
     def test_wrong_version_after_the_change_is_a_lab_failure(self, fake_cluster: FakeCluster) -> None:
         with pytest.raises(LabBroken, match=r"Docker 26\.1\.5, not 28\.5\.2"):
-            upgrade.change_engine(
-                cast(Cluster, fake_cluster), [cast(Machine, FakeMachine("manager2", engine="26.1.5"))], "28.5.2"
-            )
+            upgrade_to_28_5_2(fake_cluster, FakeMachine("manager2", engine="26.1.5"))
 
     def test_failed_image_build_is_a_lab_failure_and_changes_nothing(
         self, fake_cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
@@ -169,7 +172,7 @@ class TestEngineChange:
 
         monkeypatch.setattr(Containers, "prepare", prepare)
         with pytest.raises(LabBroken, match=r"cannot create a node with Docker 28\.5\.2: mmdebstrap is missing"):
-            upgrade.change_engine(cast(Cluster, fake_cluster), [cast(Machine, FakeMachine("manager2"))], "28.5.2")
+            upgrade_to_28_5_2(fake_cluster, FakeMachine("manager2"))
         assert fake_cluster.calls == []
         assert fake_cluster.lab.changed_engines == ()
 

@@ -16,12 +16,14 @@ NODE = {"ID": "n1", "Hostname": "manager1", "Status": "Ready", "Availability": "
 
 
 def start_outcome(*, alive: bool, log: str = "", error: str = "", leads: bool = True) -> EngineStartResult:
-    """Return the start outcome of a fake engine with these properties."""
+    """Return the start outcome of a fake engine. `alive` is whether dockerd runs; `error` is its swarm error."""
 
     def run(line: str) -> CommandResult:
-        if line.startswith("pgrep"):
-            return CommandResult(0, "17\n", "", 0.0) if alive else CommandResult(1, "", "", 0.0)
-        return CommandResult(0, log, "", 0.0)
+        if not line.startswith("pgrep"):
+            return CommandResult(exit_status=0, stdout=log, stderr="", duration=0.0)
+        if alive:
+            return CommandResult(exit_status=0, stdout="17\n", stderr="", duration=0.0)  # the PID of dockerd
+        return CommandResult(exit_status=1, stdout="", stderr="", duration=0.0)
 
     engine = FakeEngine("manager1")
     engine.set_reply("info", json.dumps({"LocalNodeState": "error" if error else "active", "Error": error}))
@@ -31,6 +33,7 @@ def start_outcome(*, alive: bool, log: str = "", error: str = "", leads: bool = 
 
 
 def test_ready_engine_has_neither_panic_nor_error() -> None:
+    """A panic in the log does not count if the engine is running and has a leader."""
     result = start_outcome(alive=True, log=PANIC)
     assert not result.failed
     assert result == EngineStartResult()
@@ -50,7 +53,9 @@ def test_swarm_error_is_not_a_panic() -> None:
     assert "manager1 reports swarm state error: cannot read the list of tasks" in result.describe()
 
 
-@pytest.mark.parametrize(("alive", "why"), [(False, "is not running"), (True, "leader none")])
+@pytest.mark.parametrize(
+    ("alive", "why"), [(False, "is not running"), (True, "leader none")], ids=["exited", "no leader"]
+)
 def test_wait_times_out_without_a_leader_panic_or_swarm_error(alive: bool, why: str) -> None:
     with pytest.raises(ConditionNotMet, match=why):
         start_outcome(alive=alive, leads=False)

@@ -52,27 +52,31 @@ class TestFailure:
 
     LINE = 'level=error msg="cannot read the WAL"\n'
 
-    def wait(self, *, position: int) -> str:
+    def wait_for_wal_error(self, *, position: int) -> str:
+        """Wait for a WAL error on an engine whose log is `LINE`, with the mark at the byte offset `position`."""
+
         def run(line: str) -> CommandResult:
             # The command ends in `+N`, which tells `tail` to start at byte N.
-            return completed(0, self.LINE[int(line.rpartition("+")[2]) - 1 :])
+            _, _, first_byte = line.rpartition("+")
+            return completed(0, self.LINE[int(first_byte) - 1 :])
 
         engine = FakeEngine("manager1")
         engine.set_reply("info", json.dumps({"LocalNodeState": "active", "Error": ""}))
-        victim = machine("manager1", engine, run)
-        return wait_engine_failure(cluster(victim), victim, LogMark({victim: position}), "WAL")
+        manager = machine("manager1", engine, run)
+        return wait_engine_failure(cluster(manager), manager, LogMark({manager: position}), "WAL")
 
     def test_error_after_the_mark_is_found(self) -> None:
-        assert "cannot read the WAL" in self.wait(position=0)
+        assert "cannot read the WAL" in self.wait_for_wal_error(position=0)
 
     def test_error_before_the_mark_is_ignored(self) -> None:
         with pytest.raises(ConditionNotMet, match="manager1 fails with a WAL error"):
-            self.wait(position=len(self.LINE))
+            self.wait_for_wal_error(position=len(self.LINE))
 
 
 @pytest.mark.parametrize(
-    ("state", "word", "holds"),
+    ("state", "error_text", "is_match"),
     [("error", "WAL", True), ("error", "", True), ("error", "decrypt", False), ("locked", "WAL", False)],
+    ids=["state and text", "state only", "other text", "other state"],
 )
-def test_swarm_state_is_matched_by_state_and_error_text(state: str, word: str, holds: bool) -> None:
-    assert SwarmState("manager1", "error", "can't read the WAL").matches(state, word) is holds
+def test_swarm_state_is_matched_by_state_and_error_text(state: str, error_text: str, is_match: bool) -> None:
+    assert SwarmState("manager1", state="error", error="can't read the WAL").matches(state, error_text) is is_match

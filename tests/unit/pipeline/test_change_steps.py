@@ -8,10 +8,13 @@ from swarmdrill._internal.pipeline.data import commands
 from swarmdrill._internal.pipeline.data.tracker import DataTracker
 
 
-@pytest.mark.parametrize(("is_healthy", "expected"), [(True, [("change", 2)]), (False, [])])
+@pytest.mark.parametrize(
+    ("is_healthy", "expected"), [(True, [("change", 2)]), (False, [])], ids=["healthy", "unhealthy"]
+)
 def test_change_steps_run_on_a_healthy_swarm_without_volumes(tmp_path, monkeypatch, is_healthy, expected):
     calls = []  # the key below `data` and the backup's number, for each list of steps that ran
     monkeypatch.setattr(commands, "run_steps", lambda _declared, key, _roles, number: calls.append((key, number)))
-    tracker = DataTracker(SimpleNamespace(data=SimpleNamespace(ignore=())), tmp_path)
+    declared_data = SimpleNamespace(data=SimpleNamespace(ignore=()))
+    tracker = DataTracker(declared_data, tmp_path)
     tracker.before_backup(roles=None, backup_number=2, is_healthy=is_healthy)
     assert calls == expected

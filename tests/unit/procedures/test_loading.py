@@ -22,6 +22,7 @@ class Half:
 
 @pytest.fixture
 def plugin(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Install the package `theirs`, with one valid procedure (`nightly`) and three broken entry points."""
     points = "nightly = theirs:Nightly\nhalf = theirs:Half\ngone = theirs:Gone\nno-module = nowhere:X"
     install(tmp_path / "site", monkeypatch, group=plugins.PROCEDURES, points=points, code=PLUGIN_CODE)
 

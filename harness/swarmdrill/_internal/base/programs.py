@@ -33,10 +33,7 @@ Command = Sequence[str | os.PathLike[str]]
 
 @dataclass(frozen=True)
 class ProgramResult:
-    """A program's result. `exit_status` is None if it was killed at its timeout; the output so far is kept.
-
-    Invalid UTF-8 in the output is replaced.
-    """
+    """A program's result. `exit_status` is None after a timeout, with the output so far. Invalid UTF-8 is replaced."""
 
     exit_status: int | None
     stdout: str
@@ -136,9 +133,9 @@ def run(
                 check=False,
             )
     except subprocess.TimeoutExpired as expired:
-        return ProgramResult(None, _decode(expired.stdout), _decode(expired.stderr), time.monotonic() - started)
+        return ProgramResult(None, _decode(expired.stdout), _decode(expired.stderr), seconds=time.monotonic() - started)
     elapsed = time.monotonic() - started
-    return ProgramResult(process.returncode, _decode(process.stdout), _decode(process.stderr), elapsed)
+    return ProgramResult(process.returncode, _decode(process.stdout), _decode(process.stderr), seconds=elapsed)
 
 
 class Runner(Protocol):

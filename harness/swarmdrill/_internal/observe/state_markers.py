@@ -108,8 +108,8 @@ def read_shown_states(cluster: Cluster) -> Mapping[str, ManagerState]:
 
 def _read_shown_state(cluster: Cluster, machine: Machine) -> ManagerState:
     try:
-        what = message("{machine} answers", machine=machine)
-        names = cluster.wait(what, partial(_poll_config_list, machine), seconds=CONFIG_LIST_SECONDS)
+        condition = message("{machine} answers", machine=machine)
+        names = cluster.wait(condition, partial(_poll_config_list, machine), seconds=CONFIG_LIST_SECONDS)
     except EngineRefused:  # an error other than a missing leader
         raise
     except ConditionNotMet as problem:
@@ -161,7 +161,7 @@ def read_leader_of_unready_cluster(cluster: Cluster) -> NextLeader:
         if view.leader:
             state = _read_shown_state(cluster, cluster.machine(name))
             return NextLeader(view.leader, as_message(state), is_ready=False)
-    return NextLeader("", NOBODY_LEADS)
+    return NextLeader(name="", reported_state=NOBODY_LEADS)
 
 
 def describe_states(states: Mapping[str, ManagerState]) -> Message:

@@ -38,7 +38,7 @@ def is_permanent_task_error(error: str, *, nodes_differ: bool) -> bool:
 def deploy_workload(context: DrillContext, *, probe_restarts_last: bool = False) -> Deployment:
     """Deploy the stacks and record the baseline. Raises UsageProblem if they never serve or a setup step fails.
 
-    With `probe_restarts_last`, the monitor restarts the probe service instead of Swarm (`monitoring.probe_restarts`).
+    With `probe_restarts_last`, the monitor, not Swarm, restarts the probe service (`monitoring.probe_restarts`).
     """
     request = context.request
     with servers.attribute_errors_to_failed_servers(context.cluster):
@@ -53,7 +53,6 @@ def deploy_workload(context: DrillContext, *, probe_restarts_last: bool = False)
 
 
 def _prepare_lab(context: DrillContext) -> None:
-    """Configure the swarm and its machines, create external objects, run the `prepare` steps and log in."""
     roles, drill, request = context.roles, context.drill, context.request
     if drill.lab.swarm_init_options:
         recreate_swarm(roles.cluster, drill.lab.swarm_init_options)
@@ -68,7 +67,8 @@ def _prepare_lab(context: DrillContext) -> None:
 
 def _record_deployment(deployment: Deployment) -> Deployment:
     """Wait until the services run and the probes pass, then add the baseline."""
-    context, observer = deployment.context, create_observer(deployment, since=0)
+    context = deployment.context
+    observer = create_observer(deployment, since=0)
     cannot_start = partial(is_permanent_task_error, nodes_differ=context.drill.has_setup_steps)
     try:
         wait_until_deployed(observer, cannot_start, context.drill.judge.stable_for or 0)
@@ -76,12 +76,12 @@ def _record_deployment(deployment: Deployment) -> Deployment:
         deployment = _calibrate_probes(deployment)
     except ConditionNotMet as problem:
         # A permanent task error is the stack's fault. Any other timeout may come from an overloaded lab.
-        is_refused = cannot_start(str(problem))
-        require_healthy_lab(context.cluster, reasons=() if is_refused else [timeout_finding(summarize_error(problem))])
-        error_class = provisioning.StackRefused if is_refused else UsageProblem
-        raise error_class(
-            message("the stack does not serve requests even before the backup: {why}", why=summarize_error(problem))
-        ) from None
+        is_permanent = cannot_start(str(problem))
+        summary = summarize_error(problem)
+        require_healthy_lab(context.cluster, reasons=() if is_permanent else [timeout_finding(summary)])
+        error_class = provisioning.StackRefused if is_permanent else UsageProblem
+        text = message("the stack does not serve requests even before the backup: {why}", why=summary)
+        raise error_class(text) from None
     observer.read_probes = deployment.read_probes
     baseline = record_baseline(observer)
     context.data_tracker.start(context.cluster, baseline)
@@ -103,7 +103,7 @@ def _calibrate_probes(deployment: Deployment) -> Deployment:
     # From now on, require every response that passes, even if that is more than expected.
     required = probe_counts.increase_required_responses(monitor.samples(), expected)
     deployment = replace(deployment, required_responses=required)
-    if notes := probes.pin_statuses(monitor):
+    if notes := probes.pin_statuses(monitor):  # `status: baseline` probes now require their current HTTP status
         context.step_runner.remarks += notes
         deployment.wait_for_probes()
     return deployment

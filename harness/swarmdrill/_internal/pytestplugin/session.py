@@ -1,4 +1,4 @@
-"""Query a pytest session: its settings, whether it is a drill, and whether this is a controller or a worker."""
+"""Query a pytest session: its settings, whether it is a drill (runs scenarios in labs), and its xdist role."""
 
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager
@@ -46,7 +46,7 @@ class RemoteWorkers(Protocol):
         """Build the node images for these Docker versions on each host, before the first scenario."""
 
     def is_lost(self, node: object) -> bool:
-        """Whether the host of that worker is gone."""
+        """Whether the host of `node`, an xdist worker, is gone."""
 
     def is_spare(self, node: object) -> bool:
         """Whether the worker replaces a lost one, on a host that is already at its capacity."""
@@ -102,8 +102,8 @@ def shard_reports_dir(config: pytest.Config) -> Path | None:
 
 def _command_line_values(config: pytest.Config) -> Mapping[str, Any]:
     """Return the command-line values. An option that `swarmdrill` forwarded without a value gets its default."""
-    origins = option_origins(config)
-    defaults = {option.name: option.default for option in OPTIONS if option.dest in origins}
+    forwarded = option_origins(config)
+    defaults = {option.name: option.default for option in OPTIONS if option.dest in forwarded}
     return {option.name: config.getoption(option.dest) or defaults.get(option.name) for option in OPTIONS}
 
 
@@ -112,7 +112,7 @@ def _ini_reader(config: pytest.Config) -> Callable[[str], str | None]:
 
 
 def is_drill(config: pytest.Config) -> bool:
-    """Whether `drill.begin_drill` has made this session a drill: one that runs scenarios in labs."""
+    """Whether `drill.begin_drill` has made this session a drill."""
     return config.stash.get(IS_DRILL, False)
 
 

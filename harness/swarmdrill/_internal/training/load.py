@@ -62,7 +62,7 @@ class LoadLog:
 
     @property
     def failed_count(self) -> int:
-        return sum(not each.succeeded for requests in self.requests.values() for each in requests)
+        return len([each for requests in self.requests.values() for each in requests if not each.succeeded])
 
     @property
     def all_outages(self) -> Sequence[MachineOutage]:
@@ -116,10 +116,9 @@ def read_request_log(machine: Machine) -> str:
 
 def read_recent_requests(machine: Machine, seconds: int) -> Sequence[UserRequest]:
     """Return the finished requests that a machine sent in the last `seconds`, by its own clock. Raises LabBroken."""
-    lines = 2 * seconds * REQUESTS_PER_SECOND  # twice the expected number, as a margin
-    now, _, log = machine.shell.run_untraced(f"date +%s; tail -n {lines} {REQUEST_LOG} 2>/dev/null || true").partition(
-        "\n"
-    )
+    line_count = 2 * seconds * REQUESTS_PER_SECOND  # twice the expected number, as a margin
+    output = machine.shell.run_untraced(f"date +%s; tail -n {line_count} {REQUEST_LOG} 2>/dev/null || true")
+    now, _, log = output.partition("\n")
     return [each for each in parse_requests(log) if each.at >= int(now) - seconds]
 
 

@@ -81,9 +81,8 @@ def test_missing_certificate_fails(capsys: pytest.CaptureFixture[str], backup: P
 def test_nothing_secret_is_shown(capsys: pytest.CaptureFixture[str], backup: Path, options: list[str]) -> None:
     status, text = run_command(capsys, "inspect", *options, backup)
     assert status == ExitStatus.GOOD
-    text += run_command(
-        capsys, "diff", BackupBuilder(days=CENTURY_DAYS).write_to(backup.parent / "other"), backup
-    ).output
+    empty_backup = BackupBuilder(days=CENTURY_DAYS).write_to(backup.parent / "other")
+    text += run_command(capsys, "diff", empty_backup, backup).output
     for secret in (SECRET_DATA, TOKEN.encode(), CA_KEY, DEK):  # secret data, join token, CA key, Raft log key
         assert secret.decode() not in text
         # The last base64 character depends on the bytes that follow the secret, so it is left out.
@@ -124,7 +123,8 @@ def test_policy_violation_fails(capsys: pytest.CaptureFixture[str], backup: Path
 @pytest.mark.parametrize("locked", [True, False], ids=["autolock", "no autolock"])
 def test_forcing_a_cluster_is_advised_only_without_autolock(capsys, tmp_path, monkeypatch, locked):
     builder = BackupBuilder(days=CENTURY_DAYS, locked=locked)
-    # Add a second manager, n2, with Raft id 8. `kind=1` is a Raft configuration change.
+    # Add a second manager, n2, with Raft id 8. `kind=1` is a Raft configuration change, whose protobuf fields are
+    # the member's id (3) and its description (4).
     builder.write(encode_message({3: 8, 4: encode_member(8, "n2", "10.0.0.2:2377")}), kind=1)
     monkeypatch.setenv(unlock.UNLOCK_KEY_VARIABLE, UNLOCK_KEY)
     text = run_command(capsys, "inspect", builder.write_to(tmp_path / "backup")).output
@@ -192,10 +192,8 @@ def test_unlock_key_is_found_in_dockers_full_output(capsys: pytest.CaptureFixtur
     (tmp_path / "key").write_text(
         f"To unlock a swarm manager, provide the following key:\n\n    {UNLOCK_KEY}\n\nKeep it"
     )
-    assert (
-        "manager1: nothing prevents"
-        in run_command(capsys, "inspect", locked, "--unlock-key-file", tmp_path / "key").output
-    )
+    text = run_command(capsys, "inspect", locked, "--unlock-key-file", tmp_path / "key").output
+    assert "manager1: nothing prevents" in text
 
 
 def test_at_option_explains_an_entry_beyond_a_backups_log(capsys: pytest.CaptureFixture[str], backup: Path) -> None:

@@ -1,8 +1,8 @@
 """`swarmdrill clean` with a fake provider: what it removes, what it keeps and reports, and its exit status.
 
 `own_labs_dir` holds this checkout's labs, and its parent is the state directory. `other_labs_dir` holds another
-checkout's labs. A kept lab was left running on purpose. The provider's `things` are the labs' resources, which
-`plant(lab_id, directory)` adds to. `built` is whether its node images still exist.
+checkout's labs. A kept lab was left running on purpose. The provider's `resources` stand for the labs'
+containers, networks and volumes; `add_resource(lab_id, directory)` creates one.
 """
 
 import argparse
@@ -49,9 +49,8 @@ def clean(*arguments: str) -> int:
 
 def test_down_fails_if_a_lab_has_to_stay(provider: FakeProvider, own_labs_dir: Path) -> None:
     """A lab whose directory was moved cannot be verified as this checkout's, so it is not removed."""
-    moved = make_leftover_lab(provider, own_labs_dir, "default", kept=True).directory.rename(
-        own_labs_dir / "run-1-c0ffee"
-    )
+    lab = make_leftover_lab(provider, own_labs_dir, "default", kept=True)
+    moved = lab.directory.rename(own_labs_dir / "run-1-c0ffee")
     assert down.run(argparse.Namespace(), Settings.read({}, lambda _: None)) == ExitStatus.FAILED
     assert moved.exists()
 
@@ -77,7 +76,7 @@ class TestClean:
         assert clean() == ExitStatus.GOOD
         assert not any(lab.directory.exists() for lab in (*ours, dead))
         assert kept.directory.exists()
-        assert [thing.lab for thing in provider.resources] == [kept.id]
+        assert [resource.lab for resource in provider.resources] == [kept.id]
         assert provider.has_node_images, "the lab that stays may need the images"
         assert capsys.readouterr().err.splitlines() == [
             f"not removed: {kept.directory} is a kept lab; remove it with `swarmdrill clean --everybody`",
@@ -87,16 +86,15 @@ class TestClean:
     def test_everybody_option_removes_kept_labs_unless_they_are_in_use(
         self, provider: FakeProvider, own_labs_dir: Path, other_labs_dir: Path, capsys: pytest.CaptureFixture[str]
     ) -> None:
-        kept, used = (
-            make_leftover_lab(provider, other_labs_dir, name, kept=True) for name in ("default", "run-1-c0ffee")
-        )
-        with used.lock():
+        kept = make_leftover_lab(provider, other_labs_dir, "default", kept=True)
+        in_use = make_leftover_lab(provider, other_labs_dir, "run-1-c0ffee", kept=True)
+        with in_use.lock():
             assert clean("--everybody", "--labs") == ExitStatus.GOOD
         assert not kept.directory.exists()
-        assert used.directory.exists()
+        assert in_use.directory.exists()
         printed = capsys.readouterr()
         assert f"remove the kept lab in {kept.directory}" in printed.out
-        assert printed.err == f"not removed: {used.directory} is in use\n"
+        assert printed.err == f"not removed: {in_use.directory} is in use\n"
 
     def test_fails_if_a_lab_of_this_checkout_has_to_stay(self, provider: FakeProvider, own_labs_dir: Path) -> None:
         with make_leftover_lab(provider, own_labs_dir, "run-1-c0ffee").lock():
@@ -147,7 +145,7 @@ class TestClean:
         monkeypatch: pytest.MonkeyPatch,
         capsys: pytest.CaptureFixture[str],
     ) -> None:
-        """Nothing on it can be removed now, and later runs do not keep asking it."""
+        """The first run reports the engine and forgets it, so the second run prints nothing."""
         shim = only_shims(tmp_path / "bin", monkeypatch)
         shim("docker", 'case "$2" in *gone.sock) echo nobody listens >&2; exit 1 ;; *) echo 26.1.5 ;; esac')
         for engine in ("unix:///gone.sock", "unix:///there.sock"):
@@ -225,7 +223,7 @@ class TestFullClean:
     ) -> None:
         own_labs_dir.parent.mkdir(parents=True)
         (own_labs_dir.parent / "thesis.txt").touch()
-        (own_labs_dir.parent / "docker-hosts").touch()
+        (own_labs_dir.parent / "docker-hosts").touch()  # one of swarmdrill's own files
         assert clean() == ExitStatus.FAILED
         assert [path.name for path in own_labs_dir.parent.iterdir()] == ["thesis.txt"]
         assert (
@@ -247,7 +245,7 @@ class TestLabOption:
         provider.add_resource("xyz", tmp_path / "data")
         provider.add_resource("xyzzy", tmp_path / "data")
         assert clean("--lab=xyz") == ExitStatus.GOOD
-        assert [thing.lab for thing in provider.resources] == ["xyzzy"]
+        assert [resource.lab for resource in provider.resources] == ["xyzzy"]
         assert (tmp_path / "data").exists()
 
     @pytest.mark.parametrize("lab", ["xy", "", "*"])

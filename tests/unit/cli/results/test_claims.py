@@ -19,8 +19,8 @@ from swarmdrill._internal.training.demo import frequencies
 FIRST_RUN, SECOND_RUN = run_id(1), run_id(2)
 
 
-def write_stored_run(directory: Path, id_: str, claim: str = "D1", outcome: str = "held", **run: Any) -> Path:
-    """Write a run with one scenario, which found this `outcome` for `claim`. `run` overrides the run's fields."""
+def write_stored_run(directory: Path, id_: str, claim: str = "D1", outcome: str = "held", **run_fields: Any) -> Path:
+    """Write a run with one scenario, which found this `outcome` for `claim`. `run_fields` override defaults."""
     run_record = {
         "id": id_,
         "started": "2025-11-10T09:12:44Z",
@@ -49,7 +49,8 @@ def write_stored_run(directory: Path, id_: str, claim: str = "D1", outcome: str 
     }
     directory.mkdir(parents=True, exist_ok=True)
     path = directory / f"{id_}.json"
-    path.write_text(json.dumps({"schema": 1, "run": {**run_record, **run}, "scenarios": [scenario]}), encoding="utf-8")
+    document = {"schema": 1, "run": run_record | run_fields, "scenarios": [scenario]}
+    path.write_text(json.dumps(document), encoding="utf-8")
     return path
 
 
@@ -65,7 +66,7 @@ def docs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path / "docs"
 
 
-def claims(tmp_path: Path, *arguments: str) -> int:
+def run_claims(tmp_path: Path, *arguments: str) -> int:
     """Run `swarmdrill claims`. It reads committed runs in docs/results, and local ones in reports/results."""
     return main.main(["claims", f"--reports-dir={tmp_path / 'reports'}", *arguments])
 
@@ -77,7 +78,7 @@ def read_json(path: Path) -> Any:
 def test_committed_and_local_runs_are_combined(tmp_path: Path, docs: Path, capsys: pytest.CaptureFixture[str]) -> None:
     write_stored_run(docs / "results", FIRST_RUN)
     write_stored_run(tmp_path / "reports" / "results", SECOND_RUN, engine="28.5.2")
-    assert claims(tmp_path) == ExitStatus.GOOD
+    assert run_claims(tmp_path) == ExitStatus.GOOD
     out = tmp_path / "reports" / "claims"
     assert [run["id"] for run in read_json(out / "claims.json")["runs"]] == [FIRST_RUN, SECOND_RUN]
     assert (out / "index.html").read_text(encoding="utf-8").startswith("<!doctype html>")
@@ -90,7 +91,7 @@ def test_committed_and_local_runs_are_combined(tmp_path: Path, docs: Path, capsy
 def test_docs_use_only_committed_runs(tmp_path: Path, docs: Path) -> None:
     write_stored_run(docs / "results", FIRST_RUN)
     write_stored_run(tmp_path / "reports" / "results", SECOND_RUN, engine="28.5.2")
-    assert claims(tmp_path, "--docs") == ExitStatus.GOOD
+    assert run_claims(tmp_path, "--docs") == ExitStatus.GOOD
     page = (docs / "claims.md").read_text(encoding="utf-8")
     assert "26.1.5, containers" in page
     assert "28.5.2, containers" not in page
@@ -104,12 +105,12 @@ def test_results_option_replaces_the_default_directories(tmp_path: Path, docs: P
     write_stored_run(tmp_path / "two", SECOND_RUN)
     out = tmp_path / "out"
     options = [f"--results={tmp_path / name}" for name in ("one", "two")]
-    assert claims(tmp_path, *options, f"--out={out}") == ExitStatus.GOOD
+    assert run_claims(tmp_path, *options, f"--out={out}") == ExitStatus.GOOD
     assert [run["id"] for run in read_json(out / "claims.json")["runs"]] == [FIRST_RUN, SECOND_RUN]
 
 
 def test_succeeds_without_any_run(tmp_path: Path, docs: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    assert claims(tmp_path, "--docs") == ExitStatus.GOOD
+    assert run_claims(tmp_path, "--docs") == ExitStatus.GOOD
     assert capsys.readouterr().out.startswith("0 stored runs\n")
 
 
@@ -118,7 +119,7 @@ def test_unexpected_outcomes_and_unregistered_claims_are_reported(
 ) -> None:
     write_stored_run(docs / "results", FIRST_RUN, outcome="refuted")
     write_stored_run(docs / "results", SECOND_RUN, claim="X99")
-    assert claims(tmp_path) == ExitStatus.GOOD
+    assert run_claims(tmp_path) == ExitStatus.GOOD
     printed = capsys.readouterr()
     assert "unexpected: D1 on Debian's 26.1.5, containers" in printed.out
     assert printed.err == "unregistered claims, left out: X99\n"
@@ -130,19 +131,19 @@ def test_invalid_run_file_is_rejected_by_name(
 ) -> None:
     write_stored_run(docs / "results", FIRST_RUN)
     (docs / "results" / "bad.json").write_text(text)
-    assert claims(tmp_path) == ExitStatus.BAD_REQUEST
+    assert run_claims(tmp_path) == ExitStatus.BAD_REQUEST
     assert "bad.json" in capsys.readouterr().err
 
 
 def test_missing_results_directory_is_rejected(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    assert claims(tmp_path, f"--results={tmp_path / 'none'}") == ExitStatus.BAD_REQUEST
+    assert run_claims(tmp_path, f"--results={tmp_path / 'none'}") == ExitStatus.BAD_REQUEST
     assert "there is no such directory" in capsys.readouterr().err
 
 
 def test_the_summary_counts_refutations_and_marks_them_unexpected(tmp_path: Path, docs: Path) -> None:
     write_stored_run(docs / "results", FIRST_RUN)
     write_stored_run(docs / "results", SECOND_RUN, outcome="refuted", engine="28.5.2")
-    assert claims(tmp_path, "--docs") == ExitStatus.GOOD
+    assert run_claims(tmp_path, "--docs") == ExitStatus.GOOD
     (row,) = (line for line in (docs / "claims.md").read_text(encoding="utf-8").splitlines() if 'id="D1"' in line)
     assert row.endswith("**unexpected** | 1 of 2 |")
 
@@ -168,9 +169,9 @@ def test_foreign_output_file_is_not_overwritten(
     write_stored_run(docs / "results", FIRST_RUN)
     out = tmp_path / "site"
     for _ in range(2):
-        assert claims(tmp_path, f"--out={out}") == ExitStatus.GOOD, "the command may overwrite its own files"
+        assert run_claims(tmp_path, f"--out={out}") == ExitStatus.GOOD, "the command may overwrite its own files"
     (out / name).write_text("mine", encoding="utf-8")
-    assert claims(tmp_path, f"--out={out}") == ExitStatus.BAD_REQUEST
+    assert run_claims(tmp_path, f"--out={out}") == ExitStatus.BAD_REQUEST
     assert (out / name).read_text(encoding="utf-8") == "mine"
     assert f"{out / name} was not written by swarmdrill" in capsys.readouterr().err
 

@@ -1,8 +1,8 @@
 """`swarmdrill drill` in a user's project: selection, settings and exit status.
 
-The ids that `-k` selects are those of the fake built-in scenarios in fakes/reporting/command.py. `SCENARIOS` is
-their source, and `USER_TEST_FILE` is that of a user's file with the scenario `of-mine` (`test_mine`) and the test
-`test_plain`.
+The ids that `-k` selects are those of the fake built-in scenarios in fakes/reporting/command.py: `all-well` passes,
+`refuted` fails, and `no-lab` has a broken lab. `SCENARIOS` is their source code. `USER_TEST_FILE` is the source
+of a user's file with the scenario `of-mine` (`test_mine`) and the ordinary test `test_plain`.
 """
 
 import re

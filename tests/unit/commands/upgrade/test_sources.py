@@ -23,18 +23,26 @@ from swarmdrill._internal.commands.upgrade.risks.subjects import ATTRIBUTES, swa
 RECORDED = Path(__file__).with_name("recorded")
 API = json.loads((RECORDED / "api.json").read_bytes())
 LIVE = SwarmFacts(
-    API["/nodes"], sorted(API["/services"], key=lambda each: each["Spec"]["Name"]), API["/networks"], API["/info"]
+    nodes=API["/nodes"],
+    services=sorted(API["/services"], key=lambda each: each["Spec"]["Name"]),
+    networks=API["/networks"],
+    docker_info=API["/info"],
 )
 
 
 @pytest.fixture(scope="module")
 def backup():
+    """The swarm's facts, as read from its backup."""
     return read_backups(read_all([RECORDED / "backup.tar.gz"])[0])
 
 
 def attributes(facts):
     """Return, by object name, the attributes that risk rules match against."""
-    return {each.name: each.attributes for each in swarm_subjects(facts, "1.44") if each.kind in ("service", "network")}
+    return {
+        each.name: each.attributes
+        for each in swarm_subjects(facts, min_api="1.44")
+        if each.kind in ("service", "network")
+    }
 
 
 def test_a_backup_has_the_same_attributes_as_the_api(backup):
@@ -60,7 +68,7 @@ def walk_set_fields(value, object_type, path=""):
 def fields_by_path(facts):
     """Return every set field of the services, networks and volumes, by "OBJECT.PATH"."""
     types = {"service": "ServiceSpec", "network": "Network", "volume": "Volume"}
-    subjects = (each for each in swarm_subjects(facts, "1.44") if each.kind in types)
+    subjects = (each for each in swarm_subjects(facts, min_api="1.44") if each.kind in types)
     return {
         key: value
         for each in subjects
@@ -74,18 +82,22 @@ def test_a_backup_has_the_same_fields_as_the_api(backup):
 
 
 def test_a_compose_file_has_the_fields_that_docker_deployed():
-    stack, live = fields_by_path(read_stack(RECORDED / "compose.yaml", {})), fields_by_path(LIVE)
-    differing = {key.rpartition(".")[2] for key, value in stack.items() if live.get(f"shop_{key}") != value}
+    stack = fields_by_path(read_stack(RECORDED / "compose.yaml", {}))
+    live = fields_by_path(LIVE)
+    differing_paths = [path for path, value in stack.items() if live.get(f"shop_{path}") != value]
+    differing_fields = {path.split(".")[-1] for path in differing_paths}
     # Docker adds the stack's prefix, ids, the tag `latest` and VXLAN ids, and omits the default restart policy.
-    assert differing == {"Name", "Source", "Target", "Image", "Options", "Condition"}
+    assert differing_fields == {"Name", "Source", "Target", "Image", "Options", "Condition"}
 
 
 def test_compose_file_differs_from_the_api_only_in_pinning_and_subnets():
-    stack, live = attributes(read_stack(RECORDED / "compose.yaml", {})), attributes(LIVE)
+    stack = attributes(read_stack(RECORDED / "compose.yaml", {}))
+    live = attributes(LIVE)
     differences = {
         (name, key) for name in stack for key in stack[name] if stack[name][key] != live[f"shop_{name}"][key]
     }
     # A Compose file has neither the nodes, on which pinning depends, nor the subnets that Docker allocates.
+    # The pairs are (object, attribute); one of the services is itself named "pinned".
     assert differences == {("proxy", "pinned"), ("pinned", "pinned"), ("front", "subnet"), ("sealed", "subnet")}
 
 
@@ -101,7 +113,7 @@ def test_general_checks_read_a_backup_like_the_api(backup, check, text):
     assert text in finding_text(backup)
 
 
-def test_matches_name_the_objects_and_no_secret(backup):
+def test_findings_name_the_affected_objects_but_no_secret(backup):
     results = [*check_risks(load_rules(), "29.0.0", [backup]), *run_preflight_checks(backup, "29.0.0")]
     by_rule = {(each.id, each.result): each.finding for each in results}
     assert "affects shop_proxy." in by_rule["traefik-api", "error"]

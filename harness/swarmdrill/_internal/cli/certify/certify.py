@@ -81,7 +81,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
-    """Run each disaster in its own lab, write the certificate and print the verdict."""
     with command_result.publishing_errors(), command_result.printing_only_the_result(arguments, settings):
         return _run_drills(arguments, settings)
 
@@ -120,7 +119,8 @@ def _require_unique_names(drills: Mapping[str, LoadedDrill]) -> None:
 
 
 def _job_settings(drill: LoadedDrill, arguments: argparse.Namespace) -> Settings:
-    return derive_settings(drill, argparse.Namespace(**vars(arguments) | batches.JOB_SETTINGS), repeat=arguments.trials)
+    job_arguments = argparse.Namespace(**vars(arguments) | batches.JOB_SETTINGS)
+    return derive_settings(drill, job_arguments, repeat=arguments.trials)
 
 
 def _batch_job(path: str, drill: LoadedDrill, arguments: argparse.Namespace, settings: Settings) -> batch.BatchJob:
@@ -135,16 +135,16 @@ def _batch_job(path: str, drill: LoadedDrill, arguments: argparse.Namespace, set
     fingerprint = batches.fingerprint_request(
         drill, job_settings, arguments, drills=None, disaster=disasters, engine_from=engine
     )
-    disaster_equivalents = 0 if has_only_faults(arguments) else len(disasters)
-    disaster_equivalents += _DISASTERS_PER_FAULT_LAB if select_faults(arguments, drill.drill) else 0
-    seconds = job_durations.estimate_certify_seconds(disaster_equivalents * arguments.trials)
+    disaster_count = 0 if has_only_faults(arguments) else len(disasters)
+    fault_lab_weight = _DISASTERS_PER_FAULT_LAB if select_faults(arguments, drill.drill) else 0
+    seconds = job_durations.estimate_certify_seconds((disaster_count + fault_lab_weight) * arguments.trials)
     command = ("certify", path, *options, f"--batch-dir={job_settings.reports_dir}")
     return batch.BatchJob(title, words=command, seconds=seconds, request=fingerprint, drill=drill.drill.name)
 
 
 def _check_without_running(paths: Sequence[str], arguments: argparse.Namespace) -> ExitStatus:
     """Check each drill, and leave the reports alone. Raises UsageProblem with the problems of all of them."""
-    all_problems = Preflight()
+    all_problems = Preflight()  # only collects the problems of all the files
     drills, checks_by_file = {}, {}
     for path in paths:
         with all_problems.collect_problems():
@@ -186,8 +186,8 @@ def _run_preflight(
     with checks.collect_problems():
         procedure_paths = procedure_files(drill, settings)
     with checks.collect_problems():
-        impossible = _impossible_disasters(drill, _select_disasters(arguments, drill), checks.stacks, settings)
-        checks.problems += (drill.file.error_at(("disasters",), each).message for each in impossible)
+        reasons = _explain_impossible_disasters(drill, _select_disasters(arguments, drill), checks.stacks, settings)
+        checks.problems += (drill.file.error_at(("disasters",), each).message for each in reasons)
     output.print_warnings(checks.warnings)
     checks.raise_if_problems()
     return checks, procedure_paths
@@ -261,14 +261,15 @@ def _print_verdict(certificate: Certificate, removed_disasters: Sequence[Disaste
 
 
 def _select_disasters(arguments: argparse.Namespace, drill: LoadedDrill) -> list[DisasterName]:
+    """Return the disasters that --disaster names, without duplicates; by default, all of the drill's."""
     known = {each.value: each for each in drill.drill.disaster_names}
     if unknown := [each for each in arguments.disaster if each not in known]:
-        what = message("--disaster {name}: the drill does not list that disaster", name=unknown[0])
-        raise drill.file.error_at(("disasters",), what)
+        problem = message("--disaster {name}: the drill does not list that disaster", name=unknown[0])
+        raise drill.file.error_at(("disasters",), problem)
     return [known[name] for name in dict.fromkeys(arguments.disaster)] or drill.drill.disaster_names
 
 
-def _impossible_disasters(
+def _explain_impossible_disasters(
     drill: LoadedDrill, disasters: Sequence[DisasterName], stacks: Mapping[str, ComposeFile], settings: Settings
 ) -> Iterator[Message]:
     """Yield the reason for each disaster that cannot be staged with this lab's nodes or these stacks."""
@@ -292,11 +293,11 @@ def _impossible_disasters(
 
 
 def _describe_lab(settings: Settings, lab: LabSection, *, publish_as_host: bool) -> dict[str, str]:
-    required = {name: str(getattr(settings, name)) for name in ("provider", "engine", "managers", "workers")}
-    optional = {
+    always_shown = {name: str(getattr(settings, name)) for name in ("provider", "engine", "managers", "workers")}
+    shown_if_set = {
         "daemon.json": daemon_json.load_daemon_config(settings).text,
         "network": lab.network,
         "allow": " ".join(lab.allow),
         "ports": "rewritten to mode: host (--publish-as-host)" if publish_as_host else "",
     }
-    return required | {key: each for key, each in optional.items() if each}
+    return always_shown | {key: value for key, value in shown_if_set.items() if value}

@@ -19,7 +19,7 @@ from swarmdrill._internal.pipeline.outcome import Costs
 from swarmdrill._internal.pipeline.request.drill_file import DisasterName
 from swarmdrill._internal.reports import owned_files
 
-_FAULT_INDENTS = (" " * 2, " " * 6, " " * 8)
+_INDENTS_BY_DEPTH = (" " * 2, " " * 6, " " * 8)  # for the lines about faults
 _MARKS = {
     DrillVerdict.RESTORES: "✓",
     DrillVerdict.WITH_LOSSES: "✗",
@@ -50,7 +50,7 @@ def _result_lines(certificate: Certificate, language: str) -> Iterator[str]:
         yield from (f"      {translate(line)}" for line in _detail_lines(certificate, result))
     if certificate.faults:
         for depth, line in faults.terminal_lines(certificate.faults):
-            yield f"{_FAULT_INDENTS[depth]}{translate(line)}"
+            yield f"{_INDENTS_BY_DEPTH[depth]}{translate(line)}"
     for each in certificate.left_out:
         yield f"  - {translate(message('{disaster}: not tested in this run', disaster=each.value))}"
     yield from (f"  {translate(each)}" for each in substitution_lines(certificate.substitutions))
@@ -58,17 +58,17 @@ def _result_lines(certificate: Certificate, language: str) -> Iterator[str]:
 
 def _transcript_lines(certificate: Certificate, directory: Path) -> Iterator[Message]:
     """Name the transcripts of the labs that did not pass; all transcripts if it is unknown which ones those are."""
-    names = [each.transcript for each in certificate.disasters if each.verdict is not DrillVerdict.RESTORES]
-    paths = [directory / name for name in dict.fromkeys(names)]
+    file_names = [each.transcript for each in certificate.disasters if each.verdict is not DrillVerdict.RESTORES]
+    paths = [directory / name for name in dict.fromkeys(file_names)]
     has_failed_faults = certificate.faults and certificate.faults.verdict is not DrillVerdict.RESTORES
-    if has_failed_faults or not all(names):
+    if has_failed_faults or not all(file_names):
         paths = sorted(path for path in owned_files.list_streams(directory) if path.suffix == ".txt")
     if paths:
         yield message("every command and its output: {files:,}", files=paths)
 
 
 def substitution_lines(substitutions: Sequence[str]) -> list[Message]:
-    """Return a "substituted: ..." line for each part of the drill that the lab replaced."""
+    """Return a line for each part of the drill that the lab replaced."""
     return [message("substituted: {what}", what=each) for each in substitutions]
 
 
@@ -102,7 +102,7 @@ def _detail_lines(certificate: Certificate, result: DisasterResult) -> Iterator[
     yield from (message("{name}: {why}", name="docker", why=line) for line in result.docker)
     yield from map(quoted, result.remarks)
     yield from sentences.trial_summary(result)
-    for costs in result.measured:
+    for costs in result.measured:  # one for each trial
         yield from _recovery_lines(costs)
     yield from sentences.describe_backup_outages([result])
 

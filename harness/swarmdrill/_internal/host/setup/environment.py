@@ -10,9 +10,8 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.host.setup import steps
 from swarmdrill._internal.host.tools import ToolStatus, check_program, format_version, parse_version
 
-STAMP_FILE = ".swarmdrill-stamp"
-# pip's own lock file, then the dependencies'.
-LOCK_FILES = ("requirements-pip.lock", "requirements.lock")
+STAMP_FILE = ".swarmdrill-stamp"  # holds the `fingerprint` of a completely built `.venv`
+LOCK_FILES = ("requirements-pip.lock", "requirements.lock")  # pip itself is installed first
 _VENV_SECONDS = 120
 _INSTALL_SECONDS = 1200
 

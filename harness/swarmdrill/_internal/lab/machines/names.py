@@ -5,14 +5,12 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import TypeVar
 
 T = TypeVar("T")
-# The name prefix of every provider resource that belongs to a lab.
-PREFIX = "swarmdrill-"
-# The pattern of a machine's short name (see `planning.make_plan`).
-MACHINE_NAME_PATTERN = r"(?:(?:manager|worker)\d+|client)"
+PREFIX = "swarmdrill-"  # starts the name of every provider resource that belongs to a lab
+MACHINE_NAME_PATTERN = r"(?:(?:manager|worker)\d+|client)"  # a machine's short name (see `planning.make_plan`)
 
 
 def full_name(lab: str, machine: str) -> str:
-    """Return the machine's name at its provider: a fixed prefix, the lab's id and the machine's short name."""
+    """Return the machine's name at its provider, such as Docker. `lab` is the lab's id."""
     return f"{PREFIX}{lab}-{machine}"
 
 

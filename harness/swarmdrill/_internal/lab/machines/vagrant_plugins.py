@@ -26,8 +26,8 @@ def share_plugin(name: str, home: Path, host: Host) -> None:
                 each.unlink(missing_ok=True)
         return
     (home / _GEMS_DIRECTORY).mkdir(parents=True, exist_ok=True)
-    for gems in (user_home / _GEMS_DIRECTORY).glob("*"):
-        _link(home / _GEMS_DIRECTORY / gems.name, gems)
+    for user_gems in (user_home / _GEMS_DIRECTORY).glob("*"):
+        _ensure_symlink(home / _GEMS_DIRECTORY / user_gems.name, user_gems)
     write_atomically(home / _PLUGINS_FILE, json.dumps({"version": "1", "installed": {name: plugin}}))
 
 
@@ -38,10 +38,10 @@ def _read_plugin(home: Path, name: str) -> Any:
     return None
 
 
-def _link(link: Path, target: Path) -> None:
+def _ensure_symlink(link: Path, target: Path) -> None:
     if link.is_symlink() and link.readlink() != target:
         link.unlink()
-    # Vagrant creates an empty directory there. One with gems in it was filled on purpose, and stays.
+    # Remove the empty directory that Vagrant creates at `link`. A directory with gems was filled on purpose, and stays.
     with suppress(OSError):
         link.rmdir()
     with suppress(FileExistsError):

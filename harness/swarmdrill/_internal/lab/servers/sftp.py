@@ -21,14 +21,14 @@ def start(host: Machine, address: str, port: int, user: str, directories: Sequen
     """Start the server, with an account that owns its home and the `directories`. Raises LabBroken."""
     units.write(host, "sshd_config", f"{_CONFIG}ListenAddress {address}:{_LISTEN_PORT}\nAllowUsers {user}\n")
     redirect = f"-d {address} -p tcp --dport {port} -j DNAT --to-destination {address}:{_LISTEN_PORT}"
-    lines = [
+    setup_commands = [
         f"{{ id {user} || useradd --no-user-group {user}; }}",
         f"usermod --shell /bin/bash --password '*' {user}",
         f"cd / && install -d -o {user} ~{user} && cd ~{user} && install -d -o {user} -- . {shlex.join(directories)}",
         *(f"ssh-keygen -q -t ed25519 -N '' -f {key}" for key in (_USER_KEY, _HOST_KEY)),
         *(f"iptables -t nat -A {chain} {redirect}" for chain in ("PREROUTING", "OUTPUT")),
     ]
-    host.run(" && ".join(lines))
+    host.run(" && ".join(setup_commands))
     # Probe with a real login, because OpenSSH penalises sources that connect without one.
     options = "-F none -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null"
     probe = f"ssh -n {options} -i {_USER_KEY} -p {port} {user}@{address} true"

@@ -9,14 +9,12 @@ from swarmdrill._internal.lab.swarm.parallel import on_each
 
 @dataclass(frozen=True)
 class LogMark:
-    """A byte offset in each machine's engine log.
-
-    A mark stays valid when the engine is replaced, because its log is carried over.
+    """A byte offset in each machine's engine log. It stays valid when the engine is replaced, as the log is kept.
 
     Example:
         mark = cluster.mark()
         cluster.start_docker()
-        texts = mark.since()  # {"manager1": "time=... msg=...", ...}
+        texts = mark.read_all()  # {"manager1": "time=... msg=...", ...}
     """
 
     positions: Mapping[Machine, int]

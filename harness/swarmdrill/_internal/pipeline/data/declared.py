@@ -1,4 +1,5 @@
 """Match drill.yaml's `data:` entries with the stacks' services and stores (volumes and bind mounts), without a lab.
+
 `data.volumes` and `data.binds` list the stores whose files are checked. A query (`data.queries`) checks a store through
 a command in a service's container instead.
 """
@@ -64,7 +65,8 @@ def why_bind_unsupported(path: str) -> Message:
 
 def why_volume_unsupported(volume: Model) -> Message:
     """Return why the drill must not check or empty a volume with this `driver` and `driver_opts`; empty if it may."""
-    if (volume.get("driver") or "local") != "local" or (volume.get("driver_opts") and not is_bound_volume(volume)):
+    driver = volume.get("driver") or "local"
+    if driver != "local" or (volume.get("driver_opts") and not is_bound_volume(volume)):
         return message("It is not stored on the node's disk")
     return why_bind_unsupported(volume["driver_opts"]["device"]) if is_bound_volume(volume) else NO_MESSAGE
 
@@ -97,7 +99,8 @@ class DeclaredData:
     """The `data:` section, resolved to Docker's names and validated against the stacks."""
 
     def __init__(self, drill: LoadedDrill, stacks: Mapping[str, ComposeFile]) -> None:
-        self.drill, self.stacks, self.data = drill, stacks, drill.drill.data
+        self.drill, self.stacks = drill, stacks
+        self.data = drill.drill.data
         self.mounts = [*list_mounts(stacks)]
         self._mounts_by_name = {each.name: each for each in self.mounts}
         self._mounts_by_service: dict[str, list[Mount]] = {}
@@ -107,7 +110,7 @@ class DeclaredData:
             for alias in mount.aliases:
                 self._names_by_alias.setdefault(alias, set()).add(mount.name)
         self._variables = {name: each for stack in stacks.values() for name, each in stack.variables.items()}
-        # The services whose image a stub replaces.
+        # The services that run a placeholder image (a stand-in) instead of their own.
         self.stand_in_services = {
             f"{stack}_{name}" for stack, each in stacks.items() for name in each.adaptation.stand_ins
         }
@@ -146,7 +149,8 @@ class DeclaredData:
     def resolve_services(self, entry: str) -> set[str]:
         """Return the full names of the services that match `entry`, a name with or without its stack's prefix."""
         services = self.images.keys()
-        return {entry} if entry in services else {f"{stack}_{entry}" for stack in self.stacks} & services
+        prefixed_names = {f"{stack}_{entry}" for stack in self.stacks}
+        return {entry} if entry in services else prefixed_names & services
 
     def problems(self) -> Iterator[Message]:
         """Yield an error, with its line in drill.yaml, for each invalid entry."""
@@ -171,10 +175,11 @@ class DeclaredData:
         for name in sorted(listed - self._mounts_by_name.keys()):
             yield message("The stacks mount nothing at {name}, so its image must declare that VOLUME.", name=name)
         without_volume = (each for each in self.data.queries if not each.volume)
-        queried = {min(self.resolve_services(each.service), default="") for each in without_volume}
-        for service in sorted(queried):
-            writable = [each for each in self._mounts_by_service.get(service, ()) if not each.read_only]
-            if sum(not each.unsupported_reason for each in writable) > 1:
+        queried_services = {min(self.resolve_services(each.service), default="") for each in without_volume}
+        for service in sorted(queried_services):
+            mounts = self._mounts_by_service.get(service, ())
+            checkable = [each for each in mounts if not each.read_only and not each.unsupported_reason]
+            if len(checkable) > 1:
                 yield message("{service} has several mounts. Name the one that it reads in volume.", service=service)
         if self.drill.drill.strict and self.drill.drill.keep and disasters & _DISK_DISASTERS:
             yield message(
@@ -190,35 +195,36 @@ class DeclaredData:
         for number, pattern in enumerate(self.data.ignore):
             if re.fullmatch(r"\*+", pattern.strip("/")):
                 yield ("ignore", number), message("This ignores every file. To skip a whole volume, use data.exclude.")
-        images = {*map(canonical_image, self.images.values())}
-        # Each entry as written and the stores that it matches, by key path.
-        entries: dict[KeyPath, tuple[str, set[str]]] = {
-            ("queries", number, "volume"): (each.volume, self.stores_for_query(each))
-            for number, each in enumerate(self.data.queries)
-            if each.volume is not None
-        }
-        for key in ("volumes", "binds", "exclude"):
-            entries |= {(key, n): (each, self.resolve_stores(each)) for n, each in enumerate(getattr(self.data, key))}
-        mounts, excluded = self._mounts_by_name, self.resolve_stores(*self.data.exclude)
-        for key_path, (entry, names) in entries.items():
-            list_name = key_path[0]
-            if list_name == "exclude" and canonical_image(entry) in images:
-                continue
-            # Accept a name that no stack mounts: it may be an image's VOLUME, which only a lab can confirm.
-            candidates = {name: mounts.get(name) or Mount("volume", name, service="") for name in names}
-            allowed = _allowed_mounts(list_name, candidates)
-            matches = set(allowed)
-            if not matches and names:
-                other = "binds" if list_name == "volumes" else "volumes"
-                yield key_path, message("Move {name} to data.{key}.", name=entry, key=other)
-            elif len(matches) != 1:
-                excludable = self.images.values() if list_name == "exclude" else ()
-                choices = {*_allowed_mounts(list_name, mounts), *excludable}
-                yield key_path, _no_unique_match_error(entry, matches, choices)
-            elif list_name in ("volumes", "binds") and (why := allowed[min(matches)].unsupported_reason):
-                yield key_path, message("The files of {name} cannot be checked: {why}", name=entry, why=why)
-            elif list_name != "exclude" and matches <= excluded:
-                yield key_path, message("{name} is also under data.exclude. Remove one of the two.", name=entry)
+        excluded = self.resolve_stores(*self.data.exclude)
+        for number, query in enumerate(self.data.queries):
+            if query.volume is not None:
+                for error in self._entry_problems("queries", query.volume, self.stores_for_query(query), excluded):
+                    yield ("queries", number, "volume"), error
+        for list_name in ("volumes", "binds", "exclude"):
+            for number, entry in enumerate(getattr(self.data, list_name)):
+                for error in self._entry_problems(list_name, entry, self.resolve_stores(entry), excluded):
+                    yield (list_name, number), error
+
+    def _entry_problems(self, list_name: str, entry: str, stores: set[str], excluded: set[str]) -> Iterator[Message]:
+        """Yield the error, if any, for an entry of the list `data.<list_name>` that resolves to `stores`."""
+        if list_name == "exclude" and canonical_image(entry) in map(canonical_image, self.images.values()):
+            return
+        # Accept a name that no stack mounts: it may be an image's VOLUME, which only a lab can confirm.
+        candidates = {name: self._mounts_by_name.get(name) or Mount("volume", name, service="") for name in stores}
+        matches = _allowed_mounts(list_name, candidates)
+        if stores and not matches:
+            other_list = "binds" if list_name == "volumes" else "volumes"
+            yield message("Move {name} to data.{key}.", name=entry, key=other_list)
+        elif len(matches) != 1:
+            excludable_images = self.images.values() if list_name == "exclude" else ()
+            choices = {*_allowed_mounts(list_name, self._mounts_by_name), *excludable_images}
+            yield _no_unique_match_error(entry, set(matches), choices)
+        else:
+            (mount,) = matches.values()
+            if list_name in ("volumes", "binds") and mount.unsupported_reason:
+                yield message("The files of {name} cannot be checked: {why}", name=entry, why=mount.unsupported_reason)
+            elif list_name != "exclude" and mount.name in excluded:
+                yield message("{name} is also under data.exclude. Remove one of the two.", name=entry)
 
     def _service_problems(self) -> Iterator[tuple[KeyPath, Message]]:
         """Yield the key path and the error for each step or query whose `service` does not match exactly one."""
@@ -230,13 +236,14 @@ class DeclaredData:
             position = drill.disaster_names.index(CustomName(name))
             services |= {("disasters", position, "steps", number): each.service for number, each in enumerate(steps)}
         for key_path, service in services.items():
-            if service is not None and len(matches := self.resolve_services(service)) != 1:
-                yield (*key_path, "service"), _no_unique_match_error(service, matches, {*self.images})
+            if service is not None and len(self.resolve_services(service)) != 1:
+                error = _no_unique_match_error(service, self.resolve_services(service), choices={*self.images})
+                yield (*key_path, "service"), error
 
 
-def _allowed_mounts(list_name: str | int, mounts: Mapping[str, Mount]) -> dict[str, Mount]:
+def _allowed_mounts(list_name: str, mounts: Mapping[str, Mount]) -> dict[str, Mount]:
     """Return the mounts that a list may name: `data.volumes` takes only volumes, and `data.binds` only bind mounts."""
-    kind = {"volumes": "volume", "binds": "bind"}.get(str(list_name))
+    kind = {"volumes": "volume", "binds": "bind"}.get(list_name)
     return {name: each for name, each in mounts.items() if kind in (None, each.kind)}
 
 

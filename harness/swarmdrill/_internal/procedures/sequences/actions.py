@@ -79,14 +79,14 @@ def plan_steps(actions: Iterable[Action], manager_names: Sequence[str]) -> tuple
 
 def rolls_back_changes(steps: Sequence[Action]) -> bool:
     """Return whether a restore undoes a change on some manager. If none does, all managers have the same marks."""
-    changes = 0
-    changes_at_backup: dict[str, int] = {}
+    change_count = 0
+    count_at_backup: dict[str, int] = {}
     for step in steps:
         if step.mark:
-            changes += 1
+            change_count += 1
         elif step.kind is ActionKind.BACK_UP:
-            changes_at_backup.update(dict.fromkeys(step.managers, changes))
-        elif step.kind is ActionKind.RESTORE and any(changes_at_backup[name] != changes for name in step.managers):
+            count_at_backup.update(dict.fromkeys(step.managers, change_count))
+        elif step.kind is ActionKind.RESTORE and any(count_at_backup[name] != change_count for name in step.managers):
             return True
     return False
 

@@ -47,8 +47,8 @@ def test_upgrade(cluster: Cluster, pytestconfig: pytest.Config) -> None:
         rehearse_upgrade(drill_request, cluster, cluster.outside, results)
     finally:
         blocked_notes = network.describe_blocked_connections(cluster.lab, drill_request.stacks)
-        # A swarm that was restored from a real backup (`plan.copy`) calls production addresses, and has no drill file
-        # that could allow them. So drop that advice.
+        # A swarm that was restored from a real backup calls production addresses, but has no drill file
+        # that could allow them. So drop the advice on how to allow them.
         if results.plan.swarm_copy:
             blocked_notes = [each for each in blocked_notes if each != network.HOW_TO_ALLOW]
         results.notes.not_covered += blocked_notes

@@ -1,6 +1,6 @@
-"""Attach a scenario's verdicts and timings to pytest's reports as "notes". The xdist controller stores the results, and
-receives these reports but no events. Notes are keyed by the stored field names of `ScenarioRecord`, such as `through`
-(the scenario ran to its end).
+"""Attach a scenario's verdicts and timings to pytest's reports as "notes": a dict of `ScenarioRecord` fields.
+
+The xdist controller, which stores the results, receives these reports but no events.
 """
 
 from collections.abc import Callable, Mapping
@@ -106,7 +106,8 @@ def _metadata(item: pytest.Item) -> dict[str, Any]:
         notes["claims"] = list(items.claims_of(item))
         notes["source"] = source_digests.file_digest(item.path)
         settings = settings_of(item.config)
-        if (engine := items.engine_label_of(item, settings)) != settings.engine:
+        engine = items.engine_label_of(item, settings)
+        if engine != settings.engine:
             notes["engine"] = engine
     if procedure := items.procedure_of(item, settings_of(item.config).procedure):
         notes["procedure"] = procedure

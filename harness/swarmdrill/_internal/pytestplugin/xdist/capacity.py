@@ -13,8 +13,6 @@ from swarmdrill._internal.lab.machines import registry
 
 @dataclass(frozen=True)
 class Footprint:
-    """The cost of a kind of machine: clusters per core, and GiB of memory per machine."""
-
     clusters_per_core: float
     gib_per_machine: float
 

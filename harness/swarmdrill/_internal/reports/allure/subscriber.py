@@ -70,7 +70,7 @@ class AllureReport:
         self._config = config
         hide_empty_fixtures(config)
         mark_interrupted(config)
-        self._filter = PollingFilter(config)
+        self._polling_filter = PollingFilter(config)
         self._open_steps: dict[int, _OpenStep] = {}
 
     def __call__(self, event: events.Event) -> None:
@@ -83,7 +83,8 @@ class AllureReport:
                 self._on_command(event)
             case events.Observation():
                 name = f"{event.machine}: {localized(event.title)}" if event.machine else event.title
-                if (parent := self._parent(event.step)) is not None:
+                parent = self._step_or_open_item(event.step)
+                if parent is not None:
                     _attach(parent, name, event.text)
             case events.Waiting():
                 self._on_retry(event)
@@ -98,7 +99,7 @@ class AllureReport:
         result = self._add_step(event.step, _step_name(event.title), event.at)
         if result is not None:
             enclosing = self._open_steps.get(event.step)
-            pending = self._filter.defer(PendingStep(result, optional=False))
+            pending = self._polling_filter.defer(PendingStep(result, optional=False))
             root_id = enclosing.root_id if enclosing else event.id
             self._open_steps[event.id] = _OpenStep(result, root_id, pending, is_phase=event.phase)
 
@@ -145,7 +146,7 @@ class AllureReport:
         result.stop = _milliseconds(event.at)
         result.status = _command_status(event.exit_status)
         attach = partial(_attach, result, message("command and output"), _command_text(event))
-        pending = self._filter.defer(PendingStep(result, optional=event.polling, attach=attach))
+        pending = self._polling_filter.defer(PendingStep(result, optional=event.polling, attach=attach))
         if enclosing:
             enclosing.commands.append(pending)
             enclosing.last_command_by_machine[event.machine] = _RepeatedCommand(signature, pending)
@@ -180,9 +181,9 @@ class AllureReport:
             _attach(result, message("timeline"), chart, AttachmentType.SVG)
             _attach(result, message("table"), "\n".join(timing_chart.format_timing_table(event, localized)))
 
-    def _add_step(self, step: int, name: str, at: float) -> Any:
-        """Add a step result under `step` and return it, or None if no test or fixture is open."""
-        parent = self._parent(step)
+    def _add_step(self, parent_id: int, name: str, at: float) -> Any:
+        """Add a step result and return it, or None if no test or fixture is open."""
+        parent = self._step_or_open_item(parent_id)
         if parent is None:
             return None
         # Start as passed: if the step never ends, its test reports the reason.
@@ -191,8 +192,8 @@ class AllureReport:
         parent.steps.append(result)
         return result
 
-    def _parent(self, step: int) -> Any:
-        open_step = self._open_steps.get(step)
+    def _step_or_open_item(self, step_id: int) -> Any:
+        open_step = self._open_steps.get(step_id)
         return open_step.result if open_step is not None else self._current_item(model2.ExecutableItem)
 
     def _current_item(self, kind: type) -> Any:
@@ -238,7 +239,6 @@ def _find_open_item(reporter: Any, kind: type) -> Any:
     """Return the innermost open item of `kind` in the thread that runs the tests, or None.
 
     `kind` is ExecutableItem (a fixture, test or `allure.step`) or TestResult.
-
     `AllureReporter.get_last_item` uses a per-thread copy made on first use, which goes stale in command threads that
     outlive a test. So this reads the initial thread's items directly (allure-python-commons 2.16.2, reporter.py,
     ThreadContextItems).
@@ -291,7 +291,8 @@ def _step_name(title: Message) -> Message:
 def _command_name(event: events.CommandFinished, repeat_count: int) -> str:
     """Return e.g. `manager1 $ docker node ls (exit 1, 6 times)`. Only the command is truncated, never the notes."""
     name = _printable(f"{event.machine} $ {' ⏎ '.join(event.command.strip().splitlines())}")
-    name = name if len(name) <= MAX_STEP_NAME_LENGTH else name[: MAX_STEP_NAME_LENGTH - 1] + localized("…")
+    if len(name) > MAX_STEP_NAME_LENGTH:
+        name = name[: MAX_STEP_NAME_LENGTH - 1] + localized("…")
     notes = []
     if event.exit_status is None:
         notes.append(message("no exit status"))

@@ -127,12 +127,10 @@ class RunRecord:
 
     @property
     def start_timestamp(self) -> float:
-        """The start time, in seconds since the epoch."""
         return datetime.fromisoformat(self.started).timestamp()
 
     @property
     def end_timestamp(self) -> float:
-        """The end time, in seconds since the epoch."""
         return self.start_timestamp + self.seconds
 
 
@@ -246,9 +244,9 @@ def write_run(stored: StoredRun, directory: Path) -> Path:
     directory.mkdir(parents=True, exist_ok=True)
     path = directory / f"{stored.run.id}.json"
     # A concurrent reader of the directory sees the whole file or no file.
-    unfinished = path.with_suffix(".tmp")
-    unfinished.write_text(as_json(stored), encoding="utf-8")
-    return unfinished.replace(path)
+    temporary = path.with_suffix(".tmp")
+    temporary.write_text(as_json(stored), encoding="utf-8")
+    return temporary.replace(path)
 
 
 def read_run(path: Path) -> StoredRun:
@@ -256,26 +254,25 @@ def read_run(path: Path) -> StoredRun:
     try:
         document = json.loads(path.read_text(encoding="utf-8"))
         if document["schema"] != SCHEMA:
-            raise UsageProblem(
-                message(
-                    "{path}: unsupported schema {found}; this version reads schema {schema}",
-                    path=path,
-                    found=repr(document["schema"]),
-                    schema=SCHEMA,
-                )
+            problem = message(
+                "{path}: unsupported schema {found}; this version reads schema {schema}",
+                path=path,
+                found=repr(document["schema"]),
+                schema=SCHEMA,
             )
+            raise UsageProblem(problem)
         for entry in document["scenarios"]:
             entry["name"] = current_name(entry["name"])
             # The earliest records omit set-up and tear-down times, and name a version change only in their verdicts.
             entry.setdefault("lasted", entry["seconds"])
-            # `through`: all verdicts were reached. A claim that held unexpectedly was its scenario's last verdict.
+            # `through` means that all verdicts were reached. A claim that held unexpectedly was the last verdict.
             entry.setdefault("through", True if " held. Expected: " in entry["reason"] else None)
             entry.setdefault("engine", find_version_change(verdict["observed"] for verdict in entry["verdicts"]))
         # Validate as JSON: strict models accept a JSON array for a tuple, but not a Python list.
         return RUN_ADAPTER.validate_json(json.dumps(sanitize_json(document)))
     except ValidationError as error:
-        problem = describe_validation_error(error)
-        raise UsageProblem(message("{path} is not a valid stored run: {problem}", path=path, problem=problem)) from None
+        details = describe_validation_error(error)
+        raise UsageProblem(message("{path} is not a valid stored run: {problem}", path=path, problem=details)) from None
     except (OSError, ValueError, KeyError, TypeError, AttributeError) as error:
         raise UsageProblem(message("{path} is not a valid stored run: {wrong}", path=path, wrong=repr(error))) from None
 
@@ -294,4 +291,5 @@ def compute_overhead(scenarios: Sequence[ScenarioRecord]) -> tuple[float, float]
     """Return the harness's share of the scenarios' total time, and that total in seconds. Both are 0 without time."""
     seconds = sum(scenario.seconds for scenario in scenarios)
     waited = sum(scenario.waited for scenario in scenarios)
-    return (1 - waited / seconds if seconds else 0.0), seconds
+    harness_share = 1 - waited / seconds if seconds else 0.0
+    return harness_share, seconds

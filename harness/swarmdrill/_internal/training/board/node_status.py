@@ -167,22 +167,22 @@ class NodePoller:
     def poll(self) -> NodeStatus:
         """Poll the machine now. If it does not answer, its status is UNREACHABLE and nothing is raised."""
         try:
-            output = self.machine.shell.run_untraced(
-                _STATUS_SCRIPT % (self._bytes_read or 0), timeout=POLL_TIMEOUT_SECONDS
-            )
-            engine_state, container_line, log_digests, size_and_time, *lines = output.splitlines()
-            logs = dict(self._read_log(*each.split("=")) for each in log_digests.split())
+            script = _STATUS_SCRIPT % (self._bytes_read or 0)
+            output = self.machine.shell.run_untraced(script, timeout=POLL_TIMEOUT_SECONDS)
+            engine_state, container_line, log_digests, size_and_time, *log_lines = output.splitlines()
+            paths_and_digests = (each.split("=") for each in log_digests.split())
+            logs = dict(self._read_log(path, digest) for path, digest in paths_and_digests)
         except LabBroken:
             return NodeStatus(self.machine.name, SwarmRole.UNREACHABLE, self._is_manager)
         container_count, *probe_results = container_line.split()
         log_size, machine_time = size_and_time.split()
         is_first_poll = self._bytes_read is None
         self._bytes_read = int(log_size)
-        events = self._parse_events(lines)
+        events = self._parse_events(log_lines)
         role, leader, term = self._raft_status
         if engine_state != "runs":
             role, leader = SwarmRole.STOPPED, ""
-        elif STATE_DIR_NAME not in logs:  # only a manager has a Raft log in its live state directory, `STATE_DIR_NAME`
+        elif STATE_DIR_NAME not in logs:  # only a manager has a Raft log in its live state directory
             role, leader = SwarmRole.WORKS, ""
         return NodeStatus(
             self.machine.name,
@@ -195,7 +195,7 @@ class NodePoller:
             raft_events=[] if is_first_poll else events,  # older events give the node's role, but are not new
             objects={directory: self._objects[directory] for directory, log in logs.items() if log},
             probe_counts=(probe_results.count("good"), len(probe_results)),
-            new_log_lines=lines,
+            new_log_lines=log_lines,
             machine_time=float(machine_time),
         )
 

@@ -28,6 +28,12 @@ from swarmdrill._internal.training.demo.recordings import RecordedRun
 SCRIPT = Path(__file__).with_name("page") / "scrubber.js"
 # The total size of the pictures, chosen to keep a lesson below 2 MB.
 MAX_PICTURE_BYTES = 1_300_000
+_ANSWERS: Mapping[Outcome, Message] = {
+    Outcome.HELD: message("True."),
+    Outcome.REFUTED: message("False."),
+    Outcome.VARIED: message("Sometimes: it differs from run to run."),
+    Outcome.UNKNOWN: message("This has not been tested yet."),
+}
 
 
 @dataclass(frozen=True)
@@ -56,38 +62,30 @@ def render_lesson(run: RecordedRun, pages: Sequence[Page], claims: Mapping[str, 
         run=run,
         pages=pages,
         timeline=Markup(lanes.as_svg(timeline, run.title, language)) if timeline.samples else "",
-        scenes=list(_scenes(timeline, language)),
+        scenes=list(_build_scenes(timeline, language)),
         script=Markup(script),
         script_digest=b64encode(sha256(script.encode()).digest()).decode(),
-        quiz=list(_quiz(run.events, claims, language)),
+        quiz=list(_build_quiz(run.events, claims, language)),
         glossary=GLOSSARY,
     )
 
 
-def _scenes(timeline: ScenarioTimeline, language: str) -> Iterator[LessonScene]:
+def _build_scenes(timeline: ScenarioTimeline, language: str) -> Iterator[LessonScene]:
     """Yield the slider's positions. Once `MAX_PICTURE_BYTES` are used up, the remaining ones have no picture."""
     bytes_left = MAX_PICTURE_BYTES
-    for scene, what in caption_scenes(timeline):
-        caption = message("{seconds:.0f} s, {what}", seconds=scene.at - timeline.start_event.at, what=what)
+    for scene, description in caption_scenes(timeline):
+        caption = message("{seconds:.0f} s, {what}", seconds=scene.at - timeline.start_event.at, what=description)
         picture = logs.render_scene_svg(timeline, scene, caption, language) if bytes_left > 0 else ""
         bytes_left -= len(picture.encode())
         left = lanes.time_to_x(scene.at, timeline)
         yield LessonScene(caption, left, Markup(picture), is_restore=scene.kind == "restore")
 
 
-def _quiz(events: Iterable[Event], claims: Mapping[str, Claim], language: str) -> Iterator[QuizQuestion]:
+def _build_quiz(events: Iterable[Event], claims: Mapping[str, Claim], language: str) -> Iterator[QuizQuestion]:
     """Yield a question for each claim that the run tested, skipping known issues."""
     claim_ids = dict.fromkeys(id_ for event in events if isinstance(event, VerdictGiven) for id_ in event.claims)
     for claim in (claims[id_] for id_ in claim_ids if id_ in claims):
         if claim.kind == "claim":
             answer = translated(_ANSWERS[claim.expected], language)
-            because = translated(EXPLANATIONS.get(claim.id, from_stored_text(claim.because)), language)
-            yield QuizQuestion(translated(from_stored_text(claim.text), language), answer, because)
-
-
-_ANSWERS: Mapping[Outcome, Message] = {
-    Outcome.HELD: message("True."),
-    Outcome.REFUTED: message("False."),
-    Outcome.VARIED: message("Sometimes: it differs from run to run."),
-    Outcome.UNKNOWN: message("This has not been tested yet."),
-}
+            explanation = translated(EXPLANATIONS.get(claim.id, from_stored_text(claim.because)), language)
+            yield QuizQuestion(translated(from_stored_text(claim.text), language), answer, explanation)

@@ -1,7 +1,7 @@
 """Turn a scenario's events into demo pages: an introduction, the steps, quiz questions and a summary.
 
 Each step is shown with its purpose and output. The summary lists the tested claims, which are statements about Docker.
-Pages label each distinct swarm state with a letter.
+Pages label each distinct swarm state with a letter. A story is a scenario's written introduction and questions.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -103,7 +103,7 @@ class _PageBuilder:
         self._verdicts: list[VerdictGiven] = []
         self._pending_lines: list[str] = []  # output that is held back for the next page
         self._open_questions: dict[int, _ElectionQuestion] = {}  # by step id
-        self._last_table_key: object = []
+        self._last_shown_states: object = []
         self._already_shown: set[object] = set()
 
     def with_context(self, page: Page) -> Page:
@@ -171,10 +171,10 @@ class _PageBuilder:
         lines, self._pending_lines = tuple(self._pending_lines), []
         return lines
 
-    def _is_new(self, what: object) -> bool:
-        """Return whether `what` has not been shown yet, and remember it as shown."""
-        is_new = what not in self._already_shown
-        self._already_shown.add(what)
+    def _is_new(self, key: object) -> bool:
+        """Return whether the item with this key has not been shown yet, and remember it as shown."""
+        is_new = key not in self._already_shown
+        self._already_shown.add(key)
         return is_new
 
     def _start_step(self, event: StepStarted) -> Iterator[Page]:
@@ -223,26 +223,26 @@ class _PageBuilder:
             explain_election(leaders[0], question.machines_before, machines),
             message("A follower answers with its leader's state, whatever its own log holds."),
         )
-        solution = letters.index(state) + 1 if state in letters else 0
-        return Page(PageKind.ANSWER, self._translate(answer), tuple(map(self._translate, why)), correct_choice=solution)
+        choice = letters.index(state) + 1 if state in letters else 0  # choices start at 1
+        return Page(PageKind.ANSWER, self._translate(answer), tuple(map(self._translate, why)), correct_choice=choice)
 
     def _format_commands(self, commands: Iterable[CommandFinished]) -> Iterator[str]:
         """Yield each distinct command, and the output of its last run on each machine.
 
         If the machines' outputs differ, show only the longest and those of failed runs.
         """
-        by_command: dict[str, dict[str, CommandFinished]] = {}
+        by_command: dict[str, dict[str, CommandFinished]] = {}  # the last run, by command and machine
         for each in commands:
             by_command.setdefault(_strip_suffixes(each.command), {})[each.machine] = each
         for command, runs in by_command.items():
-            first, *rest = command.splitlines() or [""]
-            yield f"{', '.join(sorted(runs))} $ {first}"
-            yield from (f"  > {line}" for line in rest)
+            first_line, *more_lines = command.splitlines() or [""]
+            yield f"{', '.join(sorted(runs))} $ {first_line}"
+            yield from (f"  > {line}" for line in more_lines)
             outputs = {name: runs[name].stdout + runs[name].stderr for name in sorted(runs)}
             all_equal = len(set(outputs.values())) == 1
-            longest = max(outputs, key=lambda name: len(outputs[name]))
+            longest_name = max(outputs, key=lambda name: len(outputs[name]))
             for name, output in outputs.items():
-                if name == longest or (runs[name].exit_status != 0 and not all_equal):
+                if name == longest_name or (runs[name].exit_status != 0 and not all_equal):
                     if not all_equal:
                         yield f"  ({name})"
                     yield from self._output_excerpt(output)
@@ -263,10 +263,10 @@ class _PageBuilder:
         raft_scenes = caption_scenes(self._timeline, _RAFT_SCENE_KINDS)
         news = [f"* {self._translate(caption)}" for scene, caption in raft_scenes if self._is_new((scene.at, caption))]
         page = replace(page, lines=(*page.lines, *news))
-        table_key = [(each.role, each.state_letter, each.backup_letters) for each in machines.values()]
-        if table_key == self._last_table_key:
+        shown_states = [(each.role, each.state_letter, each.backup_letters) for each in machines.values()]
+        if shown_states == self._last_shown_states:
             return page
-        self._last_table_key = table_key
+        self._last_shown_states = shown_states
         cells = {name: status_cells(each) for name, each in machines.items()}
         column_labels = next(iter(cells.values())).keys()  # the same for every machine
         rows = [("", *column_labels), *((name, *each.values()) for name, each in cells.items())]
@@ -280,8 +280,9 @@ class _PageBuilder:
     def _output_excerpt(self, text: str) -> Sequence[str]:
         """Return the first `MAX_SHOWN_LINES` lines of external output, indented and untranslated."""
         lines = self._translate(quoted(text)).strip("\n").splitlines()
-        rest = [f"  ... (+{len(lines) - MAX_SHOWN_LINES})"] if len(lines) > MAX_SHOWN_LINES else []
-        return [*(f"  {line}" for line in lines[:MAX_SHOWN_LINES]), *rest]
+        if len(lines) > MAX_SHOWN_LINES:
+            lines = [*lines[:MAX_SHOWN_LINES], f"... (+{len(lines) - MAX_SHOWN_LINES})"]
+        return [f"  {line}" for line in lines]
 
     def _verdict_pages(self, event: VerdictGiven) -> Iterator[Page]:
         """Yield the answer page if the verdict answers a quiz question, or else a result page if it is worth one."""
@@ -308,8 +309,8 @@ def _describe_check(verdict: VerdictGiven) -> Message:
 
 
 def _strip_suffixes(command: str) -> str:
-    for added in _HARNESS_SUFFIXES:
-        command = command.removesuffix(added)
+    for suffix in _HARNESS_SUFFIXES:
+        command = command.removesuffix(suffix)
     return command
 
 

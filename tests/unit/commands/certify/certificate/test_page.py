@@ -28,7 +28,7 @@ REASON = StoredReason(
     "hot-copy", Severity.WARNING, DISASTER, "manager1", text="docker ran", evidence=("tar: <wal> changed", "twice")
 )
 # A trial is one run of a disaster. Times are in seconds. `changes` counts the writes after the backup. `more_than` is
-# how long the drill waited for a recovery that never came.
+# how long the drill waited for a recovery that never came. `management` and `services` are outages during backups.
 PASSED_TRIAL = DrillOutcome(
     DISASTER,
     DrillVerdict.RESTORES,
@@ -67,9 +67,20 @@ def certify(tmp_path: Path) -> Certify:
     """Return a function that builds a certificate from the outcomes of one disaster's trials."""
     write_drill(tmp_path)
     drill = read_drill(tmp_path / "drill.yaml")
-    return lambda *outcomes: build_certificate(
-        drill, (), [DISASTER], outcomes, {}, trial_count=len(outcomes), repeat_command="again"
-    )
+
+    def build(*outcomes: DrillOutcome) -> Certificate:
+        input_digests, lab_description = (), {}
+        return build_certificate(
+            drill,
+            input_digests,
+            [DISASTER],
+            outcomes,
+            lab_description,
+            trial_count=len(outcomes),
+            repeat_command="again",
+        )
+
+    return build
 
 
 def test_evidence_is_shown_line_by_line_as_text(certify: Certify) -> None:
@@ -165,9 +176,9 @@ def test_japanese_page_has_no_untranslated_text(certify: Certify) -> None:
 
 def test_advice_unchecked_items_and_unknown_causes_are_in_every_output(certify: Certify) -> None:
     reasons = [replace(REASON, machine=name, advice="Stop Docker first") for name in ("manager1", "manager2")]
-    gaps = [NotChecked("Ingress", "no IPVS")]
+    unchecked = [NotChecked("Ingress", "no IPVS")]
     document = certify(
-        DrillOutcome(DISASTER, DrillVerdict.UNKNOWN, reasons, not_checked=gaps, unknown_causes=["no RAM"])
+        DrillOutcome(DISASTER, DrillVerdict.UNKNOWN, reasons, not_checked=unchecked, unknown_causes=["no RAM"])
     )
     for text in ("Stop Docker first", "no IPVS", "no RAM"):
         assert page.render(document).count(text) == output.format_certificate(document, Path()).count(text) == 1

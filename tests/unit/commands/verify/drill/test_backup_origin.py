@@ -74,7 +74,9 @@ def test_backup_parts_are_placed_where_the_restore_steps_expect_them(tmp_path, f
 
 
 @pytest.mark.parametrize(
-    ("drill_keys", "error"), [({"keep": ["/b"]}, "none of these: manager1, prod-w"), ({}, "Add keep")]
+    ("drill_keys", "error"),
+    [({"keep": ["/b"]}, "none of these: manager1, prod-w"), ({}, "Add keep")],
+    ids=["no directory per machine", "no keep path or server"],
 )
 def test_other_layouts_are_refused(tmp_path, drill_keys, error):
     with pytest.raises(UsageProblem, match=error):
@@ -86,7 +88,8 @@ def test_backup_size_does_not_follow_symbolic_links(tmp_path):
     (tmp_path / "loop").symlink_to(tmp_path)
     (tmp_path / "dangling").symlink_to("nowhere")
     size = measure_backup(tmp_path)
-    assert (size.files, size.bytes) == (1, 4)
+    assert size.files == 1
+    assert size.bytes == 4
 
 
 def test_backup_size_counts_hard_links_once_and_ignores_future_times(tmp_path):
@@ -99,14 +102,17 @@ def test_backup_size_counts_hard_links_once_and_ignores_future_times(tmp_path):
 
 def test_identity_is_read_from_an_archive_but_not_from_other_files(tmp_path):
     archive = pack_state(BackupBuilder(days=36500).write_to(tmp_path / "state"))
-    (node,) = read_backed_up_nodes([BackupPart("keep", archive, "manager2", "/b")], [])
-    assert (node.role, node.holding_machine) == ("manager", "manager2")
+    parts = [BackupPart(kind="keep", source=archive, machine="manager2", target="/b")]
+    (node,) = read_backed_up_nodes(parts, [])
+    assert node.role == "manager"
+    assert node.holding_machine == "manager2"
     assert node.identity.address
     archive.write_bytes(b"encrypted" * 100)
-    assert read_backed_up_nodes([BackupPart("keep", archive, "manager2", "/b")], []) == []
+    assert read_backed_up_nodes(parts, []) == []
 
 
 def test_node_identities_come_from_the_backup_and_missing_values_from_the_drill():
+    """A node goes to the machine that holds its backup, or to the one declared with its hostname, or to a free one."""
     backed_up = [
         BackedUpNode("manager", Identity("a", "192.0.2.1")),
         BackedUpNode("manager", Identity("b", "192.0.2.2"), holding_machine="manager1"),
@@ -124,7 +130,11 @@ def test_node_identities_come_from_the_backup_and_missing_values_from_the_drill(
     }
 
 
-@pytest.mark.parametrize("node", [{"hostname": "worker1"}, {"address": "192.0.2.1"}, {"hostname": "a; reboot"}])
+@pytest.mark.parametrize(
+    "node",
+    [{"hostname": "worker1"}, {"address": "192.0.2.1"}, {"hostname": "a; reboot"}],
+    ids=["duplicate hostname", "duplicate address", "malformed hostname"],
+)
 def test_clashing_or_malformed_identities_are_refused(node):
     declared = {"manager1": NodeSection(**node), "worker1": NodeSection(address="192.0.2.1")}
     with pytest.raises(UsageProblem):
@@ -133,7 +143,8 @@ def test_clashing_or_malformed_identities_are_refused(node):
 
 def test_production_addresses_are_routed_only_to_lab_machines():
     identities = {"manager1": Identity("a", "192.0.2.1"), "worker1": Identity("w", "192.0.2.2")}
-    script = identity_script("worker1", identities, {"manager1": "10.0.0.11", "worker1": "10.0.0.21"})
+    lab_addresses = {"manager1": "10.0.0.11", "worker1": "10.0.0.21"}
+    script = identity_script("worker1", identities, lab_addresses)
     assert [each for each in script.splitlines() if "route" in each] == [
         "ip route replace 192.0.2.1/32 via 10.0.0.11 src 192.0.2.2"
     ]

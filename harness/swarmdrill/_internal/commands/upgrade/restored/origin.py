@@ -41,11 +41,11 @@ def restore_swarm_copy(swarm_copy: SwarmCopy, installer: DockerInstaller) -> lis
     Raises ConditionNotMet if the backup does not start, and LabBroken if the lab fails.
     """
     context, cluster = installer.context, installer.cluster
-    restored = dict(zip(cluster.managers, swarm_copy.restore_plan.members, strict=False))
-    managers = [*restored]
+    original_by_machine = dict(zip(cluster.managers, swarm_copy.restore_plan.members, strict=False))
+    managers = [*original_by_machine]
     # Isolate through the provider, outside the machines, so that replacement machines are isolated too.
     network.isolate(context.drill.lab, cluster.lab)
-    backup_addresses = {machine: manager.address for machine, manager in restored.items()}
+    backup_addresses = {machine: original.address for machine, original in original_by_machine.items()}
     add_routes = partial(route_backup_addresses, backup_addresses=backup_addresses)
     installer.unlock_key = swarm_copy.unlock_key
     installer.prepare_replacement = add_routes
@@ -56,16 +56,16 @@ def restore_swarm_copy(swarm_copy: SwarmCopy, installer: DockerInstaller) -> lis
 
     cluster.on_each(Machine.wipe_engine, cluster.machines)
     # Pass the data path address again, because `swarm init` overwrites what `use_lab_data_path_address` has set.
-    force_options = [f"--data-path-addr={managers[0].address}"] if swarm_copy.restore_plan.forces_cluster else None
+    init_options = [f"--data-path-addr={managers[0].address}"] if swarm_copy.restore_plan.forces_cluster else None
     start_managers = partial(installer.start, managers)
-    with restoring_managers(cluster, restored, adapt_network, start_managers, force_options) as reply:
-        if reply is not None:
-            reply.or_raise()
+    with restoring_managers(cluster, original_by_machine, adapt_network, start_managers, init_options) as init_reply:
+        if init_reply is not None:  # from `swarm init --force-new-cluster`
+            init_reply.or_raise()
         poll_managers = partial(_poll_restored_managers, managers, swarm_copy)
         cluster.wait(message("the restored managers are ready"), poll_managers, seconds=ELECTION_SECONDS)
     with trace.phase("replace the other nodes with stand-ins"):
         _remove_absent_nodes(cluster.of_machines(managers), swarm_copy)
-        _join_stand_ins(cluster, [each for each in cluster.machines if each not in restored], swarm_copy)
+        _join_stand_ins(cluster, [each for each in cluster.machines if each not in managers], swarm_copy)
     with trace.phase("adapt the services to the lab"):
         notes = start_services(cluster, swarm_copy)
     context.assign_roles(MachineRoles.from_cluster(cluster, context.roles.client))
@@ -101,8 +101,8 @@ def route_backup_addresses(machine: Machine, backup_addresses: Mapping[Machine, 
 
 def require_overlay_traffic(baseline: Observation) -> None:
     """Raise LabBroken if overlay traffic fails before the upgrade, because that would hide a later regression."""
-    failing = (each for each in baseline.paths or () if each.network == PROBE_SERVICE and not each.works)
-    if pairs := sorted({f"{each.source} -> {each.target}" for each in failing if each.kind == "ping"}):
+    pings = (each for each in baseline.paths or () if each.network == PROBE_SERVICE and each.kind == "ping")
+    if pairs := sorted({f"{each.source} -> {each.target}" for each in pings if not each.works}):
         text = message("Overlay traffic fails in the restored swarm before the upgrade: {pairs:,}", pairs=pairs)
         raise LabBroken(text)
 
@@ -139,10 +139,7 @@ def _join_stand_ins(cluster: Cluster, machines: Sequence[Machine], swarm_copy: S
 
 @dataclass(frozen=True)
 class AutoStartingProcedure:
-    """Wraps a procedure (`steps`), and starts and unlocks the managers after each backup and restore.
-
-    The unlock key thus never has to be written to a node's disk.
-    """
+    """Starts and unlocks the managers after each backup and restore of `steps`, so no node stores the unlock key."""
 
     steps: UserProcedure
     installer: DockerInstaller
@@ -155,7 +152,8 @@ class AutoStartingProcedure:
         return self._resume_swarm(self.steps.restore(roles))
 
     def _resume_swarm(self, runs: tuple[StepRun, ...]) -> tuple[StepRun, ...]:
-        cluster, services = self.installer.cluster, self.baseline.services or {}
+        cluster = self.installer.cluster
+        services = self.baseline.services or {}
         self.installer.start(cluster.managers)
         # Tasks stopped with the engines. Only the restart policy `any` without a limit is sure to bring them back.
         stopped = (name for name, each in services.items() if each.running and not each.always_restarts)

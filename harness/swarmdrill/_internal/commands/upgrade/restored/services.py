@@ -26,7 +26,7 @@ from swarmdrill._internal.pipeline.context import PROBE_WAIT_SECONDS
 from swarmdrill._internal.pipeline.health import require_healthy_lab
 from swarmdrill._internal.pipeline.recovery import wait_for_services
 
-_WHY = message("adapt the services to the lab")
+_TRACE_REASON = message("adapt the services to the lab")
 _LAB_DRIVERS = ("overlay", "bridge", "host")  # the network drivers that work in a lab
 
 
@@ -34,32 +34,29 @@ def start_services(cluster: Cluster, swarm_copy: SwarmCopy) -> list[Message]:
     """Start as many services as possible, and return notes on what is not covered. Raises LabBroken if none starts."""
     services = _list_services(cluster)
     active_ids = swarm_copy.active_service_ids()
-    lab = _read_lab_resources(cluster, swarm_copy, [*services.values()])
-    skipped: dict[str, str] = {}  # the reason, by service name
+    resources = _read_lab_resources(cluster, swarm_copy, [*services.values()])
+    skip_reasons: dict[str, str] = {}  # by service name
     services_by_note = defaultdict[Message, list[str]](list)
     for name, service in services.items():
-        if why := specs.skip_reason(service, lab, was_active=service["ID"] in active_ids):
-            skipped[name] = why
+        if why := specs.skip_reason(service, resources, was_active=service["ID"] in active_ids):
+            skip_reasons[name] = why
             _update_service(cluster, service, specs.spec_without_tasks)
         else:
-            _update_service(cluster, service, lambda current: specs.adapt_spec(current, lab)[0])  # the spec only
-            _, notes = specs.adapt_spec(service, lab)
-            for note in notes:
+            _update_service(cluster, service, lambda current: specs.adapt_spec(current, resources)[0])  # the spec only
+            _, adaptation_notes = specs.adapt_spec(service, resources)
+            for note in adaptation_notes:
                 services_by_note[note].append(name)
-    if failed := _wait_for_startup(cluster, services.keys() - skipped.keys()):
-        has_timed_out = TIMEOUT_WITHOUT_ERROR in failed.values()
+    if startup_errors := _wait_for_startup(cluster, services.keys() - skip_reasons.keys()):
+        has_timed_out = TIMEOUT_WITHOUT_ERROR in startup_errors.values()
         require_healthy_lab(cluster, reasons=[timeout_finding(TIMEOUT_WITHOUT_ERROR)] if has_timed_out else ())
-    for name in failed:
+    for name in startup_errors:
         _update_service(cluster, services[name], specs.spec_without_tasks)
-    not_running = [
-        message("{service} did not run: {why}", service=name, why=why) for name, why in (failed | skipped).items()
-    ]
+    problems = startup_errors | skip_reasons
+    not_running = [message("{service} did not run: {why}", service=name, why=why) for name, why in problems.items()]
     if services and len(not_running) == len(services):
         raise LabBroken(join_messages([message("no service of the backup runs in the lab"), *not_running]))
-    return [
-        *not_running,
-        *(message("{what}: {services:,}", what=what, services=names) for what, names in services_by_note.items()),
-    ]
+    notes = [message("{what}: {services:,}", what=note, services=names) for note, names in services_by_note.items()]
+    return [*not_running, *notes]
 
 
 def restart_services(cluster: Cluster, names: Collection[str]) -> None:
@@ -74,7 +71,7 @@ def restart_services(cluster: Cluster, names: Collection[str]) -> None:
 
 def _list_services(cluster: Cluster, **filters: str) -> dict[str, Document]:
     with trace.hiding_command_output():
-        documents = cluster.client.listed(SERVICES.full_documents, filters, why=_WHY).documents()
+        documents = cluster.client.listed(SERVICES.full_documents, filters, why=_TRACE_REASON).documents()
     by_name = {each["Spec"]["Name"]: each for each in documents}
     return {name: by_name[name] for name in sorted(by_name) if not name.startswith(OWN_PREFIX)}
 
@@ -84,7 +81,7 @@ def _update_service(cluster: Cluster, service: Document, change: Callable[[Docum
 
     def write() -> Reply:
         (current,) = _list_services(cluster, id=service["ID"]).values()
-        return cluster.client.update_service(current, change(current), why=_WHY)
+        return cluster.client.update_service(current, change(current), why=_TRACE_REASON)
 
     try_write = partial(conditions.poll_reply, write, lambda reply: not reply.refused(OUT_OF_SEQUENCE))
     what = message("{service} is updated", service=service["Spec"]["Name"])
@@ -98,13 +95,13 @@ def _read_lab_resources(cluster: Cluster, swarm_copy: SwarmCopy, services: Seque
     # The lab's own nginx is not the user's image of that name.
     ignored = {"", WORKLOAD_IMAGE, WORKLOAD_IMAGE.partition(":")[0]}
     image_names = {*map(specs.image_name, services)} - ignored if swarm_copy.image_archives else ()
-    inspect = partial(manager.engine.docker, "image", "inspect", "--format={{.Id}}", "--", why=_WHY)
-    mounts = (one for each in services for one in lookup(each, "Spec.TaskTemplate.ContainerSpec.Mounts") or ())
+    inspect_image = partial(manager.engine.docker, "image", "inspect", "--format={{.Id}}", "--", why=_TRACE_REASON)
+    mounts = (mount for each in services for mount in lookup(each, "Spec.TaskTemplate.ContainerSpec.Mounts") or ())
     paths = {each["Source"] for each in mounts if each.get("Type", "bind") == "bind"}
     list_existing = f'for path in {shlex.join(paths)}; do [ ! -e "$path" ] || printf "%s\\n" "$path"; done'
     return specs.LabResources(
         nodes=swarm_copy.nodes,
-        images=[name for name in image_names if inspect(name).done],
+        images=[name for name in image_names if inspect_image(name).done],
         bind_paths=manager.shell.run_untraced(list_existing).splitlines(),
         network_ids={each.id for each in swarm_copy.restore_plan.objects if each.details.get("driver") in _LAB_DRIVERS},
     )
@@ -121,4 +118,5 @@ def _wait_for_startup(cluster: Cluster, names: Collection[str]) -> dict[str, str
     with suppress(ConditionNotMet):
         wait_for_services(observer, has_started, PROBE_WAIT_SECONDS, on_poll=latest.update)
     pending = sorted(name for name in names if name not in latest or not has_started(name, latest[name]))
-    return {name: (latest[name].error if name in latest else "") or TIMEOUT_WITHOUT_ERROR for name in pending}
+    errors = {name: service.error for name, service in latest.items()}
+    return {name: errors.get(name) or TIMEOUT_WITHOUT_ERROR for name in pending}

@@ -1,7 +1,7 @@
 """Match the rules on known upgrade risks against swarms and daemon.json, and report the results as preflight checks.
-A subject is what a rule is tested on: a service, network, volume, daemon or the whole swarm.
 
-A source is where the subjects were read, such as a backup. Each test gives True, False or None (undetermined).
+A subject is what a rule is tested on: a service, network, volume, daemon or the whole swarm. A source is where the
+subjects were read, such as a backup. Each test gives True, False or None (undetermined).
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -70,9 +70,8 @@ def check_risks(
         if facts.docker_info:
             # Pass no config: daemon.json is reported once, below.
             daemon = Subject("daemon", facts.docker_info["Name"], {"storage_driver": facts.docker_info.get("Driver")})
-            yield from match_rules(
-                [daemon], message("storage driver of {node}", node=daemon.name), facts.nodes, config={}
-            )
+            source = message("storage driver of {node}", node=daemon.name)
+            yield from match_rules([daemon], source, facts.nodes, config={})
     engine = f"Docker {target_version}"
     if daemon_config is not None:
         storage_driver = config_values.get("config.storage-driver", ())
@@ -82,15 +81,12 @@ def check_risks(
         text = message("daemon settings were not checked; add --daemon-json")
         yield Check(KNOWN_RISKS_CHECK_ID, CheckResult.UNKNOWN, text, source=engine)
     if not readable:
-        yield from (each for each in match_rules([whole_swarm_subject()], engine, (), config_values) if each.risk)
+        swarm_checks = match_rules([whole_swarm_subject()], source=engine, nodes=(), config=config_values)
+        yield from (each for each in swarm_checks if each.risk)
         yield _services_not_checked(rule_set, target_version)
     if disabled := [name for name, rule in rule_set.rules.items() if not rule.when]:
-        yield Check(
-            KNOWN_RISKS_CHECK_ID,
-            CheckResult.UNKNOWN,
-            message("disabled rules: {names:,}", names=disabled),
-            source=engine,
-        )
+        text = message("disabled rules: {names:,}", names=disabled)
+        yield Check(KNOWN_RISKS_CHECK_ID, CheckResult.UNKNOWN, text, source=engine)
     yield from _check_coverage(rule_set, target_version)
 
 
@@ -106,7 +102,8 @@ def _services_not_checked(rule_set: RuleSet, target_version: str) -> Check:
 
 def _check_coverage(rule_set: RuleSet, target_version: str) -> Iterator[Check]:
     """Yield a "not checked" result unless the rules are known to be complete for the target version."""
-    if is_covered := matches(target_version, rule_set.covered_versions):
+    is_covered = matches(target_version, rule_set.covered_versions)
+    if is_covered:
         return
     if newest := rule_set.newest_covered_version(target_version):
         text = message(
@@ -122,16 +119,16 @@ def _check_coverage(rule_set: RuleSet, target_version: str) -> Iterator[Check]:
     advice = message("Update swarmdrill, or read the release notes of the other versions and add your own --rules.")
     if is_covered is None:
         advice = message("Give the full version, with all three numbers.")
-    yield Check(COVERAGE_CHECK_ID, CheckResult.UNKNOWN, text, advice, f"Docker {target_version}")
+    yield Check(COVERAGE_CHECK_ID, CheckResult.UNKNOWN, text, advice, source=f"Docker {target_version}")
 
 
 def _check_source(
     rule_set: RuleSet, target: str, subjects: Iterable[Subject], shared_attributes: Mapping[str, Value], source: str
 ) -> list[Check]:
-    merged = [
+    full_subjects = [
         replace(each, attributes={**shared_attributes, **each.attributes, "name": each.name}) for each in subjects
     ]
-    checks = [check for rule in rule_set.rules.values() for check in _check_rule(rule, target, merged, source)]
+    checks = [check for rule in rule_set.rules.values() for check in _check_rule(rule, target, full_subjects, source)]
     if checks or not matches(target, rule_set.covered_versions):
         return checks
     text = message("no known risk of Docker {version} applies", version=target)
@@ -143,7 +140,8 @@ def _check_rule(rule: Rule, target: str, subjects: Sequence[Subject], source: st
 
     A match is certain if the target is in range, `when` and `certain` are True, and `unless` is False.
     """
-    if (in_range := matches(target, rule.versions)) is False:
+    in_range = matches(target, rule.versions)
+    if in_range is False:
         return
     certain: list[str] = []
     possible: dict[tuple[str, ...], list[str]] = {}  # subject names, grouped by the unknown values they depend on
@@ -175,7 +173,7 @@ def _check_rule(rule: Rule, target: str, subjects: Sequence[Subject], source: st
 
 
 def _condition_holds(condition: Condition, subject: Subject) -> bool | None:
-    """Whether any alternative of the condition holds. An alternative holds if all its tests do."""
+    """Return whether any alternative of the condition holds. An alternative holds if all its tests do."""
     return any_of(_alternative_holds(each, subject) for each in condition)
 
 
@@ -192,7 +190,7 @@ def _alternative_holds(tests: Mapping[str, Sequence[str]], subject: Subject) -> 
 
 
 def _unknown_attributes(rule: Rule, subject: Subject) -> tuple[str, ...]:
-    """Describe the attributes whose tests are undetermined, and leave a whole condition of the rule undetermined."""
+    """Describe the attributes whose unknown values make one of the rule's conditions undetermined."""
     names: set[str] = set()
     for condition in (rule.when, rule.unless, rule.certain):
         if _condition_holds(condition, subject) is None:

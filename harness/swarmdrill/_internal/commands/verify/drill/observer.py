@@ -28,7 +28,7 @@ from swarmdrill._internal.pipeline.stacks.resolved import Model, section
 # Probe rarely and wait long: these probes measure no outage, and real pages are slower than those with test data.
 _PROBE_SLOWDOWN = 10
 _PROBE_TIMEOUT_SECONDS = 15
-_MISSING_BIND = "bind source path does not exist: "
+_MISSING_BIND_ERROR = "bind source path does not exist: "
 # Unmet requirements that are not blamed on the lab. The first two are faults of the restored swarm, and bind paths are
 # judged by the tasks' errors instead.
 _NOT_LAB_LIMITS = (RequirementKind.AVAILABILITY, RequirementKind.CONSTRAINT_IN_BACKUP, RequirementKind.BIND_PATH)
@@ -45,7 +45,9 @@ class RealBackupObserver(Observer):
         self, request: RealBackupRequest, roles: MachineRoles, images: ImageSupplier, copy_began: float
     ) -> None:
         super().__init__(roles.cluster, copy_began)
-        self._request, self._images, self._concealer = request, images, request.private_log.concealer
+        self._request = request
+        self._images = images
+        self._concealer = request.private_log.concealer
         self._declared = DeclaredData(request.drill, request.stacks)
         self._blockers: dict[str, Message] = {}
         self.data = DataReader(self._declared, roles.cluster, request.private_log, copy_began)
@@ -83,7 +85,8 @@ class RealBackupObserver(Observer):
 
     def add_details(self, basics: Observation) -> Observation:
         observation = super().add_details(basics)
-        if (expectations := observation.expectations) is None:
+        expectations = observation.expectations
+        if expectations is None:
             return observation
         machines = [name for name, host in observation.hosts.items() if host.running]
         with trace.hiding_command_output(), trace.polling():
@@ -102,14 +105,14 @@ class RealBackupObserver(Observer):
         for stack_name, stack in self._request.stacks.items():
             for key, model in stack.services.items():
                 name = f"{stack_name}_{key}"
-                services[name] = (
-                    self._expect_service(model, restored[name], observation) if name in restored else ExpectedService()
-                )
-        skipped = {
-            name: why
-            for probe, name in self._monitor.probe_names.items()
-            if (why := self._why_probe_cannot_run(probe, services, observation))
-        }
+                if name in restored:
+                    services[name] = self._expect_service(model, restored[name], observation)
+                else:
+                    services[name] = ExpectedService()
+        skipped = {}
+        for probe, name in self._monitor.probe_names.items():
+            if reason := self._why_probe_cannot_run(probe, services, observation):
+                skipped[name] = reason
         return Expectations(services, skipped_probes=skipped)
 
     def _expect_service(self, model: Model, service: Document, observation: Observation) -> ExpectedService:
@@ -124,7 +127,8 @@ class RealBackupObserver(Observer):
         ]
         state = (observation.services or {})[name]
         blocker = self._blockers.get(name, NO_MESSAGE)
-        if (image := self._images.stand_ins.get(name)) is not None:
+        if name in self._images.stand_ins:
+            image = self._images.stand_ins[name]
             blocker = message("The lab does not have the image {name}. Supply it with --images.", name=image)
         elif not blocker and not state.running:
             blocker = self._describe_missing_bind(spec, state.error)
@@ -147,30 +151,30 @@ class RealBackupObserver(Observer):
         """
         listed = {each.target for each in listed_mounts(self._declared) if each.service == spec["Name"]}
         for mount in (spec["TaskTemplate"].get("ContainerSpec") or {}).get("Mounts") or ():
-            is_missing = task_error.endswith(f"{_MISSING_BIND}{mount.get('Source')}")
+            is_missing = task_error.endswith(f"{_MISSING_BIND_ERROR}{mount.get('Source')}")
             if is_missing and mount["Target"].rstrip("/") not in listed:
                 self._concealer.publish(mount["Source"])
                 return message("the bind path {path} does not exist in the lab", path=mount["Source"])
         return NO_MESSAGE
 
     def _find_blockers(self, manager: Machine) -> dict[str, Message]:
-        """Return what each service needs that no lab has, by name."""
+        """Return each service's blockers as one message, which is empty if it has none."""
         objects = [*_read_nodes_and_networks(manager)]
         hostnames = {each.hostname for each in self._request.identities.values()}
         lab_node_ids = [each.id for each in objects if each.kind is ObjectKind.NODE and each.name in hostnames]
         unmet = find_startup_blockers(self.cluster, manager, objects, lab_node_ids)
         blockers = {}
         for service in self._services:
-            lacks = [each.what for each in unmet.get(service["ID"], ()) if each.kind not in _NOT_LAB_LIMITS]
+            missing = [each.what for each in unmet.get(service["ID"], ()) if each.kind not in _NOT_LAB_LIMITS]
             constraints = service_needs(service).constraints
             if any(each.lower().startswith("engine.labels.") and "==" in each for each in constraints):
-                lacks.append(message("The lab's engines have no labels"))
-            self._concealer.publish(*lacks)
-            blockers[service["Spec"]["Name"]] = join_messages(lacks) if lacks else NO_MESSAGE
+                missing.append(message("The lab's engines have no labels"))
+            self._concealer.publish(*missing)
+            blockers[service["Spec"]["Name"]] = join_messages(missing) if missing else NO_MESSAGE
         return blockers
 
-    def _find_published_port(self, probe: Probe) -> tuple[str, bool]:
-        """Return the restored service that a network probe reaches, and whether that is through the ingress mesh."""
+    def _find_probed_service(self, probe: Probe) -> tuple[str, bool]:
+        """Return the service whose published port a probe calls ("" if none), and whether it is an ingress port."""
         if not probe.url or not probe_counts.targets_lab_machine(probe):
             return "", False
         for spec in (each["Spec"] for each in self._services):
@@ -180,7 +184,7 @@ class RealBackupObserver(Observer):
         return "", False
 
     def _why_probe_cannot_run(self, probe: Probe, services: Mapping[str, ExpectedService], now: Observation) -> str:
-        service, is_mesh = self._find_published_port(probe)
+        service, is_mesh = self._find_probed_service(probe)
         service = service or min(self._declared.resolve_services(probe.service or ""), default="")
         if service in services and services[service].lacks:
             return services[service].lacks
@@ -200,7 +204,7 @@ class RealBackupObserver(Observer):
 
     def _count_required_responses(self, probe: Probe, observation: Observation) -> int:
         """Return how many machines must answer: for a URL with `{node}`, all that serve its port, otherwise one."""
-        service, is_mesh = self._find_published_port(probe)
+        service, is_mesh = self._find_probed_service(probe)
         if not service or "{node}" not in probe.url:
             return 1
         hosts: Sequence[str] = [task.machine for task in (observation.services or {})[service].running]

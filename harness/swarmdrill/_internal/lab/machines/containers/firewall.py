@@ -25,9 +25,9 @@ def start(host: Host, plan: Plan, labels: Sequence[str], allowed_destinations: S
     """Start the firewall and wait until its rules are in place. Raises LabBroken."""
     network_id = host.docker("network", "inspect", "--format={{.Id}}", plan.network)
     allow = [(each.host, each.port) for each in allowed_destinations]
-    lab = {"bridge": f"br-{network_id[:12]}", "subnet": plan.subnet, "allow": allow}
+    lab_config = {"bridge": f"br-{network_id[:12]}", "subnet": plan.subnet, "allow": allow}
     name = container_name(plan.id)
-    variables = (f"--env=PROGRAM={PROGRAM.read_text(encoding='utf-8')}", f"--env=LAB={json.dumps(lab)}")
+    variables = (f"--env=PROGRAM={PROGRAM.read_text(encoding='utf-8')}", f"--env=LAB={json.dumps(lab_config)}")
     options = ("--detach", f"--name={name}", *_PRIVILEGES, *labels, *variables)
     try:
         host.docker("run", *options, plan.machine["image"], *_RUN_SCRIPT)

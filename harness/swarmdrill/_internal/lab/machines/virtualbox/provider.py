@@ -28,7 +28,7 @@ from swarmdrill._internal.lab.machines.virtualbox.vboxmanage import SLOW_COMMAND
 
 # A machine's full name: the lab's id, which ends in eight hex digits, and the node's name.
 LAB_MACHINE_NAME = re.compile(rf"{PREFIX}(?P<lab>.+-[0-9a-f]{{8}})-(?P<node>{MACHINE_NAME_PATTERN})")
-# Vagrant's temporary name for a machine during its import, with the time in ms (version_5_0.rb, import).
+# Vagrant's temporary name for a machine during its import, with the start time (Vagrant's version_5_0.rb, `import`).
 IMPORT_NAME = re.compile(r"swarmdrill-node_(?P<milliseconds>\d{13})_\d+")
 IMPORT_SECONDS = 900  # an older import counts as interrupted
 # The key in a machine's extra data that holds its lab's directory.
@@ -59,14 +59,12 @@ class VirtualBoxHypervisor:
             for_each_machine(lab, machines, self._resume)
 
     def restore(self, lab: str, name: str, machines: Sequence[str]) -> None:
-        """Power off all the machines, revert them to the snapshot `name`, then start them."""
         # Only a stopped machine can be restored. It is then in the saved state, and resumes when it is started.
         for_each_machine(lab, machines, self.power_off_if_running)
         for_each_machine(lab, machines, lambda machine: self._run_when_unlocked("snapshot", machine, "restore", name))
         for_each_machine(lab, machines, self._start)
 
     def forget(self, lab: str, name: str, machines: Sequence[str]) -> None:
-        """Delete the machines' snapshots called `name`."""
         for_each_machine(lab, machines, lambda machine: self._run_slow_command("snapshot", machine, "delete", name))
 
     def cut_power(self, lab: str, machines: Sequence[str]) -> None:
@@ -98,10 +96,7 @@ class VirtualBoxHypervisor:
 
 
 class VirtualBox:
-    """The `Provider` whose machines are VirtualBox VMs. Their names and extra data identify their lab.
-
-    The `Provider` protocol documents the methods that have no docstring here.
-    """
+    """The `Provider` whose machines are VirtualBox VMs. Their names and extra data identify their lab."""
 
     name: ClassVar = "virtualbox"
     definition: ClassVar = Path(__file__).with_name("machines.rb")
@@ -120,7 +115,6 @@ class VirtualBox:
         return VirtualBoxHypervisor(self._client)
 
     def can(self, need: str) -> tuple[bool, str]:
-        """Return whether virtual machines have the capability `need`, and the reason."""
         return virtual_machine_capability(need)
 
     def report(self) -> ProviderReport:
@@ -142,7 +136,6 @@ class VirtualBox:
         return bool(self._client.version())
 
     def require(self) -> None:
-        """Raise UsageProblem unless this provider is supported and VirtualBox is usable."""
         support.require_supported_host(self.name)
         status = virtualbox.check_virtualbox()
         if not status.ok:
