@@ -67,10 +67,8 @@ class Ending:
 
 @dataclass
 class UpgradeNotes:
-    """Notes that any stage can add. `docker_failures` also lists the workarounds that were used."""
-
     not_covered: list[Message] = field(default_factory=list)
-    docker_failures: list[Message] = field(default_factory=list)
+    docker_failures: list[Message] = field(default_factory=list)  # Docker's own failures, and the workarounds used
     missing_images: list[MissingImage] = field(default_factory=list)
     checkpoints: list[Checkpoint] = field(default_factory=list)
 
@@ -88,7 +86,7 @@ class UpgradeResults:
     comparison: ComparisonResult = ComparisonResult()
     rollbacks: list[RollbackResult] = field(default_factory=list)
     interruptions: list[Interruption] = field(default_factory=list)
-    notes: UpgradeNotes = field(default_factory=UpgradeNotes)
+    notes: UpgradeNotes = field(default_factory=UpgradeNotes)  # any stage can add to these
     ending: Ending = Ending()
 
     def lost_quorum(self, step: UpgradeStep) -> bool:
