@@ -45,9 +45,9 @@ def unrelated_process(lab: Lab) -> Iterator["subprocess.Popen[bytes]"]:
     """A user's process that does not belong to the lab, although `SWARMDRILL_LAB` is set in its environment as the
     Vagrantfile documents.
     """
-    with subprocess.Popen(["sleep", "600"], env={**os.environ, "SWARMDRILL_LAB": str(lab.directory)}) as shell:
-        yield shell
-        shell.kill()
+    with subprocess.Popen(["sleep", "600"], env={**os.environ, "SWARMDRILL_LAB": str(lab.directory)}) as process:
+        yield process
+        process.kill()
 
 
 def test_leftovers_are_removed_but_unrelated_processes_survive(
@@ -62,11 +62,13 @@ def test_leftovers_are_removed_but_unrelated_processes_survive(
     ) as creator:
         assert creator.stdout is not None
         child_pid = int(creator.stdout.readline())
-        product.swarmdrill("status")
+        product.swarmdrill("status")  # removes abandoned labs, but this one's creator is still alive
         resources = leftovers(lab.directory.name)
         assert {"networks", "directories", "processes"} <= set(resources), "a lab in use stays"
         assert set(resources["processes"]) == {str(child_pid), str(unrelated_process.pid)}
         creator.send_signal(signal.SIGKILL)
-    done = product.swarmdrill("status")
-    assert leftovers(lab.directory.name) == {"processes": [str(unrelated_process.pid)]}, done.stdout + done.stderr
+    second_status = product.swarmdrill("status")
+    assert leftovers(lab.directory.name) == {"processes": [str(unrelated_process.pid)]}, (
+        second_status.stdout + second_status.stderr
+    )
     assert unrelated_process.poll() is None

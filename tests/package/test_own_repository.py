@@ -47,18 +47,20 @@ def user_repository(installed: Installed, tmp_path: Path) -> Installed:
     (tmp_path / "test_given.py").write_text(PROCEDURE_FIXTURE_TEST, encoding="utf-8")
     (drills / "claims.toml").write_text(CLAIMS, encoding="utf-8")
     (drills / "test_later_config.py").write_text(first_scenario(), encoding="utf-8")
-    (site,) = (installed.python.parents[1] / "lib").glob("python*/site-packages")
-    dist_info = site / "our_backups-1.0.dist-info"
+    # Install the plugin package by writing the files that pip would write.
+    (site_packages,) = (installed.python.parents[1] / "lib").glob("python*/site-packages")
+    dist_info = site_packages / "our_backups-1.0.dist-info"
     dist_info.mkdir(exist_ok=True)
     (dist_info / "METADATA").write_text("Metadata-Version: 2.1\nName: our-backups\nVersion: 1.0\n", encoding="utf-8")
     (dist_info / "entry_points.txt").write_text(
         "[swarmdrill.procedures]\nnightly = our_backups:Nightly\n", encoding="utf-8"
     )
-    (site / "our_backups.py").write_text(PLUGIN_MODULE, encoding="utf-8")
+    (site_packages / "our_backups.py").write_text(PLUGIN_MODULE, encoding="utf-8")
     return Installed(installed.python, tmp_path)
 
 
 def run_pytest(user_repository: Installed, *arguments: str) -> tuple[int, str]:
+    """Run pytest in the repository, and return its exit status and output."""
     done = run(user_repository.python, "-m", "pytest", "-p", "no:cacheprovider", *arguments, cwd=user_repository.empty)
     return done.returncode, done.stdout + done.stderr
 
@@ -67,8 +69,8 @@ def test_contributing_scenario_is_collected_and_type_checks(user_repository: Ins
     status, output = run_pytest(user_repository, "drills", "--collect-only", "-q")
     assert status == 0, output
     assert "drills/test_later_config.py::test_later_config_is_gone" in output, output
-    typed = user_repository.mypy(user_repository.empty / "drills" / "test_later_config.py")
-    assert typed.returncode == 0, typed.stdout
+    mypy_result = user_repository.mypy(user_repository.empty / "drills" / "test_later_config.py")
+    assert mypy_result.returncode == 0, mypy_result.stdout
 
 
 @pytest.mark.parametrize(("options", "wanted"), [((), "DocumentProcedure"), (("--procedure=nightly",), "Nightly")])
@@ -96,7 +98,7 @@ def test_custom_claim_is_found_from_any_directory(user_repository: Installed) ->
         status, output = run_pytest(working_directory, "--collect-only", "-q", "-k", "later")
         assert status == 0, output
         assert "test_later_config_is_gone" in output, output
-    # A custom claim must not reuse the id of a built-in one.
+    # A custom claim must not reuse the id of a built-in one, such as D1.
     (drills / "claims.toml").write_text(CLAIMS.replace("OURS-1", "D1"), encoding="utf-8")
     status, output = run_pytest(user_repository, "drills", "--collect-only")
     assert status == pytest.ExitCode.USAGE_ERROR, output
@@ -106,6 +108,6 @@ def test_custom_claim_is_found_from_any_directory(user_repository: Installed) ->
 def test_claims_command_shows_custom_and_built_in_claims(user_repository: Installed) -> None:
     done = user_repository.swarmdrill("claims")
     assert done.returncode == 0, done.stdout + done.stderr
-    shown = (user_repository.empty / "reports" / "claims" / "index.html").read_text(encoding="utf-8")
-    assert "OURS-1" in shown
-    assert "D1" in shown
+    page = (user_repository.empty / "reports" / "claims" / "index.html").read_text(encoding="utf-8")
+    assert "OURS-1" in page
+    assert "D1" in page

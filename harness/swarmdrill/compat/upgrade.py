@@ -83,52 +83,32 @@ def _field_group(group: type, **old_names: str) -> Any:
 
 @dataclass
 class _ReleasedFields:
-    """The results of an upgrade rehearsal, under the field names of earlier releases.
-
-    Args:
-        roster: the size of the swarm.
-        refused: the error that stopped the rehearsal before the upgrade.
-        broke: the lab failure that ended the rehearsal.
-        checks: the preflight checks.
-        silent: the targets whose monitoring stopped early.
-        compared: whether the final comparison with the baseline was completed.
-        changes: the differences from the baseline.
-        crowded: the services that run on fewer nodes than before.
-        way_back: the results of the rollbacks.
-        untried: notes on what the rehearsal does not cover.
-        cut_short: why --depth=full ended early.
-        docker: Docker's own failures, and the workarounds used.
-        limit: the longest management outage that an election may cause, in seconds.
-        pace: the lab's slowdown factor.
-        is_over: whether the rehearsal ran to its end.
-        upgraded: the checkpoint of the final comparison.
-        copy: the user's swarm to restore into the lab, if any.
-    """
+    """The results of an upgrade rehearsal, under the field names of earlier releases."""
 
     request: UpgradeRequest
-    roster: SwarmSize
-    refused: Message = NO_MESSAGE
-    broke: Message = NO_MESSAGE
-    checks: Sequence[preflight.Check] = ()
+    roster: SwarmSize  # the size of the swarm
+    refused: Message = NO_MESSAGE  # the error that stopped the rehearsal before the upgrade
+    broke: Message = NO_MESSAGE  # the lab failure that ended the rehearsal
+    checks: Sequence[preflight.Check] = ()  # the preflight checks
     steps: list[UpgradeStep] = field(default_factory=list)
     requests: Requests = field(default_factory=Requests)
-    silent: Sequence[str] = ()
-    compared: bool = False
-    changes: list[Reason] = field(default_factory=list)
-    crowded: Sequence[str] = ()
-    way_back: list[RollbackResult] = field(default_factory=list)
+    silent: Sequence[str] = ()  # the targets whose monitoring stopped early
+    compared: bool = False  # whether the final comparison with the baseline was completed
+    changes: list[Reason] = field(default_factory=list)  # the differences from the baseline
+    crowded: Sequence[str] = ()  # the services that run on fewer nodes than before
+    way_back: list[RollbackResult] = field(default_factory=list)  # the results of the rollbacks
     interruptions: list[Interruption] = field(default_factory=list)
-    untried: list[Message] = field(default_factory=list)
-    cut_short: Message = NO_MESSAGE
-    docker: list[Message] = field(default_factory=list)
-    limit: float = 0.0
-    pace: float = 1.0
-    is_over: bool = False
+    untried: list[Message] = field(default_factory=list)  # notes on what the rehearsal does not cover
+    cut_short: Message = NO_MESSAGE  # why --depth=full ended early
+    docker: list[Message] = field(default_factory=list)  # Docker's own failures, and the workarounds used
+    limit: float = 0.0  # the longest management outage that an election may cause, in seconds
+    pace: float = 1.0  # the lab's slowdown factor
+    is_over: bool = False  # whether the rehearsal ran to its end
     _volumes: Sequence[str] = ()
     _had: list[Mapping[str, str]] = field(default_factory=list)
     checkpoints: list[Checkpoint] = field(default_factory=list)
-    upgraded: Checkpoint | None = None
-    copy: SwarmCopy | None = field(default=None, repr=False)
+    upgraded: Checkpoint | None = None  # the checkpoint of the final comparison
+    copy: SwarmCopy | None = field(default=None, repr=False)  # the user's swarm to restore into the lab, if any
     missing_images: list[MissingImage] = field(default_factory=list)
 
 
@@ -152,7 +132,9 @@ class UpgradeRun(_ReleasedFields, UpgradeResults):
     rollbacks = cast("Any", property(lambda run: run.way_back))
 
     def __setattr__(self, name: str, value: Any) -> None:
-        super().__setattr__(name, [*map(Regression.of, value)] if name == "changes" else value)
+        if name == "changes":  # earlier releases exposed these `Reason`s as `Regression`s
+            value = [Regression.of(reason) for reason in value]
+        super().__setattr__(name, value)
 
     def execute(self, order: DrillRequest, cluster: Cluster, client: Machine) -> None:
         """Rehearse the upgrade for the drill request `order`, and store the results in this object."""
@@ -162,10 +144,7 @@ class UpgradeRun(_ReleasedFields, UpgradeResults):
 
 
 class EngineInstaller(DockerInstaller):
-    """A `DockerInstaller` that takes a `Course`. It installs, configures and restarts Docker on the nodes. `has` maps
-    each node's name to its engine, `key` is the unlock key if autolock is on, and `remarks` lists the workarounds that
-    were needed.
-    """
+    """A `DockerInstaller` that takes a `Course`. It installs, configures and restarts Docker on the nodes."""
 
     course: Course
     context = cast("Any", property(lambda installer: installer.course.context))
@@ -174,10 +153,10 @@ class EngineInstaller(DockerInstaller):
     def __init__(
         self,
         course: Course,
-        has: dict[str, str],
+        has: dict[str, str],  # each node's engine, by node name
         daemon_json: str = "",
-        key: str = "",
-        remarks: list[Message] | None = None,
+        key: str = "",  # the unlock key, if autolock is on
+        remarks: list[Message] | None = None,  # the workarounds that were needed
         prepare_replacement: Callable[[Machine], None] | None = None,
     ) -> None:
         self.course = course
@@ -223,7 +202,7 @@ def restore_swarm(copy: SwarmCopy, installer: EngineInstaller) -> list[Message]:
 
 def take_backup(course: Course) -> RestorePoint:
     """Clear the findings, back up the swarm for a rollback, and return the restore point."""
-    course.found = []
+    course.found = []  # the findings so far
     restore_point, _ = back_up_for_rollback(course.deployment)
     return restore_point
 

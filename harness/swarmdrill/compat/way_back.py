@@ -22,10 +22,8 @@ from swarmdrill.compat.serving import none_idle
 
 # How long all engines may report no swarm before the wait gives up. A starting engine briefly does so.
 SETTLED_SECONDS = 10
-# The timeout for the probes to pass, and for the services to run.
-SERVED_SECONDS = 180
-# Replaces SERVED_SECONDS if a user's service is gone, since waiting longer would not help.
-LOST_SECONDS = 15
+SERVED_SECONDS = 180  # the timeout for the probes to pass, and for the services to run
+LOST_SECONDS = 15  # replaces SERVED_SECONDS if a user's service is gone, since waiting longer would not help
 # The name of the probe service that `WayBack.found` creates if it is given none.
 _NEW_PROBE_NAME = f"{OWN_NAME_PREFIX}probe-again"
 
@@ -36,18 +34,13 @@ class WayBack:
 
     The phases are `led` (a leader), `complete` (all nodes ready), `served` (probes pass), `run` (services run) and
     `found` (service discovery).
-
-    Args:
-        pulse: the monitor that runs the probes.
-        began: the restore's start time, in seconds since the epoch.
-        problems: the cause of each failed phase, by phase name.
     """
 
     cluster: Cluster
-    pulse: Monitor
-    began: float
+    pulse: Monitor  # the monitor that runs the probes
+    began: float  # the restore's start time, in seconds since the epoch
     spans: list[Span] = field(default_factory=list)
-    problems: dict[str, Message] = field(default_factory=dict)
+    problems: dict[str, Message] = field(default_factory=dict)  # the cause of each failed phase, by phase name
 
     def reach(self, name: Message, wait: Callable[[], object]) -> bool:
         """Call `wait` for the phase `name`, and return whether it succeeded. If not, `problems` has the cause."""
@@ -75,11 +68,11 @@ class WayBack:
 
     def complete(self, problems: Callable[[Sequence[NodeView]], Sequence[Message]]) -> bool:
         """Wait until all nodes are ready: the callback `problems` finds nothing wrong in a manager's node list."""
-        nodes_ready = partial(self._nodes_ready, problems)
+        nodes_ready = partial(self._poll_nodes_ready, problems)
         what = message("every machine is a member, and ready")
         return self.reach(message("nodes ready"), lambda: self.cluster.wait(what, nodes_ready, seconds=READY_SECONDS))
 
-    def _nodes_ready(self, problems: Callable[[Sequence[NodeView]], Sequence[Message]]) -> Answer[None]:
+    def _poll_nodes_ready(self, problems: Callable[[Sequence[NodeView]], Sequence[Message]]) -> Answer[None]:
         """Poll for a node list without problems. Give up if no engine is still joining."""
         nodes = next((view.nodes for view in read_manager_views(self.cluster) if view.leader), ())
         node_problems = problems(nodes)
@@ -89,8 +82,6 @@ class WayBack:
         return NotYet(why) if self._is_any_engine_joining(nodes) else Never(why)
 
     def _is_any_engine_joining(self, nodes: Sequence[NodeView]) -> bool:
-        """Whether a running engine is still joining the swarm, or is not listed as ready yet."""
-
         def is_joining(machine: Machine) -> bool:
             if not dockerd_pids(machine):
                 return False
@@ -104,17 +95,17 @@ class WayBack:
         """Wait until each probe has its `expected` number of responses. If a service is `lost`, wait less."""
         seconds = LOST_SECONDS if lost else SERVED_SECONDS
         what = message("users are served")
-        poll = partial(self._probes_pass, expected)
+        poll = partial(self._poll_probes, expected)
         return self.reach(message("users served"), lambda: self.cluster.wait(what, poll, seconds=seconds))
 
     def run(self) -> bool:
         """Wait until every service runs, including those without a probe."""
         cluster = led_first(self.cluster)
         what = message("every service runs")
-        wait = partial(self.cluster.wait, what, partial(none_idle, cluster), seconds=SERVED_SECONDS)
-        return self.reach(message("services run"), wait)
+        poll = partial(none_idle, cluster)
+        return self.reach(message("services run"), lambda: self.cluster.wait(what, poll, seconds=SERVED_SECONDS))
 
-    def _probes_pass(self, expected: Mapping[str, int]) -> Answer[None]:
+    def _poll_probes(self, expected: Mapping[str, int]) -> Answer[None]:
         return poll_probes(self.pulse.fresh_samples(), expected)
 
     def found(self, service: ProbeService | None) -> bool:
@@ -146,8 +137,8 @@ class _LeaderPoll:
         why = join_messages(view.describe() for view in views)
         states = self.cluster.on_each(lambda machine: swarm_state(machine.engine), self.cluster.managers)
         # An engine that is running but reports no swarm state may still be starting.
-        starting = (dockerd_pids(each) for each in self.cluster.managers if not states[each.name].state)
-        if any(state.state in ("active", "pending", "error") for state in states.values()) or any(starting):
+        starting_pids = (dockerd_pids(each) for each in self.cluster.managers if not states[each.name].state)
+        if any(state.state in ("active", "pending", "error") for state in states.values()) or any(starting_pids):
             self.inactive_since = None
             return NotYet(why)
         if self.inactive_since is None:

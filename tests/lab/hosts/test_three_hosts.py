@@ -25,15 +25,18 @@ from swarmdrill._internal.reports.results.records import StoredRun, read_run
 
 pytestmark = [pytest.mark.nightly, pytest.mark.xdist_group("hosts")]
 
+# A shell expression for the ids of a host's pytest workers.
 # `pytho[n]` keeps the pattern from matching the command line that contains it.
 WORKER_PIDS = "$(grep -lsa 'swarmdrill-host/venv/bin/pytho[n]' /proc/[0-9]*/cmdline | cut -d/ -f3)"
 REPORTS = "swarmdrill-host/reports"
+# A script that prints what a run has left on a host: Docker objects, processes, reports, labs and temporary files.
 LIST_LEFTOVERS = f"""
 docker ps -aq; docker volume ls -q; docker network ls -qf type=custom; echo {WORKER_PIDS}
 find {REPORTS} swarmdrill-host/.swarmdrill/labs -mindepth 1 -type d ! -name lost+found 2>/dev/null
 find /tmp -name 'swarmdrill-run*'
 """
 FILL_DISK = f"cat /dev/zero > {REPORTS}/full || true"
+MANAGERS_PER_LAB = 3
 SHORT_SCENARIOS = ("certificate-lifetime", "leader-is-demoted")
 
 
@@ -51,9 +54,10 @@ def start_drill(product: Product, hosts_option: str, *scenarios: str) -> Run:
 
 def assert_each_passed_once(run: Run, *scenarios: str) -> StoredRun:
     """Wait for the run, assert that exactly these scenarios ran and passed, and return its stored results."""
-    assert run.process.wait(900) == ExitStatus.GOOD, run.text()
+    assert run.process.wait(timeout=900) == ExitStatus.GOOD, run.text()
     (stored,) = map(read_run, run.reports.glob("results/*.json"))
-    assert sorted((each.name, each.status) for each in stored.scenarios) == [(s, "passed") for s in sorted(scenarios)]
+    statuses = sorted((each.name, each.status) for each in stored.scenarios)
+    assert statuses == [(name, "passed") for name in sorted(scenarios)]
     assert len(list(run.reports.glob("allure-results/*-result.json"))) == len(scenarios)
     return stored
 
@@ -105,26 +109,31 @@ def test_setup_transfers_the_image_only_once(product: Product, fleet: Fleet) -> 
 
 
 def test_unusable_host_gives_a_one_line_error(product: Product, fleet: Fleet) -> None:
-    def assert_refused(ssh: str, expected: str) -> None:
-        run = start_drill(product, fleet.option(FULL, ssh=ssh), *SHORT_SCENARIOS)
+    def assert_refused(expected: str, *, ssh_options: str = "") -> None:
+        run = start_drill(product, fleet.option(FULL, ssh=ssh_options), *SHORT_SCENARIOS)
         assert run.wait() in (ExitStatus.BAD_REQUEST, ExitStatus.LAB_BROKE), run.text()
         assert re.match(f"swarmdrill: .*host {FULL}.*{expected}", run.text().splitlines()[-1]), run.text()
         assert not fleet.says(FULL, LIST_LEFTOVERS)
 
-    assert_refused("-p 1", "Connection refused")
-    assert_refused("-l nobody", "Permission denied")
-    assert_refused("-oUserKnownHostsFile=/dev/null", "Host key verification failed")
+    assert_refused("Connection refused", ssh_options="-p 1")
+    assert_refused("Permission denied", ssh_options="-l nobody")
+    assert_refused("Host key verification failed", ssh_options="-oUserKnownHostsFile=/dev/null")
     cd_to_package = "cd swarmdrill-host/venv/lib/*/site-packages/swarmdrill"
     with temporarily(fleet, FULL, f"{cd_to_package}; echo > other.py", f"{cd_to_package}; rm other.py"):
-        assert_refused("", "does not have this version of swarmdrill")
+        assert_refused("does not have this version of swarmdrill")
     with small_disk(fleet):
         fleet.says(FULL, FILL_DISK)
-        assert_refused("", "free some space")
+        assert_refused("free some space")
 
 
 def test_killed_controller_leaves_nothing_and_does_not_affect_another_run(product: Product, fleet: Fleet) -> None:
-    killed, other = (start_drill(product, fleet.option(FULL), name) for name in ("full-flow", "remove-and-rejoin"))
-    other.wait_until(lambda: len(fleet.says(FULL, "docker ps -qf name=manager").split()) == 2 * 3, "two labs")
+    killed = start_drill(product, fleet.option(FULL), "full-flow")
+    other = start_drill(product, fleet.option(FULL), "remove-and-rejoin")
+
+    def count_managers() -> int:
+        return len(fleet.says(FULL, "docker ps -qf name=manager").split())
+
+    other.wait_until(lambda: count_managers() == 2 * MANAGERS_PER_LAB, "two labs")
     assert "another run is using" in product.swarmdrill("hosts", "clean", fleet.option(FULL)).stderr
     killed.process.send_signal(signal.SIGKILL)
     assert_each_passed_once(other, "remove-and-rejoin")
@@ -152,7 +161,7 @@ def test_engine_logs_of_a_broken_lab_are_exported(product: Product, fleet: Fleet
         texts = {name: archive.read(name) for name in archive.namelist()}
     for machine in ("manager1", "manager2"):
         assert re.search(rf"{machine}: engine log.*\n.*level=", texts["01-full-flow/transcript.txt"].decode())
-    assert not any(b"SWMTKN-1-" in text for text in texts.values())
+    assert not any(b"SWMTKN-1-" in text for text in texts.values()), "join tokens must be redacted"
     wait_for_cleanup(fleet, FULL)
 
 
@@ -169,7 +178,8 @@ def test_drill_survives_a_slow_host_a_lost_network_and_a_full_disk(product: Prod
     """The disconnected host gets no notice that the run is over. It cleans up when its lease expires."""
     docker = this_host().docker
     scenarios = SCENARIOS[:5]
-    network_and_container = (LABEL.replace("=", "-"), fleet.machines[PULLED_OUT].id)  # each host is a container
+    hosts_network = LABEL.replace("=", "-")
+    disconnected_container = fleet.machines[PULLED_OUT].id  # each host is a container
     docker("update", f"--cpus={SLOW_CPUS}", fleet.machines[SLOW].id)
     # This module prints a host's capacity as JSON.
     readiness = fleet.says(
@@ -181,13 +191,13 @@ def test_drill_survives_a_slow_host_a_lost_network_and_a_full_disk(product: Prod
         wait_for_a_machine(run, fleet, FULL)
         fleet.says(FULL, FILL_DISK)
         wait_for_a_machine(run, fleet, PULLED_OUT)
-        docker("network", "disconnect", *network_and_container)
+        docker("network", "disconnect", hosts_network, disconnected_container)
         try:
             assert_each_passed_once(run, *scenarios)
             for name in fleet.machines:
                 wait_for_cleanup(fleet, name)
         finally:
-            docker("network", "connect", *network_and_container)
+            docker("network", "connect", hosts_network, disconnected_container)
     assert f"host {PULLED_OUT} was lost" in run.text()
     assert f"host {FULL} cannot continue" in run.text()
 
@@ -200,5 +210,6 @@ def test_clean_removes_only_its_own_resources(product: Product, fleet: Fleet) ->
     cleaned = product.swarmdrill("hosts", "clean", fleet.option())
     assert cleaned.returncode == 0, cleaned.stdout + cleaned.stderr
     fleet.says(FULL, f"test -d {foreign_volume}")
+    # Each home directory is empty, and no engine has a swarmdrill image.
     for name in fleet.machines:
         assert not fleet.says(name, "ls; grep -ls swarmdrill /var/lib/docker/image/*/repositories.json || true")

@@ -68,23 +68,23 @@ esac
 """
 
 
-def run_steps(root, phase, word, docker, **variables):
-    """Run the steps of `phase` ("backup" or "restore") that contain `word`, with the script `docker` as the client.
+def run_steps(root, phase, *, containing, docker_script, **variables):
+    """Run the steps of `phase` ("backup" or "restore") with the text `containing`. `docker_script` is the client.
 
     `root` replaces /var/lib, /srv and /run in the steps. `variables` are added to the environment.
     """
     (root / "bin").mkdir(exist_ok=True)
-    (root / "bin" / "docker").write_text(f"#!/bin/bash\n{docker}")
+    (root / "bin" / "docker").write_text(f"#!/bin/bash\n{docker_script}")
     (root / "bin" / "docker").chmod(0o755)
     (root / "steps.yaml").write_text(retired_scaffold.procedure(with_volumes=True))
-    steps = [each["run"] for each in read_yaml(root / "steps.yaml").data[phase] if word in each["run"]]
+    steps = [each["run"] for each in read_yaml(root / "steps.yaml").data[phase] if containing in each["run"]]
     redirected = [re.sub(" /(var/lib|srv|run)", f" {root}", each) for each in steps]
     script = " && ".join(f"bash -c {shlex.quote(each)}" for each in redirected)
     environment = {"PATH": f"{root}/bin:{os.defpath}", "ROOT": str(root), **variables}
     return subprocess.run(["bash", "-c", script], cwd=root, env=environment, check=False)
 
 
-@pytest.mark.parametrize("is_lost", [True, False])
+@pytest.mark.parametrize("is_lost", [True, False], ids=["directories deleted", "files damaged"])
 def test_plain_and_bound_volumes_are_restored(tmp_path, is_lost):
     """With `is_lost`, the directories are deleted before the restore. Otherwise only their files are damaged."""
     volumes = tmp_path / "docker" / "volumes"
@@ -97,27 +97,35 @@ def test_plain_and_bound_volumes_are_restored(tmp_path, is_lost):
         file.write_text("saved")
     (bound / "link").symlink_to("./.rows")
     (bound / "same").hardlink_to(bound / ".rows")
-    assert run_steps(tmp_path, "backup", "stack-volumes", DOCKER_WITH_VOLUMES).returncode == 0
+
+    backup = run_steps(tmp_path, "backup", containing="stack-volumes", docker_script=DOCKER_WITH_VOLUMES)
+    assert backup.returncode == 0
     assert (tmp_path / ".bound-volumes").read_text() == f"bound {bound}\n"
     for file in (*files, bound / "newer"):
         file.write_text("damaged")
     if is_lost:
         for each in (bound, *volumes.iterdir()):
             shutil.rmtree(each)
-    assert run_steps(tmp_path, "restore", "volumes.new", DOCKER_WITH_VOLUMES).returncode == 0
+
+    restore = run_steps(tmp_path, "restore", containing="volumes.new", docker_script=DOCKER_WITH_VOLUMES)
+    assert restore.returncode == 0
     assert [file.read_text() for file in (*files, bound / "same")] == ["saved"] * 4
     assert (bound / "link").readlink().name == ".rows"
     assert bound.stat().st_mode & 0o777 == 0o710
     assert not (bound / "newer").exists()
-    assert (tmp_path / "docker" / "volumes.old" / "bound" / "_data" / "newer").exists() != is_lost
+    # The restore moves the damaged files aside, if there are any.
+    is_newer_file_kept = (tmp_path / "docker" / "volumes.old" / "bound" / "_data" / "newer").exists()
+    assert is_newer_file_kept == (not is_lost)
 
 
-@pytest.mark.parametrize("broken", ["", "db"])
-def test_services_restart_together_on_their_own_nodes(tmp_path, broken):
+@pytest.mark.parametrize("broken_service", ["", "db"], ids=["all updates succeed", "the update of db fails"])
+def test_services_restart_together_on_their_own_nodes(tmp_path, broken_service):
     # Each line has a service and, if it has volumes, its node.
     (tmp_path / "restart-services").write_text("db a\ncache b\nweb \napi \n")
-    process = run_steps(tmp_path, "restore", "set_others", DOCKER_WITH_SERVICES, BROKEN=broken)
-    assert process.returncode == (123 if broken else 0)  # xargs exits with 123 if a command fails
+    process = run_steps(
+        tmp_path, "restore", containing="set_others", docker_script=DOCKER_WITH_SERVICES, BROKEN=broken_service
+    )
+    assert process.returncode == (123 if broken_service else 0)  # xargs exits with 123 if a command fails
     assert not (tmp_path / "timed-out").exists()
     # NAME.paused lists the nodes that were paused during that update; the unexpanded "paused-*" means none.
     paused = [(tmp_path / f"{name}.paused").read_text().strip() for name in ("db", "cache", "web")]

@@ -74,16 +74,18 @@ def stack(tmp_path):
 
 @pytest.mark.parametrize("reader", ["docker", "fallback"])
 @pytest.mark.parametrize(
-    ("option", "changed"),
+    ("option", "expected_keys"),
     [
-        pytest.param("", "", id="no option"),
-        pytest.param("as_host", "mode endpoint_mode replicas", id="host-mode ports"),
+        pytest.param("", set(), id="no option"),
+        pytest.param("as_host", {"mode", "endpoint_mode", "replicas"}, id="host-mode ports"),
         pytest.param(
-            "stand_in", "image entrypoint command healthcheck cap_add user driver driver_opts", id="stand-in images"
+            "stand_in",
+            {"image", "entrypoint", "command", "healthcheck", "cap_add", "user", "driver", "driver_opts"},
+            id="stand-in images",
         ),
     ],
 )
-def test_adaptation_changes_only_the_expected_keys(stack, reader, option, changed, monkeypatch):
+def test_adaptation_changes_only_the_expected_keys(stack, reader, option, expected_keys, monkeypatch):
     if reader == "fallback":
         monkeypatch.setattr(resolved, "_resolve_with_docker", lambda *_: None)
     images = ImageSources((), hosts.host(), use_stand_ins=option == "stand_in")
@@ -92,7 +94,7 @@ def test_adaptation_changes_only_the_expected_keys(stack, reader, option, change
     assert not result.errors
     rewritten = stack.with_name("lab.yml")
     rewritten.write_text(render(adapt("app", result, lab).model), encoding="utf-8")
-    assert changed_keys(docker_stack_config(stack), docker_stack_config(rewritten)) == {*changed.split()}
+    assert changed_keys(docker_stack_config(stack), docker_stack_config(rewritten)) == expected_keys
 
 
 @pytest.mark.parametrize("reader", ["docker", "fallback"])
@@ -130,12 +132,12 @@ def test_a_missing_env_file_changes_nothing_else(stack):
     override = link / "prod.yml"
     override.write_text('version: "3.4"\nservices: {web: {user: "7"}}')
 
-    def model():
+    def resolve_model():
         result = resolved.resolve([read_yaml(link / stack.name), read_yaml(override)], VARIABLES)
         assert not result.errors
         return result.file.data
 
-    before = model()
+    before = resolve_model()
     assert before["secrets"]["key"]["file"] == str(link / "web.env")
     (link / "web.env").unlink()
-    assert changed_keys(before, model()) == {"FROM_FILE"}
+    assert changed_keys(before, resolve_model()) == {"FROM_FILE"}

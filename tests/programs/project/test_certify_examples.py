@@ -1,7 +1,8 @@
 """Run the exact commands of the GitHub action and the GitLab template in a repository without swarmdrill's scripts.
 
 `job(runner, verdict)` runs one CI job on a fake runner, with a drill that gives that verdict. Certificates of earlier
-runs are kept in the CI's cache.
+runs are kept in the CI's cache. `runner.home` has the signing key `ops.key`, and files in which the runner's fake
+programs record their input: `package`, `tar` and `docker`.
 """
 
 import shutil
@@ -116,10 +117,12 @@ def test_job_fails_if_a_failed_certificate_is_removed_from_the_cache(runner: CiR
     # GitHub passes the key itself. GitLab passes a path, because the key is in a CI variable of the type File.
     key = read_text(runner.home / "ops.key") if job is github else str(runner.home / "ops.key")
     assert job(runner, "restores", key=key).status == 0
-    before = set(keep_only_cached_certificates(runner).iterdir())
+    first_run_files = set(keep_only_cached_certificates(runner).iterdir())
     assert job(runner, "does-not-restore", key=key).status == 1
-    failed_run_files = set(keep_only_cached_certificates(runner).iterdir()) - before
+    failed_run_files = set(keep_only_cached_certificates(runner).iterdir()) - first_run_files
     assert job(runner, "restores", key=key).status == 0
+
+    # Someone hides the failed run, which is between two passing ones.
     keep_only_cached_certificates(runner)
     for path in failed_run_files:
         path.unlink()
@@ -152,17 +155,23 @@ def test_template_delegates_cgroups_and_requires_a_package(runner: CiRunner) -> 
     assert GITLAB_JOB["image"] in read_text(ROOT / "examples/ci/in-debian")
 
 
-def test_certificates_are_always_cached_and_reports_always_uploaded(tmp_path: Path) -> None:
+def test_action_caches_certificates_and_uploads_reports_after_a_failure(tmp_path: Path) -> None:
     failed_run = CiRunner(tmp_path).github("1")  # the drill exits with status 1
     # `used` lists the other actions that the action called, each as (name, inputs).
-    restore, _, save, upload = (inputs for _, inputs in failed_run.used)
-    assert restore["path"] == save["path"] == f"reports/{files.HISTORY_DIRECTORY}"
+    cache_restore, _, cache_save, upload = (inputs for _, inputs in failed_run.used)
+    assert cache_restore["path"] == cache_save["path"] == f"reports/{files.HISTORY_DIRECTORY}"
     # The fake runner's run id is 7, and its attempt is 1.
-    assert restore["key"] == save["key"] == f"{restore['restore-keys']}7-1"
+    assert cache_restore["key"] == cache_save["key"] == f"{cache_restore['restore-keys']}7-1"
     assert upload["path"] == "reports/"
-    cache, artifacts = GITLAB_JOB["cache"][0], GITLAB_JOB["artifacts"]
-    assert (cache["when"], cache["paths"]) == ("always", [f"reports/{files.HISTORY_DIRECTORY}/"])
-    assert (artifacts["when"], artifacts["paths"]) == ("always", ["reports/"])
+
+
+def test_gitlab_template_always_caches_certificates_and_uploads_reports() -> None:
+    cache = GITLAB_JOB["cache"][0]
+    assert cache["when"] == "always"
+    assert cache["paths"] == [f"reports/{files.HISTORY_DIRECTORY}/"]
+    artifacts = GITLAB_JOB["artifacts"]
+    assert artifacts["when"] == "always"
+    assert artifacts["paths"] == ["reports/"]
     assert owned_files.junit_file_path(Path("nowhere/reports")).match(artifacts["reports"]["junit"])
 
 
@@ -170,5 +179,6 @@ def test_certificates_are_always_cached_and_reports_always_uploaded(tmp_path: Pa
 def test_workflow_passes_only_inputs_that_the_action_declares(name: str) -> None:
     job = yaml.safe_load(read_text(ROOT / f"examples/ci/github/{name}.yml"))["jobs"][name]
     (step,) = (each for each in job["steps"] if each.get("uses") == "OWNER/swarmdrill@COMMIT")
-    assert {"key"} <= set(step["with"]) <= set(ACTION["inputs"])
+    assert "key" in step["with"]
+    assert set(step["with"]) <= set(ACTION["inputs"])
     assert int(ACTION["inputs"]["minutes"]["default"]) < job["timeout-minutes"]

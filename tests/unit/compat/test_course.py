@@ -5,6 +5,8 @@ per probe, and `way_back` the recovery times. `struck` is whether the disaster h
 
 `taking.back_up` returns whether the swarm has a leader afterwards; `restored=True` keeps that backup for the restore.
 `state_goes_on` means that the managers still run on newer state when the restore starts.
+
+The fixtures `course` and `leaderless` (a swarm without a leader) are in conftest.py.
 """
 
 import time
@@ -31,12 +33,14 @@ from swarmdrill.judge.checks import check_leader
 from swarmdrill.judge.observation import Baseline, Observation
 from swarmdrill.judge.reasons import Cause, Reason
 
-LOST = Reason(Cause.OBJECTS_LOST, said("{object} is lost", object="secret/tls"))
+LOST_SECRET_FINDING = Reason(Cause.OBJECTS_LOST, said("{object} is lost", object="secret/tls"))
 
 
 def test_certify_request_keeps_its_order_of_arguments():
     request = replace(CertifyRequest("drill", {}, [Disaster.BAD_UPDATE], True), environment={"A": "b"})
-    assert (request.drill, request.disasters, request.as_host) == ("drill", [Disaster.BAD_UPDATE], True)
+    assert request.drill == "drill"
+    assert request.disasters == [Disaster.BAD_UPDATE]
+    assert request.as_host is True
 
 
 def test_course_exposes_the_drill_file_and_the_fields_ignored_in_comparisons(course):
@@ -72,7 +76,8 @@ def test_recover_records_a_checkpoint_with_an_observer_that_follows_the_course(c
 @pytest.mark.usefixtures("leaderless")
 def test_backup_stores_its_results_in_the_course(course):
     assert taking.back_up(course, 1, restored=True) is False
-    assert (len(course.backups), len(course.checkpoints)) == (1, 1)
+    assert len(course.backups) == 1
+    assert len(course.checkpoints) == 1
     assert Cause.ENGINE_LEFT_STOPPED in {each.cause for each in course.found}
     taking.look_at_backups(course)  # reads the engines' starts and stops into `watched`
     assert course.watched == {"manager1": [(0.0, "up")]}
@@ -117,5 +122,5 @@ def test_recovery_times_are_stored_even_if_the_lab_fails_during_the_restore(cour
 def test_unreachable_machine_makes_the_verdict_unknown_only_if_there_are_findings(course):
     health = LabHealth((MachineHealth("manager1", unreachable="no route"),))
     assert [*unknown_causes(course, Costs(), health)] == []
-    course.found.append(LOST)
+    course.found.append(LOST_SECRET_FINDING)
     assert [*unknown_causes(course, Costs(), health)] == ["no route"]

@@ -8,7 +8,12 @@ from swarmdrill._internal.host.virtualbox import check_virtualbox
 
 @pytest.mark.parametrize(
     ("virtualbox", "vagrant", "needed"),
-    [("7.0.26", "2.3.4", ""), ("7.1.4", "2.3.4", "2.4.2"), ("7.2.0", "2.4.3", "2.4.9"), ("7.2.0", "2.4.9", "")],
+    [
+        pytest.param("7.0.26", "2.3.4", "", id="7.0 works with an old Vagrant"),
+        pytest.param("7.1.4", "2.3.4", "2.4.2", id="7.1 needs a newer Vagrant"),
+        pytest.param("7.2.0", "2.4.3", "2.4.9", id="7.2 needs a newer Vagrant"),
+        pytest.param("7.2.0", "2.4.9", "", id="7.2 works with its minimum Vagrant"),
+    ],
 )
 def test_vagrant_that_is_too_old_for_the_virtualbox_release_is_reported(
     tmp_path, monkeypatch, virtualbox, vagrant, needed

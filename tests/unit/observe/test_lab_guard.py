@@ -81,7 +81,7 @@ def test_engine_that_was_killed_and_restarted_is_reported(simulation: Simulation
 
 
 def test_wrong_clock_is_reported(simulation: Simulation, cluster: Cluster) -> None:
-    simulation.daemons["manager3"].ahead = 3600
+    simulation.daemons["manager3"].ahead = 3600  # seconds by which its clock is ahead
     assert str(find_lab_problems(cluster)) == "manager3's clock is 3600 s off"
 
 
@@ -107,27 +107,27 @@ FaultAction = Callable[[Cluster, Machine], None]
         pytest.param(
             lambda _, machine: machine.stop_docker(),
             lambda _, machine: machine.start_docker(),
-            id="its engine, stopped",
+            id="engine stopped",
         ),
         pytest.param(
             lambda cluster, machine: engines.kill_engines(cluster, [machine]),
             lambda _, machine: machine.start_docker(),
-            id="its engine, killed",
+            id="engine killed",
         ),
         pytest.param(
             lambda cluster, machine: engines.kill_engines(cluster, [machine]),
             lambda _, machine: machine.wipe_engine(),
-            id="its engine, wiped",
+            id="engine killed, then wiped",
         ),
         pytest.param(
             lambda _, machine: disks.fill_disk(machine, "/var/lib/docker", free_megabytes=1),
             lambda _, machine: disks.free_disk(machine, "/var/lib/docker"),
-            id="room on its disk",
+            id="disk filled",
         ),
         pytest.param(
             lambda cluster, _: clock.shift_clocks(cluster, days=9),
             lambda cluster, _: list(map(clock.sync_with_host, cluster.machines)),
-            id="time",
+            id="clocks shifted",
         ),
     ],
 )
@@ -165,6 +165,10 @@ def test_powered_off_machine_is_skipped(simulation: Simulation, cluster: Cluster
     assert find_lab_problems(cluster) == ""
 
 
+def successful_command(stdout: str) -> CommandResult:
+    return CommandResult(exit_status=0, stdout=stdout, stderr="", duration=0.0)
+
+
 class TestExitedEngine:
     """An engine that logged its own fatal error shows Docker's behaviour. One that exited silently was killed."""
 
@@ -175,8 +179,8 @@ class TestExitedEngine:
             if "systemctl show" in command:
                 # One line each: unit state, ping reply, free MB, Unix time, whether the image exists, unexpected
                 # restarts, unreachable addresses.
-                return CommandResult(0, f"{state}\n{ping_reply}\n9000\n{clock.time.time():.0f}\nimage\n0\n\n", "", 0.0)
-            return CommandResult(0, log, "", 0.0)
+                return successful_command(f"{state}\n{ping_reply}\n9000\n{clock.time.time():.0f}\nimage\n0\n\n")
+            return successful_command(log)
 
         return str(find_lab_problems(cluster_of(machine_of("manager1", run=run))))
 
@@ -217,14 +221,13 @@ class TestExitedEngine:
 @pytest.mark.parametrize(
     ("stderr", "earlier_log", "crashed"),
     [
-        ("unexpected EOF", "panic: tocommit", True),
-        (f"{NO_ANSWER} connection reset", "panic: tocommit", True),
-        (timeout_text(30), "panic: tocommit", False),
-        ("unexpected EOF", f"panic: tocommit\n{KILLED_BY_DRILL_LINE}", False),
-        ("unexpected EOF", "fatal error: runtime: out of memory", False),
-        ("unexpected EOF", "all is well", False),
+        pytest.param("unexpected EOF", "panic: tocommit", True, id="closed after a panic"),
+        pytest.param(f"{NO_ANSWER} connection reset", "panic: tocommit", True, id="reset after a panic"),
+        pytest.param(timeout_text(30), "panic: tocommit", False, id="timeout"),
+        pytest.param("unexpected EOF", f"panic: tocommit\n{KILLED_BY_DRILL_LINE}", False, id="killed by the drill"),
+        pytest.param("unexpected EOF", "fatal error: runtime: out of memory", False, id="out of memory"),
+        pytest.param("unexpected EOF", "all is well", False, id="no panic"),
     ],
-    ids=["closed after a panic", "reset after a panic", "timeout", "killed by the drill", "out of memory", "no panic"],
 )
 def test_a_crash_is_found_after_the_socket_started_the_engine_again(
     stderr: str, earlier_log: str, crashed: bool
@@ -234,5 +237,5 @@ def test_a_crash_is_found_after_the_socket_started_the_engine_again(
     It is a crash only if the connection broke, and the engine had panicked by itself.
     """
     log = f"{STARTUP_LINE}\n{earlier_log}\n{STARTUP_LINE}\n"
-    cluster = cluster_of(machine_of("manager1", run=lambda _: CommandResult(0, log, "", 0.0)))
+    cluster = cluster_of(machine_of("manager1", run=lambda _: successful_command(log)))
     assert bool(find_engine_crashes(cluster, EngineSilent("manager1", "node ls", stderr))) is crashed

@@ -55,11 +55,19 @@ def test_leader_sample_is_unobserved_if_most_managers_are_unreachable(errors, ob
         raise next(remaining)
 
     managers = [SimpleNamespace(engine=SimpleNamespace(listed=raise_next_error))] * 3
-    _, problem, at = monitor_with(SimpleNamespace(managers=managers))._find_manager()
-    assert Sample(at, problem).was_observed is observed
+    monitor = monitor_with(cluster=SimpleNamespace(managers=managers))
+    _manager, error, sampled_at = monitor._find_manager()
+    assert Sample(sampled_at, error).was_observed is observed
 
 
-@pytest.mark.parametrize(("text", "expected"), [(".???.", []), (".x??.", [(1, 2)]), (".x?x.", [(1, 4)])])
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        pytest.param(".???.", [], id="gap without an outage"),
+        pytest.param(".x??.", [(1, 2)], id="gap after an outage"),
+        pytest.param(".x?x.", [(1, 4)], id="gap inside an outage"),
+    ],
+)
 def test_unobserved_time_counts_only_inside_an_outage(text, expected):
     assert find_outages(parse_samples(text), since=0, until=9) == expected
 
@@ -75,12 +83,18 @@ def test_unobserved_time_neither_misses_nor_meets_a_target():
     assert list(measure.find_undecided_targets(measured, targets))
 
 
-@pytest.mark.parametrize(("text", "is_reported"), [(".???????.", True), (".?.......", False), (".x??????.", False)])
+@pytest.mark.parametrize(
+    ("text", "is_reported"),
+    [
+        pytest.param(".???????.", True, id="long gap"),
+        pytest.param(".?.......", False, id="short gap"),
+        pytest.param(".x??????.", False, id="gap after an outage"),
+    ],
+)
 def test_upgrade_reports_a_long_gap_in_monitoring(text, is_reported):
-    assert (
-        bool(load.find_unmonitored_targets(monitor_with(management_samples=parse_samples(text)), until=9))
-        is is_reported
-    )
+    monitor = monitor_with(management_samples=parse_samples(text))
+    unmonitored = load.find_unmonitored_targets(monitor, until=9)
+    assert bool(unmonitored) is is_reported
 
 
 def test_one_node_down_is_degraded_and_all_nodes_down_is_an_outage():
@@ -113,6 +127,5 @@ def test_a_slow_last_step_delays_neither_the_phases_nor_the_rto():
 def test_failed_sample_after_the_recovery_does_not_change_the_election_time():
     monitor = monitor_with(management_samples=parse_samples(".xx....x."), readiness_samples=parse_samples(".xxx....."))
     confirmed = [Span(message(name), began=0, ended=5) for name in ("leader", "nodes ready")]
-    assert [
-        each.ended for each in measure.time_recovery_phases(monitor, confirmed, started_at=0, required_responses={})
-    ] == [3, 4]
+    phases = measure.time_recovery_phases(monitor, confirmed, started_at=0, required_responses={})
+    assert [each.ended for each in phases] == [3, 4]

@@ -52,11 +52,12 @@ class TestShape:
         assert items.settings_for(cast(pytest.Item, FakeItem()), SETTINGS) == SETTINGS
 
     def test_engine_can_be_derived_from_the_runs_engine(self) -> None:
-        scenario = FakeItem(
-            shape=Shape(managers=5, engine=lambda run_engine: upgrade.downgrade_from_newest(run_engine).before)
-        )
+        def engine_before_downgrade(run_engine: str) -> str:
+            return upgrade.downgrade_from_newest(run_engine).before
+
+        scenario = FakeItem(shape=Shape(managers=5, engine=engine_before_downgrade))
         actual = items.settings_for(cast(pytest.Item, scenario), SETTINGS)
-        assert actual == replace(SETTINGS, managers=5, engine=upgrade.downgrade_from_newest(SETTINGS.engine).before)
+        assert actual == replace(SETTINGS, managers=5, engine=engine_before_downgrade(SETTINGS.engine))
         assert items.describe_shape(cast(pytest.Item, scenario), SETTINGS) == f"engine={actual.engine} managers=5"
 
     def test_scenario_that_switches_engines_is_labelled_with_both(self) -> None:
@@ -72,10 +73,8 @@ class TestShape:
         actual = [items.engine_label_of(cast(pytest.Item, each), SETTINGS) for each in (default, pinned, upgrading)]
         assert actual == ["26.1.5", "20.10.5", "26.1.5 to 28.5.2"]
         # It is the same experiment, whichever of the two versions the run uses.
-        assert (
-            items.engine_label_of(cast(pytest.Item, upgrading), replace(SETTINGS, engine="28.5.2"))
-            == "26.1.5 to 28.5.2"
-        )
+        run_on_newest = replace(SETTINGS, engine="28.5.2")
+        assert items.engine_label_of(cast(pytest.Item, upgrading), run_on_newest) == "26.1.5 to 28.5.2"
         assert items.settings_for(cast(pytest.Item, upgrading), SETTINGS) == SETTINGS
 
     def test_unknown_engine_is_rejected(self) -> None:

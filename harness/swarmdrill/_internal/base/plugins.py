@@ -39,15 +39,14 @@ def _scan_entry_points(group: str, _search_path: tuple[str, ...]) -> Mapping[str
     for point in entry_points(group=group):
         other = by_name.setdefault(point.name, point)
         if other.value != point.value:
-            raise UsageProblem(
-                message(
-                    "{group}: {name} is defined by both {one} and {other}: uninstall one of the two packages",
-                    group=group,
-                    name=point.name,
-                    one=other.value,
-                    other=point.value,
-                )
+            error = message(
+                "{group}: {name} is defined by both {one} and {other}: uninstall one of the two packages",
+                group=group,
+                name=point.name,
+                one=other.value,
+                other=point.value,
             )
+            raise UsageProblem(error)
     return by_name
 
 
@@ -61,12 +60,11 @@ def load_entry_point(group: str, name: str) -> object:
     try:
         return entry_points[name].load()
     except (ImportError, AttributeError) as problem:
-        raise UsageProblem(
-            message(
-                "{group}: {name} cannot be loaded from {value}: {problem}",
-                group=group,
-                name=name,
-                value=entry_points[name].value,
-                problem=str(problem),
-            )
-        ) from problem
+        error = message(
+            "{group}: {name} cannot be loaded from {value}: {problem}",
+            group=group,
+            name=name,
+            value=entry_points[name].value,
+            problem=str(problem),
+        )
+        raise UsageProblem(error) from problem

@@ -12,12 +12,9 @@ from swarmdrill._internal.base.settings import suggest_command
 from swarmdrill._internal.host.tools import ToolStatus
 
 LIMIT_FILE = Path("/proc/sys/fs/inotify/max_user_instances")
-# Allows more parallel labs than any test host has run (ten labs of seven machines).
-RECOMMENDED_LIMIT = 1024
-# Instances per node, measured with a running engine: three for systemd, one for containerd.
-INSTANCES_PER_MACHINE = 4
-# Instances left for the host's own services that run as the same user.
-RESERVED_INSTANCES = 24
+RECOMMENDED_LIMIT = 1024  # allows more parallel labs than any test host has run (ten labs of seven machines)
+INSTANCES_PER_MACHINE = 4  # measured with a running engine: three for systemd, one for containerd
+RESERVED_INSTANCES = 24  # left for the host's own services that run as the same user
 
 
 def instance_limit() -> int:
@@ -36,7 +33,7 @@ def check_inotify_limit() -> ToolStatus:
         machines=max_nodes(),
         enough=RECOMMENDED_LIMIT,
     )
-    return ToolStatus(str(current), too_low if current < RECOMMENDED_LIMIT else "")
+    return ToolStatus(version=str(current), problem=too_low if current < RECOMMENDED_LIMIT else "")
 
 
 def require_capacity(node_count: int) -> None:

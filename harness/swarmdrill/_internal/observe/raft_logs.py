@@ -2,7 +2,7 @@
 
 A running manager writes constantly, so a comparison polls until the logs match. Only a difference that remains at the
 timeout is a finding. A log's "fate" is how it compares with the leader's, such as alike, frozen (receives no more
-entries) or diverged. D6, R2 and R22 are ids of claims in `reports/results/claims.toml`.
+entries) or diverged. D6, R2 and R22 are claims (tested statements) in `reports/results/claims.toml`.
 """
 
 from collections.abc import Mapping, Sequence
@@ -120,19 +120,17 @@ def compare_settled_logs(cluster: Cluster) -> LogComparison:
         trace.observe(message("not all managers hold the same log"), message_from_error(problem))
         comparison = compare_logs(cluster, cluster.leader(), cluster.managers)
     if not can_commit:
-        comparison = replace(
-            comparison, result_by_manager={**comparison.result_by_manager, comparison.leader: ReplicaFate.STUCK}
-        )
+        results = {**comparison.result_by_manager, comparison.leader: ReplicaFate.STUCK}
+        comparison = replace(comparison, result_by_manager=results)
     trace.observe(message("contents of the managers' own logs"), comparison.describe())
     return comparison
 
 
 def _poll_match_or_divergence(cluster: Cluster, leader: Machine) -> Answer[LogComparison]:
-    """Return `Done` once all logs match the leader's, or one has diverged permanently."""
     comparison = compare_logs(cluster, leader, cluster.managers)
     # Raft never repairs different entries that have the same index and term.
-    is_split = any(first_divergence(log, comparison.logs[leader.name]) for log in comparison.logs.values())
-    return Done(comparison) if comparison.alike or is_split else NotYet(comparison.describe())
+    has_diverged = any(first_divergence(log, comparison.logs[leader.name]) for log in comparison.logs.values())
+    return Done(comparison) if comparison.alike or has_diverged else NotYet(comparison.describe())
 
 
 def wait_for_matching_logs(cluster: Cluster) -> Message:
@@ -150,11 +148,9 @@ def wait_for_matching_logs(cluster: Cluster) -> Message:
 def expect_newest(cluster: Cluster, newest: RaftLog) -> LogComparison:
     """Record the verdicts on two claims: all logs contain the entries of `newest` (D6), and all logs match (R2).
 
-    Call this after restoring one manager.
-    A manager that lagged when all were stopped can stay behind permanently (R22); anything worse is unexpected.
-
-    Raises ConditionNotMet if the managers do not agree on a leader, ClaimRefuted for an unexpected negative verdict,
-    and LabBroken if the lab is unhealthy.
+    Call this after restoring one manager. A manager that lagged when all were stopped can stay behind permanently
+    (R22); anything worse is unexpected. Raises ConditionNotMet if the managers do not agree on a leader, ClaimRefuted
+    for an unexpected negative verdict, and LabBroken if the lab is unhealthy.
     """
     comparison = compare_settled_logs(cluster)
     evidence = comparison.describe()
@@ -200,7 +196,6 @@ def wait_for_replicated_log(cluster: Cluster) -> RaftLog:
 
 
 def _poll_logs_match(cluster: Cluster, leader: Machine) -> Answer[RaftLog]:
-    """Return `Done` with the shortest log once all logs match the leader's."""
     comparison = compare_logs(cluster, leader, cluster.managers)
     shortest = min(comparison.logs.values(), key=lambda log: log.last_index)
     return Done(shortest) if comparison.alike else NotYet(comparison.describe())

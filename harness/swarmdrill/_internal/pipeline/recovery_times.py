@@ -40,14 +40,9 @@ class RecoveryTimes:
         self.problems = {}
         self._discovery_seen_failing |= bool(observation.discovery)
         if any(each.is_listed and baseline.data.destroyed_copies(each) for each in baseline.data.stores):
-            has_read_data = observation.data is not None
-            if has_read_data and checks.assess(baseline, observation, (check_data,)).failures:
-                self.data_restored_at = math.inf
-            # This is the first observation, or the data was missing and is now intact.
-            elif self.data_restored_at == 0 or (has_read_data and math.isinf(self.data_restored_at)):
-                self.data_restored_at = time.time()
+            self._record_data_restore(baseline, observation)
         for name, phase_checks in _PHASES.items():
-            if checks.check_probes in phase_checks and observation.probes == {}:
+            if checks.check_probes in phase_checks and observation.probes == {}:  # the drill has no probes
                 continue
             # Time discovery only if it was seen failing. It is tested late, so it may have recovered long before.
             if checks.check_discovery in phase_checks and not self._discovery_seen_failing:
@@ -56,4 +51,14 @@ class RecoveryTimes:
             if problems := checks.assess(replace(baseline, stable_seconds=0), observation, phase_checks).problems:
                 self.problems[str(name)] = join_messages(problems)
             elif all(span.what != name for span in self.spans):
-                self.spans.append(Span(name, self.spans[-1].ended if self.spans else self.began, time.time()))
+                began = self.spans[-1].ended if self.spans else self.began
+                self.spans.append(Span(name, began, ended=time.time()))
+
+    def _record_data_restore(self, baseline: Baseline, observation: Observation) -> None:
+        has_read_data = observation.data is not None
+        is_first_observation = self.data_restored_at == 0
+        was_missing = math.isinf(self.data_restored_at)
+        if has_read_data and checks.assess(baseline, observation, (check_data,)).failures:
+            self.data_restored_at = math.inf
+        elif is_first_observation or (has_read_data and was_missing):
+            self.data_restored_at = time.time()

@@ -23,7 +23,7 @@ def restore_single_manager(procedure: DocumentProcedure, cluster: Cluster, machi
         machine.stop_docker()
         procedure.steps.delete(machine)
         procedure.steps.copy_back(machine, backup)
-        manifest.require_kind(procedure.inspect(cluster, backup, [machine]))  # by default, an exact copy
+        manifest.require_kind(procedure.inspect(cluster, backup, [machine]), manifest.CopyKind.FAITHFUL)
         machine.start_docker()
 
 

@@ -1,5 +1,4 @@
-"""Add swarmdrill's options to pytest as `--swarmdrill-NAME`. Also add the short form `--NAME` if the command line uses
-it and no other plugin or conftest.py defines it.
+"""Add swarmdrill's options to pytest as `--swarmdrill-NAME`, and as the unprefixed `--NAME` if that is free.
 
 Pytest asks plugins for their options before it loads any conftest.py, and aborts if two have the same name. So these
 options are added late, after those of the other plugins and the first conftest files. A deeper conftest.py is loaded
@@ -41,9 +40,8 @@ def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginMa
         parser.addini(option.ini_key, help=localized(option.help), default=None)
     for name, meaning in CERTIFY_INI_KEYS.items():
         parser.addini(name, help=f"for `swarmdrill certify`: {meaning}", default="")
-    parser.addini(
-        project_conftest.CONFTEST_INI_KEY, help="for `swarmdrill drill`: the project's conftest.py", default=""
-    )
+    conftest_help = "for `swarmdrill drill`: the project's conftest.py"
+    parser.addini(project_conftest.CONFTEST_INI_KEY, help=conftest_help, default="")
     parser.addini("swarmdrill_command", help="for `swarmdrill export`: the command that repeats the run", default="")
     parser.addini(_ORIGINS_INI_KEY, help="for `swarmdrill drill`: option names to use in error messages", type="args")
     if any(name.endswith("conftest.py") for name, _ in pluginmanager.list_name_plugin()):
@@ -121,10 +119,11 @@ def option_origins(config: pytest.Config) -> dict[str, str]:
 
 def option_display_name(config: pytest.Config, dest: str) -> str:
     """Return an option's name for messages: as the user set it, else unprefixed if swarmdrill owns that name."""
-    unprefixed, prefixed = _UNPREFIXED_NAMES[dest], f"--{dest.replace('_', '-')}"
-    owns_unprefixed = _registered_names(config._parser).get(unprefixed, dest) == dest  # also if nobody registered it
+    unprefixed = _UNPREFIXED_NAMES[dest]
+    owns_unprefixed = _registered_names(config._parser).get(unprefixed) in (dest, None)  # None: nobody registered it
+    default_name = unprefixed if owns_unprefixed else f"--{dest.replace('_', '-')}"
     typed_name: str | None = getattr(config.option, _spelling_attribute(dest), None)
-    return option_origins(config).get(dest) or typed_name or (unprefixed if owns_unprefixed else prefixed)
+    return option_origins(config).get(dest) or typed_name or default_name
 
 
 def _registered_names(parser: pytest.Parser) -> dict[str, str]:

@@ -93,11 +93,11 @@ def _wait_running(cluster: Cluster, service: ProbeService) -> None:
 def run_scripts(cluster: Cluster, scripts: Sequence[ActionScript]) -> None:
     """Run scripts in sequence, each in parallel on its machines. Raises CommandFailed with the file and line."""
     for script in scripts:
-        for name, result in _run_script(cluster, script, message("a step of the challenge"), {}).items():
+        results = _run_script(cluster, script, message("a step of the challenge"), extra_variables={})
+        for name, result in results.items():
             if result is None:
-                raise CommandFailed(
-                    message("{place}: the script timed out on {machine}", place=script.location, machine=name)
-                )
+                problem = message("{place}: the script timed out on {machine}", place=script.location, machine=name)
+                raise CommandFailed(problem)
             if result.exit_status:
                 last_lines = (result.stderr or result.stdout).strip().splitlines()[-3:]
                 problem = message(

@@ -1,7 +1,8 @@
 """The commands that read backups, on what cron jobs and archivers really produce: failed backups, pipes, other archive
 formats and copies of Docker's whole data root.
 
-`tar()` is a good backup, and `day` dates a file. The directory `b` holds the backups.
+`tar()` and `zipped()` return a good backup, whose files are `STATE`. `save` writes a file, and a higher `day` gives it
+a later modification time. The directory `b` holds the backups.
 """
 
 import gzip

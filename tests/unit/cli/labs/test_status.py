@@ -10,13 +10,19 @@ from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli.labs import status
 
-GOOD, FAILED, BROKE = ExitStatus.GOOD, ExitStatus.FAILED, ExitStatus.LAB_BROKE
+HEALTHY = ExitStatus.GOOD
+UNHEALTHY = ExitStatus.FAILED
+UNREACHABLE = ExitStatus.LAB_BROKE
 
 
 @pytest.mark.parametrize(
     ("labs", "expected"),
-    [([], GOOD), ([GOOD], GOOD), ([GOOD, BROKE], BROKE), ([BROKE, FAILED, GOOD], FAILED)],
-    ids=["none", "healthy", "one is unreachable", "one is not healthy"],
+    [
+        pytest.param([], HEALTHY, id="none"),
+        pytest.param([HEALTHY], HEALTHY, id="healthy"),
+        pytest.param([HEALTHY, UNREACHABLE], UNREACHABLE, id="one is unreachable"),
+        pytest.param([UNREACHABLE, UNHEALTHY, HEALTHY], UNHEALTHY, id="one is not healthy"),
+    ],
 )
 def test_unhealthy_lab_outranks_an_unreachable_one(
     labs: list[ExitStatus], expected: ExitStatus, monkeypatch: pytest.MonkeyPatch, tmp_path: Path

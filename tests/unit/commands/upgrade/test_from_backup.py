@@ -16,6 +16,8 @@ from swarmdrill._internal.commands.upgrade.restored.origin import require_overla
 from swarmdrill._internal.commands.upgrade.restored.plan import assign_nodes, hostname
 from swarmdrill._internal.judge.observation import PROBE_SERVICE, NetworkPath, Observation
 
+CENTURY_DAYS = 36500  # a certificate lifetime that outlasts these tests
+
 
 @pytest.mark.parametrize(
     ("options", "error"),
@@ -36,12 +38,13 @@ def test_unusable_input_is_refused(options, error, tmp_path, monkeypatch, capsys
     Path("key").write_text(UNLOCK_KEY)
     # Two managers of a locked swarm, whose logs have different entries at the same index.
     for name in ("n1", "n2"):
-        builder = BackupBuilder(name, days=36500, locked=True, first="n1")
+        builder = BackupBuilder(name, days=CENTURY_DAYS, locked=True, first="n1")
         builder.change(SERVICE, encode_object(f"of-{name}", name, 3))
         builder.change(SECRET, encode_object("x1", "later", 4))
         builder.write_to(Path(name), committed=builder.last_index if name == "n1" else builder.last_index - 1)
     # A backup without its Raft log.
-    next(BackupBuilder(days=36500).write_to(Path("damaged")).rglob("*.wal")).unlink()
+    damaged_backup = BackupBuilder(days=CENTURY_DAYS).write_to(Path("damaged"))
+    next(damaged_backup.rglob("*.wal")).unlink()
     assert main.main(["upgrade", "--to=28.5.2", *options.split()]) == ExitStatus.BAD_REQUEST
     assert error in capsys.readouterr().err
 
@@ -89,22 +92,28 @@ LAB = specs.LabResources(
     ],
 )
 def test_lab_workers_are_chosen_to_suit_the_services_placement(nodes, constraints, workers, chosen):
-    facts = SwarmFacts(nodes, [service(*constraints)], ())
+    facts = SwarmFacts(nodes, services=[service(*constraints)], networks=())
     assert " ".join(map(hostname, assign_nodes(facts, ["m2"], workers).values())) == chosen
 
 
 def test_a_lab_that_could_run_nothing_is_refused():
+    facts = SwarmFacts(nodes=[node("m1", "drain"), node("w1")], services=(), networks=())
     with pytest.raises(UsageProblem, match="drained"):
-        assign_nodes(SwarmFacts([node("m1", "drain"), node("w1")], (), ()), ["m1"], workers=0)
+        assign_nodes(facts, restored_manager_ids=["m1"], workers=0)
 
 
 @pytest.mark.parametrize(
     ("constraints", "translated", "replicas"),
     [
-        (["node.hostname == w2"], ["node.hostname!=manager1", "node.hostname!=worker2"], 1),
-        (["node.role==worker", "node.id!=w2"], ["node.role==worker", "node.hostname!=worker1"], 1),
-        (["node.labels.disk==ssd"], ["node.labels.disk==ssd"], 1),
-        (["node.platform.arch==aarch64"], [], 3),
+        pytest.param(["node.hostname == w2"], ["node.hostname!=manager1", "node.hostname!=worker2"], 1, id="host name"),
+        pytest.param(
+            ["node.role==worker", "node.id!=w2"],
+            ["node.role==worker", "node.hostname!=worker1"],
+            1,
+            id="role and node id",
+        ),
+        pytest.param(["node.labels.disk==ssd"], ["node.labels.disk==ssd"], 1, id="label"),
+        pytest.param(["node.platform.arch==aarch64"], [], 3, id="platform"),
     ],
 )
 def test_placement_constraints_and_replicas_are_adapted_to_the_labs_nodes(constraints, translated, replicas):
@@ -149,12 +158,21 @@ def test_a_supplied_image_keeps_its_command():
 @pytest.mark.parametrize(
     ("document", "was_active", "skip_reason"),
     [
-        (service(), False, ""),
-        (service(RestartPolicy={"Condition": "on-failure"}), True, ""),
-        (service(RestartPolicy={"Condition": "none"}), False, "it had no running task at backup time"),
-        (service(RestartPolicy={"Delay": 3600 * 10**9}), True, "its restart delay is a minute or more"),
-        (service(mode={"GlobalJob": {}}), True, "it is a job"),
-        (service("node.hostname==w1"), True, "no lab node satisfies its constraints"),
+        pytest.param(service(), False, "", id="always restarts"),
+        pytest.param(service(RestartPolicy={"Condition": "on-failure"}), True, "", id="was running"),
+        pytest.param(
+            service(RestartPolicy={"Condition": "none"}), False, "it had no running task at backup time", id="finished"
+        ),
+        pytest.param(
+            service(RestartPolicy={"Delay": 3600 * 10**9}),
+            True,
+            "its restart delay is a minute or more",
+            id="runs hourly",
+        ),
+        pytest.param(service(mode={"GlobalJob": {}}), True, "it is a job", id="job"),
+        pytest.param(
+            service("node.hostname==w1"), True, "no lab node satisfies its constraints", id="pinned to an absent node"
+        ),
     ],
 )
 def test_finished_and_scheduled_work_is_not_started(document, was_active, skip_reason):

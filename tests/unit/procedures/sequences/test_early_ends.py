@@ -13,7 +13,7 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.procedures.sequences import runner
 from swarmdrill._internal.procedures.sequences.search import search
 
-NAMES = ("manager1", "manager2", "manager3")
+MANAGER_NAMES = ("manager1", "manager2", "manager3")
 
 
 @pytest.fixture(autouse=True)
@@ -26,14 +26,15 @@ def second_step_ends(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_early_end_is_recorded_as_a_trial_with_its_step(monkeypatch: pytest.MonkeyPatch) -> None:
     trial = Mock()
     monkeypatch.setattr(trace, "trial", trial)
-    search(Mock(), NAMES, examples=1).record_trial()
+    search(Mock(), MANAGER_NAMES, examples=1).record_trial()
     outcome, factors, details = trial.call_args.args
-    # One sequence was played, and one ended early.
-    assert (outcome, list(factors.values())) == ("ended early", [1, 1])
+    assert outcome == "ended early"
+    played_count, ended_early_count = factors.values()
+    assert played_count == ended_early_count == 1
     assert details.startswith("step 2 of ")
 
 
 def test_early_end_in_an_unhealthy_lab_is_a_lab_failure(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(runner, "require_conclusive_result", Mock(side_effect=LabBroken(message("no answer"))))
     with pytest.raises(LabBroken):
-        search(Mock(), NAMES, examples=1)
+        search(Mock(), MANAGER_NAMES, examples=1)

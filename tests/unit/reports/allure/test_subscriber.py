@@ -214,13 +214,14 @@ def test_a_passing_test_shows_the_procedure_and_the_last_attempt_of_a_wait(resul
 
 def test_failed_tests_and_fixtures_keep_their_polling(results: Path) -> None:
     tests = [result_of_test(results, name) for name in ("test_polling_fails", "test_polling_then_teardown_breaks")]
-    fixtures = [
-        each for container in read_json_files(results, "*-container.json") for each in container.get("befores", [])
-    ]
-    (fixture,) = [each for each in fixtures if each["name"] == "broken_teardown"]
+    containers = read_json_files(results, "*-container.json")
+    fixture_setups = [each for container in containers for each in container.get("befores", [])]
+    (fixture,) = [each for each in fixture_setups if each["name"] == "broken_teardown"]
     for item in (*tests, fixture):
-        _, health, wait = child_steps(first_step(item))
-        assert ["polled output" in read_attachment(results, each) for each in child_steps(health)] == [True] * 3
+        _, health_check, wait = child_steps(first_step(item))
+        polls = child_steps(health_check)
+        assert len(polls) == 3
+        assert all("polled output" in read_attachment(results, poll) for poll in polls)
         assert "manager1 $ curl localhost (exit 7)" in step_names(wait)
 
 
@@ -231,9 +232,9 @@ def test_omitted_commands_leave_no_attachment_files(results: Path) -> None:
 
 def test_multiline_undecodable_and_long_commands_are_readable(results: Path) -> None:
     test = result_of_test(results, "test_odd_text")
-    first, long = child_steps(test)
-    assert first["name"] == "manager1 $ first ⏎ second"
-    assert r"caf\udce9" in read_attachment(results, first)
+    multiline, long = child_steps(test)
+    assert multiline["name"] == "manager1 $ first ⏎ second"
+    assert r"caf\udce9" in read_attachment(results, multiline)
     assert len(long["name"]) < 140
     assert long["name"].endswith("… (exit 3)")
     assert "x" * 500 in read_attachment(results, long)

@@ -1,6 +1,7 @@
 """Tests for the run history: its index, its grid of results, change detection, and the `history` command.
 
 The grid has a column per run, newest first, and a row per scenario or claim (such as D1). `record` makes one trial.
+A column's `first` is its first stored run: a run that is split into shards (CI jobs) stores one for each shard.
 """
 
 import json
@@ -137,16 +138,21 @@ def test_missing_shard_alone_is_not_a_change(
 
 
 @pytest.mark.parametrize(
-    ("failed", "changes"), [((1, 20), 1), ((20, 1), 1), ((1, 2), 0)], ids=["far more", "far fewer", "by chance"]
+    ("failure_counts", "change_count"),
+    [
+        pytest.param((1, 20), 1, id="far more"),
+        pytest.param((20, 1), 1, id="far fewer"),
+        pytest.param((1, 2), 0, id="by chance"),
+    ],
 )
 def test_significantly_different_failure_rate_is_a_change(
-    tmp_path: Path, run_index: RunIndex, failed: tuple[int, int], changes: int
+    tmp_path: Path, run_index: RunIndex, failure_counts: tuple[int, int], change_count: int
 ) -> None:
-    """`failed` is the number of failures among 20 trials, in the first run and in the second."""
-    for number, failures in enumerate(failed, start=1):
+    """`failure_counts` has the number of failures among 20 trials, in the first run and in the second."""
+    for number, failures in enumerate(failure_counts, start=1):
         trials = [record(name="a", trial=n, status="failed" if n <= failures else "passed") for n in range(1, 21)]
         store_run(tmp_path, number, *trials)
-    assert len(build_grid(run_index, tmp_path).changes) == changes
+    assert len(build_grid(run_index, tmp_path).changes) == change_count
 
 
 @pytest.mark.parametrize("other", [{"managers": 5}, {"workers": 2}, {"provider": "libvirt"}], ids=str)
@@ -166,8 +172,8 @@ def test_run_stored_in_two_directories_counts_once(tmp_path: Path, run_index: Ru
 
 
 def test_broken_reasons_differing_only_in_numbers_are_grouped(tmp_path: Path, run_index: RunIndex) -> None:
-    for number, (machine, seconds) in enumerate((("manager1", "240.2"), ("manager3", "240.9")), start=1):
-        store_run(tmp_path, number, record(name="a", status="broken", reason=f"{machine}: timed out after {seconds} s"))
+    store_run(tmp_path, 1, record(name="a", status="broken", reason="manager1: timed out after 240.2 s"))
+    store_run(tmp_path, 2, record(name="a", status="broken", reason="manager3: timed out after 240.9 s"))
     store_run(tmp_path, 3, record(name="b", status="broken", reason="no room"))
     assert [(each.occurrences, each.example) for each in build_grid(run_index, tmp_path).lab_failures] == [
         (2, "manager3: timed out after 240.9 s"),
@@ -254,10 +260,12 @@ def test_corrupt_index_is_rebuilt(tmp_path: Path) -> None:
     index = tmp_path / "state" / "history.sqlite"
     content = index.read_bytes()
     # Keep SQLite's first page, so that the file opens and the damage shows only in a query.
-    index.write_bytes(content[:4096] + b"damage!!" * ((len(content) - 4096) // 8))
-    page = (reports / "history" / "history.json").read_text()
+    first_page, rest = content[:4096], content[4096:]
+    garbage = b"damage!!"
+    index.write_bytes(first_page + garbage * (len(rest) // len(garbage)))
+    report_before = (reports / "history" / "history.json").read_text()
     assert main.main(["history", f"--reports-dir={reports}"]) == 0
-    assert (reports / "history" / "history.json").read_text() == page
+    assert (reports / "history" / "history.json").read_text() == report_before
 
 
 @pytest.mark.usefixtures("_temporary_state_dir")

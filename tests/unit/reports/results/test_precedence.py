@@ -2,7 +2,7 @@
 when the trial ends early.
 
 `through` says whether the scenario ran to its end. An id with "#" is a known issue: HELD means that it was reproduced,
-and REFUTED that it was absent.
+and REFUTED that it was absent. A verdict of None means that the trial is no evidence for the claim.
 """
 
 from dataclasses import replace
@@ -80,11 +80,12 @@ def test_absence_of_an_expected_issue_always_counts() -> None:
 
 
 def test_version_specific_expectation_applies_only_to_that_engine() -> None:
-    """The registry expects moby#37175 on 20.10.24 and nowhere else."""
+    """claims.toml expects moby#37175 on 20.10.24 and nowhere else."""
     absent = record(make_verdict("moby#37175", REFUTED), status="failed", through=False)
-    assert trial_verdict("moby#37175", absent, "20.10.24") is REFUTED
-    assert trial_verdict("moby#37175", absent, "26.1.5") is UNKNOWN
-    assert trial_verdict("moby#37175", replace(absent, engine="20.10.24"), "26.1.5") is REFUTED
+    assert trial_verdict("moby#37175", absent, engine="20.10.24") is REFUTED
+    assert trial_verdict("moby#37175", absent, engine="26.1.5") is UNKNOWN
+    # The trial's own engine overrides the run's.
+    assert trial_verdict("moby#37175", replace(absent, engine="20.10.24"), engine="26.1.5") is REFUTED
     assert trial_verdict("moby#37175", absent) is REFUTED, (
         "with an unknown engine, the expectations of all versions apply"
     )

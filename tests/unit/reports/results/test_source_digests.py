@@ -33,7 +33,8 @@ PACKAGE = {
 def digest(text: str = SCENARIO, changed: dict[str, str] | None = None) -> str:
     """Return the digest of a scenario's source. `changed` replaces sources of `PACKAGE`."""
     package = PACKAGE | (changed or {})
-    return SourceDigester({f"_internal/{path}": source for path, source in package.items()}.get).digest(text)
+    read_source = {f"_internal/{path}": source for path, source in package.items()}.get
+    return SourceDigester(read_source).digest(text)
 
 
 @pytest.mark.parametrize(
@@ -69,9 +70,8 @@ def test_the_digest_covers_the_probes(module):
         return source + "\nEDITED = 1\n" if name == f"_internal/{module}" else source
 
     file = locations.scenarios_directory() / "restore" / "test_restore_one.py"
-    assert SourceDigester(read_edited_source).digest(file.read_text(encoding="utf-8")) != source_digests.file_digest(
-        file
-    )
+    digest_after_edit = SourceDigester(read_edited_source).digest(file.read_text(encoding="utf-8"))
+    assert digest_after_edit != source_digests.file_digest(file)
 
 
 @pytest.mark.parametrize(
@@ -87,9 +87,11 @@ def test_digest_follows_the_import_paths_of_earlier_releases(statement, module, 
 
     def digest_with(code):
         moves = source_digests.read_package_source("compat/moves.json")
-        return SourceDigester({"compat/moves.json": moves, f"_internal/{module}": code}.get).digest(statement)
+        read_source = {"compat/moves.json": moves, f"_internal/{module}": code}.get
+        return SourceDigester(read_source).digest(statement)
 
-    assert (digest_with("A = 1") != digest_with("A = 2")) is is_covered
+    edit_changes_digest = digest_with("A = 1") != digest_with("A = 2")
+    assert edit_changes_digest is is_covered
 
 
 def test_every_built_in_scenario_declares_a_revision():

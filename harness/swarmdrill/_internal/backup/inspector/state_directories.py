@@ -1,6 +1,6 @@
 """Collect the files of state directories from anywhere in a backup, within a memory limit.
 
-A root is the path of a state directory inside the backup.
+A state directory is a copy of a node's /var/lib/docker/swarm. Its root is its path inside the backup.
 """
 
 import hashlib
@@ -32,6 +32,7 @@ _MIN_TOP_LEVEL_NAMES = 2
 _MAX_DIRECTORY_BYTES, _MAX_TOTAL_BYTES = 128 << 20, 200 << 20
 _MAX_SEGMENT_BYTES = 80 << 20  # engines start a new WAL segment at 64 MB
 _CHUNK_BYTES, _MAX_READ_BYTES = 1 << 20, 8 << 20
+_MAX_UNIX_TIME = 1 << 37  # later file times are not real, and `datetime` may reject them
 
 
 class BackupTooLarge(Exception):
@@ -39,8 +40,6 @@ class BackupTooLarge(Exception):
 
 
 class MemoryBudget:
-    """The remaining memory budget for one backup, in bytes."""
-
     def __init__(self) -> None:
         self.remaining_bytes = _MAX_TOTAL_BYTES
 
@@ -63,7 +62,6 @@ class StateFileCollector:
         self._bytes_by_root = Counter[str]()  # held in memory
 
     def with_shared_budget(self, archive: archives.Archive) -> "StateFileCollector":
-        """Return a new collector for `archive` that shares this one's memory budget."""
         return StateFileCollector(archive, self._budget)
 
     @property
@@ -121,8 +119,7 @@ class StateFileCollector:
         """Return the state directory that a file belongs to, and update its modification time."""
         root = match["root"].rstrip("/")
         state = self._states_by_root.setdefault(root, StateFiles(name=""))
-        # Ignore times that are too far off to be real: `datetime` may reject them.
-        if 0 <= modified_at < 1 << 37:
+        if 0 <= modified_at < _MAX_UNIX_TIME:
             state.modified_at = max(state.modified_at, datetime.fromtimestamp(modified_at, UTC))
         return state
 
@@ -146,7 +143,7 @@ class StateFileCollector:
             state.contents[path] = bytes(content)
 
     def _read_segment(self, match: re.Match[str], stream: BinaryIO) -> bytes:
-        """Read a WAL segment without its trailing zeros: the file is preallocated, so most of it is unused."""
+        """Read a file of the Raft log without its trailing zeros: it is preallocated, so most of it is unused."""
         content = bytearray()
         records_end = 0  # the end of the last known record
         skipped_zeros = 0  # zero bytes that were read but not stored
@@ -171,7 +168,7 @@ class StateFileCollector:
         return bytes(content)
 
     def _charge_budget(self, match: re.Match[str], size: int) -> None:
-        """Charge `size` bytes to the memory limits. Raises BackupTooLarge."""
+        """Charge `size` bytes to the memory limits, or refund them if negative. Raises BackupTooLarge."""
         self._bytes_by_root[match["root"]] += size
         self._budget.remaining_bytes -= size
         if self._bytes_by_root[match["root"]] > _MAX_DIRECTORY_BYTES:
@@ -181,24 +178,24 @@ class StateFileCollector:
 
     def state_directories(self) -> tuple[StateFiles, ...]:
         """Return the state directories that were found. Raises UsageProblem if a state file is a link or device."""
-        roots = {
+        states = {
             root: state
             for root, state in self._states_by_root.items()
             if _is_state_directory([*state.contents, *self._special_files.get(root, ())])
         }
-        problems = [each for root in roots for each in self._special_files.get(root, {}).values()]
+        problems = [each for root in states for each in self._special_files.get(root, {}).values()]
         if problems:
             raise UsageProblem(
                 message("{backup} cannot be inspected: {wrong:,}", backup=self._backup_name, wrong=problems)
             )
-        # A state directory inside another one is not returned, only listed in the outer one's `inner`.
-        outer_roots = [root for root in roots if not any(_is_within(root, other) for other in roots)]
+        # A state directory inside another one is not returned, only listed in the outer one's `nested_directories`.
+        outer_roots = [root for root in states if not any(_is_within(root, other) for other in states)]
         for root in outer_roots:
-            roots[root].name = f"{self._backup_name}/{root}" if len(outer_roots) > 1 else self._backup_name
-            roots[root].location = (self._source, root)
-            nested = (other for other in sorted(roots) if _is_within(other, root))
-            roots[root].nested_directories = tuple(other.removeprefix(f"{root}/") for other in nested)
-        return tuple(roots[root] for root in sorted(outer_roots))
+            states[root].name = f"{self._backup_name}/{root}" if len(outer_roots) > 1 else self._backup_name
+            states[root].location = (self._source, root)
+            nested_roots = (other for other in sorted(states) if _is_within(other, root))
+            states[root].nested_directories = tuple(other.removeprefix(f"{root}/") for other in nested_roots)
+        return tuple(states[root] for root in sorted(outer_roots))
 
 
 def _is_state_directory(paths: Sequence[str]) -> bool:

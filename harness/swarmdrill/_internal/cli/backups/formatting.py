@@ -8,7 +8,7 @@ from typing import TextIO
 
 from swarmdrill._internal.backup.inspector.backup_set import BackupSet, ChangedObject
 from swarmdrill._internal.backup.inspector.findings import Weight
-from swarmdrill._internal.backup.inspector.inspection import Inspection
+from swarmdrill._internal.backup.inspector.inspection import Inspection, LogExtent
 from swarmdrill._internal.backup.inspector.objects import ObjectKind, StoredObject
 from swarmdrill._internal.backup.inspector.replay import Change, ChangeKind, Member, StoredState
 from swarmdrill._internal.base.languages import localized
@@ -67,33 +67,29 @@ def _format_findings(backup: Inspection) -> Iterator[str]:
 def _summary_rows(
     backup: Inspection, now: datetime, earlier_backups: Sequence[Inspection]
 ) -> Iterator[tuple[str, str]]:
+    """Yield the (label, value) rows that describe a backup."""
     written = f"{backup.written:%Y-%m-%d %H:%M} UTC"
-    yield message("written"), message("{written}, while Docker was running", written=written) if backup.hot else written
+    if backup.hot:
+        written = message("{written}, while Docker was running", written=written)
+    yield message("written"), written
     if identity := backup.identity:
         node_id, role, cluster_id = identity.node_id, identity.role, identity.cluster_id
         node = message("{node_id}, {role} of swarm {cluster_id}", node_id=node_id, role=role, cluster_id=cluster_id)
         if backup.address:
             node = message("{node}, at {address}", node=node, address=backup.address)
         yield message("node"), node
-        days = (identity.valid_until - now) // timedelta(days=1)
+        days_left = (identity.valid_until - now) // timedelta(days=1)
         expiry_date = f"{identity.valid_until:%Y-%m-%d}"
-        validity = message("until {valid_until}, {days} days from now", valid_until=expiry_date, days=days)
-        yield message("certificate"), validity if days >= 0 else message("expired")
+        validity = message("until {valid_until}, {days} days from now", valid_until=expiry_date, days=days_left)
+        yield message("certificate"), validity if days_left >= 0 else message("expired")
     if version := backup.exact_engine:
         yield message("engine"), f"Docker {version}"
     elif backup.engine:
         yield message("engine"), message("Docker {engine}, inferred from its settings", engine=backup.engine)
     if backup.locked:
         yield message("autolock"), message("on: a restored manager needs the unlock key")
-    if log := backup.log:
-        snapshot = message("no snapshot")
-        if log.snapshot:
-            snapshot = message("a snapshot up to entry {snapshot}", snapshot=log.snapshot)
-        committed = message("all committed")
-        if log.committed < log.last_index:
-            committed = message("committed up to entry {committed}", committed=log.committed)
-        end = message("to entry {index} of term {term}", index=log.last_index, term=log.last_term)
-        yield message("log"), message("{end}, {committed}; {snapshot}", end=end, committed=committed, snapshot=snapshot)
+    if backup.log:
+        yield message("log"), _describe_log(backup.log)
     if state := backup.state:
         contents = message("at entry {index}: {objects} objects", index=state.index, objects=len(state.objects))
         identical = (each.name for each in earlier_backups if each.state and _has_same_contents(each.state, state))
@@ -107,16 +103,26 @@ def _summary_rows(
             yield label, dependency.describe()
 
 
+def _describe_log(log: LogExtent) -> str:
+    snapshot = message("no snapshot")
+    if log.snapshot:
+        snapshot = message("a snapshot up to entry {snapshot}", snapshot=log.snapshot)
+    committed = message("all committed")
+    if log.committed < log.last_index:
+        committed = message("committed up to entry {committed}", committed=log.committed)
+    end = message("to entry {index} of term {term}", index=log.last_index, term=log.last_term)
+    return message("{end}, {committed}; {snapshot}", end=end, committed=committed, snapshot=snapshot)
+
+
 def _has_same_contents(one: StoredState, other: StoredState) -> bool:
-    """Compare the objects and members, but not the log positions."""
     by_id = attrgetter("kind", "id")
     return sorted(one.objects, key=by_id) == sorted(other.objects, key=by_id) and one.members == other.members
 
 
 def _state_rows(state: StoredState) -> Iterator[tuple[str, str]]:
-    names = {each.id: each.name for each in state.of_kind(ObjectKind.NODE)}
+    hostnames = {each.id: each.name for each in state.of_kind(ObjectKind.NODE)}
     managers = [
-        message("{node_id} at {address}", node_id=names.get(each.node_id) or each.node_id, address=each.address)
+        message("{node_id} at {address}", node_id=hostnames.get(each.node_id) or each.node_id, address=each.address)
         for each in state.members
     ]
     yield message("managers"), _join_names(managers)
@@ -166,18 +172,7 @@ def format_backup_set(
         return
     is_consistent = backups.of_one_moment  # otherwise the restored state depends on which manager is elected
     if not is_consistent:
-        yield message(
-            "✗ the backups are inconsistent; the newest is {newest}. Possible results of restoring them all:",
-            newest=backups.newest,
-        )
-        yield from (f"    {localized(outcome)}" for outcome in backups.outcomes)
-        for names, outcomes in backups.of_majorities.items():
-            yield message("  possible results of restoring only {names}:", names=names)
-            yield from (f"    {localized(outcome)}" for outcome in outcomes)
-        for name, differing in backups.differing.items():
-            if differing:
-                objects = _join_names(differing)
-                yield message("  {name} differs from the newest backup in: {names}", name=name, names=objects)
+        yield from _format_inconsistency(backups)
     elif good_count > 1:
         if backups.compared:  # their contents could be decrypted
             yield message("✓ the backups are consistent")
@@ -194,8 +189,25 @@ def format_backup_set(
         )
     elif backups.without_backup:
         yield message("! there is no good backup of {names:,}", names=backups.without_backup)
-    if not (with_advice and good_count):
-        return
+    if with_advice and good_count:
+        yield from _format_restore_advice(backups, good_count, autolock=autolock)
+
+
+def _format_inconsistency(backups: BackupSet) -> Iterator[str]:
+    yield message(
+        "✗ the backups are inconsistent; the newest is {newest}. Possible results of restoring them all:",
+        newest=backups.newest,
+    )
+    yield from (f"    {localized(outcome)}" for outcome in backups.outcomes)
+    for backup_names, outcomes in backups.of_majorities.items():  # each smallest majority of the managers
+        yield message("  possible results of restoring only {names}:", names=backup_names)
+        yield from (f"    {localized(outcome)}" for outcome in outcomes)
+    for name, objects in backups.differing.items():
+        if objects:
+            yield message("  {name} differs from the newest backup in: {names}", name=name, names=_join_names(objects))
+
+
+def _format_restore_advice(backups: BackupSet, good_count: int, *, autolock: bool) -> Iterator[str]:
     if not backups.has_quorum and autolock:
         yield message(
             "    there are too few backups to elect a leader, and autolock prevents forcing a new cluster (moby#36852):"
@@ -210,7 +222,7 @@ def format_backup_set(
             "    keep a copy of the current state directory, restore this backup alone and run `docker swarm init "
             "--force-new-cluster` (never with autolock)"
         )
-    elif backups.managers and is_consistent and good_count > 1:
+    elif backups.managers and backups.of_one_moment and good_count > 1:  # several consistent backups
         yield message("    restoring every manager gives the same state, whichever becomes the leader")
         if backups.pending:
             yield message(

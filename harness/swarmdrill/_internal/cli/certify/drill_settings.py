@@ -1,4 +1,4 @@
-"""Derive the lab's settings and stacks from a user's drill file."""
+"""Derive the lab's settings and stacks from a user's drill file (drill.yaml), whose content is `drill.drill`."""
 
 import argparse
 from collections.abc import Mapping
@@ -43,16 +43,17 @@ def read_requested_settings(drill: LoadedDrill, arguments: argparse.Namespace, *
     merged = {name: drill_texts.get(name) if value is None else value for name, value in from_arguments.items()}
     # An error in a value from the drill file names its place there, instead of a flag.
     set_by_drill = [name for name, value in merged.items() if value and from_arguments[name] is None]
-    settings = Settings.read(merged, ini_lookup(), {name: f"{drill.file.path}: lab.{name}" for name in set_by_drill})
+    origins = {name: f"{drill.file.path}: lab.{name}" for name in set_by_drill}
+    settings = Settings.read(merged, ini_lookup(), origins)
     reject_sharding(settings)
     return settings
 
 
 def with_drill_options(drill: LoadedDrill, arguments: argparse.Namespace) -> argparse.Namespace:
-    """Return the arguments, with omitted options that are not `Settings`, such as `trials`, taken from the drill."""
+    """Fill in omitted options from the drill file. This covers those that `Settings` lacks, such as `trials`."""
     lab = drill.drill.lab
-    given = vars(arguments)
-    has_engine = given.get("engine") or given.get("engine_from")
+    command_line = vars(arguments)
+    has_engine = command_line.get("engine") or command_line.get("engine_from")
     engine_files = None if has_engine or not lab.engine_from else str(drill.resolve_path(lab.engine_from).absolute())
     from_drill = {
         "publish_as_host": lab.publish_as_host,
@@ -60,9 +61,9 @@ def with_drill_options(drill: LoadedDrill, arguments: argparse.Namespace) -> arg
         "engine_from": engine_files,
         "base": lab.base,
     }
-    trials = drill.drill.trials if given.get("trials") is None else given["trials"]
-    merged = {name: given.get(name) or value for name, value in from_drill.items()}
-    return argparse.Namespace(**{**given, **merged, "trials": trials})
+    trials = drill.drill.trials if command_line.get("trials") is None else command_line["trials"]
+    merged = {name: command_line.get(name) or value for name, value in from_drill.items()}
+    return argparse.Namespace(**{**command_line, **merged, "trials": trials})
 
 
 def prepare_stacks(drill: LoadedDrill, settings: Settings, *, publish_as_host: bool) -> Mapping[str, ComposeFile]:

@@ -1,6 +1,6 @@
-"""Check a certificate's signature, without network or Docker (`swarmdrill verify-certificate`). The signed file is a
-DSSE envelope. The envelope's payload, called the statement, contains the certificate and the digests of the report
-files in the same directory.
+"""Check a certificate's signature, without network or Docker (`swarmdrill verify-certificate`).
+
+The signed file is a DSSE envelope. Its payload, the statement, has the certificate and the digests of the report files.
 """
 
 import argparse
@@ -39,7 +39,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     key = signature.read_public_key(Path(arguments.key or default_key.find_public_key(settings)))
     try:
         statement = signature.verify_envelope(content, key)
-        verified_names = _verified_files(envelope, statement)
+        verified_names = _verify_report_files(envelope, statement)
     except signature.NotAuthentic as problem:
         print(f"✗ {envelope}: {localized(message_from_error(problem))}")
         return ExitStatus.FAILED
@@ -64,12 +64,12 @@ def _describe(envelope: Path, statement: signature.Statement, verified_names: Se
         yield message("  SHA-256 of the previous certificate: {previous}", previous=certificate["previous"])
 
 
-def _verified_files(envelope: Path, statement: signature.Statement) -> list[str]:
+def _verify_report_files(envelope: Path, statement: signature.Statement) -> list[str]:
     """Return the names of the signed files beside the envelope. Raises NotAuthentic if one has changed."""
     names = []
-    for name, digest in statement.digests.items():
-        # The history keeps copies under other names, so combine the envelope's base name with the signed suffix.
-        file = envelope.with_name(envelope.name.removesuffix(files.SIGNATURE_SUFFIX) + Path(name).suffix)
+    for signed_name, digest in statement.digests.items():
+        # Archived certificates are renamed with their files, so look for the envelope's name with the file's suffix.
+        file = envelope.with_name(envelope.name.removesuffix(files.SIGNATURE_SUFFIX) + Path(signed_name).suffix)
         if not envelope.name.endswith(files.SIGNATURE_SUFFIX) or not file.exists():
             continue
         if hashlib.sha256(file.read_bytes()).hexdigest() != digest:

@@ -30,17 +30,17 @@ def run(arguments: argparse.Namespace, settings: Settings) -> None:
     statuses = archives.EXECUTED_STATUSES if arguments.all else archives.FAILED_STATUSES
     runs = archives.read_last_runs(reports, settings.stored_runs)
     out = arguments.out or reports / "export"
-    written: list[archives.Archive] = []
+    written_archives: list[archives.Archive] = []
     for stored in runs:
-        written += archives.export(stored, reports, archives.archive_directory(out, stored), statuses)
-    if not written:
+        written_archives += archives.export(stored, reports, archives.archive_directory(out, stored), statuses)
+    if not written_archives:
         note = message(
             "run {names:,}: no scenario failed or broke; use --all to export those that passed",
             names=(stored.run.id for stored in runs),
         )
         print_message(note)
         attempt = attempts.read_last_attempt(reports)
-        if attempt and attempt.status:  # the last command failed, although no scenario did
+        if attempt and attempt.status:  # the last command had a nonzero exit status, although no scenario failed
             print_message(shard_files.describe_exit_status(reports, attempt.status))
-    for each in written:
-        print(each)
+    for archive in written_archives:
+        print(archive)

@@ -37,12 +37,12 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         whole_batch = merged_batch.merge(arguments.parts, max_age)
         checked_batch = fail_jobs_with_removed_disasters(whole_batch, *arguments.parts, settings.reports_dir)
         status = _report_batch(checked_batch, settings)
-        runs = tuple(Path(file).stem for job in whole_batch.jobs.values() for file in job.runs)
+        run_ids = tuple(Path(file).stem for job in whole_batch.jobs.values() for file in job.runs)
     else:
         merged = merging.merge(arguments.parts, max_age)
         status = _report_drills(merged, settings)
-        runs = tuple(part.stored.run.id for part in merged.shards)
-    attempts.record_end(attempt, settings.reports_dir, status, runs)
+        run_ids = tuple(shard.stored.run.id for shard in merged.shards)
+    attempts.record_end(attempt, settings.reports_dir, status, run_ids)
     return status
 
 
@@ -58,9 +58,8 @@ def _report_drills(merged: merging.MergedRun, settings: Settings) -> ExitStatus:
 def _report_batch(merged: merged_batch.MergedBatch, settings: Settings) -> ExitStatus:
     report = _build_html_report(merged_batch.write(merged, settings.reports_dir), settings)
     lines = [localized(batch.job_status_line(path.name, job.status)) for path, job in merged.jobs.items()]
-    problems = [
-        *map(localized, (*merged.failure_reasons.values(), *merged.missing_results, *merged.unmet_requirements))
-    ]
+    problem_messages = (*merged.failure_reasons.values(), *merged.missing_results, *merged.unmet_requirements)
+    problems = [localized(each) for each in problem_messages]
     print(*lines, localized(message("  report: {report}", report=report)), sep="\n")
     summary.append_job_summary("".join(f"- {markdown.escape(line)}\n" for line in (*lines, *problems)))
     print_to_stderr(*(f"  {problem}" for problem in problems))
@@ -68,6 +67,7 @@ def _report_batch(merged: merged_batch.MergedBatch, settings: Settings) -> ExitS
 
 
 def _build_html_report(results: Path, settings: Settings) -> Path | str:
+    """Return the path of the report, or the reason why it could not be built."""
     try:
         return allure_page.generate(results, settings.reports_dir / "html", settings.report_trends)
     except allure_page.ReportError as problem:

@@ -13,7 +13,7 @@ from swarmdrill._internal.reports.allure.session import results_dir
 def run(_: argparse.Namespace, settings: Settings) -> None:
     owned_files.require_own_page(settings.reports_dir)
     try:
-        page = allure_page.generate(results_dir(settings), settings.reports_dir / "html", None)
+        page = allure_page.generate(results_dir(settings), settings.reports_dir / "html", history=None)
     except allure_page.ReportError as problem:
         raise UsageProblem(message_from_error(problem)) from None
     print(page)

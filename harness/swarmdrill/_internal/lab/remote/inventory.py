@@ -23,10 +23,8 @@ WORKER_NAME_PATTERN = r"gw\d+"  # pytest-xdist's workers
 
 @dataclass(frozen=True, config=FORBID_UNKNOWN_FIELDS)
 class _HostEntry:
-    # Arguments for `ssh`: the destination and any options, but no command.
-    ssh: Annotated[str, Field(min_length=1)]
-    # No spaces, because execnet splits a program's path at them.
-    directory: Annotated[str, Field(pattern=r"^[\w./-]+$")] = DIRECTORY
+    ssh: Annotated[str, Field(min_length=1)]  # arguments for `ssh`: the destination and any options, but no command
+    directory: Annotated[str, Field(pattern=r"^[\w./-]+$")] = DIRECTORY  # no spaces: execnet splits paths at them
     clusters: Annotated[int, Field(ge=1, le=MAX_CLUSTERS)] | None = None
 
 

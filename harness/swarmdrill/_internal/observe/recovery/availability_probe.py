@@ -65,6 +65,6 @@ class AvailabilityProbe:
         statement = message(
             "after an unlock, Docker rejects every task on the overlay network as if the node were not in a swarm"
         )
-        holds = bool(recovery.restarted_after_unlock) if recovery.is_ready else None
-        expect(("moby#34864",), statement, holds=holds, observed=recovery.describe())
+        is_reproduced = bool(recovery.restarted_after_unlock) if recovery.is_ready else None  # None: unknown
+        expect(("moby#34864",), statement, holds=is_reproduced, observed=recovery.describe())
         expect_served((), recovery)

@@ -4,7 +4,6 @@ A store's policy says how `data:` in drill.yaml checks it: by `files`, by `query
 
 import os
 import re
-from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import PurePosixPath
@@ -33,33 +32,33 @@ _GENERATED_NAME = re.compile("[0-9a-f]{64}")
 
 def take_inventory(state: ClusterState, declared: DeclaredData, cluster: Cluster) -> DataBaseline:
     """Return the images, and the stores that containers mount or that services without a task would mount."""
-    specs = {
-        s.name: section(s.fields, "Spec", "TaskTemplate", "ContainerSpec")
-        for s in state.objects_with_prefix("service/")
-    }
-    running = [each for on_node in cluster.on_each(running_containers, cluster.machines).values() for each in on_node]
-    mounts = [each for spec in specs.values() for each in spec.get("Mounts") or () if each.get("Source")]
-    mounts = [each for each in mounts if each["Type"] in ("bind", "volume", "cluster")]
+    services = state.objects_with_prefix("service/")
+    specs = {each.name: section(each.fields, "Spec", "TaskTemplate", "ContainerSpec") for each in services}
+    containers_by_node = cluster.on_each(running_containers, cluster.machines)
+    running = [each for containers in containers_by_node.values() for each in containers]
+    all_mounts = [each for spec in specs.values() for each in spec.get("Mounts") or ()]
+    mounts = [each for each in all_mounts if each.get("Source") and each["Type"] in ("bind", "volume", "cluster")]
     stores = _with_policies(_find_stores(mounts, running, cluster), running, declared)
-    images: dict[str, tuple[str, ...]] = {}  # the names of the services that run each image
+    services_by_image: dict[str, tuple[str, ...]] = {}
     for service, spec in specs.items():
-        # A stand-in service runs a stub. List the image from its Compose file, but not the service as running it.
-        is_real = service not in declared.stand_in_services
-        image = spec.get("Image", "").partition("@")[0] if is_real else declared.images[service]
-        if image and is_real:
-            images[image] = (*images.get(image, ()), service)
-        elif image:
-            images.setdefault(image, ())
+        if service in declared.stand_in_services:
+            # The service runs a stub. List the image from its Compose file, but not the service as running it.
+            if image := declared.images[service]:
+                services_by_image.setdefault(image, ())
+        elif image := spec.get("Image", "").partition("@")[0]:
+            services_by_image[image] = (*services_by_image.get(image, ()), service)
+    # An entry of `data.exclude` that names no store is an image.
     excluded = {canonical_image(each) for each in declared.data.exclude if not declared.resolve_stores(each)}
     return DataBaseline(
         tuple(sorted(stores, key=lambda each: (each.kind != "volume", each.name))),
-        images=dict(sorted(images.items())),
-        excluded_images=tuple(each for each in images if canonical_image(each) in excluded),
+        images=dict(sorted(services_by_image.items())),
+        excluded_images=tuple(each for each in services_by_image if canonical_image(each) in excluded),
     )
 
 
 def _find_stores(spec_mounts: Sequence[Model], running: Sequence[RunningContainer], cluster: Cluster) -> set[Store]:
     """Return the stores of the running containers, and those that the service specs name."""
+    # Both sets hold (kind, source) pairs. A source is a bind's path or a volume's name.
     mounted = {(mount.kind, mount.source) for container in running for mount in container.mounts}
     spec_sources = {("bind" if each["Type"] == "bind" else "volume", each["Source"]) for each in spec_mounts}
     volumes: dict[str, Document] = {}
@@ -72,19 +71,24 @@ def _find_stores(spec_mounts: Sequence[Model], running: Sequence[RunningContaine
     unmounted = {
         (kind, each) for kind, each in spec_sources if not any(matches_template(name, each) for _, name in mounted)
     }
-    # Mounts are listed by their source, except for the anonymous volumes of tasks, which follow below.
-    mounted_in_tasks = {mount.source for each in running if each.service for mount in each.mounts}
-    listed_by_source = {(kind, name) for kind, name in mounted if name not in anonymous & mounted_in_tasks} | unmounted
-    stores = {store for kind, source in listed_by_source for store in _stores_of_source(kind, source, volumes)}
-    slot_counts = Counter(service for service, _ in {(each.service, each.slot) for each in running})
-    # A task's anonymous volume gets a new name with each task, so identify it by service, slot and target.
-    for container in (each for each in running if each.service):
-        owner = f"{container.service}.{container.slot}" if slot_counts[container.service] > 1 else container.service
-        for mount in (each for each in container.mounts if each.source in anonymous):
+    tasks = [each for each in running if each.service]
+    anonymous_in_tasks = anonymous & {mount.source for task in tasks for mount in task.mounts}
+    sources = unmounted | {(kind, name) for kind, name in mounted if name not in anonymous_in_tasks}
+    stores = {store for kind, source in sources for store in _stores_of_source(kind, source, volumes)}
+    return stores.union(_anonymous_stores(tasks, anonymous, volumes))
+
+
+def _anonymous_stores(
+    tasks: Sequence[RunningContainer], anonymous_names: Collection[str], volumes: Mapping[str, Document]
+) -> Iterator[Store]:
+    """Yield the tasks' anonymous volumes. Their names change with each task, so use service, slot and target."""
+    for task in tasks:
+        slots = {each.slot for each in tasks if each.service == task.service}
+        owner = f"{task.service}.{task.slot}" if len(slots) > 1 else task.service
+        for mount in (each for each in task.mounts if each.source in anonymous_names):
             (volume,) = _stores_of_source("volume", mount.source, volumes)
             store = Store("volume", anonymous_volume_name(owner, mount.target), path="", unsupported=volume.unsupported)
-            stores.add(replace(store, service=container.service, slot=container.slot, target=mount.target))
-    return stores
+            yield replace(store, service=task.service, slot=task.slot, target=mount.target)
 
 
 def _stores_of_source(kind: str, source: str, volumes: Mapping[str, Document]) -> Iterator[Store]:
@@ -107,11 +111,12 @@ def _stores_of_source(kind: str, source: str, volumes: Mapping[str, Document]) -
 def require_listed_stores(stores: Collection[Store], declared: DeclaredData) -> None:
     """Raise UsageProblem if `data` lists a store that does not exist, or whose files cannot be read."""
     for store in stores:
-        if store.policy == "files" and (why := store.unsupported):
+        why = store.unsupported
+        if store.policy == "files" and why:
             raise UsageProblem(message("The files of {name} cannot be checked: {why}", name=store.name, why=why))
     data = declared.data
     listed = declared.resolve_stores(*data.volumes).union(*map(declared.stores_for_query, data.queries))
-    # The names that no stack mounts are `service:/path`. Only a running task shows whether a volume is there.
+    # A listed name that no stack mounts has the form `service:/path`: an anonymous volume of a running task.
     for name in sorted(listed - {each.name for each in declared.mounts}):
         is_stand_in = name.partition(":")[0] in declared.stand_in_services
         if not is_stand_in and not any(matches_any_name(each, [name]) for each in stores):
@@ -144,28 +149,27 @@ def queried_stores(
 def _with_policies(
     stores: Collection[Store], running: Sequence[RunningContainer], declared: DeclaredData
 ) -> list[Store]:
-    """Return the stores, each with the policy that `data:` gives it."""
     data = declared.data
     by_files, excluded = declared.resolve_stores(*data.volumes, *data.binds), declared.resolve_stores(*data.exclude)
     by_query = {name for query in data.queries for name in declared.stores_for_query(query)}
     # A query also covers a store that it does not name, if that is its task's only candidate.
-    implied = set()
+    implicitly_queried = set()
     for query in data.queries:
         tasks = (each for each in running if each.service in declared.resolve_services(query.service))
         for task in tasks:
             candidates = queried_stores(query, task, stores, declared)
             if len(candidates) == 1:
-                implied.add(candidates[0])
+                implicitly_queried.add(candidates[0])
 
     def with_policy(store: Store) -> Store:
         if matches_any_name(store, by_files):
             return replace(store, policy="files")
-        if store in implied or matches_any_name(store, by_query):
+        if store in implicitly_queried or matches_any_name(store, by_query):
             return replace(store, policy="query")
         return replace(store, policy="excluded") if matches_any_name(store, excluded) else store
 
-    result = [*map(with_policy, stores)]
-    return [_with_inherited_policy(each, result, running) for each in result]
+    classified = [with_policy(each) for each in stores]
+    return [_with_inherited_policy(each, classified, running) for each in classified]
 
 
 def _with_inherited_policy(store: Store, stores: Sequence[Store], running: Sequence[RunningContainer]) -> Store:
@@ -173,8 +177,9 @@ def _with_inherited_policy(store: Store, stores: Sequence[Store], running: Seque
     if not store.is_anonymous or store.policy != "unlisted":
         return store
     task = next(each for each in running if each.mount_of(store))
-    mounts = {mount.target: each for each in stores if (mount := task.mount_of(each)) and not each.is_anonymous}
-    outer = next((mounts[str(each)] for each in PurePosixPath(store.target).parents if str(each) in mounts), None)
+    by_target = {mount.target: each for each in stores if (mount := task.mount_of(each)) and not each.is_anonymous}
+    parent_paths = map(str, PurePosixPath(store.target).parents)  # the nearest first
+    outer = next((by_target[path] for path in parent_paths if path in by_target), None)
     if outer is None or not outer.is_listed or store.unsupported:
         return store
     return replace(store, policy=outer.policy, inside=outer.name)

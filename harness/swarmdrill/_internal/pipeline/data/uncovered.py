@@ -83,8 +83,8 @@ def find_uncovered(declared: DeclaredData, images: ImageSources) -> UncoveredDat
             outer = _enclosing_mount(mount, mounts_by_service[mount.service])
             if outer and outer.name in covered and not _is_anonymous(outer):
                 nested[mount] = outer
-    others = (each for each in mounts if each.name not in needs_no_warning and each not in nested)
-    uncovered = [each for each in others if not _is_system_mount(each)]
+    unmentioned = (each for each in mounts if each.name not in needs_no_warning and each not in nested)
+    uncovered = [each for each in unmentioned if not _is_system_mount(each)]
     named = [each for each in uncovered if each.kind == "volume" and not _is_anonymous(each)]
     bind_paths = (each.name for each in uncovered if each.kind == "bind")
     return UncoveredData(
@@ -128,7 +128,7 @@ def _normalize_path(path: str) -> str:
 
 def _enclosing_mount(mount: Mount, mounts: Collection[Mount]) -> Mount | None:
     """Return the innermost of a service's `mounts` that contains this one."""
-    parents = {*map(str, PurePosixPath(mount.target).parents)}
+    parents = {str(each) for each in PurePosixPath(mount.target).parents}
     enclosing = (each for each in mounts if each.target in parents)
     return max(enclosing, key=lambda each: len(each.target), default=None)
 

@@ -28,8 +28,8 @@ def service_outages(samples: Samples, probe: str, since: float, until: float) ->
     all_samples = (sample for series in probe_samples.values() for sample in series)
     passed = (each for each in all_samples if each.passed and since <= each.at < until)
     # Add the stalls: a request was outstanding, and no node answered for longer than the resolution.
-    requests = ((each.at + each.delay_seconds, each.duration_seconds) for each in passed)
-    responses = sorted((sent_at + seconds, sent_at) for sent_at, seconds in requests)
+    requests = ((each.at + each.delay_seconds, each.duration_seconds) for each in passed)  # (sent at, seconds)
+    responses = sorted((sent_at + seconds, sent_at) for sent_at, seconds in requests)  # in order of arrival
     last_response_at = since
     for received_at, sent_at in responses:
         waiting_since = max(sent_at, last_response_at)
@@ -53,6 +53,6 @@ def merge_periods(periods: Iterable[Period]) -> list[Period]:
 def find_unobserved_periods(samples: Sequence[Sample], since: float, until: float) -> list[Period]:
     """Return the periods that could not be sampled and do not lie within a known outage."""
     # Treat each unobserved sample as a failure, so that `find_outages` finds the gaps.
-    gaps = find_outages([Sample(each.at, "" if each.was_observed else "gap") for each in samples], since, until)
-    known = find_outages(samples, since, until)
-    return [(start, end) for start, end in gaps if not any(began <= start < ended for began, ended in known)]
+    gaps = find_outages([Sample(each.at, error="" if each.was_observed else "gap") for each in samples], since, until)
+    outages = find_outages(samples, since, until)
+    return [(start, end) for start, end in gaps if not any(began <= start < ended for began, ended in outages)]

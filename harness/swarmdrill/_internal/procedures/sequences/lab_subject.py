@@ -1,7 +1,7 @@
 """Run sequences of operator actions on a real cluster, which is reset to an empty swarm before each sequence.
 
-The cluster under test is called the subject. Each change creates a config with a unique name, its marker config. The
-ones that exist show which state the swarm has. `Action.mark` and `LeaderState.marks` hold their names.
+The cluster under test is called the subject. Each change creates a config with a unique name, its marker config
+(`Action.mark`). The marker configs that exist show which changes the swarm's state includes.
 """
 
 from collections.abc import Mapping, Sequence
@@ -50,7 +50,7 @@ class ClusterSubject:
         self._cluster, self._procedure, self._compose_file = cluster, procedure, compose_file
         self._backup = Backup(BACKUP_DIR, {})
         self._restored_since_stop: set[str] = set()
-        # A `LogMark` is a position in each dockerd log (no marker config): here, when all managers were last started.
+        # The position in each dockerd log at which all managers were last started.
         self._logs_at_start = LogMark(dict.fromkeys(cluster.managers, 0))
 
     @property
@@ -104,7 +104,8 @@ class ClusterSubject:
         machines = self._machines(names)
         self._cluster.on_each(self._procedure.steps.delete, machines)
         self._cluster.on_each(lambda machine: self._procedure.steps.copy_back(machine, self._backup), machines)
-        manifest.require_kind(self._procedure.inspect(self._cluster, self._backup, machines))
+        findings = self._procedure.inspect(self._cluster, self._backup, machines)
+        manifest.require_kind(findings, manifest.CopyKind.FAITHFUL)
         self._restored_since_stop |= set(names)
 
     def start(self) -> Mapping[str, LogPosition]:

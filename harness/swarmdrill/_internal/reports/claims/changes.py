@@ -1,5 +1,4 @@
-"""Build the "What changed" section, which compares each claim's current result with a saved earlier one. A claim is a
-statement about Docker that scenarios test.
+"""Build the "What changed" section, which compares the results of claims (statements about Docker) with earlier ones.
 
 The earlier results are a snapshot of the claims page. The current ones are in the matrix, which has a row for each
 claim and a column for each lab setup. A finding is the combined result of the trials (runs) that tested a claim.
@@ -51,7 +50,7 @@ def read_claims_snapshot(docs: Path) -> ClaimsSnapshot:
 def changes_section(matrix: Matrix, snapshot: ClaimsSnapshot) -> list[str]:
     """Return the "What changed" section: a row for each claim on either page, dropped claims last."""
     current = {row.claim.id: row for row in matrix.rows}
-    rows = [_row(row, snapshot.claims.get(id_)) for id_, row in current.items()]
+    rows = [_table_row(row, snapshot.claims.get(id_)) for id_, row in current.items()]
     dropped = [
         [escape_text(id_), _describe_earlier(earlier), _EMPTY_CELL, f"dropped: {escape_prose(earlier.text)}"]
         for id_, earlier in snapshot.claims.items()
@@ -67,7 +66,7 @@ def changes_section(matrix: Matrix, snapshot: ClaimsSnapshot) -> list[str]:
     return [introduction, "", *table(["claim", "was", "is now", "change"], [*rows, *dropped])]
 
 
-def _row(row: ClaimRow, earlier: SnapshotClaim | None) -> list[str]:
+def _table_row(row: ClaimRow, earlier: SnapshotClaim | None) -> list[str]:
     remarks = [_describe_change(row, earlier), "**unexpected**" if row.unexpected else "", counterexample_links(row)]
     if earlier and row.claim.text != current_wording(earlier.text):
         remarks.append(f"reworded from: {escape_prose(earlier.text)}")
@@ -78,7 +77,8 @@ def _row(row: ClaimRow, earlier: SnapshotClaim | None) -> list[str]:
 
 def counterexample_links(row: ClaimRow) -> str:
     """If the claim was narrowed to exclude counterexamples, link to the claims that cover them. Else return ""."""
-    links = ", ".join(map(claim_link, row.claim.written.narrowed))
+    counterexample_claim_ids = row.claim.written.narrowed
+    links = ", ".join(map(claim_link, counterexample_claim_ids))
     return f"**narrowed after the observation**: see {links}" if links else ""
 
 
@@ -93,14 +93,14 @@ def _describe_change(row: ClaimRow, earlier: SnapshotClaim | None) -> str:
 def _describe_current(row: ClaimRow) -> str:
     """Describe the current result as one total, or per lab setup if the setup alone determines the result."""
     kind = row.claim.kind
-    checked = [cell for cell in row.cells if cell.counts.seen]
-    if row.finding is CellFinding.VARIED and all(cell.counts.is_unanimous for cell in checked):
+    tested_cells = [cell for cell in row.cells if cell.counts.seen]
+    if row.finding is CellFinding.VARIED and all(cell.counts.is_unanimous for cell in tested_cells):
         lines = [
             f"{_describe_finding(kind, cell.finding, cell.counts)} on {labels.column_name(cell.column)}"
-            for cell in checked
+            for cell in tested_cells
         ]
     else:
-        lines = [_describe_finding(kind, row.finding, sum((cell.counts for cell in checked), TrialCounts()))]
+        lines = [_describe_finding(kind, row.finding, sum((cell.counts for cell in tested_cells), TrialCounts()))]
     return "<br>".join(escape_text(line) for line in (*lines, labels.workarounds(row.workarounds)) if line)
 
 

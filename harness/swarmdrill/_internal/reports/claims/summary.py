@@ -19,8 +19,9 @@ _LEGEND = (
 def as_markdown(matrix: Matrix) -> str:
     """Return one row per claim, with the same anchors as the full page."""
     lines = ["# Claims", "", GENERATED_NOTICE, "", _LEGEND, "", f"{labels.failures(matrix)}."]
-    if tested := [escape_text(labels.column_name(column)) for column in matrix.columns if not column.is_version_change]:
-        lines.append(f"Stored runs cover: {'; '.join(tested)}.")
+    lab_setups = [escape_text(labels.column_name(column)) for column in matrix.columns if not column.is_version_change]
+    if lab_setups:
+        lines.append(f"Stored runs cover: {'; '.join(lab_setups)}.")
     for kind, heading in (("claim", "Advice and predictions"), ("trouble", "Reported bugs")):
         rows = [_table_row(row) for row in matrix.rows_of_kind(kind)]
         lines += ["", f"## {heading}", "", *table(["ID", "Statement", "Result", "Trials"], rows)]
@@ -28,10 +29,11 @@ def as_markdown(matrix: Matrix) -> str:
 
 
 def _table_row(row: ClaimRow) -> list[str]:
-    claim = row.claim  # `claim.written` says when and how its expected outcome was registered
+    claim = row.claim
     held = sum(cell.counts.held for cell in row.cells)
     trials = sum(cell.counts.seen for cell in row.cells)  # only those with a verdict
-    exceptions = f" (Exceptions: {escape_text(', '.join(claim.written.narrowed))}.)" if claim.written.narrowed else ""
+    exception_ids = claim.written.narrowed  # the claims that cover this one's counterexamples
+    exceptions = f" (Exceptions: {escape_text(', '.join(exception_ids))}.)" if exception_ids else ""
     result = str(labels.finding_sign(claim.kind, row.finding)) + (" †" if claim.written.hindsight else "")
     return [
         f'<a id="{labels.slug(claim.id)}"></a>{link(claim.id, claim.url)}',

@@ -81,13 +81,13 @@ def build_rerun_command(record: ScenarioRecord, run: RunRecord) -> list[str]:
 
 
 def list_phases(events: Sequence[Event]) -> list[NestedPhase]:
-    """Return the finished phases in the order in which they started."""
+    """Return the finished phases (major steps) in the order in which they started."""
     finished = {event.id: event for event in events if isinstance(event, StepFinished)}
-    depths = {0: 0}  # by step id, the number of phases at and above that step; id 0 is outside any step
+    depths = {0: 0}  # by step id, the number of phases that enclose the step's content; id 0 is outside any step
     phases = []
     for event in events:
         if isinstance(event, StepStarted):
-            depth = depths.get(event.step, 0)
+            depth = depths.get(event.step, 0)  # `event.step` is the id of the parent step
             depths[event.id] = depth + 1 if event.phase else depth
             if event.phase and event.id in finished:
                 phases.append(NestedPhase(finished[event.id], depth))

@@ -109,26 +109,28 @@ def plan_batch(jobs: Sequence[BatchJob], shard: Shard, version: str, profile: tu
     names = [job.name for job in jobs]
     if duplicates := [name for name, times in Counter(names).items() if times > 1]:
         raise UsageProblem(message("duplicate job name {name}: give each job a unique name", name=duplicates[0]))
-    if len(jobs) < shard.of:
-        raise UsageProblem(
-            message("shard {shard}: there are more shards than jobs ({count})", shard=str(shard), count=len(jobs))
-        )
-    planned = partition.split_jobs({job.name: job.seconds for job in jobs}, shard.of)
+    shard_count = shard.of
+    if len(jobs) < shard_count:
+        error = message("shard {shard}: there are more shards than jobs ({count})", shard=str(shard), count=len(jobs))
+        raise UsageProblem(error)
+    planned = partition.split_jobs({job.name: job.seconds for job in jobs}, shard_count)
     requests = {job.name: sha256(job.request.encode()).hexdigest() for job in jobs}
     shard_record = ShardRecord(shard.number, partition.partition_digest(planned), planned)
     drills = tuple((job.name, job.drill) for job in jobs if job.drill)
-    return BatchRecord("swarmdrill.batch/1", version, time.time(), shard_record, requests, {}, profile, drills)
+    return BatchRecord(
+        "swarmdrill.batch/1", version, time.time(), shard_record, requests, ended={}, profile=profile, drills=drills
+    )
 
 
 def write(record: BatchRecord, reports: Path) -> None:
-    _store(reports / RECORD_FILE, _RECORD_ADAPTER.dump_json(record, indent=1))
+    _write_atomically(reports / RECORD_FILE, _RECORD_ADAPTER.dump_json(record, indent=1))
 
 
-def _store(path: Path, content: bytes) -> None:
+def _write_atomically(path: Path, content: bytes) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
-    unfinished = path.with_name(f"{path.name}.tmp")
-    unfinished.write_bytes(content + b"\n")
-    unfinished.replace(path)
+    temporary_file = path.with_name(f"{path.name}.tmp")
+    temporary_file.write_bytes(content + b"\n")
+    temporary_file.replace(path)
 
 
 def read(reports: Path) -> BatchRecord:
@@ -153,7 +155,7 @@ def record_expected_drills(record: BatchRecord, jobs: Iterable[str], reports: Pa
         only_in_profile = sorted(set(record.profile) - set(record.requests))
         drills = {job: drill_by_job.get(job, job) for job in (*jobs, *only_in_profile)}
         expected = _ExpectedDrills("swarmdrill.expected-drills/1", drills)
-        _store(reports / _EXPECTED_DRILLS_FILE, _DRILLS_ADAPTER.dump_json(expected))
+        _write_atomically(reports / _EXPECTED_DRILLS_FILE, _DRILLS_ADAPTER.dump_json(expected))
 
 
 def read_expected_drills(reports: Path) -> Mapping[str, str]:

@@ -36,10 +36,10 @@ def serialize_schema(schema: dict[str, Any]) -> str:
     return json.dumps(schema, indent=2, ensure_ascii=False) + "\n"
 
 
-def _remove_titles(part: Any) -> Any:
+def _remove_titles(node: Any) -> Any:
     """Remove the redundant titles that pydantic derives from names, but keep any field that is named `title`."""
-    if isinstance(part, list):
-        return [_remove_titles(item) for item in part]
-    if isinstance(part, dict):
-        return {key: _remove_titles(value) for key, value in part.items() if key != "title" or isinstance(value, dict)}
-    return part
+    if isinstance(node, list):
+        return [_remove_titles(item) for item in node]
+    if isinstance(node, dict):
+        return {key: _remove_titles(value) for key, value in node.items() if key != "title" or isinstance(value, dict)}
+    return node

@@ -1,10 +1,8 @@
-"""Classify stored trials (runs of a scenario) as current or outdated, never by their outcome. A trial is current while
-its scenario has the same revision number, and the claims (statements) that it tests have the same text.
+"""Classify stored trials (runs of a scenario) as current or outdated, never by their outcome.
 
-Outdated trials are kept and counted separately. A trial without a revision is matched by its source digest. The
-earliest runs have no digest either; theirs is looked up by commit.
-
-`TODAY` means current, whatever the run's date. `record.source` is the source digest, a hash of the scenario's code.
+A trial is current (`TODAY`, whatever its date) while its scenario has the same revision number, and the claims that it
+tests have the same text. A trial without a revision is matched by `record.source`, a digest of the scenario's code.
+The earliest runs have no digest either; theirs is looked up by commit. Outdated trials are kept and counted separately.
 """
 
 import json
@@ -34,13 +32,10 @@ class EvidenceStatus(StrEnum):
 
 @dataclass(frozen=True)
 class CurrentSources:
-    """The present source digests, revisions and claim texts, by id, which stored records must match to be current.
-
-    `digests_by_commit` has the digests at the earliest runs' commits.
-    """
+    """The present source digests, revisions and claim texts, by id, which stored records must match to be current."""
 
     digests: Mapping[str, str]
-    digests_by_commit: Mapping[str, Mapping[str, str]]
+    digests_by_commit: Mapping[str, Mapping[str, str]]  # the digests at the earliest runs' commits
     claim_texts: Mapping[str, str] = field(default_factory=dict)
     revisions: Mapping[str, int] = field(default_factory=dict)
 
@@ -58,8 +53,9 @@ class CurrentSources:
             return EvidenceStatus.UNKNOWN
         if not is_current or self._has_changed_claim(record):
             return EvidenceStatus.OUTDATED
-        # The sources of a checkout with local changes cannot be derived from its commit.
-        return EvidenceStatus.TODAY if record.revision or record.source or run.clean else EvidenceStatus.UNKNOWN
+        # A digest that was looked up by commit is right only if the run's checkout had no local changes.
+        is_source_known = record.revision or record.source or run.clean
+        return EvidenceStatus.TODAY if is_source_known else EvidenceStatus.UNKNOWN
 
     def _has_changed_claim(self, record: ScenarioRecord) -> bool:
         """Whether the text of a claim in the record has changed since, other than by a listed rewording."""

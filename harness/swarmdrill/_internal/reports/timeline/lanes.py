@@ -1,5 +1,6 @@
-"""Draw a scenario's timeline as SVG: one lane per machine, with its Raft role and its state. A state is a version of
-the swarm's data, identified by a letter.
+"""Draw a scenario's timeline as SVG: one lane per machine, with its Raft role and its state.
+
+A state is a version of the swarm's data, identified by a letter. A scene is a snapshot of all machines at one moment.
 """
 
 from collections.abc import Callable, Iterator
@@ -87,12 +88,13 @@ class _Canvas:
         """Add a row of the steps (timed phases) that are not nested in another step."""
         steps = self._timeline.steps
         for step in steps:
-            if not any(other.began < step.began and step.ended < other.ended for other in steps):
+            is_nested = any(other.began < step.began and step.ended < other.ended for other in steps)
+            if not is_nested:
                 left, right = self._x_position(step.began), self._x_position(step.ended)
                 title = self.translate(step.what).strip()
                 box_columns = int((right - left) / timing_chart.CHARACTER_WIDTH)
                 short_title = f"{truncate_to_width(title, max(box_columns - 4, 6))}..."
-                # Only a procedure's numbered steps have `who` in their title's message. Their number is a label too.
+                # The shortest label is the number of a procedure's step. Only those steps have the argument `who`.
                 number = str(step.what.args.get("number", "")) if "who" in step.what.args else ""
                 self._add_box(left, right, THIN_ROW_HEIGHT, "step", title, short_title, number)
         if steps:
@@ -160,7 +162,8 @@ class _Canvas:
             probes = [each.sample.probes for each in machines.values() if each.sample]
             return (sum(answering for answering, _ in probes), sum(probed for _, probed in probes)) if probes else None
 
-        if any(probed for _, probed in (sample.probes for sample in self._timeline.samples)):
+        probe_counts = (sample.probes for sample in self._timeline.samples)
+        if any(probed for _, probed in probe_counts):
             for left, right, counts in self._segments(count_answering_and_probed):
                 if counts:
                     answering, probed = counts
@@ -193,14 +196,14 @@ class _Canvas:
             self.top += ROW_HEIGHT + 3
         self.top += GAP
 
-    def _segments(self, value: Callable[[MachineStates], T]) -> Iterator[tuple[float, float, T]]:
-        """Yield (left, right, value) for each stretch in which `value` stays the same, in pixels."""
-        grouped = groupby(self._timeline.scenes, lambda scene: value(scene.machines))
-        starts = [(self._x_position(next(group).at), current) for current, group in grouped]
+    def _segments(self, value_of: Callable[[MachineStates], T]) -> Iterator[tuple[float, float, T]]:
+        """Yield (left, right, value) for each stretch in which the result of `value_of` stays the same, in pixels."""
+        grouped = groupby(self._timeline.scenes, lambda scene: value_of(scene.machines))
+        starts = [(self._x_position(next(group).at), value) for value, group in grouped]
         ends = [left for left, _ in starts[1:]] + [RIGHT_X + END_WIDTH]
-        for (left, current), right in zip(starts, ends, strict=True):
+        for (left, value), right in zip(starts, ends, strict=True):
             if right > left:
-                yield left, right, current
+                yield left, right, value
 
     def _add_state_box(self, left: float, right: float, state: str) -> None:
         if state:

@@ -7,8 +7,8 @@ import pytest
 from swarmdrill._internal.commands.verify.drill.data import judge_output
 from swarmdrill._internal.pipeline.request.drill_file import Query
 
-# The time at which the restore began. Ages are counted from it.
-NOON = datetime(2026, 3, 10, 12, tzinfo=UTC).timestamp()
+# Ages are counted from this time.
+RESTORE_BEGAN = datetime(2026, 3, 10, 12, tzinfo=UTC).timestamp()
 
 
 @pytest.mark.parametrize(
@@ -24,14 +24,17 @@ NOON = datetime(2026, 3, 10, 12, tzinfo=UTC).timestamp()
         ({"max_age": "26h"}, "2026-03-09 10:30:00.123456+00\n", "met"),
         ({"max_age": "26h"}, "2026-03-09 10:30:00+01", "too-old"),
         ({"max_age": "26h"}, "2026-03-09T09:59:00", "too-old"),
-        ({"max_age": "26h"}, f"{NOON - 60:.0f}", "met"),
-        ({"max_age": "26h"}, f"{(NOON - 9e6) * 1000:.0f}", "after-restore"),
+        pytest.param({"max_age": "26h"}, f"{RESTORE_BEGAN - 60:.0f}", "met", id="Unix time"),
+        # An old time in milliseconds is read as seconds, so it lies far in the future.
+        pytest.param(
+            {"max_age": "26h"}, f"{(RESTORE_BEGAN - 9e6) * 1000:.0f}", "after-restore", id="Unix time in milliseconds"
+        ),
         ({"max_age": "26h"}, "2026-03-10T12:00:30Z", "after-restore"),
         ({"max_age": "26h"}, "NULL", "not-a-time"),
     ],
 )
 def test_output_is_compared_with_the_expectation(expectation, output, outcome):
-    assert judge_output(Query(service="db", exec="x", **expectation), output, NOON) == outcome
+    assert judge_output(Query(service="db", exec="x", **expectation), output, RESTORE_BEGAN) == outcome
 
 
 def test_query_has_one_kind_of_expectation():

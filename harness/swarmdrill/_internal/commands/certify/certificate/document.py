@@ -176,12 +176,12 @@ def build_certificate(
     observations_digest: str = "",
 ) -> Certificate:
     """Combine the outcomes into a certificate. A disaster without an outcome gets the verdict "unknown"."""
-    reasons = dict.fromkeys(reason for each in outcomes for reason in each.reasons)
     results = [_summarize_trials(disaster, outcomes, trial_count, errors) for disaster in disasters]
     verdict = worst_verdict(each.verdict for each in results)
     probe_statements = [PROBES_STATEMENT] if drill.drill.probes and not has_stand_ins else []
     proven = (*PROVEN_STATEMENTS, *probe_statements) if verdict is DrillVerdict.RESTORES else ()
     recreation_caveats = () if drill.drill.judge.ids == "same" else RECREATION_CAVEATS
+    stand_in_caveats = (STAND_IN_CAVEAT,) if has_stand_ins else ()
     return Certificate(
         format=CERTIFICATE_PREDICATE,
         name=drill.drill.name,
@@ -191,9 +191,9 @@ def build_certificate(
         lab=dict(lab),
         subjects=tuple(files),
         disasters=tuple(results),
-        reasons=tuple(reasons),
+        reasons=tuple(dict.fromkeys(reason for each in outcomes for reason in each.reasons)),
         proves=tuple(proven),
-        does_not_prove=(*GENERAL_CAVEATS, *recreation_caveats, *([STAND_IN_CAVEAT] if has_stand_ins else [])),
+        does_not_prove=(*GENERAL_CAVEATS, *recreation_caveats, *stand_in_caveats),
         repeat=repeat_command,
         previous=previous_digest,
         left_out=tuple(each for each in drill.drill.disaster_names if each not in disasters),
@@ -206,18 +206,18 @@ def build_certificate(
 
 
 def add_faults(certificate: Certificate, drill: LoadedDrill, report: FaultReport | None) -> Certificate:
-    """Return the certificate with the result of its faults, or with a note that none was tested."""
+    """Return the certificate with the result of the faults injected into backups, or a note that none was."""
     tested = report.table() if report else {}
     untested = [each for each in expand_faults(drill.drill.faults) if each not in tested]
     certificate = replace(certificate, faults_left_out=untested)
     if report is None:
         return replace(certificate, does_not_prove=(*certificate.does_not_prove, NO_FAULTS_CAVEAT))
     verdict = worst_verdict([report.verdict, *(each.verdict for each in certificate.disasters)])
-    proves = (*(certificate.proves if certificate.disasters else ()), FAULTS_STATEMENT)
+    disaster_statements = certificate.proves if certificate.disasters else ()
     return replace(
         certificate,
         verdict=verdict,
-        proves=proves if verdict is DrillVerdict.RESTORES else (),
+        proves=(*disaster_statements, FAULTS_STATEMENT) if verdict is DrillVerdict.RESTORES else (),
         assumptions=tuple(dict.fromkeys((*certificate.assumptions, *report.assumptions))),
         unproven=tuple(dict.fromkeys((*certificate.unproven, *report.unproven))),
         faults=report,

@@ -35,17 +35,18 @@ def find_stack(project: Path) -> list[Path]:
         raise UsageProblem(message("No stack file was found here. Name one: swarmdrill init FILE"))
     ranks = {path: _production_rank(path, file) for path, file in files.items()}
     highest = max(ranks.values())
-    best, *others = sorted(path for path in files if ranks[path] == highest)
-    if others:
-        listed = [f"  {each}" for each in [best, *others][:_MAX_LISTED]]
-        if len(others) >= _MAX_LISTED:
+    candidates = sorted(path for path in files if ranks[path] == highest)
+    if len(candidates) > 1:
+        listed = [f"  {each}" for each in candidates[:_MAX_LISTED]]
+        if len(candidates) > _MAX_LISTED:
             listed.append("  ...")
         problem = message(
             "Found {count} possible stack files. Name one or more: swarmdrill init FILE ...\n{files:lines}",
-            count=len(others) + 1,
+            count=len(candidates),
             files=listed,
         )
         raise UsageProblem(problem)
+    (best,) = candidates
     # A file with services that have no image is an override. Its base is a file beside it that defines them all.
     services = files[best].data["services"]
     imageless = {name for name, service in services.items() if "image" not in service and "build" not in service}
@@ -75,7 +76,7 @@ def _read_if_stack(path: Path, project: Path) -> YamlFile | None:
         if is_conventional:
             raise
         return None
-    is_compose = any({"image", "build", "deploy"} & {*each} for each in file.data["services"].values())
+    is_compose = any({"image", "build", "deploy"}.intersection(service) for service in file.data["services"].values())
     return file if is_compose or is_conventional else None
 
 
@@ -84,12 +85,13 @@ def _production_rank(path: Path, file: YamlFile) -> tuple[int, ...]:
     path_words = set(re.findall("[a-z]+", str(path).lower()))
     services = file.data["services"].values()
     # Ignore deploy.resources, which plain Compose honours too.
-    is_for_swarm = any(section(each, "deploy").keys() - {"resources"} for each in services)
+    has_swarm_settings = any(section(each, "deploy").keys() - {"resources"} for each in services)
+    name_position = STACK_FILE_NAMES.index(path.name) if path.name in STACK_FILE_NAMES else len(STACK_FILE_NAMES)
     return (
         not path_words & _NON_PRODUCTION_WORDS,
-        is_for_swarm + bool(path_words & _SWARM_WORDS),  # 0, 1 or 2 signs of a swarm stack
+        [has_swarm_settings, bool(path_words & _SWARM_WORDS)].count(True),  # signs of a swarm stack
         not any("build" in each and "image" not in each for each in services),  # a swarm cannot build images
         bool(path_words & {"prod", "production"}),
         -len(path.parts),  # nearest to the project's root
-        -STACK_FILE_NAMES.index(path.name) if path.name in STACK_FILE_NAMES else -len(STACK_FILE_NAMES),
+        -name_position,  # the earliest of the conventional names
     )

@@ -32,12 +32,12 @@ class SwarmCopy:
     image_archives: tuple[Path, ...] = ()  # `docker save` archives with the services' images
 
     def count_nodes(self, role: str) -> int:
-        return sum(name.startswith(role) for name in self.nodes)
+        return sum(machine_name.startswith(role) for machine_name in self.nodes)
 
     def active_service_ids(self) -> set[str]:
         """Return the services that have a task meant to be ready or running, in the newest backup."""
-        state = max((each.state for each in self.facts.backups if each.state), key=lambda each: each.index)
-        tasks = (each.details for each in state.of_kind(ObjectKind.TASK))
+        newest = max((backup.state for backup in self.facts.backups if backup.state), key=lambda state: state.index)
+        tasks = (each.details for each in newest.of_kind(ObjectKind.TASK))
         return {str(each["service"]) for each in tasks if each["desired"] in ("ready", "running")}
 
     def describe_nodes(self) -> str:
@@ -46,7 +46,7 @@ class SwarmCopy:
     def coverage_notes(self) -> Iterator[Message]:
         """Yield a note on the nodes that the lab replaces with stand-ins, and on those that it omits."""
         hostnames = [hostname(node) for node in self.nodes.values()]
-        if stand_ins := hostnames[len(self.restore_plan.members) :]:
+        if stand_ins := hostnames[len(self.restore_plan.members) :]:  # all but the restored managers
             yield message("the local state of {nodes:,} (new nodes with the same labels stand in)", nodes=stand_ins)
         if absent := [hostname(each) for each in self.facts.nodes if each not in self.nodes.values()]:
             yield message("nodes without a stand-in: {nodes:,}", nodes=sorted(absent))
@@ -86,7 +86,7 @@ def assign_nodes(
 def _choose_workers(
     facts: SwarmFacts, managers: Sequence[Document], workers: Sequence[Document], count: int | None
 ) -> list[Document]:
-    """Prefer the workers that let the most services run, then those with labels that no other has."""
+    """Choose workers one at a time, by the benefit that each adds. With `count=None`, stop when none adds any."""
     services_by_node = {
         node["ID"]: {each["Spec"]["Name"] for each in facts.services if satisfies_constraints(node, constraints(each))}
         for node in (*managers, *workers)
@@ -96,9 +96,10 @@ def _choose_workers(
     chosen: list[Document] = []
 
     def benefits(node: Document) -> tuple[int, bool, bool]:
-        """Return what adding this worker would gain, the most important benefit first."""
+        """Return the benefits of adding this worker, the most important first."""
         active = [*filter(is_active, managers), *chosen]
-        new_services = services_by_node[node["ID"]].difference(*(services_by_node[each["ID"]] for each in active))
+        runnable_services = {name for each in active for name in services_by_node[each["ID"]]}
+        new_services = services_by_node[node["ID"]] - runnable_services
         has_new_labels = all(each["Spec"]["Labels"] != node["Spec"]["Labels"] for each in chosen)
         is_needed_for_overlay = len(active) < 2  # overlay traffic needs two nodes
         return len(new_services), has_new_labels, is_needed_for_overlay

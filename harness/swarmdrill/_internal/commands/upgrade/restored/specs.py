@@ -88,7 +88,7 @@ def adapt_spec(service: Document, lab: LabResources) -> tuple[Spec, list[Message
 
 
 def _translate_placement(spec: Spec, service: Document, lab: LabResources) -> Iterator[Message]:
-    """Keep the constraints on labels and roles, which the lab shares, and turn the others into lab host names."""
+    """Keep the constraints on labels and roles. Replace the others by excluding the machines that fail them."""
     placement = spec["TaskTemplate"].setdefault("Placement", {})
     eligible = lab.eligible_machines(service)
     portable = [each for each in constraints(service) if Constraint.parse(each).key.startswith((LABEL_PREFIX, ROLE))]
@@ -102,13 +102,16 @@ def _translate_placement(spec: Spec, service: Document, lab: LabResources) -> It
 
 
 def _drop_unavailable(spec: Spec, lab: LabResources) -> Iterator[Message]:
+    """Remove the settings that the lab cannot provide from `spec`, and yield a note on each kind."""
     task = spec["TaskTemplate"]
-    if (task.get("Resources") or {}).pop("Reservations", None):
+    resources = task.get("Resources") or {}
+    if resources.pop("Reservations", None):
         yield message("resource reservations")
     if (lookup(task, "LogDriver.Name") or "local") not in _LOCAL_LOG_DRIVERS:
         yield message("the {name} log driver", name=task.pop("LogDriver")["Name"])
     mounts = task["ContainerSpec"].get("Mounts") or []
-    if (usable := [each for each in mounts if _is_mountable(each, lab)]) != mounts:
+    usable = [each for each in mounts if _is_mountable(each, lab)]
+    if usable != mounts:
         task["ContainerSpec"]["Mounts"] = usable
         yield message("host paths and remote volumes")
     networks = task.get("Networks") or spec.pop("Networks", None) or []

@@ -1,6 +1,7 @@
 """Read a Compose file as the services and networks that `docker stack deploy` would create.
 
-This needs neither a Docker client nor the secret and environment files that the stack refers to.
+This needs neither a Docker client nor the secret and environment files that the stack refers to. A `Setting` is a
+value in the file, and a `Document` an object of the Engine API. `read_fields` converts settings by a table in `fields`.
 """
 
 import ipaddress
@@ -68,14 +69,14 @@ def _service_document(name: str, service: Setting, volumes: Setting) -> Document
 
 
 def _container_document(service: Setting, volumes: Setting) -> Document:
-    optional = read_fields(fields.CONTAINER, service)
-    variables = [each for each in optional.get("Env", ()) if not each.startswith(f"{_API_VERSION}=")]
+    container_fields = read_fields(fields.CONTAINER, service)
+    variables = [each for each in container_fields.get("Env", ()) if not each.startswith(f"{_API_VERSION}=")]
     ulimits = [
         {"Name": name, **read_fields(fields.ULIMIT if isinstance(limit.value, dict) else fields.SINGLE_ULIMIT, limit)}
         for name, limit in service["ulimits"].as_mapping().items()
     ]
     return {
-        **optional,
+        **container_fields,
         "Image": service["image"].as_text(),
         "Env": sorted([*variables, *_api_version_env(service["environment"])]),
         "Mounts": [_mount_document(each, volumes) for each in service["volumes"].as_sequence()],
@@ -108,23 +109,22 @@ def _api_version_env(environment: Setting) -> list[str]:
     Like `docker stack deploy`, take a missing or empty value from the user's environment. Unlike other variables,
     this one is recorded in `unresolved_settings` if it is unset.
     """
-    name, compose = _API_VERSION, environment.compose
+    compose = environment.compose
     if isinstance(environment.value, list):
         # Either the name or the whole entry can come from a variable.
-        entries = [
-            each for each in environment.as_sequence() if compose.expand_variables(each.value).partition("=")[0] == name
-        ]
-        values = [(each, each.as_text().partition("=")[2]) for each in entries]
+        names = ((each, compose.expand_variables(each.value).partition("=")[0]) for each in environment.as_sequence())
+        entries = [each for each, name in names if name == _API_VERSION]
+        definitions = [(each, each.as_text().partition("=")[2]) for each in entries]
     else:
-        values = [(each, each.as_text()) for key, each in environment.as_mapping().items() if key == name]
-    if not values:
+        definitions = [(each, each.as_text()) for key, each in environment.as_mapping().items() if key == _API_VERSION]
+    if not definitions:
         return []
-    setting, value = values[-1]
-    value = value or compose.variables.get(name, "")
-    is_name_only = setting.value in (None, name)
+    setting, value = definitions[-1]  # the last definition wins
+    value = value or compose.variables.get(_API_VERSION, "")
+    is_name_only = setting.value in (None, _API_VERSION)
     if is_name_only and not value:
         environment.unresolved_settings.add(setting.name)
-    return [f"{name}={value}"]
+    return [f"{_API_VERSION}={value}"]
 
 
 def _mount_document(mount: Setting, volumes: Setting) -> Document:
@@ -169,7 +169,8 @@ def _network_document(key: str, network: Setting) -> Document:
 
 def _subnet(subnet: Setting) -> str:
     text = subnet.as_text()
+    is_known = text and subnet.name not in subnet.unresolved_settings
     try:
-        return "" if not text or subnet.name in subnet.unresolved_settings else str(ipaddress.ip_interface(text))
+        return str(ipaddress.ip_interface(text)) if is_known else ""
     except ValueError:
         raise subnet.invalid_value_error(message("a subnet such as 10.0.0.0/24")) from None
