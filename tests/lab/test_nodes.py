@@ -28,7 +28,7 @@ MEGABYTE = 1 << 20
 DISK_BYTES = 1_000_000_000
 # The amount written beyond a node's disk size. It is small, so that a failing test cannot fill the host's disk.
 EXCESS_BYTES = 300 * MEGABYTE
-on_containers = pytest.mark.skipif(PROVIDER != "docker", reason="virtual machines have clock and disk of their own")
+containers_only = pytest.mark.skipif(PROVIDER != "docker", reason="virtual machines have clock and disk of their own")
 
 # One command per tool, using it as a backup script would.
 TOOL_COMMANDS = (
@@ -62,20 +62,31 @@ def machine() -> Iterator[Machine]:
 
 @pytest.mark.xdist_group("one node")
 def test_node_has_the_tools_and_only_its_labs_key(machine: Machine) -> None:
-    failed = [line for line in TOOL_COMMANDS if machine.run(f"set -o pipefail; {line}", check=False).exit_status]
-    assert failed == []
-    authorized_keys = machine.run("cat /root/.ssh/authorized_keys").stdout.splitlines()
-    (identity_file,) = (
-        line.split('"')[1] for line in machine.remote.ssh_config.read_text().splitlines() if "IdentityFile" in line
-    )
-    lab_public_key = Path(f"{identity_file}.pub").read_text(encoding="ascii").split()[1]
-    assert [key.split()[1] for key in authorized_keys] == [lab_public_key]
-    # These checks share the test's node, because booting one takes a while.
+    """All checks share one test and its node, because booting one takes a while."""
+    check_backup_tools_work(machine)
+    check_only_the_labs_key_is_authorized(machine)
     check_harness_does_not_start_the_engine(machine)
     check_external_signal_counts_as_a_restart(machine)
     check_journal_shows_the_engine_log(machine)
     if PROVIDER == "docker":
         check_clock_cannot_be_set(machine)
+
+
+def check_backup_tools_work(machine: Machine) -> None:
+    failed = [line for line in TOOL_COMMANDS if machine.run(f"set -o pipefail; {line}", check=False).exit_status]
+    assert failed == []
+
+
+def check_only_the_labs_key_is_authorized(machine: Machine) -> None:
+    def key_data(public_key: str) -> str:
+        _algorithm, data, *_comment = public_key.split()
+        return data
+
+    authorized_keys = machine.run("cat /root/.ssh/authorized_keys").stdout.splitlines()
+    (identity_line,) = (line for line in machine.remote.ssh_config.read_text().splitlines() if "IdentityFile" in line)
+    identity_file = identity_line.split('"')[1]  # IdentityFile "PATH"
+    lab_public_key = Path(f"{identity_file}.pub").read_text(encoding="ascii")
+    assert [key_data(key) for key in authorized_keys] == [key_data(lab_public_key)]
 
 
 def check_harness_does_not_start_the_engine(machine: Machine) -> None:
@@ -111,7 +122,9 @@ def check_journal_shows_the_engine_log(machine: Machine) -> None:
     machine.run(f"echo '{KILLED_BY_DRILL_LINE}' >> {ENGINE_LOG}; echo end of the test >> {ENGINE_LOG}")
     machine.run("timeout 20 sh -c 'until journalctl -u docker | grep -q \"end of the test\"; do sleep 0.2; done'")
     journal = machine.run("journalctl -u docker").stdout
-    assert journal.count(STARTUP_LINE) == machine.run(CAT_ENGINE_LOGS, check=False).stdout.count(STARTUP_LINE) > 1
+    start_count = machine.run(CAT_ENGINE_LOGS, check=False).stdout.count(STARTUP_LINE)
+    assert start_count > 1
+    assert journal.count(STARTUP_LINE) == start_count
     assert KILLED_BY_DRILL_LINE not in journal
     assert EXTERNAL_SIGNAL_LINE not in journal
 
@@ -124,26 +137,26 @@ def check_clock_cannot_be_set(machine: Machine) -> None:
         assert not has_sys_time, "with CAP_SYS_TIME, the next lines would set the host's clock"
     clock_offset_before = time.time() - time.monotonic()
     for line in ("date --set '+1 hour'", "date --set @0", "python3 -c 'import time; time.clock_settime(0, 1)'"):
-        done = machine.run(line, check=False)
-        assert done.exit_status == 1, line
-        assert "Operation not permitted" in done.stderr, line
+        result = machine.run(line, check=False)
+        assert result.exit_status == 1, line
+        assert "Operation not permitted" in result.stderr, line
     assert abs(time.time() - time.monotonic() - clock_offset_before) < 1, "the host's clock moved"
 
 
-@on_containers
+@containers_only
 @pytest.mark.xdist_group("one node")
 def test_full_node_disk_does_not_fill_the_host(machine: Machine) -> None:
     """Writes anywhere in the node stop at its disk size, and deleting them frees the space on the host."""
     root = Path(this_host().docker("info", "--format", "{{.DockerRootDir}}"))
     assert shutil.disk_usage(root).free > 4 * (DISK_BYTES + EXCESS_BYTES), f"{root} has no room for this test"
-    before = node_disk_usage()
+    usage_before = node_disk_usage()
     for path in ("/fill", "/var/lib/docker/fill", "/tmp/fill"):
-        done = machine.run(f"head --bytes={DISK_BYTES + EXCESS_BYTES} /dev/zero > {shlex.quote(path)}", check=False)
-        assert "No space left on device" in done.stderr, path
-        used_bytes = node_disk_usage() - before
+        result = machine.run(f"head --bytes={DISK_BYTES + EXCESS_BYTES} /dev/zero > {shlex.quote(path)}", check=False)
+        assert "No space left on device" in result.stderr, path
+        used_bytes = node_disk_usage() - usage_before
         assert DISK_BYTES / 2 < used_bytes < DISK_BYTES + EXCESS_BYTES / 2, path
         machine.run(f"rm {path} && sync")
-    assert node_disk_usage() - before < EXCESS_BYTES / 2, "deleting the files should free the space on the host"
+    assert node_disk_usage() - usage_before < EXCESS_BYTES / 2, "deleting the files should free the space on the host"
     # Docker normally bind-mounts these files from the host, which would bypass the limit.
     for path in ("/etc/hosts", "/etc/hostname", "/etc/resolv.conf"):
         assert machine.run(f"stat --file-system --format=%T {path}").stdout == "overlayfs\n"
@@ -171,7 +184,7 @@ def node_disk_usage() -> int:
     return int(inspected["SizeRw"]) + sum(int(line.split()[0]) for line in sizes)
 
 
-@on_containers
+@containers_only
 def test_a_disk_is_mounted_by_one_container_at_a_time() -> None:
     """A replacement container waits until the old one has unmounted the disk, since two mounts would corrupt it."""
     host = this_host()
@@ -183,28 +196,28 @@ def test_a_disk_is_mounted_by_one_container_at_a_time() -> None:
         mounted = f"--volume={volume}:{privilege_probe.VOLUME}"
         return host.docker("run", "--detach", "--init", *privileges, mounted, tag, "sh", "-c", command).strip()
 
-    def is_mounted(container: str) -> Answer[None]:
+    def poll_mounted(container: str) -> Answer[None]:
         try:
             host.docker("exec", container, "mountpoint", "/mnt/disk")
         except ClientFailed as problem:
             return NotYet(message("{problem}", problem=problem))
         return Done(None)
 
-    mount = f"node-disk {privilege_probe.VOLUME} {privilege_probe.PROBE_DISK_BYTES}; exec sleep 600"
-    first = start(mount)
-    started = [first]
+    mount_and_sleep = f"node-disk {privilege_probe.VOLUME} {privilege_probe.PROBE_DISK_BYTES}; exec sleep 600"
+    first = start(mount_and_sleep)
+    containers_to_remove = [first]
     try:
-        wait_until(message("the first one has it"), lambda: is_mounted(first), timeout=60)
+        wait_until(message("the first one has it"), lambda: poll_mounted(first), timeout=60)
         # The first container holds the disk's lock.
         with pytest.raises(ClientFailed):
             host.docker("exec", first, "flock", "--nonblock", f"{privilege_probe.VOLUME}/disk", "true")
-        second = start(mount)
-        started.append(second)
-        started.remove(first)
+        second = start(mount_and_sleep)
+        containers_to_remove.append(second)
+        containers_to_remove.remove(first)
         host.docker("rm", "--force", first)
-        wait_until(message("the second one has it"), lambda: is_mounted(second), timeout=60)
+        wait_until(message("the second one has it"), lambda: poll_mounted(second), timeout=60)
     finally:
-        host.docker("rm", "--force", *started)
+        host.docker("rm", "--force", *containers_to_remove)
         host.docker("volume", "rm", volume)
 
 
@@ -216,4 +229,5 @@ def test_box_contains_no_credentials(tmp_path: Path) -> None:
     check_output("qemu-img", "convert", "-O", "raw", str(built.part_path("box.img")), str(disk), timeout=300)
     assert "authorized_keys" not in check_output("debugfs", "-R", "ls -p /root/.ssh", str(disk))
     shadow = check_output("debugfs", "-R", "cat /etc/shadow", str(disk)).splitlines()
-    assert {line.split(":")[1] for line in shadow} <= {"*", "!", "!*"}
+    password_fields = {line.split(":")[1] for line in shadow}
+    assert password_fields <= {"*", "!", "!*"}, "no account may have a password"

@@ -73,8 +73,8 @@ def new_planted() -> Iterator[Callable[[str], PlantedObjects]]:
     """Return a factory of `PlantedObjects` with unique names. Their Docker objects are removed after the test."""
     all_planted: list[PlantedObjects] = []
 
-    def make(word: str) -> PlantedObjects:
-        all_planted.append(PlantedObjects(f"planted-{os.getpid()}-{word}", f"xyz-{os.getpid()}-{word}"))
+    def make(suffix: str) -> PlantedObjects:
+        all_planted.append(PlantedObjects(f"planted-{os.getpid()}-{suffix}", f"xyz-{os.getpid()}-{suffix}"))
         return all_planted[-1]
 
     yield make
@@ -124,14 +124,14 @@ def assert_left_alone(
     """
     planted_with_reasons = list(planted_with_reasons)
     for arguments in (("status",), ("clean", "--labs")):
-        done = product.swarmdrill(*arguments, **private_state_environment(product))
-        assert done.returncode == 0, done.stderr
-        for one, reason in planted_with_reasons:
-            (line,) = [line for line in done.stderr.splitlines() if one.name in line]
+        result = product.swarmdrill(*arguments, **private_state_environment(product))
+        assert result.returncode == 0, result.stderr
+        for objects, reason in planted_with_reasons:
+            (line,) = [line for line in result.stderr.splitlines() if objects.name in line]
             assert line.startswith("not removed: ")
             assert reason in line
-            assert f"without deleting any directory, run swarmdrill clean --lab={one.lab_id}." in line
-            assert one.existing_kinds() == [kind for kind, _ in one.created]
+            assert f"without deleting any directory, run swarmdrill clean --lab={objects.lab_id}." in line
+            assert objects.existing_kinds() == [kind for kind, _ in objects.created]
         assert [path for path in paths if not path.exists()] == []
 
 
@@ -184,14 +184,14 @@ def test_label_with_a_misleading_path_removes_nothing(
     product: Product, new_planted: Callable[[str], PlantedObjects], user_directory: Path, kept_lab: Lab
 ) -> None:
     """All combinations of path and object kind are planted at once, because each command takes seconds."""
-    planted = []
+    planted_with_reasons = []
     for make_path in (path_with_dots, path_below_a_link, link_to_a_lab, path_of_another_lab, missing_path):
         directory, reason = make_path(user_directory, kept_lab)
         for kind in KINDS:
-            one = new_planted(f"{make_path.__name__}-{kind}")
-            one.plant(kind, directory)
-            planted.append((one, reason))
-    assert_left_alone(product, planted, user_directory / "thesis.txt", kept_lab.plan_file)
+            objects = new_planted(f"{make_path.__name__}-{kind}")
+            objects.plant(kind, directory)
+            planted_with_reasons.append((objects, reason))
+    assert_left_alone(product, planted_with_reasons, user_directory / "thesis.txt", kept_lab.plan_file)
 
 
 def test_lab_of_another_user_is_kept(product: Product, planted: PlantedObjects, kept_lab: Lab) -> None:
@@ -222,8 +222,8 @@ def test_object_with_a_dead_labs_id_but_another_directory_is_kept(
     own.plant("volume", str(dead.directory))
     planted.lab_id = dead.id
     planted.plant("volume", str(user_directory))
-    done = product.swarmdrill("status")
-    assert own.existing_kinds() == [], done.stderr
+    result = product.swarmdrill("status")
+    assert own.existing_kinds() == [], result.stderr
     assert not dead.directory.exists()
     assert planted.existing_kinds() == ["volume"]
     assert (user_directory / "thesis.txt").exists()
@@ -234,19 +234,20 @@ def test_a_lab_that_another_checkout_keeps_or_uses_stays(
 ) -> None:
     planted.lab_id = kept_lab.id
     planted.plant("volume", str(kept_lab.directory))
-    done = product.swarmdrill("clean", "--labs")
+    result = product.swarmdrill("clean", "--labs")
     assert (
-        f"not removed: {kept_lab.directory} is a kept lab; remove it with `swarmdrill clean --everybody`" in done.stderr
+        f"not removed: {kept_lab.directory} is a kept lab; remove it with `swarmdrill clean --everybody`"
+        in result.stderr
     )
     with kept_lab.lock():
-        done = product.swarmdrill("clean", "--labs")
-        assert f"not removed: {kept_lab.directory} is in use" in done.stderr
+        result = product.swarmdrill("clean", "--labs")
+        assert f"not removed: {kept_lab.directory} is in use" in result.stderr
     assert planted.existing_kinds() == ["volume"]
     assert kept_lab.plan_file.exists()
 
 
 def test_dead_lab_of_another_checkout_is_removed(product: Product, planted: PlantedObjects, kept_lab: Lab) -> None:
-    (kept_lab.directory / "keep").unlink()
+    (kept_lab.directory / "keep").unlink()  # without this marker, an unlocked lab is dead
     planted.lab_id = kept_lab.id
     planted.plant("volume", str(kept_lab.directory))
     product.swarmdrill("status")
@@ -269,9 +270,10 @@ def test_derived_images_and_images_in_use_are_kept(tmp_path: Path) -> None:
         nameless = host.docker("commit", "made-from-it")
         host.docker("rm", "made-from-it")
         host.docker("create", "--name", "uses-it", used, "true")
-        kept_lines = {
-            line.removeprefix("not removed: image ").split(": ")[0]: line for line in Containers(host).remove_built()
-        }
+        kept_lines = {}
+        for line in Containers(host).remove_built():  # "not removed: image NAME: REASON"
+            image, _, _ = line.removeprefix("not removed: image ").partition(": ")
+            kept_lines[image] = line
         rows = host.docker("images", "--no-trunc", "--format", "{{.Repository}}:{{.Tag}} {{.ID}}").splitlines()
     assert kept_lines.keys() == {"mine:1", nameless, used}
     assert "is using" in kept_lines[used]

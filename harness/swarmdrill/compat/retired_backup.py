@@ -47,7 +47,7 @@ def count_outcomes(
 
     The other managers start `ahead` seconds before the restored ones. The other arguments are those of `simulate`.
     """
-    case = RestoreCase(managers, restored, elections, wasted, uneven, head_start_seconds=ahead)
+    case = RestoreCase(managers, restored, elections, wasted, backup_length_step=uneven, head_start_seconds=ahead)
     entries, logs = case.newest_entries(), case.log_positions()
     conditions = replace(conditions, start_delays=case.start_delays())
     return Counter(
@@ -56,7 +56,6 @@ def count_outcomes(
 
 
 def is_archive(path: Path) -> bool:
-    """Whether `path` is an existing file with an archive's name."""
     return has_archive_name(path) and path.is_file()
 
 

@@ -36,9 +36,15 @@ def test_live_demo_passes_and_can_be_replayed(product: Product) -> None:
     assert replay.stdout in run.text()
 
 
-@pytest.mark.parametrize(("signum", "text"), [(signal.SIGINT, "Why:"), (signal.SIGKILL, "stop the docker service")])
-def test_lab_is_removed_when_the_demo_is_killed(product: Product, signum: signal.Signals, text: str) -> None:
-    run, drill_pid = start_demo(product, text)
+@pytest.mark.parametrize(
+    ("signum", "awaited_text"),
+    [
+        pytest.param(signal.SIGINT, "Why:", id="interrupted"),
+        pytest.param(signal.SIGKILL, "stop the docker service", id="killed"),
+    ],
+)
+def test_lab_is_removed_when_the_demo_is_killed(product: Product, signum: signal.Signals, awaited_text: str) -> None:
+    run, drill_pid = start_demo(product, awaited_text)
     run.wait_until(lambda: "machines" in leftovers(f"run-{drill_pid}"), "a machine")
     run.signal(signum)
     assert run.wait() in (ExitStatus.INTERRUPTED, -signal.SIGKILL)
@@ -50,5 +56,5 @@ def test_killed_drill_is_reported_as_a_lab_failure(product: Product) -> None:
     os.kill(drill_pid, signal.SIGKILL)
     assert run.wait() == ExitStatus.LAB_BROKE
     assert "The run was interrupted" in run.text()
-    product.swarmdrill("status")
+    product.swarmdrill("status")  # removes dead labs
     assert leftovers(f"run-{drill_pid}") == {}

@@ -116,13 +116,20 @@ def test_bad_input_is_refused(write_file, kind, text, error):
         READERS[kind].read(write_file(text))
 
 
-@pytest.mark.parametrize("form", ['"{}"', "KEY={}", "{}\u200b"])
+@pytest.mark.parametrize("form", ['"{}"', "KEY={}", "{}\u200b"], ids=["quotes", "assignment", "zero-width space"])
 def test_unlock_key_is_found_in_surrounding_text(form):
     assert unlock.parse_keys(form.format(UNLOCK_KEY)) == (UNLOCK_KEY_BYTES,)
 
 
 @pytest.mark.parametrize(
-    "text", ["a: [1]\t\n", "a:\t[1]\t# note", "x: &n [0]\ny: &n [1]\na: *n", "a: [1]\n---\n", "a: !override [1]"]
+    "text",
+    [
+        pytest.param("a: [1]\t\n", id="trailing tab"),
+        pytest.param("a:\t[1]\t# note", id="tabs around a value"),
+        pytest.param("x: &n [0]\ny: &n [1]\na: *n", id="redefined anchor"),
+        pytest.param("a: [1]\n---\n", id="empty second document"),
+        pytest.param("a: !override [1]", id="Compose merge tag"),
+    ],
 )
 def test_yaml_that_docker_accepts_is_parsed(write_file, text):
     assert read_yaml(write_file(text)).data["a"] == [1]
@@ -137,6 +144,7 @@ def test_yaml_that_docker_accepts_is_parsed(write_file, text):
         ("a: |-\t# note\n  b\tc", "b\tc"),
         ("a: !!str\t1", "1"),
     ],
+    ids=["between words", "in a value of two lines", "in a flow list", "in a block scalar", "after a tag"],
 )
 def test_tabs_that_docker_accepts_are_parsed(write_file, text, value):
     assert read_yaml(write_file(text)).data == {"a": value}
@@ -157,9 +165,9 @@ services:
 
 
 def test_an_empty_policy_warns(write_file, capsys):
-    policy_check.load_check(write_file("cold = true"), None)
+    policy_check.load_check(write_file("cold = true"), status_file=None)
     assert capsys.readouterr().err == ""
-    policy_check.load_check(write_file("# later"), None)
+    policy_check.load_check(write_file("# later"), status_file=None)
     assert "has no rules" in capsys.readouterr().err
 
 
@@ -167,7 +175,8 @@ def test_an_empty_policy_warns(write_file, capsys):
     ("text", "seconds"), [("2 min", 120), ("1m 30s", 90), ("1.5m", 90), ("1d2h", 93600), ("0s", 0)]
 )
 def test_files_and_options_share_durations(text, seconds):
-    assert Targets(rpo=text).rpo == parse_max_age(text, "").total_seconds() == seconds
+    assert Targets(rpo=text).rpo == seconds  # in a drill file
+    assert parse_max_age(text, examples="").total_seconds() == seconds  # in --max-age
 
 
 @pytest.mark.parametrize("text", ["", "90", "1h30", "-1s", "1,5h", "1s1h", "1M", "2 months", "9" * 400 + "s"])

@@ -75,14 +75,14 @@ def joining_manager(name: str, *, swarm_state: str = "inactive", join_error: str
     engine = FakeEngine(name)
     engine.set_reply("info", json.dumps({"LocalNodeState": swarm_state, "Error": ""}))
     if join_error:
-        engine.set_reply("swarm join", (1, join_error))
+        engine.set_reply("swarm join", (1, join_error))  # exit status and error text
     # Its only shell command is the test for the swarm's state file, which it does not have.
     return machine(name, engine, run=lambda _: CommandResult(exit_status=1, stdout="", stderr="", duration=0.0))
 
 
 class TestRejoining:
     @pytest.fixture(autouse=True)
-    def _tokens(self, monkeypatch: pytest.MonkeyPatch) -> None:
+    def _fake_join_tokens(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(membership, "read_join_tokens", lambda _: membership.JoinTokens(manager="M", worker="W"))
 
     def test_late_join_is_awaited_before_the_old_entry_is_removed(self) -> None:

@@ -2,7 +2,7 @@
 health check of the lab.
 """
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from pathlib import Path
 
@@ -99,10 +99,10 @@ class TestExpectedOutcomes:
             expect((FALSE_CLAIM,), EXPECTED, holds=True, observed=OBSERVED)
             expect((TRUE_CLAIM,), EXPECTED, holds=True, observed=OBSERVED)
 
-        with pytest.raises(ClaimUnexpectedlyHeld, match="E1 held") as end, use_judgement(Judgement()):
+        with pytest.raises(ClaimUnexpectedlyHeld, match="E1 held") as raised, use_judgement(Judgement()):
             scenario()
         assert outcomes == [Outcome.HELD, Outcome.HELD], "the scenario continued to its second verdict"
-        assert "D1" not in str(end.value)
+        assert "D1" not in str(raised.value)
 
     def test_unexpectedly_refuted_claim_fails_at_once(self, outcomes: list[Outcome]) -> None:
         def scenario() -> None:
@@ -200,30 +200,32 @@ class TestUnhealthyLab:
 class TestAssertionOrigin:
     """Only the scenario's own assertions refute claims. One in the harness or a library is an error."""
 
-    def make_failing_function(self, folder: Path) -> object:
+    def make_failing_function(self, folder: Path) -> Callable[[], None]:
         """Return a function with a failing assertion whose source file appears to be in `folder`."""
-        names: dict[str, object] = {}
+        names: dict[str, Callable[[], None]] = {}
         exec(compile("def fails():\n    assert 1 == 2, 'one is not two'", str(folder / "its.py"), "exec"), names)
         return names["fails"]
 
     def test_a_plain_assertion_of_a_scenario_refutes(self, outcomes: list[Outcome], tmp_path: Path) -> None:
+        failing_scenario_code = self.make_failing_function(tmp_path)
         with (
             pytest.raises(ClaimRefuted, match="one is not two"),
             use_judgement(Judgement()),
             expecting((TRUE_CLAIM,), EXPECTED),
         ):
-            self.make_failing_function(tmp_path)()  # type: ignore[operator]
+            failing_scenario_code()
         assert outcomes == [Outcome.REFUTED]
 
     @pytest.mark.parametrize("owner", [trace, pytest], ids=["the harness", "a library"])
     def test_assertion_of_the_harness_or_a_library_is_an_error(self, outcomes: list[Outcome], owner: object) -> None:
         folder = Path(str(owner.__file__)).parent  # type: ignore[attr-defined]
+        failing_library_code = self.make_failing_function(folder)
         with (
             pytest.raises(HarnessError, match="one is not two"),
             use_judgement(Judgement()),
             expecting((TRUE_CLAIM,), EXPECTED),
         ):
-            self.make_failing_function(folder)()  # type: ignore[operator]
+            failing_library_code()
         assert outcomes == [Outcome.UNKNOWN]
 
 
@@ -243,7 +245,9 @@ class TestScenarioObligations:
             pytest.raises(HarnessError, match="without a verdict on D1"),
             use_judgement(Judgement(claims_to_check=(TRUE_CLAIM,))),
         ):
-            require(EXPECTED, holds=True, observed=OBSERVED)
+            require(EXPECTED, holds=True, observed=OBSERVED)  # a precondition, which gives no verdict
+
+    def test_verdict_on_one_of_several_claims_is_enough(self) -> None:
         with use_judgement(Judgement(claims_to_check=(TRUE_CLAIM, VARYING_CLAIM))):
             expect((VARYING_CLAIM,), EXPECTED, holds=True, observed=OBSERVED)
 

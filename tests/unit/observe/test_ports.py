@@ -18,11 +18,8 @@ LISTEN 0      128               [::]:22           [::]:*
 
 
 def test_every_port_is_read_once() -> None:
-    assert ports.listening_ports(machine("manager1", run=lambda _: CommandResult(0, SS_OUTPUT, "", 0.0))) == {
-        2377,
-        22,
-        7946,
-    }
+    result = CommandResult(exit_status=0, stdout=SS_OUTPUT, stderr="", duration=0.0)
+    assert ports.listening_ports(machine("manager1", run=lambda _: result)) == {2377, 22, 7946}
 
 
 def test_empty_output_has_no_ports() -> None:

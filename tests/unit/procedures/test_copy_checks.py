@@ -107,12 +107,14 @@ def test_missing_object_refutes_the_claim_that_the_scenario_names(verdicts: list
         ([NODE, service(replicas=2)], "service/web differs from its backup: replicas was 0 and is now 2"),
         ([NODE, service("other")], "service/other differs from its backup: name was web and is now other"),
     ],
+    ids=["missing service", "extra secret", "extra network", "scaled service", "renamed service"],
 )
 def test_difference_from_the_backup_is_reported_without_raising(
     verdicts: list[VerdictGiven], objects: Sequence[tuple[str, dict[str, Any]]], difference: str
 ) -> None:
     expect_restored_objects(manager_with(*objects), [inspection_of(sample_backup())])
-    assert outcomes_of(verdicts)[1:] == [("refuted", difference)]
+    _inspection, comparison = outcomes_of(verdicts)
+    assert comparison == ("refuted", difference)
 
 
 def test_matching_one_of_several_backups_is_enough(verdicts: list[VerdictGiven]) -> None:
@@ -124,7 +126,7 @@ def test_matching_one_of_several_backups_is_enough(verdicts: list[VerdictGiven])
 
 
 def test_fatal_finding_in_a_backup_is_reported_although_the_restore_worked(verdicts: list[VerdictGiven]) -> None:
-    """The inspector called a backup unusable that did restore. Such a false alarm must not go unnoticed."""
+    """The inspector calls the backup unusable, but it did restore. Such a false alarm must not go unnoticed."""
     expect_restored_objects(manager_with(NODE), [inspection_of(BackupBuilder(days=-30))])
     assert outcomes_of(verdicts)[0] == ("refuted", "manager1: its certificate expired on 2026-11-01")
 
@@ -148,5 +150,7 @@ def test_backup_has_a_manifest_and_an_inspection_per_machine() -> None:
         return backup_shell(line)
 
     backup = read_backup_from("/copy", [fake.machine(name, run=run) for name in ("manager1", "manager2")])
-    assert backup.manifests == {name: {"state.json": File(7, "0ff", "600")} for name in ("manager1", "manager2")}
+    assert backup.manifests == {
+        name: {"state.json": File(size=7, digest="0ff", mode="600")} for name in ("manager1", "manager2")
+    }
     assert [each.is_good for each in backup.inspections.values()] == [True, True]

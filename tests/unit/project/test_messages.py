@@ -129,18 +129,18 @@ def is_plain_text(node: ast.expr) -> bool:
 @cache
 def plain_string_variables(tree: ast.AST) -> set[str]:
     """Return the names that a function assigns plain strings to or takes as `str`."""
-    found = set()
+    names = set()
     for node in walk(tree):
         if isinstance(node, ast.Assign) and is_plain_text(node.value):
-            found |= {target.id for target in node.targets if isinstance(target, ast.Name)}
+            names |= {target.id for target in node.targets if isinstance(target, ast.Name)}
         if isinstance(node, ast.arg) and isinstance(node.annotation, ast.Name) and node.annotation.id == "str":
-            found.add(node.arg)
-    return found
+            names.add(node.arg)
+    return names
 
 
-def find_key_violations(source: str, name: str) -> list[str]:
+def find_key_violations(source: str, file_name: str) -> list[str]:
     """Return the file and line of each call whose message has no key, or no extractable one."""
-    found = []
+    problems = []
     tree = parse(source)
     functions = [node for node in walk(tree) if isinstance(node, ast.FunctionDef)]
     # A private function or a variable of this file may share its name with an unrelated function in another file.
@@ -158,12 +158,14 @@ def find_key_violations(source: str, name: str) -> list[str]:
         is_variable = isinstance(node.func, ast.Name) and node.func.id in variables
         for argument in message_arguments(node, {} if is_variable else parameters):
             if is_plain_text(argument) or (isinstance(argument, ast.Name) and argument.id in plain_variables):
-                found.append(
-                    f"{name}:{node.lineno}: {function_name(node)} takes no plain text: {ast.unparse(argument)}"
+                problems.append(
+                    f"{file_name}:{node.lineno}: {function_name(node)} takes no plain text: {ast.unparse(argument)}"
                 )
         if creates_message(node):
-            found += [f"{name}:{node.lineno}: {function_name(node)}: {problem}" for problem in key_problems(node)]
-    return found
+            problems += [
+                f"{file_name}:{node.lineno}: {function_name(node)}: {problem}" for problem in key_problems(node)
+            ]
+    return problems
 
 
 def message_arguments(node: ast.Call, parameters: Mapping[str, set[int]]) -> Iterator[ast.expr]:
@@ -174,7 +176,8 @@ def message_arguments(node: ast.Call, parameters: Mapping[str, set[int]]) -> Ite
         if len(node.args) > position:
             yield node.args[position]
     for keyword in node.keywords:
-        if keyword.arg in MESSAGE_KEYWORDS or (keyword.arg, function_name(node)) == ("title", "scenario"):
+        is_scenario_title = function_name(node) == "scenario" and keyword.arg == "title"
+        if keyword.arg in MESSAGE_KEYWORDS or is_scenario_title:
             yield keyword.value
 
 
@@ -191,31 +194,33 @@ def key_problems(node: ast.Call) -> Iterator[str]:
 
 def find_key_violations_in_examples(blocks):
     """Return the violations in blocks of example code, which may have doctest prompts."""
-    found = []
+    problems = []
     for block in blocks:
         without_prompts = re.sub(r"(?m)^( *)(?:>>>|\.\.\.) ?", r"\1", block) if ">>>" in block else block
-        found += find_key_violations(textwrap.dedent(without_prompts), "example")
+        problems += find_key_violations(textwrap.dedent(without_prompts), "example")
     # A user's scenario may have a plain title, which is then not translated.
-    return [each for each in found if ": scenario takes" not in each]
+    return [each for each in problems if ": scenario takes" not in each]
 
 
 class TestSources:
     def test_every_sentence_has_a_literal_key(self) -> None:
-        found = [find_key_violations(path.read_text(encoding="utf-8"), str(path.relative_to(ROOT))) for path in SOURCES]
-        assert found
-        assert [each for each in found if each] == []
+        assert SOURCES
+        problems = []
+        for path in SOURCES:
+            problems += find_key_violations(path.read_text(encoding="utf-8"), str(path.relative_to(ROOT)))
+        assert problems == []
 
     def test_examples_in_pages_have_keys(self) -> None:
         """Copying an example without one raises TypeError."""
         assert violations(PAGES, lambda page: find_key_violations_in_examples(PYTHON_BLOCK.findall(page))) == {}
 
     def test_examples_in_docstrings_have_keys(self) -> None:
-        def rule(source):
+        def check_docstring_examples(source):
             return find_key_violations_in_examples(
                 FENCE.sub("", block.partition('"""')[0]) for block in DOCSTRING_EXAMPLE.findall(source)
             )
 
-        assert violations([*SOURCES, *WRAPPERS], rule) == {}
+        assert violations([*SOURCES, *WRAPPERS], check_docstring_examples) == {}
 
     def test_mypy_strictly_checks_all_sources(self) -> None:
         """Only mypy can tell whether a variable is a Message."""
@@ -257,8 +262,8 @@ class TestSources:
         ],
     )
     def test_plain_text_or_bad_key_is_detected(self, bad_code: str) -> None:
-        assert len(find_key_violations(bad_code, "planted.py")) == 1
-        assert find_key_violations(bad_code, "planted.py")[0].startswith("planted.py:")
+        [violation] = find_key_violations(bad_code, "planted.py")
+        assert violation.startswith("planted.py:")
 
     @pytest.mark.parametrize(
         "good_code",
@@ -298,9 +303,10 @@ def messages_in(message: Message) -> Iterator[Message]:
     """Yield the message and all messages nested in its arguments."""
     yield message
     for value in message.args.values():
-        for one in value if isinstance(value, tuple) else (value,):
-            if isinstance(one, Message):
-                yield from messages_in(one)
+        items = value if isinstance(value, tuple) else (value,)
+        for item in items:
+            if isinstance(item, Message):
+                yield from messages_in(item)
 
 
 @pytest.fixture

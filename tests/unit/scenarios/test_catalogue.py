@@ -115,8 +115,10 @@ def stored_names() -> set[str]:
 def test_every_stored_result_belongs_to_a_scenario() -> None:
     """A case can disappear, for example when parameters are added, but its results still belong to the scenario."""
     ids = {scenario_id_of(name) for name in CATALOGUE}
-    assert len(stored_names()) >= 88
-    assert {name: current_name(name) for name in stored_names() if scenario_id_of(current_name(name)) not in ids} == {}
+    assert len(stored_names()) >= 88, "the stored runs must have been found"
+    current_names = {stored: current_name(stored) for stored in stored_names()}
+    orphans = {stored: current for stored, current in current_names.items() if scenario_id_of(current) not in ids}
+    assert orphans == {}
 
 
 def test_former_names_map_to_distinct_existing_scenarios() -> None:
@@ -133,6 +135,7 @@ def test_former_names_map_to_distinct_existing_scenarios() -> None:
         ("restore-one[leader]", "restore-one[leader]"),
         ("test_mine.py::test_mine[a[b]]", "test_mine.py::test_mine[a[b]]"),
     ],
+    ids=["former name with a case", "former name", "current name", "a user's own test"],
 )
 def test_stored_name_maps_to_the_current_name(stored: str, current: str) -> None:
     assert current_name(stored) == current

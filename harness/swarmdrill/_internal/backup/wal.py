@@ -42,7 +42,6 @@ class Frame(NamedTuple):
 
     @property
     def end_offset(self) -> int:
-        """The offset of the next record."""
         return self.offset + LENGTH_BYTES + self.size + self.padding
 
     @property
@@ -62,7 +61,8 @@ def frames(content: bytes | bytearray, offset: int = 0) -> Iterator[Frame]:
             return
         top_byte = length_field >> 56
         padding = (top_byte & 0b111) if top_byte & 0x80 else 0
-        frame = Frame(offset, length_field & ((1 << 56) - 1), padding)
+        size = length_field & ((1 << 56) - 1)  # the low seven bytes
+        frame = Frame(offset, size, padding)
         yield frame
         offset = frame.end_offset
 
@@ -100,8 +100,9 @@ def next_record_offset(content: bytes, offset: int) -> int | None:
     nonzero = _NOT_ZERO.search(content, offset)
     if not nonzero:
         return None
-    # Start at a multiple of 8: the one at or before the first non-zero byte, but not before `offset`.
-    start = max(nonzero.start() - nonzero.start() % LENGTH_BYTES, offset + -offset % LENGTH_BYTES)
+    nonzero_rounded_down = nonzero.start() - nonzero.start() % LENGTH_BYTES  # records start at multiples of 8
+    offset_rounded_up = offset + (-offset % LENGTH_BYTES)
+    start = max(nonzero_rounded_down, offset_rounded_up)
     parsed_bytes = 0
     for match in _RECORD_START.finditer(content, start + LENGTH_BYTES, start + _MAX_SEARCH_DISTANCE):
         position = match.start() - LENGTH_BYTES
@@ -167,7 +168,8 @@ class Segment:
         return self._number_from_name("index")
 
     def _number_from_name(self, part: str) -> int:
-        if not (match := _SEGMENT_NAME.fullmatch(self.name)):
+        match = _SEGMENT_NAME.fullmatch(self.name)
+        if not match:
             raise DamagedLog(self.name, 0, "invalid segment name")
         return int(match[part], 16)
 
@@ -209,8 +211,7 @@ class RecordReader:
         for earlier, later in pairwise(ordered):
             if later.sequence != earlier.sequence + 1:
                 raise DamagedLog(later.name, 0, f"segment {earlier.sequence + 1:016x} is missing before it")
-        # The running checksum continues across segments.
-        self._checksum = 0
+        self._checksum = 0  # it then runs on across all segments
         for segment in ordered:
             yield from self._read_segment(segment, is_last=segment is ordered[-1])
 
@@ -234,12 +235,13 @@ class RecordReader:
                     yield record
                 continue
             # Only the last segment can have a torn write (etcd's decoder.go, isTornEntry).
-            if is_last and (end > len(segment.content) or _has_empty_sector(frame, payload)):
+            if is_last and (end > len(segment.content) or _has_all_zero_sector(frame, payload)):
                 self.torn_write_location = f"{segment.name}, byte {frame.offset}: {problem}"
                 self._find_lost_records(segment, frame.offset + 1)
                 return
             raise DamagedLog(segment.name, frame.offset, problem)
-        if end < len(segment.content) < end + LENGTH_BYTES:
+        leftover_bytes = len(segment.content) - end
+        if 0 < leftover_bytes < LENGTH_BYTES:
             if not is_last:
                 raise DamagedLog(segment.name, end, _TRUNCATED_LENGTH_REASON)
             self.torn_write_location = f"{segment.name}, byte {end}: {_TRUNCATED_LENGTH_REASON}"
@@ -248,7 +250,8 @@ class RecordReader:
 
     def _find_lost_records(self, segment: Segment, end: int) -> None:
         """Set `lost_records_location` if records follow the point at which an engine would stop reading."""
-        if (offset := next_record_offset(segment.content, end)) is not None:
+        offset = next_record_offset(segment.content, end)
+        if offset is not None:
             self.lost_records_location = f"{segment.name}, byte {offset}"
 
     def _parse_record(self, segment: Segment, frame: Frame, message: bytes) -> Record | None:
@@ -273,11 +276,9 @@ class _WrongChecksum(Exception):
     """A record's data does not match its checksum."""
 
 
-def _has_empty_sector(frame: Frame, payload: bytes) -> bool:
-    """Whether any disk sector within the record is all zeros."""
-    first_boundary = (
-        -(frame.offset + LENGTH_BYTES) % _SECTOR_BYTES
-    )  # the distance from the payload's start to the next sector
-    boundaries = [0, *range(first_boundary, len(payload), _SECTOR_BYTES), len(payload)]
+def _has_all_zero_sector(frame: Frame, payload: bytes) -> bool:
+    payload_offset = frame.offset + LENGTH_BYTES
+    bytes_to_next_sector = -payload_offset % _SECTOR_BYTES
+    boundaries = [0, *range(bytes_to_next_sector, len(payload), _SECTOR_BYTES), len(payload)]
     sectors = [payload[begin:end] for begin, end in pairwise(boundaries) if begin < end]
     return any(not any(sector) for sector in sectors)

@@ -21,8 +21,7 @@ def _find_checkout() -> Path | None:
     return root if PACKAGE_DIRECTORY.parent.name == "harness" and (root / "pyproject.toml").is_file() else None
 
 
-# The checkout that this code runs from; None if it is installed from a wheel.
-CHECKOUT = _find_checkout()
+CHECKOUT = _find_checkout()  # None if swarmdrill is installed from a wheel
 
 
 def project_directory() -> Path:
@@ -32,7 +31,6 @@ def project_directory() -> Path:
 
 
 def resolve_in_project(path: str | Path) -> Path:
-    """Resolve the path of a setting relative to the project directory."""
     return project_directory() / expand_home(path)
 
 
@@ -56,10 +54,11 @@ def default_state_directory() -> Path:
 
     A user without a writable state directory, such as a service account, also gets the project's `.swarmdrill`.
     """
-    local = project_directory() / STATE_DIRECTORY_NAME
-    if os.path.isdir(local) or project_directory() == CHECKOUT:  # noqa: PTH112  (pathlib raises without permission)
-        return local
-    return next(iter(user_state_directories()), local)
+    in_project = project_directory() / STATE_DIRECTORY_NAME
+    if os.path.isdir(in_project) or project_directory() == CHECKOUT:  # noqa: PTH112  (pathlib may raise EACCES)
+        return in_project
+    user_directories = user_state_directories()
+    return user_directories[0] if user_directories else in_project
 
 
 def user_state_directories() -> list[Path]:
@@ -73,9 +72,9 @@ def user_state_directories() -> list[Path]:
     xdg_state_home = Path(os.environ.get("XDG_STATE_HOME", ""))
     home = expand_home("~")
     if xdg_state_home.is_absolute():
-        if _can_write_below(xdg_state_home):
+        if _is_writable_or_creatable(xdg_state_home):
             directories.append(xdg_state_home / "swarmdrill")
-    elif home.is_absolute() and _is_own_directory(home) and _can_write_below(home / ".local" / "state"):
+    elif home.is_absolute() and _is_own_directory(home) and _is_writable_or_creatable(home / ".local" / "state"):
         directories.append(home / ".local" / "state" / "swarmdrill")
     return directories
 
@@ -84,8 +83,7 @@ def _is_own_directory(path: Path) -> bool:
     return os.access(path, os.W_OK) and (os.name == "nt" or path.stat().st_uid == os.geteuid())
 
 
-def _can_write_below(path: Path) -> bool:
-    """Return whether the directory is writable, or can be created."""
+def _is_writable_or_creatable(path: Path) -> bool:
     existing = next(each for each in (path, *path.parents) if os.access(each, os.F_OK))
     return existing.is_dir() and os.access(existing, os.W_OK)
 
@@ -125,7 +123,8 @@ def project_state_file(state_dir: Path, name: str) -> Path:
     project = project_directory()
     if not _is_user_state_directory(state_dir) or state_dir.resolve() == (project / STATE_DIRECTORY_NAME).resolve():
         return file
-    return file.with_stem(f"{file.stem}-{hashlib.sha256(bytes(project)).hexdigest()[:8]}")
+    project_digest = hashlib.sha256(bytes(project)).hexdigest()[:8]
+    return file.with_stem(f"{file.stem}-{project_digest}")
 
 
 def set_state_directory(directory: Path) -> None:

@@ -15,11 +15,9 @@ from pathlib import Path
 
 @cache
 def rewordings() -> Mapping[str, str]:
-    """Return the table that maps each reworded message key or claim text to its current wording."""
     table: dict[str, str] = json.loads((Path(__file__).with_name("locale") / "reworded.json").read_bytes())
     return table
 
 
 def current_wording(key: str) -> str:
-    """Return the current wording of `key`, or `key` itself if it was never reworded."""
     return rewordings().get(key, key)

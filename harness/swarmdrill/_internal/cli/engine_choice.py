@@ -31,7 +31,7 @@ def with_custom_engine(settings: Settings, arguments: argparse.Namespace) -> Set
         return settings
     version_or_path = locations.resolve_in_project(files) if files else settings.engine
     name = _register_engine(version_or_path, base or "", settings)
-    return replace(settings, engine=name, named=settings.named | {"engine"})
+    return replace(settings, engine=name, named=settings.named | {"engine"})  # `named`: set by the user
 
 
 def choose_version(requested: str) -> str:
@@ -45,7 +45,7 @@ def choose_version(requested: str) -> str:
 def resolve_engine(engine: str, base_image: str | None, settings: Settings) -> str:
     """Return the name for `engine`, which is a known version or a path to engine files. Raises UsageProblem."""
     path = locations.resolve_in_project(engine)
-    is_path = engine not in releases.known_releases() and ("/" in engine or (engine and path.exists()))
+    is_path = engine not in releases.known_releases() and ("/" in engine or (engine != "" and path.exists()))
     return _register_engine(path if is_path else choose_version(engine), base_image or "", settings)
 
 
@@ -72,10 +72,11 @@ def _register_engine(engine: str | Path, base_image: str, settings: Settings) ->
     if provider.hypervisor is not None:
         raise UsageProblem(message("--base works only with container nodes: a virtual machine also needs a kernel"))
     provider.require()
-    read_image_id = ("image", "inspect", "--format={{.Id}}", base_image)
+    inspect_arguments = ("image", "inspect", "--format={{.Id}}", base_image)
     try:
-        if not provider.host.run(provider.host.docker_command(*read_image_id), timeout=PULL_TIMEOUT_SECONDS).ok:
+        has_image = provider.host.run(provider.host.docker_command(*inspect_arguments), timeout=PULL_TIMEOUT_SECONDS).ok
+        if not has_image:
             provider.host.docker("pull", "--quiet", base_image, timeout=PULL_TIMEOUT_SECONDS)
-        return custom_engines.register_engine(engine, base_image, provider.host.docker(*read_image_id))
+        return custom_engines.register_engine(engine, base_image, base_id=provider.host.docker(*inspect_arguments))
     except ClientFailed as problem:
         raise UsageProblem(message("--base {image}: {why}", image=base_image, why=problem.stderr)) from None

@@ -11,8 +11,7 @@ from swarmdrill._internal.commands.verify.plan import nearest_engine
 from swarmdrill._internal.host import api_versions, client
 from swarmdrill._internal.lab.machines.build import docker_repository, releases, sandbox, sources
 
-# The start of the versions of Docker's own packages, such as 5:29.1.3-1~debian.12~bookworm.
-_DOCKER_PACKAGE_EPOCH = "5:"
+_DOCKER_PACKAGE_EPOCH = "5:"  # starts the version of each of Docker's own packages: 5:29.1.3-1~debian.12~bookworm
 
 
 @dataclass(frozen=True)
@@ -32,7 +31,7 @@ def match_engine(version: str, default: str, *, offline: bool = False) -> Engine
     if not version:
         warning = message("the swarm's Docker version is unknown, so {engine} is used", engine=nearest)
         return EngineMatch(nearest, NO_MESSAGE if offline else warning)  # an offline check runs no engine
-    if nearest.partition("+")[0] == version:
+    if _without_suffix(nearest) == version:
         return EngineMatch(nearest)
     if not docker_repository.is_full_version(version):
         reason = message("only released versions from 20.10 on can be downloaded")
@@ -79,9 +78,10 @@ def describe_substitute_build(requested: str, engine: str) -> list[Message]:
 
 def match_drill_engine(version: str) -> EngineMatch:
     """Return the engine to write into a drill file. A full version is kept even if only other hosts can download it."""
-    version = version.partition("+")[0]
+    version = _without_suffix(version)
     if not docker_repository.is_full_version(version):
-        return match_engine(version, next(option.default for option in OPTIONS if option.name == "engine"))
+        default_engine = next(option.default for option in OPTIONS if option.name == "engine")
+        return match_engine(version, default_engine)
     if version in {**releases.builtin_releases(), **releases.user_releases()}:
         return EngineMatch(version)
     warning = message(
@@ -90,6 +90,10 @@ def match_drill_engine(version: str) -> EngineMatch:
         version=version,
     )
     return EngineMatch(version, warning)
+
+
+def _without_suffix(name: str) -> str:
+    return name.partition("+")[0]
 
 
 def _can_fall_back_to_debian(requested: str) -> bool:

@@ -8,8 +8,8 @@ from swarmdrill._internal.base.settings import process_environment
 from swarmdrill._internal.host import client
 from swarmdrill._internal.host.tools import Version, format_version, parse_version
 
-# Docker release -> API limit of clients and engines from then on (moby: client/client.go, daemon/config/config.go).
-# Only changes that can separate two supported releases are listed.
+# The lowest and highest API version of clients and engines, by the Docker release from which it applies (moby:
+# client/client.go, daemon/config/config.go). Only changes that can make two supported releases incompatible are listed.
 _LOWEST_API: Mapping[Version, Version] = {(20, 10): (1, 24), (29,): (1, 44), (29, 3): (1, 40)}
 _HIGHEST_API: Mapping[Version, Version] = {(20, 10): (1, 41), (23,): (1, 42), (24,): (1, 43), (25,): (1, 44)}
 

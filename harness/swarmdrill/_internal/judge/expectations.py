@@ -46,7 +46,7 @@ def _check_tasks(
         return
     if _is_batch(expected, service):
         yield NotChecked(what, message("It is a job, or its tasks finish by themselves"))
-    elif stable_count and stable_count >= service.wanted - expected.unplaceable:
+    elif stable_count > 0 and stable_count >= service.wanted - expected.unplaceable:
         why = message("The lab has room for {now} of its {count} tasks", now=stable_count, count=service.wanted)
         yield NotChecked(what, why)
     elif service.mode == "replicated" and not service.wanted:
@@ -63,9 +63,10 @@ def _is_batch(expected: ExpectedService, service: Service) -> bool:
     """Whether a service is a job, has finished its work, or waits for its next run, and no task has crashed."""
     if service.mode == "job":
         return True
-    # Either a task waits out a long restart delay, or none is scheduled because the service runs only once.
-    is_pause_normal = service.restart_delay >= BATCH_DELAY_SECONDS if service.scheduled else service.may_finish
-    is_idle = not service.running and is_pause_normal
+    has_long_restart_delay = service.restart_delay >= BATCH_DELAY_SECONDS
+    # With a scheduled task, the service may be waiting for its next run. Without one, it may run only once.
+    may_be_idle = has_long_restart_delay if service.scheduled else service.may_finish
+    is_idle = not service.running and may_be_idle
     has_finished = bool(service.completed) or (expected.has_completed and is_idle)
     return expected.may_exit and service.wanted > 0 and not service.crashed and has_finished
 
@@ -119,13 +120,15 @@ def _query_failure(query: RestoredQuery) -> Reason | None:
 
 def find_unchecked_expectations(now: Observation) -> Iterator[NotChecked]:
     """Yield each volume, query and probe that gave no evidence of a restore. Any of them rules out a pass."""
-    if (expectations := now.expectations) is None:
+    expectations = now.expectations
+    if expectations is None:
         return
 
     def why_no_task(service: str) -> str:
         return expectations.services[service].lacks or message("{service} has no running task", service=service)
 
-    for volume in expectations.volumes or ():
+    volumes, queries = expectations.volumes or (), expectations.queries or ()
+    for volume in volumes:
         if volume.content is VolumeContent.NO_TASK:
             yield NotChecked(volume.name, why_no_task(volume.service), required=True)
         elif volume.content is VolumeContent.OWN_FILES and not volume.is_queried:
@@ -136,15 +139,15 @@ def find_unchecked_expectations(now: Observation) -> Iterator[NotChecked]:
                 service=volume.service,
             )
             yield NotChecked(volume.name, why, required=True)
-    for query in expectations.queries or ():
+    for query in queries:
         if query.outcome is QueryOutcome.NO_TASK:
             yield NotChecked(_describe_query(query), why_no_task(query.service), required=True)
         elif query.outcome is QueryOutcome.AFTER_RESTORE:
             why = message("Its time is later than the start of the restore. Print it with its zone, or in seconds.")
             yield NotChecked(_describe_query(query), why, required=True)
-    proven = {each.service for each in expectations.volumes or () if each.content is VolumeContent.RESTORED_FILES}
-    proven |= {each.service for each in expectations.queries or () if each.outcome is not QueryOutcome.NO_EXPECTATION}
-    for service in sorted({each.service for each in expectations.queries or ()} - proven):
+    with_restored_files = {each.service for each in volumes if each.content is VolumeContent.RESTORED_FILES}
+    with_query_limits = {each.service for each in queries if each.outcome is not QueryOutcome.NO_EXPECTATION}
+    for service in sorted({each.service for each in queries} - with_restored_files - with_query_limits):
         why = message("An empty database could pass its queries. Give one of them a min or a max_age.")
         yield NotChecked(message("service {service}", service=service), why, required=True)
     for name, reason in expectations.skipped_probes.items():

@@ -31,7 +31,7 @@ class MachineReport:
 
     @property
     def is_outside_swarm(self) -> bool:
-        """Whether it stays outside the swarm until an operator acts."""
+        """Whether the machine stays outside the swarm until an operator acts."""
         return self.running is False or self.swarm in ("inactive", "locked", "error")
 
 
@@ -62,49 +62,33 @@ class TaskRun:
 
 @dataclass(frozen=True)
 class Service:
-    """A service and its tasks.
-
-    Args:
-        wanted: the replica count, or the number of scheduled tasks of a global service.
-        always_restarts: whether the restart condition is `any`, without a limit on attempts.
-        scheduled: how many tasks the managers still intend to run. It drops when a task ends and is not restarted.
-        running: the healthy tasks, confirmed by the engines that run them.
-        completed: tasks that exited 0 without being stopped, at any time in the drill.
-        crashed: tasks that were created since the action (a backup, restore or upgrade) began, and failed without
-            their engine stopping.
-        longest_run: the greatest age of a running task so far, in seconds.
-        error: the newest task error.
-        rerun: the completed tasks that started after the action had ended.
-        may_finish: whether it looks like a one-shot task: one replica with its own command and a limited restart
-            policy, but no published port or health check.
-    """
+    """A service and its tasks. "The action" is the backup, restore or upgrade under test."""
 
     mode: Literal["replicated", "global", "job"]
-    wanted: int
-    always_restarts: bool = True
+    wanted: int  # the replica count, or the number of scheduled tasks of a global service
+    always_restarts: bool = True  # the restart condition is `any`, without a limit on attempts
     restart_delay: float = 5.0
-    scheduled: int = 0
-    running: tuple[TaskRun, ...] = ()
-    completed: tuple[TaskRun, ...] = ()
-    crashed: tuple[TaskRun, ...] = ()
-    longest_run: float = 0.0
-    error: Text = ""
-    rerun: tuple[TaskRun, ...] = ()
+    scheduled: int = 0  # the tasks that the managers still intend to run; drops when one ends and is not restarted
+    running: tuple[TaskRun, ...] = ()  # healthy, as confirmed by the engines that run them
+    completed: tuple[TaskRun, ...] = ()  # exited 0 without being stopped, at any time in the drill
+    crashed: tuple[TaskRun, ...] = ()  # created since the action began, and failed without their engine stopping
+    longest_run: float = 0.0  # the greatest age of a running task so far, in seconds
+    error: Text = ""  # the newest task error
+    rerun: tuple[TaskRun, ...] = ()  # the completed tasks that started after the action had ended
+    # Whether it looks like a one-shot task: one replica with its own command and a limited restart policy, but no
+    # published port or health check.
     may_finish: bool = False
 
 
 @dataclass(frozen=True)
 class UnmanagedContainer:
-    """A service's running container that belongs to no live task.
-
-    `seconds` is how long it has been seen like that, and `grace` is its service's stop grace period.
-    """
+    """A service's running container that belongs to no live task."""
 
     machine: str
     service: str
     task: str
-    seconds: float
-    grace: float
+    seconds: float  # how long it has been seen without a task
+    grace: float  # its service's stop grace period
 
 
 @dataclass(frozen=True)
@@ -121,49 +105,39 @@ class NetworkPath:
 
 @dataclass(frozen=True)
 class ProbeResult:
-    """The number of passing responses to a user's probe, the number required, and each failure by machine."""
+    """The responses to a user's probe."""
 
-    good: int
-    wanted: int
-    problems: Mapping[str, Text] = field(default_factory=dict)
+    good: int  # the number of passing responses
+    wanted: int  # the number of them that is required
+    problems: Mapping[str, Text] = field(default_factory=dict)  # by machine
 
 
 @dataclass(frozen=True)
 class Observation:
-    """The swarm at one moment. A field that was not read is None, and `unread` maps its name to the reason.
-
-    Args:
-        leader: the machine that leads; empty if none does.
-        state: the swarm's objects.
-        paths: the results of the network traffic tests.
-        marks: the names of the configs that the drill creates at known times to detect lost writes.
-        contents: HMACs of mounted secrets by `kind/name`; an empty string stands for an unreadable file.
-        discovery, raft, scheduling: the problem that each test found; empty if it passed.
-        registry: the id of each image in the lab's registry; empty if it cannot be pulled.
-        unrestored: managers that kept their state through a restore, and whether each was restarted.
-        unmanaged: containers without a task; they are read together with `services`.
-        expectations: after the restore of a real backup, how the swarm compares with what the drill expects.
-    """
+    """The swarm at one moment. A field that was not read is None, and `unread` maps its name to the reason."""
 
     hosts: Mapping[str, MachineReport]
-    leader: str = ""
+    leader: str = ""  # the machine that leads; empty if none does
     members: tuple[Member, ...] | None = None
     services: Mapping[str, Service] | None = None
     probes: Mapping[str, ProbeResult] | None = None
-    state: ClusterState | None = None
-    marks: tuple[str, ...] | None = None
-    contents: Mapping[str, tuple[str, ...]] | None = None
-    paths: tuple[NetworkPath, ...] | None = None
+    state: ClusterState | None = None  # the swarm's objects
+    marks: tuple[str, ...] | None = None  # the configs that the drill creates at known times to detect lost writes
+    contents: Mapping[str, tuple[str, ...]] | None = None  # HMACs of mounted secrets by `kind/name`; "" if unreadable
+    paths: tuple[NetworkPath, ...] | None = None  # the results of the network traffic tests
+    # The next three hold the problem that each test found, and are empty if it passed.
     discovery: Text | None = None
     raft: Text | None = None
     scheduling: Text | None = None
+    # The managers that kept their state through a restore, and whether each was restarted.
     unrestored: Mapping[str, bool] = field(default_factory=dict)
     has_ipvs: bool = False
     unread: Mapping[str, Text] = field(default_factory=dict)
     data: DataState | None = None
+    # The id of each image in the lab's registry; empty if the image cannot be pulled.
     registry: Mapping[str, str] | None = field(default_factory=dict)
-    unmanaged: tuple[UnmanagedContainer, ...] = ()
-    expectations: Expectations | None = None
+    unmanaged: tuple[UnmanagedContainer, ...] = ()  # read together with `services`
+    expectations: Expectations | None = None  # how a swarm restored from a real backup compares with its drill file
 
     @property
     def eligible_machines(self) -> list[str]:
@@ -179,16 +153,11 @@ class Observation:
 
 @dataclass(frozen=True)
 class Baseline:
-    """The observation before the disaster or upgrade (`seen`), and the rules for comparing later observations with it.
-
-    Args:
-        same_ids: whether objects must keep their ids. False if the procedure recreates them.
-        former: the old name of each replaced machine, by its new name.
-    """
+    """The observation before the disaster or upgrade (`seen`), and the rules for comparing later ones with it."""
 
     seen: Observation
-    same_ids: bool = True
-    former: Mapping[str, str] = field(default_factory=dict)
+    same_ids: bool = True  # objects must keep their ids; False if the procedure recreates them
+    former: Mapping[str, str] = field(default_factory=dict)  # the old name of each replaced machine, by its new name
     stable_seconds: float = STABLE_SECONDS
     data: DataBaseline = field(default_factory=DataBaseline)
 

@@ -23,7 +23,7 @@ from swarmdrill._internal.judge.services import compare_service, stable_tasks
 
 OBSERVATIONS_FILE = "observations.json"
 _HMAC_KEY = secrets.token_bytes()  # never saved, so that a digest cannot be tested against guesses
-# These fields are saved only as digests: a report shows just their differences, but a recording holds every value.
+# Fields that are saved only as digests. A report shows just the values that differ, but a recording would hold all.
 _PRIVATE_WHEN_SAVED = ("Args", "Command", "Test", "Labels", "Options", "JoinTokens", "UnlockKey", "problems")
 
 
@@ -68,7 +68,6 @@ class Checkpoint:
             raise ValueError(f"this version of swarmdrill has no check {', '.join(unknown)}")
 
     def assess(self) -> Assessment:
-        """Run the recorded checks on the observation."""
         checks = [each for id_, each in CHECKS_BY_ID.items() if id_ in self.checks]
         assessment = assess(self.baseline, self.observation, checks)
         return assessment.only_conclusive() if self.stopped_early else assessment
@@ -77,7 +76,7 @@ class Checkpoint:
         """Return a report row for each of the user's services, with its task count before and after."""
         services = self.observation.services
         rows = []
-        failed = {each.subject for each in self.assess().failures}
+        failed_services = {each.subject for each in self.assess().failures}
         for name, old_service in sorted((self.baseline.seen.services or {}).items()):
             if name.startswith(OWN_PREFIX):
                 continue
@@ -87,8 +86,8 @@ class Checkpoint:
                 rows.append(BeforeAfter(name, _format_task_count(old_service), after=message("lost"), ok=False))
             else:
                 has_findings = any(compare_service(name, old_service, services[name], self.baseline, self.observation))
-                ok = _row_status(has_failed=name in failed, is_confirmed=not has_findings)
-                after = _format_task_count(services[name], failed=name in failed)
+                ok = _row_status(has_failed=name in failed_services, is_confirmed=not has_findings)
+                after = _format_task_count(services[name], failed=name in failed_services)
                 rows.append(BeforeAfter(name, _format_task_count(old_service), after, ok))
         return rows
 
@@ -124,9 +123,9 @@ def _format_node_status(observation: Observation, name: str) -> str:
         return message("Docker stopped")
     if observation.members is None:
         return "?"
-    members = (each for each in observation.members if each.hostname == name)
-    listed = [(each.state, each.availability, each.reachability) for each in members]
-    return "; ".join(", ".join(filter(None, each)) for each in listed) or message("lost")
+    entries = [each for each in observation.members if each.hostname == name]  # a rejoined machine can have several
+    statuses = [", ".join(filter(None, (each.state, each.availability, each.reachability))) for each in entries]
+    return "; ".join(statuses) or message("lost")
 
 
 @dataclass(frozen=True)
@@ -152,7 +151,7 @@ class Recording:
 
 
 def _find_checkpoints(document: Any) -> list[dict[str, Any]]:
-    """Return the checkpoints anywhere in a dumped recording. In that of a fault drill they are nested deeper."""
+    """Return the checkpoints anywhere in a dumped recording. A fault drill's recording nests them deeper."""
     if isinstance(document, dict):
         is_checkpoint = "baseline" in document and "observation" in document
         return [document] if is_checkpoint else _find_checkpoints(list(document.values()))

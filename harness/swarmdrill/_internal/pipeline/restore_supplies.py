@@ -21,7 +21,8 @@ def prepare_machines_for_restore(context: DrillContext) -> list[Message]:
     """Provision the replacement machines and, except in strict mode, upload the backup. Return the assumptions."""
     roles = context.roles
     assumptions: list[Message] = []
-    if replacements := [machine for machine in roles.cluster.machines if machine.name in roles.replacement_names]:
+    replacements = [machine for machine in roles.cluster.machines if machine.name in roles.replacement_names]
+    if replacements:
         left_empty = ["/"] if context.drill.strict else context.data_tracker.listed_paths()
         provisioning.provision(
             context.request.drill, roles, replacements, stacks=context.request.stacks, excluded_paths=left_empty
@@ -55,8 +56,10 @@ def _upload_backup(context: DrillContext) -> Iterator[Message]:
         for path in changed:
             machines_by_path[path].append(old_names[name])
     # Paths that were put back on the same machines share one sentence.
-    for machines in dict.fromkeys(map(tuple, machines_by_path.values())):
-        same_paths = [path for path, each in machines_by_path.items() if tuple(each) == machines]
+    paths_by_machines = defaultdict[tuple[str, ...], list[str]](list)
+    for path, names in machines_by_path.items():
+        paths_by_machines[tuple(names)].append(path)
+    for machines, same_paths in paths_by_machines.items():
         if len(same_paths) == 1:
             yield message("assumes that {path} is copied off {machines:,}", path=same_paths[0], machines=machines)
         else:
@@ -75,5 +78,5 @@ def _replacement_assumptions(
     in_use = (image for image, services in context.data_tracker.baseline.images.items() if services)
     if images := [each for each in in_use if not context.drill.servers.hosts_image(each)]:
         yield message("assumes that {machines:,} can get these images again: {images:,}", machines=nodes, images=images)
-    if files := context.drill.carry:
+    if files := context.drill.carry:  # the drill's own files
         yield message("assumes that {machines:,} can get these files again: {files:,}", machines=nodes, files=files)

@@ -18,7 +18,7 @@ class ForceNewClusterProcedure:
     """Take a cold backup, and restore it as in Docker's administration guide ("Restore from a backup")."""
 
     def __init__(self) -> None:
-        self._cold_backup = DocumentProcedure()
+        self._cold_backup = DocumentProcedure()  # the built-in cold backup, whose steps the restore reuses
 
     def backup(self, cluster: Cluster) -> Backup:
         return self._cold_backup.backup(cluster)
@@ -26,7 +26,7 @@ class ForceNewClusterProcedure:
     def restore(self, cluster: Cluster, backup: Backup, *, only: Sequence[Machine] | None = None) -> Restoration:
         """Restore the first manager, or the first of `only`, force a new cluster on it, and let the others join it."""
         started = time.monotonic()
-        chosen = (only or cluster.managers)[0]
+        chosen = only[0] if only else cluster.managers[0]
         findings = self.restore_one(cluster, backup, chosen)
         self.rejoin(cluster, chosen, [machine for machine in cluster.managers if machine != chosen])
         return Restoration(findings, time.monotonic() - started)
@@ -53,7 +53,7 @@ class ForceNewClusterProcedure:
         ):
             self._cold_backup.steps.copy_back(manager, backup)
             findings = self._cold_backup.inspect(cluster, backup, [manager]) if origin == manager else ()
-            manifest.require_kind(findings)  # by default, an exact copy
+            manifest.require_kind(findings)  # raises unless the restored files are an exact copy
             cluster.start_docker()
             cluster.wait_engines(cluster.managers)
             force_new_cluster(cluster, manager)

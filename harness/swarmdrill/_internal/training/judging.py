@@ -21,15 +21,12 @@ from swarmdrill._internal.training.node_facts import read_node_facts
 
 @dataclass(frozen=True)
 class ChallengeVerdict:
-    """The result of one check of a trainee's repair. The caller must save `updated_state`.
-
-    `healing_seconds` is the time since the transient findings last changed or, if later, since a Docker engine started.
-    """
+    """The result of one check of a trainee's repair. The caller must save `updated_state`."""
 
     updated_state: ChallengeState
     status: RepairStatus
     findings: tuple[RepairFinding, ...]
-    healing_seconds: int
+    healing_seconds: int  # since the transient findings last changed or, if later, since a Docker engine started
 
 
 def judge_challenge(cluster: Cluster, state: ChallengeState) -> ChallengeVerdict:
@@ -47,9 +44,11 @@ def judge_challenge(cluster: Cluster, state: ChallengeState) -> ChallengeVerdict
 
 def _require_working_host(cluster: Cluster) -> None:
     """Raise LabBroken for failures that no challenge or trainee causes, such as the host running out of memory."""
-    machines = read_health(cluster, frozenset(MachineFault)).machines
-    # Ignore the exit of an engine that was restarted since, so that the trainee can carry on in the same lab.
-    health = (replace(each, exits=tuple(exit_ for exit_ in each.exits if not exit_.restarted)) for each in machines)
+    deliberate_faults = frozenset(MachineFault)  # a challenge or a trainee may have caused any of these
+    health = []
+    for machine in read_health(cluster, deliberate_faults).machines:
+        # Ignore the exit of an engine that was restarted since, so that the trainee can carry on in the same lab.
+        health.append(replace(machine, exits=tuple(each for each in machine.exits if not each.restarted)))
     # `find_culprit` gets no failures of the swarm to explain, so anything that it reports is a failure of the lab.
     if lab_failures := find_culprit((), LabHealth(tuple(health))).explanation:
         raise LabBroken(join_messages(lab_failures))
@@ -65,7 +64,8 @@ def judge_timed_out_check(
     """
     facts = cluster.on_each(partial(read_node_facts, cluster.machines), cluster.machines)
     problem = message("step {number} cannot be checked on {machines}", number=step_number, machines=timed_out_machines)
-    if stopped := [name for name, each in facts.items() if not each.is_running]:
+    stopped = [name for name, each in facts.items() if not each.is_running]
+    if stopped:
         why = message("Docker is not running on {machines}", machines=stopped)
         finding = RepairFinding(machine="", problem=problem, impact=why)
         return _make_verdict(state, RepairCheckResult((finding,), min_uptime_seconds=0))
@@ -86,4 +86,5 @@ def _make_verdict(state: ChallengeState, result: RepairCheckResult) -> Challenge
     state = state.after_check(now, transient_problems)
     unchanged_seconds = now - state.passing_since  # since the transient findings last changed
     status = result.repair_status(unchanged_seconds)
-    return ChallengeVerdict(state, status, result.findings, round(min(unchanged_seconds, result.min_uptime_seconds)))
+    healing_seconds = round(min(unchanged_seconds, result.min_uptime_seconds))
+    return ChallengeVerdict(state, status, result.findings, healing_seconds)

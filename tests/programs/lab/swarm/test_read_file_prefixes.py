@@ -11,12 +11,12 @@ from swarmdrill._internal.lab.swarm import files
 from swarmdrill._internal.lab.swarm.shell import CommandFailed
 
 
-def run(command: str) -> CommandResult:
+def run_locally(command: str) -> CommandResult:
     result = subprocess.run(["bash", "-c", command], capture_output=True, text=True)
-    return CommandResult(result.returncode, result.stdout, result.stderr, 0.0)
+    return CommandResult(result.returncode, result.stdout, result.stderr, duration=0.0)
 
 
-LOCAL_MACHINE = fake.machine("manager1", run=run)
+LOCAL_MACHINE = fake.machine("manager1", run=run_locally)
 FIRST_READ_BYTES = 256
 
 

@@ -48,9 +48,15 @@ def make_leader(*terms: int) -> Replica:
 
 
 def responses_to(manager: Replica, message: RaftMessage) -> list[RaftMessage]:
+    """Deliver `message` to the manager, and return the messages that it sends as a result."""
     manager.outbox.clear()
     manager.step(message)
     return manager.outbox
+
+
+def grants_vote(manager: Replica, request: RaftMessage) -> bool:
+    [answer] = responses_to(manager, request)
+    return not answer.reject
 
 
 class TestLog:
@@ -66,9 +72,8 @@ class TestLog:
         assert log.entries_from() == (*entries_of(1, 2), Entry(2, "next"))
 
     def test_append_without_a_matching_entry_is_rejected(self) -> None:
-        assert not ReplicatedLog(entries_of(1, 1), commit_index=2).try_append(
-            index=3, term=1, entries=[Entry(2)], commit=4
-        )
+        log = ReplicatedLog(entries_of(1, 1), commit_index=2)
+        assert not log.try_append(index=3, term=1, entries=[Entry(2)], commit=4)
 
     def test_a_committed_entry_is_never_replaced(self) -> None:
         with pytest.raises(Panic, match=r"entry 2 conflict with committed entry \[committed\(2\)\]"):
@@ -105,7 +110,7 @@ class TestLog:
 class TestElection:
     def test_time_outs_are_ten_to_nineteen_ticks(self) -> None:
         timeouts = {
-            Replica("one", MEMBERS, ReplicatedLog([], commit_index=0), 0, random.Random(seed)).timeout_ticks
+            Replica("one", MEMBERS, ReplicatedLog([], commit_index=0), term=0, rng=random.Random(seed)).timeout_ticks
             for seed in range(300)
         }
         assert timeouts == set(range(10, 20))
@@ -151,21 +156,15 @@ class TestElection:
 
     def test_votes_for_only_one_candidate_per_term(self) -> None:
         manager = make_follower(1)
-        responses_to(manager, incoming(RaftMessageKind.VOTE, sender="two", term=2, index=1, log_term=1))
-        assert responses_to(manager, incoming(RaftMessageKind.VOTE, sender="three", term=2, index=1, log_term=1))[
-            0
-        ].reject
-        assert not responses_to(manager, incoming(RaftMessageKind.VOTE, sender="two", term=2, index=1, log_term=1))[
-            0
-        ].reject
+        request_from_two = incoming(RaftMessageKind.VOTE, sender="two", term=2, index=1, log_term=1)
+        request_from_three = incoming(RaftMessageKind.VOTE, sender="three", term=2, index=1, log_term=1)
+        manager.step(request_from_two)
+        assert not grants_vote(manager, request_from_three)
+        assert grants_vote(manager, request_from_two), "the same candidate may ask again"
 
     def test_a_candidate_of_a_lower_term_gets_no_answer(self) -> None:
-        assert (
-            responses_to(
-                make_follower(1, term=5), incoming(RaftMessageKind.VOTE, sender="two", term=4, index=9, log_term=4)
-            )
-            == []
-        )
+        request = incoming(RaftMessageKind.VOTE, sender="two", term=4, index=9, log_term=4)
+        assert responses_to(make_follower(1, term=5), request) == []
 
     def test_follower_with_a_leader_ignores_candidates_for_ten_ticks(self) -> None:
         manager = make_follower(1)
@@ -176,13 +175,16 @@ class TestElection:
         assert responses_to(manager, candidacy) == []
         manager.timeout_ticks = ELECTION_TICKS + 1  # so that it does not campaign itself at the tenth tick
         manager.tick()
-        assert not responses_to(manager, candidacy)[0].reject
+        assert grants_vote(manager, candidacy)
 
-    def test_leader_of_a_lower_term_steps_down_after_a_response(self) -> None:
+    def test_append_of_a_lower_term_is_answered_with_the_current_term(self) -> None:
         [answer] = responses_to(
             make_follower(1, term=5), incoming(RaftMessageKind.APPEND, sender="two", term=4, index=1, log_term=1)
         )
-        assert (answer.kind, answer.term) == (RaftMessageKind.APPEND_ANSWER, 5)
+        assert answer.kind is RaftMessageKind.APPEND_ANSWER
+        assert answer.term == 5
+
+    def test_leader_of_a_lower_term_steps_down_after_a_response(self) -> None:
         stale_leader = make_leader(1)
         stale_leader.step(incoming(RaftMessageKind.APPEND_ANSWER, sender="two", term=5))
         assert stale_leader.role is ReplicaRole.FOLLOWER

@@ -115,6 +115,7 @@ def test_generated_drill_mirrors_the_live_swarm(request_log: Path, capsys: pytes
     assert drill.lab.autolock is True
     assert [(each.name, each.file) for each in drill.stacks] == [("shop", "shop.yaml")]
     identities = [(each.hostname, each.address) for each in drill.lab.nodes.values()]
+    # The lab takes three of the four managers, and keeps only usable IPv4 addresses.
     assert identities == [("boss-a", "192.0.2.11"), ("boss-b", None), ("boss-c", None), ("hand", "192.0.2.21")]
     assert [each.run for each in drill.prepare] == [
         "docker node update --label-add=disk=ssd '--label-add=place=the cellar' manager2",

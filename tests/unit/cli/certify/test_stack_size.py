@@ -11,9 +11,9 @@ from swarmdrill._internal.commands.certify.scaffold import draft
 SOURCE = str(ROOT / "harness")
 
 
-def stack_with(count):
+def stack_with(service_count):
     """Return a stack in which every service has its own port, variable, mounts, secret and node label."""
-    numbers = range(100, 100 + count)  # three digits, so that all names have the same length
+    numbers = range(100, 100 + service_count)  # three digits, so that all names have the same length
     services = {
         f"api{number}": {
             "image": f"example/api:${{TAG{number}:?}}",
@@ -31,7 +31,7 @@ def stack_with(count):
     }
 
 
-def count_lines(argv):
+def count_executed_lines(argv):
     """Run a command that must succeed, and return the number of swarmdrill's lines that it executed."""
     lines = 0
 
@@ -40,8 +40,11 @@ def count_lines(argv):
         lines += 1
         return count_event
 
+    def trace_only_swarmdrill(frame, _event, _argument):
+        return count_event if frame.f_code.co_filename.startswith(SOURCE) else None
+
     previous = sys.gettrace()
-    sys.settrace(lambda frame, *_: count_event if frame.f_code.co_filename.startswith(SOURCE) else None)
+    sys.settrace(trace_only_swarmdrill)
     try:
         assert main(argv) == 0
     finally:
@@ -53,17 +56,19 @@ def test_every_further_service_adds_the_same_work(tmp_path, monkeypatch):
     # Whether a list fits on one line of drill.yaml would change the work too.
     monkeypatch.setattr(draft, "_MAX_WIDTH", 0)
 
-    def executed_lines(count):
-        """Return the lines that `init` and the check each execute for a stack with `count` services."""
-        project = tmp_path / str(count)
+    def lines_per_command(service_count):
+        """Return the lines that `init` and the check each execute for a stack with `service_count` services."""
+        project = tmp_path / str(service_count)
         project.mkdir()
         monkeypatch.chdir(project)
         Path("pytest.toml").write_text("[pytest]\n")
-        Path("stack.yml").write_text(json.dumps(stack_with(count)))
-        return count_lines(["init"]), count_lines(["certify", "--check", "--stand-in", "--publish-as-host"])
+        Path("stack.yml").write_text(json.dumps(stack_with(service_count)))
+        init_lines = count_executed_lines(["init"])
+        check_lines = count_executed_lines(["certify", "--check", "--stand-in", "--publish-as-host"])
+        return init_lines, check_lines
 
-    executed_lines(1)  # imports modules and fills caches
-    for small, medium, large in zip(executed_lines(3), executed_lines(9), executed_lines(15), strict=True):
+    lines_per_command(1)  # imports modules and fills caches
+    for small, medium, large in zip(lines_per_command(3), lines_per_command(9), lines_per_command(15), strict=True):
         # Linear work grows equally from 3 to 9 services and from 9 to 15. One line for each pair of services would make
         # the second increase larger by 36, so allow half of that.
         assert (large - medium) - (medium - small) < 18, (small, medium, large)

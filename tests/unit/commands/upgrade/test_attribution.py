@@ -22,7 +22,7 @@ LOST_SECRET = difference_finding(message("secret/token is lost"))
 DEPLOYMENT: Any = SimpleNamespace(context=SimpleNamespace(cluster=None, monitor=None), required_responses={})
 
 
-def findings(*causes: Cause) -> list[Reason]:
+def make_findings(*causes: Cause) -> list[Reason]:
     return [Reason(each, each.value) for each in causes]
 
 
@@ -57,7 +57,7 @@ def test_busy_host_explains_only_timeouts(
 
 
 def test_failed_step_of_a_rollback_may_be_a_timeout() -> None:
-    reasons = findings(Cause.NO_LEADER, Cause.STEP_FAILED, Cause.OBJECTS_LOST, Cause.HOT_COPY)
+    reasons = make_findings(Cause.NO_LEADER, Cause.STEP_FAILED, Cause.OBJECTS_LOST, Cause.HOT_COPY)
     no_leader, step_failed, objects_lost = attribution.rollback_failures(reasons)  # HOT_COPY, a warning, is dropped
     assert is_timeout(no_leader)
     assert is_timeout(step_failed)
@@ -69,14 +69,16 @@ def docker_bug_that_stops_services(monkeypatch: pytest.MonkeyPatch) -> None:
     """Make the lab report a Docker bug that explains NOT_SERVING, and any known bug in the output of a step."""
     bug = docker_failures.DockerFailure(message("an interface is in the way"), frozenset({Cause.NOT_SERVING}))
     monkeypatch.setattr(
-        attribution, "read_drill_health", lambda _, __, runs: LabHealth((), (bug, *find_bugs_in_steps(runs)))
+        attribution,
+        "read_drill_health",
+        lambda _cluster, _findings, runs: LabHealth((), (bug, *find_bugs_in_steps(runs))),
     )
 
 
 def is_blamed_on_restore(*causes: Cause) -> bool:
     """Whether findings with these causes count against a restore, rather than against Docker or the lab."""
     try:
-        attribution.require_restore_at_fault(None, findings(*causes), [])
+        attribution.require_restore_at_fault(cluster=None, findings=make_findings(*causes), step_runs=[])
     except LabBroken:
         return False
     return True
@@ -86,7 +88,7 @@ def is_blamed_on_restore(*causes: Cause) -> bool:
 def test_docker_bug_explains_only_its_own_symptoms() -> None:
     assert is_blamed_on_restore(Cause.NOT_SERVING, Cause.OBJECTS_LOST)
     with pytest.raises(LabBroken, match="an interface is in the way"):
-        attribution.require_restore_at_fault(None, findings(Cause.NOT_SERVING), [])
+        attribution.require_restore_at_fault(cluster=None, findings=make_findings(Cause.NOT_SERVING), step_runs=[])
 
 
 @pytest.mark.usefixtures("docker_bug_that_stops_services")
@@ -100,7 +102,9 @@ def test_failed_step_is_excused_only_if_its_output_shows_a_known_bug() -> None:
     )
     assert is_blamed_on_restore(Cause.STEP_FAILED)
     with pytest.raises(LabBroken, match=docker_failures.LOST_LEADERSHIP):
-        attribution.require_restore_at_fault(None, findings(Cause.STEP_FAILED), [step_hit_by_bug])
+        attribution.require_restore_at_fault(
+            cluster=None, findings=make_findings(Cause.STEP_FAILED), step_runs=[step_hit_by_bug]
+        )
 
 
 def test_conclusive_failure_is_not_a_timeout() -> None:

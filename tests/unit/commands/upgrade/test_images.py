@@ -105,9 +105,10 @@ def test_switching_back_to_the_earlier_image_store_loses_nothing(monkeypatch: py
 def test_removed_image_counts_as_lost_only_if_the_engine_changed_since_the_last_reading(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    tracker = start_tracker(
-        monkeypatch, OLD, replace(OLD, names=BOTH_IMAGES - {"shop:1"}), None, replace(NEW, names=NO_IMAGES)
-    )
+    after_pruning = replace(OLD, names=BOTH_IMAGES - {"shop:1"})
+    unreadable = None
+    after_change = replace(NEW, names=NO_IMAGES)
+    tracker = start_tracker(monkeypatch, OLD, after_pruning, unreadable, after_change)
     tracker.refresh([NODE])  # shop:1 was pruned before the change
     tracker.note_engine_change([NODE])  # the engine does not answer yet
     tracker.refresh([NODE])  # it comes back without nginx
@@ -124,17 +125,18 @@ def test_replacement_node_is_reported_to_need_the_stacks_original_images(monkeyp
 
 
 def test_an_untagged_image_is_named_by_its_digest() -> None:
-    listed = [
+    listed_images = [
         {"RepoTags": ["shop:1"], "RepoDigests": ["shop@sha256:1"]},
         {"RepoTags": None, "RepoDigests": ["db@sha256:2"]},
         {"RepoTags": ["<none>:<none>"], "RepoDigests": ["<none>@<none>"]},
     ]
     info = {"Driver": "overlay2", "DriverStatus": None, "DockerRootDir": "/d", "ServerVersion": "20.10.24+dfsg1"}
-    listing = read_images(
-        machine("manager1", run=lambda _: CommandResult(0, json.dumps([listed, info, 0, "7"]), "", 0))
-    )
+    # The machine prints its images, `docker info`, the number of reloads of the built-in image, and the time.
+    output = CommandResult(exit_status=0, stdout=json.dumps([listed_images, info, 0, "7"]), stderr="", duration=0)
+    listing = read_images(machine("manager1", run=lambda _: output))
     assert listing
-    assert (listing.version, listing.names) == ("20.10.24", {"shop:1", "db@sha256:2"})
+    assert listing.version == "20.10.24"
+    assert listing.names == {"shop:1", "db@sha256:2"}
 
 
 def test_machine_that_gives_no_image_list_has_no_reading() -> None:
@@ -159,5 +161,6 @@ def test_every_report_states_the_assumption_beside_the_verdict(tmp_path: Path) -
 
 def test_report_without_assumptions_and_missing_images_keys_is_a_plain_go() -> None:
     stored = json.loads(UPGRADE_ADAPTER.dump_json(decide_outcome(successful_upgrade())))
-    assert (stored.pop("assumptions"), stored.pop("missing_images")) == ([], [])
+    assert stored.pop("assumptions") == []
+    assert stored.pop("missing_images") == []
     assert page.verdict_line(UPGRADE_ADAPTER.validate_json(json.dumps(stored))) == "✓ GO"

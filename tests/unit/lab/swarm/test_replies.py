@@ -122,6 +122,7 @@ def test_connection_error_is_a_broken_lab(stderr: str) -> None:
         "open x.yml: no such file or directory",
         'context "x": context not found',
     ],
+    ids=["no output", "missing argument", "missing file", "unknown context"],
 )
 def test_failure_without_a_daemon_error_is_a_client_failure(stderr: str) -> None:
     with pytest.raises(DockerClientFailed) as raised:
@@ -135,7 +136,7 @@ def test_usage_error_or_crash_is_a_client_failure(status: int, stderr: str) -> N
         classify(stderr, status=status)
 
 
-def test_containers_exit_status_is_passed_on_except_125() -> None:
+def test_exit_status_of_a_container_is_passed_on_except_125() -> None:
     """`docker run` reserves 125 for its own errors."""
     assert classify("ls: cannot access", command="exec web ls /x", status=2, seconds=2).exit_status == 2
     with pytest.raises(DockerClientFailed):
@@ -205,7 +206,9 @@ def test_refusal_check_is_false_without_a_matching_message(status: int) -> None:
 def test_join_token_is_redacted_in_the_reply() -> None:
     """A failed scenario can show a reply in pytest's traceback, where the redaction of trace events does not apply."""
     reply = classify("", command=f"swarm join --token {JOIN_TOKEN} 10.213.0.11:2377", status=0, seconds=0.1)
-    assert "aaa" not in repr(reply.describe()) + repr(reply)
+    part_of_token = "aaa"
+    assert part_of_token not in repr(reply.describe())
+    assert part_of_token not in repr(reply)
 
 
 def test_join_token_is_redacted_in_the_error() -> None:
@@ -228,6 +231,7 @@ def test_join_token_is_redacted_in_the_error() -> None:
         ("", "nothing"),
         (" \n", "nothing"),
     ],
+    ids=["both prefixes", "daemon prefix", "gRPC prefix", "no prefix", "leading empty lines", "empty", "white space"],
 )
 def test_short_error_drops_client_and_grpc_prefixes(stderr: str, expected: str) -> None:
     assert short_error(stderr) == expected
@@ -244,6 +248,7 @@ def test_short_error_drops_client_and_grpc_prefixes(stderr: str, expected: str) 
         ('This node is not a swarm manager. Use "docker swarm init" or "docker swarm join"', False),
         ("Cannot connect to the Docker daemon", False),
     ],
+    ids=["no leader", "manager starting", "deadline", "transport closing", "worker", "outside a swarm", "no daemon"],
 )
 def test_leaderless_errors_are_recognised(stderr: str, expected: bool) -> None:
     assert is_leaderless_error(f"Error response from daemon: {stderr}") is expected

@@ -35,7 +35,8 @@ def make_snapshot(text: str = make_claim().text) -> ClaimsSnapshot:
     ids=["same finding", "another finding"],
 )
 def test_row_shows_earlier_and_current_finding(outcome: Outcome, wording: str) -> None:
-    page = markdown.as_markdown(build([make_claim()], [make_run(record(make_verdict("D1", outcome)))]), make_snapshot())
+    run = make_run(record(make_verdict("D1", outcome)))
+    page = markdown.as_markdown(build([make_claim()], [run]), make_snapshot())
     assert f"| [D1](#D1) | held, 3 of 3 | {wording} |" in page
     assert "commit `abc1234`" in page
 
@@ -88,7 +89,9 @@ def test_reworded_claim_shows_its_earlier_text() -> None:
     assert changes_section(build([make_claim()], []), make_snapshot("Old."))[-1].endswith("; reworded from: Old. |")
 
 
-@pytest.mark.parametrize(("kind", "summary"), [("claim", [42, 4, 3, 0]), ("trouble", [12, 10, 1, 1])])
+@pytest.mark.parametrize(
+    ("kind", "summary"), [("claim", [42, 4, 3, 0]), ("trouble", [12, 10, 1, 1])], ids=["claims", "known issues"]
+)
 def test_snapshot_matches_the_earlier_pages_summary(kind: str, summary: list[int]) -> None:
     """`summary` has the numbers of claims that held, were refuted, varied and were not checked. They come from the top
     of the earlier page (`git show 6d6b588:docs/claims.md`).

@@ -40,7 +40,10 @@ def test_cell_shows_state_time_and_hints(events_per_attempt: list[str], cell: st
     """Each "?" is one hint. "shown" means that the trainee used `challenge solve`."""
     attempts = _attempts(*events_per_attempt)
     lines = scoreboard.render_table(["trainee01", "trainee02"], attempts, "en", width=100).splitlines()
-    assert lines[1:4] == [f"trainee01    {cell}", "trainee02    -", f"solved by    {solved_count}/2"]
+    _header, first_seat, second_seat, total, *_ = lines
+    assert first_seat == f"trainee01    {cell}"
+    assert second_seat == "trainee02    -"
+    assert total == f"solved by    {solved_count}/2"
 
 
 def test_the_csv_has_every_attempt() -> None:
@@ -68,9 +71,10 @@ def test_attempts_are_read_from_the_journal_without_a_running_lab(class_roster: 
         scores.record_score(lab, ChallengeState("/course/mine", at=1, held=()), "started")
     (journal,) = locations.classroom_directory().glob("*.jsonl")
     journal.write_text(journal.read_text() + '{"chall')  # an incomplete last line is ignored
-    assert [(each.seat, each.challenge, each.state) for each in scoreboard.class_attempts(class_roster)] == [
-        ("trainee02", "mine", "left")
-    ]
+    [attempt] = scoreboard.class_attempts(class_roster)
+    assert attempt.seat == "trainee02"
+    assert attempt.challenge == "mine"
+    assert attempt.state == "left"  # not finished
 
 
 def test_invalid_journal_is_named_in_the_error(class_roster: ClassRoster) -> None:

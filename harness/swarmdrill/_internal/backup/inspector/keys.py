@@ -43,7 +43,7 @@ class InvalidUnlockKey(ValueError):
 class Keyring:
     """The keys that decrypt a Raft log. `repr` hides them.
 
-    With autolock (`is_locked`), they are themselves encrypted, and `keys` is empty unless `unlock_key` opened them.
+    With autolock (`is_locked`), the keys are stored encrypted, and `keys` is empty without a matching `unlock_key`.
     """
 
     keys: tuple[bytes, ...] = field(default=(), repr=False)
@@ -53,13 +53,13 @@ class Keyring:
     def decrypt(self, record: bytes) -> bytes:
         """Decrypt a record. Raises DecryptionFailed if no key fits, and InvalidProtobuf if the record is malformed."""
         stored = parse("MaybeEncryptedRecord", record)
-        cipher, ciphertext, nonce = stored.algorithm, stored.data, stored.nonce
+        cipher, ciphertext = stored.algorithm, stored.data
         if cipher == Cipher.NONE:
             return bytes(ciphertext)
         for key in self.keys:
             try:
                 if cipher == Cipher.SECRETBOX:
-                    return _secret_box(key).decrypt(ciphertext, nonce)
+                    return _secret_box(key).decrypt(ciphertext, stored.nonce)
                 if cipher == Cipher.FERNET:
                     return Fernet(urlsafe_b64encode(key)).decrypt(ciphertext)
             except (CryptoError, InvalidToken, ValueError):
@@ -81,7 +81,8 @@ def decode_unlock_key(text: str) -> bytes:
     if encoded.startswith(_UNLOCK_KEY_PREFIX):
         encoded = encoded.removeprefix(_UNLOCK_KEY_PREFIX)
         with suppress(ValueError):
-            key = b64decode(encoded + "=" * (-len(encoded) % 4), validate=True)
+            padding = "=" * (-len(encoded) % 4)
+            key = b64decode(encoded + padding, validate=True)
             if len(key) == SecretBox.KEY_SIZE:
                 return key
     raise InvalidUnlockKey("invalid unlock key: expected SWMKEY-1- followed by 43 characters")

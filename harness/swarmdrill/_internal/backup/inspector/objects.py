@@ -16,6 +16,7 @@ from typing import Any
 from swarmdrill._internal.backup.protobuf import parse
 
 _DIGEST_DIGITS = 16  # enough hex digits to tell contents apart
+_MAX_TIMESTAMP = 1 << 37  # larger values are not real timestamps, and may exceed the range of `datetime`
 _DOCKER_LABEL_PREFIX = "com.docker."
 Detail = str | int | bool
 
@@ -64,17 +65,14 @@ class StoredObject:
 
     @property
     def stack(self) -> str:
-        """The name of the object's stack, or "" if it has none."""
         return self.labels.get("com.docker.stack.namespace", "")
 
 
 def read_object(kind: ObjectKind, message: bytes, digest_key: bytes = b"") -> StoredObject:
     """Decode an object. Without a `digest_key`, contents are reported only by size. Raises InvalidProtobuf."""
     stored = parse(kind.capitalize(), message)
-    name = stored.description.hostname if kind is ObjectKind.NODE else ""
-    if kind is ObjectKind.TASK:
+    if kind is ObjectKind.TASK:  # annotations are SwarmKit's message for a name and labels
         annotations = stored.service_annotations
-        name = f"{annotations.name}.{stored.slot or stored.node_id}"  # as `docker service ps` shows it
     elif kind in (ObjectKind.RESOURCE, ObjectKind.EXTENSION):
         annotations = stored.annotations
     else:
@@ -86,13 +84,13 @@ def read_object(kind: ObjectKind, message: bytes, digest_key: bytes = b"") -> St
     return StoredObject(
         kind=kind,
         id=stored.id,
-        name=name or annotations.name,
+        name=_object_name(kind, stored, annotations),
         version=stored.meta.version.index,
         created=_to_datetime(stored.meta.created_at.seconds),
         updated=_to_datetime(stored.meta.updated_at.seconds),
-        labels=_labels(annotations, kind, digest_key),
+        labels=_conceal_labels(annotations, kind, digest_key),
         details=details,
-        mounts=tuple(_mounts(stored)) if kind is ObjectKind.SERVICE else (),
+        mounts=tuple(_data_mounts(stored)) if kind is ObjectKind.SERVICE else (),
     )
 
 
@@ -100,6 +98,13 @@ def derive_digest_key(cluster: bytes) -> bytes:
     """Derive the HMAC key for contents from the swarm's CA key, which only managers have. Empty without a CA key."""
     secret = parse("Cluster", cluster).root_ca.ca_key
     return hashlib.sha256(b"swarmdrill digest" + secret).digest() if secret else b""
+
+
+def _object_name(kind: ObjectKind, stored: Any, annotations: Any) -> str:
+    if kind is ObjectKind.TASK:
+        return f"{annotations.name}.{stored.slot or stored.node_id}"  # as `docker service ps` shows it
+    hostname = stored.description.hostname if kind is ObjectKind.NODE else ""
+    return str(hostname or annotations.name)
 
 
 def _content_details(content: bytes, key: bytes) -> dict[str, Detail]:
@@ -114,12 +119,10 @@ def _digest(content: bytes, key: bytes) -> str:
 
 
 def _to_datetime(seconds: int) -> datetime | None:
-    # Values outside the range of `datetime` are not real timestamps.
-    return datetime.fromtimestamp(seconds, UTC) if 0 < seconds < 1 << 37 else None
+    return datetime.fromtimestamp(seconds, UTC) if 0 < seconds < _MAX_TIMESTAMP else None
 
 
-def _labels(annotations: Any, kind: ObjectKind, key: bytes) -> dict[str, str]:
-    """Return the labels. Values may be secret, so all but node labels and Docker's own become digests."""
+def _conceal_labels(annotations: Any, kind: ObjectKind, key: bytes) -> dict[str, str]:
     labels = {}
     for label in annotations.labels:
         if kind is ObjectKind.NODE or label.key.startswith(_DOCKER_LABEL_PREFIX):
@@ -175,7 +178,7 @@ def _service_details(service: Any) -> dict[str, Detail]:
     return details
 
 
-def _mounts(service: Any) -> Iterator[tuple[str, str]]:
+def _data_mounts(service: Any) -> Iterator[tuple[str, str]]:
     """Yield the kind and source of the mounts that hold data: named volumes, and writable binds except sockets."""
     for each in service.spec.task.container.mounts:
         kind = _MOUNT_TYPES.get(each.type, "")

@@ -49,7 +49,7 @@ class _Loader(yaml.SafeLoader):
             while self.buffer[end] in " \t":
                 end += 1
             is_indentation = self.allow_simple_key and not self.flow_level and self.buffer[end] not in "#\n\0"
-            if is_indentation:
+            if is_indentation:  # no value precedes it on the line, and more than a comment follows
                 return
             self.forward(end - self.pointer)
             super().scan_to_next_token()
@@ -94,16 +94,14 @@ class _Loader(yaml.SafeLoader):
 
 # The core schema of YAML 1.2.2 (section 10.3.2). Every other scalar is a string.
 _Loader.yaml_implicit_resolvers = {}
-for _tag, _pattern, _first_characters in (
+for _tag, _pattern, _initials in (
     ("bool", r"true|True|TRUE|false|False|FALSE", "tTfF"),
     ("null", r"~|null|Null|NULL|", ["~", "n", "N", ""]),
     ("int", r"[-+]?[0-9]+|0o[0-7]+|0x[0-9a-fA-F]+", "-+0123456789"),
     ("float", r"[-+]?(?:\.[0-9]+|[0-9]+(?:\.[0-9]*)?)(?:[eE][-+]?[0-9]+)?|[-+]?\.(?:inf|Inf|INF)", "-+0123456789."),
     ("merge", r"<<", "<"),
 ):
-    _Loader.add_implicit_resolver(
-        f"tag:yaml.org,2002:{_tag}", re.compile(rf"(?:{_pattern})\Z"), list(_first_characters)
-    )
+    _Loader.add_implicit_resolver(f"tag:yaml.org,2002:{_tag}", re.compile(rf"(?:{_pattern})\Z"), list(_initials))
 
 
 def _construct_integer(loader: _Loader, node: ScalarNode) -> int:
@@ -129,14 +127,12 @@ class _Dumper(yaml.SafeDumper):
 
 @dataclass(frozen=True)
 class YamlFile:
-    """A parsed YAML file. `places` maps each path of keys and indexes to its line and column, counted from 1.
-
-    `texts` has the original spelling of every scalar: 0042 is a number in YAML, but a string to a shell.
-    """
+    """A parsed YAML file. A key path is the keys and indexes that lead to a value."""
 
     path: Path
     data: Any
-    places: Mapping[_KeyPath, LineAndColumn]
+    places: Mapping[_KeyPath, LineAndColumn]  # counted from 1
+    # The original spelling of every scalar: 0042 is a number in YAML, but a string to a shell.
     texts: Mapping[_KeyPath, str] = field(default_factory=dict)
     root: Node | None = field(default=None, repr=False, compare=False)
 
@@ -167,7 +163,9 @@ class YamlFile:
             if isinstance(node, SequenceNode):
                 return SequenceNode(node.tag, [copy(item, (*parent, index)) for index, item in enumerate(node.value)])
             # Drop duplicate keys. Those inherited through `<<` come first, so the mapping's own keys win.
-            pairs = {key.value: (copy(key, None), copy(value, (*parent, key.value))) for key, value in node.value}
+            pairs = {}
+            for key, value in node.value:
+                pairs[key.value] = (copy(key, path=None), copy(value, (*parent, key.value)))
             return MappingNode(node.tag, list(pairs.values()))
 
         changed_root = copy(self.root or represent(self.data), path=())
@@ -188,10 +186,7 @@ def _error_at_position(path: Path, position: LineAndColumn, reason: Message) -> 
 
 
 def read_yaml(path: Path) -> YamlFile:
-    """Read a file with one YAML document.
-
-    Raises UsageProblem, with the position, if the file is unreadable or invalid, or repeats a key.
-    """
+    """Read one YAML document. Raises UsageProblem with the position if it is unreadable, invalid or repeats a key."""
     text = read_text(path)
     try:
         return _load(path, _Loader(text))
@@ -202,13 +197,13 @@ def read_yaml(path: Path) -> YamlFile:
         raise UsageProblem(error) from None
     except yaml.MarkedYAMLError as problem:
         mark = problem.problem_mark or problem.context_mark
-        line, column = (mark.line + 1, mark.column + 1) if mark else (1, 1)
+        position = (mark.line + 1, mark.column + 1) if mark else (1, 1)
         reason = quoted(str(problem.problem))
         if problem.context:
             reason = message("{context}: {problem}", context=problem.context, problem=reason)
         if fix := suggest_fix(problem):
             reason = message("{fix} ({problem})", fix=fix, problem=reason)
-        raise _error_at_position(path, (line, column), reason) from None
+        raise _error_at_position(path, position, reason) from None
     except RecursionError:
         raise nesting_error(path) from None
     # PyYAML raises the last two for a value that does not fit its tag, such as `!!bool maybe`.
@@ -225,8 +220,8 @@ def _load(path: Path, loader: _Loader) -> YamlFile:
         extra = loader.get_node()
         if extra and extra.value != "":  # a trailing `---` is an empty document, which is allowed
             raise yaml.MarkedYAMLError(problem="expected a single document", problem_mark=extra.start_mark)
-    for number, (key_path, node, is_duplicate) in enumerate(_walk(root)):
-        if number > MAX_VALUES:
+    for value_count, (key_path, node, is_duplicate) in enumerate(_walk(root)):
+        if value_count > MAX_VALUES:
             raise ValueError(_TOO_MANY_VALUES)
         if len(key_path) > MAX_DEPTH:
             raise nesting_error(path)
@@ -267,7 +262,8 @@ def _walk(
 
 def suggest_fix(error: yaml.MarkedYAMLError) -> Message:
     """Return the likely fix for a syntax error caused by missing quotes, tabs or pasted text, else NO_MESSAGE."""
-    problem, context, mark = error.problem or "", error.context or "", error.problem_mark
+    problem = error.problem or ""
+    mark = error.problem_mark
     if mark is None or mark.buffer is None:
         return NO_MESSAGE
     # Examine the error's line, and its part before the error, without quoted text and comments.
@@ -277,7 +273,7 @@ def suggest_fix(error: yaml.MarkedYAMLError) -> Message:
     character = mark.buffer[mark.pointer]
     if line.startswith("```"):
         return message("Remove the Markdown code fence.")
-    previous_line = mark.buffer[: max(line_start - 1, 0)].rpartition("\n")[2]
+    _, _, previous_line = mark.buffer[:line_start].removesuffix("\n").rpartition("\n")
     if any(re.search(r"(^|:|-) *\u00a0", each) for each in (previous_line, line)):
         return message("Replace the no-break spaces (U+00A0) with ordinary spaces.")
     # A shell test such as `[ -f x ] && y` is read as a list, and the error is in what follows it.
@@ -288,12 +284,12 @@ def suggest_fix(error: yaml.MarkedYAMLError) -> Message:
     if "undefined alias" in problem:
         return message("Define the anchor first. If the value is text that starts with *, put it in quotes.")
     for phrase, indicator in (("scanning an alias", "*"), ("scanning an anchor", "&"), ("for the tag", "!")):
-        if phrase in f"{context} {problem}":
+        if phrase in f"{error.context or ''} {problem}":
             return _suggest_quotes(indicator)
     is_misparsed = isinstance(error, yaml.parser.ParserError) or "unhashable key" in problem
     braces = re.search(r"\{+ ?\.?\w[\w.]*(:?[-?][^\s{}]*)? ?\}+", line)  # such as {{.ID}} or ${NAME:-default}
     if is_misparsed and braces:
-        return message("Put the value that contains {text} in quotes.", text=braces[0])
+        return message("Put the value that contains {text} in quotes.", text=braces.group())
     if "mapping values are not allowed" in problem and ": " in before_error:
         return message("Put a value that contains a colon and a space in quotes.")
     return NO_MESSAGE

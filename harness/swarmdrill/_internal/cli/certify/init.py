@@ -68,33 +68,32 @@ def run(arguments: argparse.Namespace, settings: Settings) -> None:
     drill = _write_drill_files(draft, procedure)
     next_steps = _next_steps(procedure, existing_files, had_gitignore=had_gitignore)
     print(*map(localized, [*_summarize_draft(drill.drill, draft), *next_steps]), sep="\n")
-    warnings = gaps.warn_of_uncovered_data(
-        drill, draft.stacks, hosts.selected_host(settings), is_recommended=bool(procedure.files)
-    )
+    host = hosts.selected_host(settings)
+    warnings = gaps.warn_of_uncovered_data(drill, draft.stacks, host, is_recommended=bool(procedure.files))
     output.print_warnings([*map(quoted, draft.problems), *warnings])
 
 
 def _build_draft(arguments: argparse.Namespace) -> Draft:
     """Work out the drill's contents from the stack files, or from a running swarm. Nothing is written yet."""
-    # One list per stack: its Compose file, followed by any override files.
-    stack_files = [[Path(each)] for each in (arguments.compose, *getattr(arguments, "more", ())) if each]
+    positional_files = (arguments.compose, *getattr(arguments, "more", ()))
+    files_per_stack = [[Path(each)] for each in positional_files if each]
     if compose_files := getattr(arguments, "compose_file", None):
-        stack_files.append(compose_files)
+        files_per_stack.append(compose_files)  # the -c files form one stack: a Compose file and its overrides
     if not arguments.from_context:
-        return from_files.draft_from_files(stack_files or [find_stack(Path())], process_environment())
-    if len(stack_files) > 1:
+        return from_files.draft_from_files(files_per_stack or [find_stack(Path())], process_environment())
+    if len(files_per_stack) > 1:
         raise UsageProblem(message("With --from-context, name the files of at most one stack."))
     swarm = read_swarm_snapshot(client.client_path(), arguments.from_context)
     engine = match_drill_engine(swarm.engine)
-    files_of_stack = stack_files[0] if stack_files else ()
-    draft = from_swarm.draft_from_swarm(swarm, engine.name, files_of_stack, process_environment())
+    stack_files = files_per_stack[0] if files_per_stack else ()
+    draft = from_swarm.draft_from_swarm(swarm, engine.name, stack_files, process_environment())
     if engine.warning:
         draft.problems.append(engine.warning)
     return draft
 
 
 def _write_drill_files(draft: Draft, procedure: Procedure) -> LoadedDrill:
-    """Write and return the drill, then add the other files. An invalid drill is deleted and raises UsageProblem."""
+    """Write all files and return the loaded drill. If the drill is invalid, delete it and raise UsageProblem."""
     if procedure.files and os.path.lexists(DIRECTORY) and not Path(DIRECTORY).is_dir():
         raise UsageProblem(message("{file} already exists. Remove it to start again.", file=DIRECTORY))
     try:
@@ -124,10 +123,8 @@ def _summarize_draft(drill: Drill, draft: Draft) -> Iterator[Message]:
     yield from map(quoted, draft.notes)
     if missing := [file for file in draft.stack_files if not Path(file).exists()]:
         yield message("Add the missing stack files: {files:,}", files=missing)
-    if drill.external.variables:
-        yield message(
-            "These variables are not exported, so they have placeholders: {names:,}", names=drill.external.variables
-        )
+    if unset := drill.external.variables:
+        yield message("These variables are not exported, so they have placeholders: {names:,}", names=unset)
 
 
 def _next_steps(procedure: Procedure, existing_files: list[str], *, had_gitignore: bool) -> Iterator[Message]:

@@ -29,14 +29,11 @@ def summarize_certificate(
 
 def summarize_checks(checks_by_file: Mapping[str, Preflight]) -> CommandResult:
     """Return the result of `--check` for drills that have no problems."""
-    drills = [
-        {
-            "file": file,
-            "warnings": [*map(localized, checks.warnings)],
-            "substitutions": [*map(localized, checks.substitutions)],
-        }
-        for file, checks in checks_by_file.items()
-    ]
+    drills = []
+    for file, checks in checks_by_file.items():
+        warnings = [localized(each) for each in checks.warnings]
+        substitutions = [localized(each) for each in checks.substitutions]
+        drills.append({"file": file, "warnings": warnings, "substitutions": substitutions})
     verdict = message("✓ {file}: no problems found", file=", ".join(checks_by_file))
     return CommandResult(verdict, json_text=format_json({"drills": drills}))
 
@@ -46,15 +43,15 @@ def _failure_lines(certificate: Certificate) -> Iterator[str]:
         yield from (_with_label(result.disaster.value, cause) for cause in result.unknown_causes)
     failures = [each for each in certificate.reasons if each.severity is not Severity.WARNING]
     # Keep the disasters in their order. Within each, list causes before their effects.
-    disasters = [each.disaster for each in failures]
-    for reason in sorted(failures, key=lambda each: (disasters.index(each.disaster), causal_rank(each.id))):
+    disaster_order = [each.disaster for each in failures]
+    for reason in sorted(failures, key=lambda each: (disaster_order.index(each.disaster), causal_rank(each.id))):
         yield _with_label(reason.disaster.value, sentences.describe_reason(reason))
-    if report := certificate.faults:
-        yield from (_with_label(each.id, each.text) for each in report.findings)
-        yield from report.unknown_causes
-        for trial in report.trials:
-            texts = [*(_with_label(each.id, each.text) for each in trial.findings), *trial.unknown_causes]
-            yield from (_with_label(trial.fault.value, each) for each in texts)
+    if fault_report := certificate.faults:
+        yield from (_with_label(each.id, each.text) for each in fault_report.findings)
+        yield from fault_report.unknown_causes
+        for trial in fault_report.trials:
+            findings = [_with_label(each.id, each.text) for each in trial.findings]
+            yield from (_with_label(trial.fault.value, each) for each in (*findings, *trial.unknown_causes))
 
 
 def _caveat_lines(certificate: Certificate) -> Iterator[str]:
@@ -62,14 +59,14 @@ def _caveat_lines(certificate: Certificate) -> Iterator[str]:
     warnings = [each for each in certificate.reasons if each.severity is Severity.WARNING]
     if certificate.lab.get("managers") == "1":  # stopping the only manager for a backup always loses the quorum
         warnings = [each for each in warnings if each.id != Cause.QUORUM_LOST]
-    lines = map(sentences.describe_reason, warnings)
-    yield from dict.fromkeys(message("warning: {reason}", reason=each) for each in lines)
+    warning_texts = map(sentences.describe_reason, warnings)
+    yield from dict.fromkeys(message("warning: {reason}", reason=each) for each in warning_texts)
     yield from (message("{disaster}: not tested in this run", disaster=each.value) for each in certificate.left_out)
     yield from dict.fromkeys(line for each in certificate.disasters for line in not_checked_lines(each.not_checked))
-    if report := certificate.faults:
-        if report.not_exercised:
-            yield message("not exercised: {names:,}", names=report.not_exercised)
-        unchecked = (line for trial in report.trials for line in trial.not_checked)
+    if fault_report := certificate.faults:
+        if fault_report.not_exercised:
+            yield message("not exercised: {names:,}", names=fault_report.not_exercised)
+        unchecked = (line for trial in fault_report.trials for line in trial.not_checked)
         yield from dict.fromkeys(message("not checked: {why}", why=each) for each in unchecked)
     yield from map(quoted, certificate.assumptions)
     yield from substitution_lines(certificate.substitutions)

@@ -37,10 +37,11 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         case "clean":
             provisioning.run_on_hosts(hosts, provisioning.clean_host)
             return ExitStatus.GOOD
+    # The remaining action is `doctor`.
     readiness = provisioning.run_on_hosts(hosts, partial(provisioning.check_remote_host, settings=settings))
     ready = message("ready")
-    for name, condition in readiness.items():
-        print(f"{name}: {localized(condition.problem or ready)}")
-        if condition.problem and condition.doctor_output:
-            print(condition.doctor_output)
-    return ExitStatus.FAILED if any(condition.problem for condition in readiness.values()) else ExitStatus.GOOD
+    for name, status in readiness.items():
+        print(f"{name}: {localized(status.problem or ready)}")
+        if status.problem and status.doctor_output:
+            print(status.doctor_output)
+    return ExitStatus.FAILED if any(status.problem for status in readiness.values()) else ExitStatus.GOOD

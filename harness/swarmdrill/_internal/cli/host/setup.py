@@ -34,10 +34,10 @@ def _bundle_requirements(file: Path, settings: Settings) -> list[Requirement]:
         raise UsageProblem(message("bundles support only container nodes: use --provider=docker"))
     index = contents.verify_bundle(file)
     builtin = releases.builtin_releases()
-    if any(name not in builtin or image.node_image_tag(builtin[name]) != tag for name, tag in index.images.items()):
-        raise contents.version_mismatch_error(file)
+    for engine, bundled_tag in index.images.items():
+        if engine not in builtin or image.node_image_tag(builtin[engine]) != bundled_tag:
+            raise contents.version_mismatch_error(file)
     if settings.engine not in index.images:
-        raise UsageProblem(
-            message("the bundle has Docker {there:,}: choose one with --engine", there=tuple(index.images))
-        )
+        engines = tuple(index.images)
+        raise UsageProblem(message("the bundle has Docker {there:,}: choose one with --engine", there=engines))
     return offline.bundle_requirements(file, index, settings.docker_host)

@@ -45,7 +45,6 @@ QUESTIONS = (
 
 
 def reject_conflicting_options(arguments: argparse.Namespace, settings: Settings) -> None:
-    """Raise UsageProblem if other options contradict `--quick`."""
     has_selection = arguments.scenario or settings.shard or settings.profile
     if has_selection or (arguments.rest and paths_in_arguments(arguments.rest)):
         raise UsageProblem(
@@ -68,18 +67,17 @@ def install_requirements(settings: Settings) -> ExitStatus:
 
 def count_workers(settings: Settings) -> int:
     """Return the number of pytest workers: one per scenario, or 0 if only one lab may run at a time."""
-    return 0 if settings.reuse or settings.pause or settings.subnet != "auto" else len(QUESTIONS)
+    is_single_lab = settings.reuse or settings.pause or settings.subnet != "auto"
+    return 0 if is_single_lab else len(QUESTIONS)
 
 
 def conclusions(records: Sequence[ScenarioRecord]) -> list[tuple[Message, Message]]:
     """Return each question with the answer that the results support."""
-    return [
-        (question.text, _answer(question, [record for record in records if record.name == question.scenario]))
-        for question in QUESTIONS
-    ]
+    return [(question.text, _answer(question, records)) for question in QUESTIONS]
 
 
-def _answer(question: Question, trials: Sequence[ScenarioRecord]) -> Message:
+def _answer(question: Question, records: Sequence[ScenarioRecord]) -> Message:
+    trials = [record for record in records if record.name == question.scenario]
     status = worst_status(trial.status for trial in trials) if trials else "skipped"
     if status == "skipped":
         return message("Unknown. The scenario was skipped or did not finish.")
@@ -101,4 +99,4 @@ class QuickOutput:
         reporting: Any = session.config.pluginmanager.get_plugin(REPORTING_PLUGIN)
         if reporting is not None:
             reporting.conclusions = conclusions
-            reporting.concluding_scenarios = [each.scenario.partition("[")[0] for each in QUESTIONS]
+            reporting.concluding_scenarios = [each.scenario.partition("[")[0] for each in QUESTIONS]  # without cases

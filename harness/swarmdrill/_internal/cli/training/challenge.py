@@ -58,7 +58,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 class Printer:
-    """Prints redacted output in one language."""
+    """Prints text in the trainee's language, with tokens and keys redacted."""
 
     def __init__(self, language: str) -> None:
         self.language = language
@@ -91,12 +91,12 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     if target is not None and action != "check":
         raise UsageProblem(message("{what} applies to the current challenge and takes no name", what=action))
     lab = default_lab()
-    aftermath_start = time.time() - GAME_DAY_AFTERMATH_SECONDS
+    earliest_end = time.time() - GAME_DAY_AFTERMATH_SECONDS
     try:
         return _act_on_challenge(action, target, lab, printer, settings)
     except (SwarmdrillError, OSError):
         # A game day removes its lab as soon as it ends, which can be in the middle of this command.
-        ending = scores.find_game_day_end(lab, aftermath_start)
+        ending = scores.find_game_day_end(lab, earliest_end)
         if ending is None:
             raise
     if action != "check" or ending != "repaired":
@@ -204,7 +204,8 @@ def _check(lab: Lab, state: ChallengeState, step: str | None, printer: Printer, 
         return ExitStatus.GOOD
     with _connect_to_lab(lab, settings) as cluster:
         if step is not None or open_steps:
-            return _check_step(cluster, lab, state, int(step or open_steps[0]), printer)
+            number = open_steps[0] if step is None else int(step)
+            return _check_step(cluster, lab, state, number, printer)
         verdict = judge_challenge(cluster, state)
         # A hidden challenge is a game day's fault. If that has ended, the findings may be due to the lab's removal.
         if state.hidden and scores.find_game_day_end(lab, state.at):
@@ -225,16 +226,13 @@ def _report_verdict(lab: Lab, verdict: ChallengeVerdict, printer: Printer) -> Ex
         case RepairStatus.SOLVED:
             scores.record_score(lab, state, "solved")
             # As on a class's board, the time starts when the lab was ready.
-            started = max([state.at, *(each.started for each in scores.read_attempts(lab))])
-            minutes = (time.time() - started) / 60
-            printer.print_message(
-                message("solved in {minutes:.0f} min; hints used: {hints}", minutes=minutes, hints=state.hints)
-            )
+            attempt_starts = [each.started for each in scores.read_attempts(lab)]
+            minutes = (time.time() - max([state.at, *attempt_starts])) / 60
+            summary = message("solved in {minutes:.0f} min; hints used: {hints}", minutes=minutes, hints=state.hints)
+            printer.print_message(summary)
         case RepairStatus.HEALING:
-            note = message(
-                "the swarm may still recover by itself ({seconds} s so far): check again",
-                seconds=verdict.healing_seconds,
-            )
+            seconds = verdict.healing_seconds
+            note = message("the swarm may still recover by itself ({seconds} s so far): check again", seconds=seconds)
             printer.print_message(note)
         case RepairStatus.WRONG:
             printer.print_message(message("not solved yet"))
@@ -246,7 +244,7 @@ def _check_step(cluster: Cluster, lab: Lab, state: ChallengeState, number: int, 
     failed_on, timed_out_on = challenge_setup.check_step(cluster, step)
     title = step.title.in_language(printer.language)
     if failed_on:
-        state.after_check(time.time(), ()).save(lab)
+        state.after_check(time.time(), ()).save(lab)  # a check without transient findings
         printer.print_message(
             message("step {number} is not done on {machines}: {title}", number=number, machines=failed_on, title=title)
         )
@@ -285,10 +283,11 @@ def _solve(lab: Lab, state: ChallengeState, printer: Printer, settings: Settings
         for number in range(1, done_count + 1):
             state = state.with_step_done(number)
             state.save(lab)
-        # Record it before printing: a trainee who interrupts it, or passes a check meanwhile, has still had help.
-        if done_count < len(state.challenge.solve):  # `solve` lists the solution's actions
+        remaining_actions = state.challenge.solve[done_count:]  # a challenge with steps has one action per step
+        # Record the score first: a trainee who interrupts the solution, or passes a check meanwhile, has had help.
+        if remaining_actions:
             scores.record_score(lab, state, "shown")  # the solution was shown
-        for number, action in enumerate(state.challenge.solve[done_count:], done_count + 1):
+        for number, action in enumerate(remaining_actions, done_count + 1):
             machines = [each.name for each in challenge_setup.resolve_target(cluster, action.on)]
             printer.print_message(message("on {machines}:", machines=machines))
             print("    " + action.run.strip().replace("\n", "\n    "))

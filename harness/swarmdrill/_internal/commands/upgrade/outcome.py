@@ -28,7 +28,7 @@ class StoredCheck:
 
     id: str
     result: CheckResult
-    found: Text
+    found: Text  # the check's finding
     advice: Text
     of: Text
 
@@ -66,7 +66,6 @@ class Requests:
 
     @property
     def longest_outage_seconds(self) -> float:
-        """The longest of the `outages`, in seconds; 0 if there is none."""
         return max((self.outages or {}).values(), default=0.0)
 
 
@@ -75,7 +74,7 @@ class Call:
     """A management command, the manager that ran it, and its error, if any."""
 
     name: str
-    through: str
+    through: str  # the manager
     problem: Text = ""
 
 
@@ -155,7 +154,7 @@ class RollbackResult:
     way: RollbackMethod
     after: int
     works: bool
-    found: Text
+    found: Text  # the description of the result
     seconds: float = 0.0
     read: bool | None = None
 
@@ -207,7 +206,7 @@ class UpgradeOutcome:
     reasons: Sequence[Text]
     causes: Sequence[str]
     issued: datetime
-    swarmdrill: str
+    swarmdrill: str  # its version
     versions: Sequence[str]
     engines: dict[str, str]
     order: str
@@ -228,7 +227,7 @@ class UpgradeOutcome:
     interruptions: Sequence[Interruption]
     docker: Sequence[Text]
     not_covered: Sequence[Text]
-    repeat: Text
+    repeat: Text  # the command that repeats this run
     seconds: float
     not_checked: Sequence[NotChecked] = Field(default_factory=list)
     unknown_causes: Sequence[Text] = Field(default_factory=list)
@@ -247,23 +246,20 @@ class UpgradeOutcome:
     @property
     def point_of_no_return(self) -> int | None:
         """The first step after which every rollback failed, including the restore; None if there is none."""
-        steps = sorted({each.after for each in self.way_back if each.way is RollbackMethod.BACKUP})
+        steps_with_restore = sorted({each.after for each in self.way_back if each.way is RollbackMethod.BACKUP})
         reversible_steps = {each.after for each in self.way_back if each.works}
-        return next((step for step in steps if step not in reversible_steps), None)
+        return next((step for step in steps_with_restore if step not in reversible_steps), None)
 
     @property
     def call_count(self) -> int:
-        """The number of management commands that were tested."""
         return sum(len(step.calls) for step in self.steps)
 
     @property
     def tested_mixed_versions(self) -> bool:
-        """Whether any step tested commands on managers of two versions."""
         return any(step.tested_mixed_versions for step in self.steps)
 
     @property
     def failed_calls(self) -> Sequence[Call]:
-        """The management commands that failed."""
         return [call for step in self.steps for call in step.calls if call.problem]
 
 

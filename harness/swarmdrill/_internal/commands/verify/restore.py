@@ -37,8 +37,7 @@ from swarmdrill._internal.observe.recovery.wait import wait_for_recovery
 from swarmdrill._internal.pipeline.execution.roles import working_manager
 from swarmdrill._internal.pipeline.health import read_drill_health
 
-# The name of the pytest plugin that holds the request. The request is never written anywhere.
-PLUGIN_NAME = "swarmdrill-backup"
+PLUGIN_NAME = "swarmdrill-backup"  # the pytest plugin that holds the request, which is never written anywhere
 COPY_SECONDS = 300
 # A Raft log segment is preallocated with 64 MB, nearly all of it zeros.
 _EXTRACT_SPARSE = "tar --extract --gzip --sparse --same-owner --file=- --directory="
@@ -46,7 +45,7 @@ _EXTRACT_SPARSE = "tar --extract --gzip --sparse --same-owner --file=- --directo
 
 @dataclass
 class VerifyJob:
-    """The input and output of a `verify` run in a lab."""
+    """The input and output of a `verify` run in a lab. The plan's `members` are the backed-up managers."""
 
     plan: RestorePlan
     images: tuple[Path, ...] = ()  # `docker save` archives
@@ -118,15 +117,16 @@ class RestoredBackup:
     def _wait_for_swarm(self) -> bool:
         """Wait until the swarm passes the checks that need no baseline. Return whether it has a leader."""
         nodes = {each.id: each for each in self._plan.objects if each.kind is ObjectKind.NODE}
-        restored = [nodes[each.node_id] for each in self._plan.members if each.node_id in nodes]
+        restored_nodes = [nodes[each.node_id] for each in self._plan.members if each.node_id in nodes]
         checks = SWARM_CHECKS
+        has_active_node = any(each.details["availability"] == "active" for each in restored_nodes)
         # `check_usable` runs a test task, which needs the lab's built-in image and a node that accepts tasks.
-        if not self._cluster.brings_workload or all(each.details["availability"] != "active" for each in restored):
+        if not self._cluster.brings_workload or not has_active_node:
             checks = tuple(each for each in checks if each is not check_usable)
             why = message("No restored node can run a test task")
             self.not_checked.append(NotChecked(message("Scheduling a new task"), why))
         observer = Observer(self._cluster, time.time())
-        checkpoint = wait_for_recovery(message("restore"), observer, Baseline(Observation({})), checks)
+        checkpoint = wait_for_recovery(message("restore"), observer, Baseline(Observation(hosts={})), checks)
         assessment = checkpoint.assess()
         why = message("A backup does not record which network paths worked")
         self.not_checked += [*assessment.not_checked, NotChecked(message("Overlay traffic"), why)]
@@ -148,11 +148,12 @@ class RestoredBackup:
             if machine.name in errors:
                 text = message("{node} is not an active manager: {why}", node=member, why=errors[machine.name])
                 self.findings.append(Reason(Cause.NODES_LOST, text, machine.name))
-            elif (now := by_machine[machine.name].node_id) != member.node_id:
+            elif by_machine[machine.name].node_id != member.node_id:
+                now = by_machine[machine.name].node_id
                 text = message("{node} has node ID {now} instead of {was}", node=member, now=now, was=member.node_id)
                 self.findings.append(Reason(Cause.WRONG_MACHINE, text, machine.name))
-        names = {machine.name: member.name for machine, member in self._members.items()}
-        by_manager = {name: by_machine[machine] for machine, name in names.items() if machine in by_machine}
+        original_names = {machine.name: member.name for machine, member in self._members.items()}
+        by_manager = {original: by_machine[name] for name, original in original_names.items() if name in by_machine}
         if not by_manager:
             return
         for restored, problem in compare_objects(self._plan.objects, by_manager):
@@ -168,8 +169,8 @@ class RestoredBackup:
     def _try_services(self, services: Sequence[StoredObject], images: LabImages) -> None:
         """Record which services start. This unpins their image digests, so call `compare_with_backup` first."""
         cluster, manager = self._cluster, working_manager(self._cluster)
-        lost = {each.id for each in self.objects if each.state is RestoredAs.LOST}  # removed during the backup
-        services = [each for each in services if each.id not in lost]
+        lost_ids = {each.id for each in self.objects if each.state is RestoredAs.LOST}  # removed during the backup
+        services = [each for each in services if each.id not in lost_ids]
         should_run = {each.id: each for each in services if _should_have_tasks(each)}
         node_ids = [member.node_id for member in self._plan.members]
         blockers = find_startup_blockers(cluster, manager, self._plan.objects, node_ids)
@@ -177,14 +178,14 @@ class RestoredBackup:
             id_: each for id_, each in should_run.items() if not blockers[id_] and image_name(each) not in images.absent
         }
         self.notes += filter(None, (unpin_image_digest(manager, each, images) for each in startable.values()))
-        stand_ins = [id_ for id_, each in startable.items() if image_name(each) in images.stand_ins]
+        stand_in_ids = [id_ for id_, each in startable.items() if image_name(each) in images.stand_ins]
         names = {id_: each.name for id_, each in startable.items()}
-        startup = ServiceStartup(names, stand_ins, restored_node_ids=node_ids, stale_task_ids=self._plan.task_ids)
-        idle = startup.find_idle_services(cluster, manager)
+        startup = ServiceStartup(names, stand_in_ids, restored_node_ids=node_ids, stale_task_ids=self._plan.task_ids)
+        startup_failures = startup.find_idle_services(cluster, manager)
         unmet = {each.id: [*_missing_image(each, images), *blockers[each.id]] for each in services}
-        for id_, startup_failure in idle.items():
+        for id_, startup_failure in startup_failures.items():
             unmet[id_].append(startup_failure)
-        is_running = {id_: id_ in startable and id_ not in idle for id_ in should_run}
+        is_running = {id_: id_ in startable and id_ not in startup_failures for id_ in should_run}
         self.objects = [
             replace(each, runs=is_running.get(each.id), lacks=tuple(unmet.get(each.id, ()))) for each in self.objects
         ]
@@ -210,7 +211,8 @@ def restoring_managers(
     adapt_network()
     with trace.phase("start the restored swarm"):
         start()
-        yield None if force_options is None else force_new_cluster(managers[0], members[managers[0]], *force_options)
+        first = managers[0]
+        yield None if force_options is None else force_new_cluster(first, members[first], *force_options)
 
 
 def replace_state_directory(machine: Machine, member: BackedUpManager) -> None:

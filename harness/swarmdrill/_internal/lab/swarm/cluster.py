@@ -77,7 +77,7 @@ class Cluster:
         if not lab.ssh_config.exists():
             raise LabBroken(message("lab {directory!r} is not up: run `swarmdrill up`", directory=lab.directory.name))
         plan = lab.plan()
-        clock = Clock(clock.scale * plan.pace)
+        clock = Clock(clock.scale * plan.pace)  # `pace` is the lab's factor for slow machines
         docker_client = hosts.host_of_lab(lab).client
         machines = []
         for node in plan.nodes:
@@ -177,10 +177,11 @@ class Cluster:
 
         This keeps polling cheap: a wait queries only one manager until its answer is right.
         """
-        first = ask(self.client)
-        if not holds(first):
-            return (first,)
-        return first, *self.on_each(lambda machine: ask(machine.engine), self.managers[1:]).values()
+        first_result = ask(self.client)
+        if not holds(first_result):
+            return (first_result,)
+        other_results = self.on_each(lambda machine: ask(machine.engine), self.managers[1:])
+        return (first_result, *other_results.values())
 
     def views(self) -> dict[str, ManagerView]:
         """Return every manager's view of the nodes, by manager name. They are read in parallel."""
@@ -211,12 +212,12 @@ class Cluster:
 
         Raises ConditionNotMet if no leader is elected within 120 s (scaled).
         """
-        former = self.leader()
-        others = [machine for machine in self.managers if machine != former]
-        former.stop_docker()
+        former_leader = self.leader()
+        others = [machine for machine in self.managers if machine != former_leader]
+        former_leader.stop_docker()
         what = message("a new leader is elected")
-        self.wait(what, partial(_poll_new_leader, others, former), seconds=ELECTION_SECONDS)
-        former.start_docker()
+        self.wait(what, partial(_poll_new_leader, others, former_leader), seconds=ELECTION_SECONDS)
+        former_leader.start_docker()
         self.wait_ready()
 
     def _poll_agreed_leader(self) -> Answer[str]:
@@ -251,7 +252,7 @@ class Cluster:
         engine's log after 180 s (scaled).
         """
 
-        def wait(machine: Machine) -> None:
+        def wait_and_configure(machine: Machine) -> None:
             self.wait(
                 message("{machine}'s engine answers", machine=machine),
                 partial(self._poll_engine_ready, machine),
@@ -261,7 +262,7 @@ class Cluster:
             if self.daemon_json:
                 apply_daemon_json_once(machine, self.daemon_json)
 
-        self.on_each(wait, machines)
+        self.on_each(wait_and_configure, machines)
 
     def _poll_engine_ready(self, machine: Machine) -> Answer[None]:
         """Return `Done` once the engine answers and, if the lab preloads it, has the workload image."""
@@ -270,7 +271,8 @@ class Cluster:
         try:
             images = engine.listed(IMAGES, {"reference": WORKLOAD_IMAGE}, why=why, timeout=10).rows()
         except DaemonError as problem:
-            if self.daemon_json and (error := read_start_error(machine)):
+            error = read_start_error(machine) if self.daemon_json else ""
+            if error:
                 return Never(message("Docker does not start on {machine}: {words}", machine=machine, words=error))
             return NotYet(message("{engine} reports: {short}", engine=engine, short=short_error(problem.stderr)))
         if self.brings_workload and not images:
@@ -304,7 +306,8 @@ def apply_daemon_json_once(machine: Machine, daemon_json: str) -> None:
 
     Raises UsageProblem if the engine rejects it, and LabBroken if the machine fails.
     """
-    if machine.shell.run_untraced("[ ! -e /var/lib/swarmdrill-engine/daemon.json ] || echo configured"):
+    is_configured = machine.shell.run_untraced("[ ! -e /var/lib/swarmdrill-engine/daemon.json ] || echo configured")
+    if is_configured:
         return
     machine.run(_RECONFIGURE_SCRIPT, why=message("configure the engine"), stdin=daemon_json, timeout=START_SECONDS)
     machine.start_docker()
@@ -317,9 +320,8 @@ def apply_daemon_json_once(machine: Machine, daemon_json: str) -> None:
 
 def read_start_error(machine: Machine) -> str:
     """Return the last line of the engine's log if its unit has failed, or an empty string."""
-    return machine.shell.run_untraced(
-        f"! systemctl is-failed --quiet docker || grep . {ENGINE_LOG} | tail -n 1"
-    ).strip()
+    command = f"! systemctl is-failed --quiet docker || grep . {ENGINE_LOG} | tail -n 1"
+    return machine.shell.run_untraced(command).strip()
 
 
 def _poll_new_leader(others: Sequence[Machine], former_leader: Machine) -> Answer[str]:

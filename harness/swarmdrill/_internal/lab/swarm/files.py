@@ -103,9 +103,10 @@ def _read_prefixes(
 ) -> dict[str, tuple[bytes, bool]]:
     """Return each file's first `size_bytes` bytes and whether that is the whole file, by name."""
     skip_if_absent = "" if required else f"test -d {shlex.quote(directory)} || exit 0; "
+    on_no_match = "exit" if required else "continue"
     command = (
         f"{skip_if_absent}cd {shlex.quote(directory)} && for file in *{shlex.quote(suffix)}; do "
-        f'test -e "$file" || {"exit" if required else "continue"}; '
+        f'test -e "$file" || {on_no_match}; '
         'whole=$(stat --format=%s "$file") || exit; '
         f'echo "$file $whole $(head --bytes={size_bytes} "$file" | gzip --fast | base64 --wrap=0)"; done'
     )
@@ -113,7 +114,7 @@ def _read_prefixes(
     output = machine.shell.run_untraced(command)
     summary = f"{len(output)} characters, not shown"
     duration = time.monotonic() - started
-    with trace.polling():
+    with trace.polling():  # trace the command without its output, as routine polling
         trace.emit_command_finished(
             machine.name, command, exit_status=0, stdout=summary, stderr="", duration=duration, why=why
         )

@@ -19,8 +19,8 @@ def prepare_replacement_task(cluster: Cluster, machine: Machine, service: str) -
     The replacement starts after the service's restart delay. Raises EngineRefused, or ConditionNotMet if none is
     created within 90 s (scaled).
     """
-    line = f"kill {' '.join(list_running_containers(machine, service))}"
-    machine.engine.typed(line, why=message("kill the container of {service}", service=service)).or_raise()
+    kill_command = f"kill {' '.join(list_running_containers(machine, service))}"
+    machine.engine.typed(kill_command, why=message("kill the container of {service}", service=service)).or_raise()
 
     def poll_created() -> Answer[str]:
         reply = machine.engine.listed(CONTAINERS, {"status": "created"}, why=message("list the node's containers"))

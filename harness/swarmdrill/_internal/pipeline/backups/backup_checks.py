@@ -1,4 +1,5 @@
 """Check how a backup or restore ran, and check the files that the backup wrote.
+
 A hot copy is a copy of Swarm's state directory made while the engine ran, and a cold copy one made while it was
 stopped. `keep` in drill.yaml lists the paths to which the backup writes.
 """
@@ -26,7 +27,7 @@ _MISSING_PART_KEYS = (
     "{file} is truncated, so the log is incomplete",
     "the entries {first} to {last} are missing",
 )
-# Each machine's log from `on_machines/watch-engine`: Unix time and event (`up`, `down`, `hot` or `saw_cold_copy` copy).
+# Each machine's log from `on_machines/watch-engine`: Unix time and event (`up`, `down`, or a `hot` or `cold` copy).
 EngineActivity = Mapping[str, Sequence[tuple[float, str]]]
 
 
@@ -50,7 +51,7 @@ def check_steps(runs: Sequence[StepRun]) -> Iterator[Reason]:
             text = message("{phase}: `{line}`: exit status {status}", phase=run.phase, line=line, status=status)
             text = message("{text}: {words}", text=text, words=output[-1]) if output else text
         cause = Cause.STEP_TIMED_OUT if status is None else Cause.STEP_FAILED
-        yield Reason(cause, text, run.machine, run.step.allow_failure, evidence)
+        yield Reason(cause, text, run.machine, allowed=run.step.allow_failure, evidence=evidence)
 
 
 def check_engine_stops(
@@ -62,7 +63,8 @@ def check_engine_stops(
             text = message("Docker was running on {machine} while its state directory was read", machine=name)
             yield Reason(Cause.HOT_COPY, text, name)
     quorum = len(managers) // 2 + 1
-    if (fewest := _min_running_managers(activity, managers, started_at, ended_at)) < quorum:
+    fewest = _min_running_managers(activity, managers, started_at, ended_at)
+    if fewest < quorum:
         text = message("at one point only {number} of {all} managers were running", number=fewest, all=len(managers))
         yield Reason(Cause.QUORUM_LOST, text)
 
@@ -80,7 +82,8 @@ def check_restart_order(
     if not starts:
         return
     first_start_at, first_started = min(starts)
-    if others := [name for name in watched if name != first_started and _was_running(activity[name], first_start_at)]:
+    others = [name for name in watched if name != first_started and _was_running(activity[name], first_start_at)]
+    if others:
         text = message(
             "Docker was started on {machine} while it was still running on {others:,}",
             machine=first_started,
@@ -148,15 +151,15 @@ def _min_running_managers(activity: EngineActivity, managers: Sequence[str], sta
 def check_new_data_written(copies: Mapping[str, MachineBackup], *, state_expected: bool) -> Iterator[Reason]:
     """Report a backup that wrote no new data. With `state_expected`, it must be large enough for a manager's keys."""
     files = [file for copy in copies.values() for file in copy.files]
-    new = [file for copy in copies.values() for file in copy.new_files]
-    size = sum(file.size_bytes for file in new)
+    new_files = [file for copy in copies.values() for file in copy.new_files]
+    size = sum(file.size_bytes for file in new_files)
     if not files:
         yield Reason(Cause.NOTHING_BACKED_UP, message("no files were found under the `keep` paths"))
-    elif not new:
+    elif not new_files:
         newest = max(files, key=lambda file: file.written_at)
         yield Reason(Cause.STALE_BACKUP, message("the newest file, {file}, is from an earlier run", file=newest.path))
     elif size == 0 or (state_expected and size < MIN_STATE_BYTES):
-        names = message("{files:,}", files=[file.path for file in new[:3]])
+        names = message("{files:,}", files=[file.path for file in new_files[:3]])
         text = message("the new files total only {size} bytes: {files}", size=size, files=names)
         yield Reason(Cause.NOTHING_BACKED_UP, text)
 
@@ -181,5 +184,6 @@ def check_contents(contents: Mapping[str, BackupContents]) -> Iterator[Reason]:
             yield Reason(Cause.INCOMPLETE_BACKUP, join_messages(content.truncated_archives), name)
         for state in content.state_directories:
             fatal = (each.what for each in state.findings if each.weight is Weight.FATAL)
-            if missing := [text for text in fatal if getattr(text, "key", "") in _MISSING_PART_KEYS]:
+            missing = [text for text in fatal if getattr(text, "key", "") in _MISSING_PART_KEYS]
+            if missing:
                 yield Reason(Cause.INCOMPLETE_BACKUP, join_messages(missing), name)

@@ -27,8 +27,7 @@ from swarmdrill._internal.pipeline.request.drill_file import Disaster, DisasterN
 
 DISASTER_SECONDS = 60
 NO_SUCH_IMAGE = "swarmdrill/no-such-image:1"
-# The first host number for the addresses of renamed replacement machines.
-FIRST_NEW_ADDRESS = 100
+FIRST_NEW_ADDRESS = 100  # a renamed replacement, managerN, gets this plus N as the last byte of its address
 
 
 class TrackedData(Protocol):
@@ -66,7 +65,8 @@ class DisasterTarget:
         cluster = self.roles.cluster
         pids = cluster.on_each(dockerd_pids, cluster.machines)
         running = [machine for machine in cluster.machines if pids[machine.name]]
-        return cluster.of_machines(sorted(running, key=lambda machine: machine != self.manager))
+        leader_first = sorted(running, key=lambda machine: 0 if machine == self.manager else 1)
+        return cluster.of_machines(leader_first)
 
     def object_names(self, kind: str) -> tuple[str, ...]:
         """The user's objects of one kind, without the built-in networks."""
@@ -98,7 +98,8 @@ def _lose_worker(target: DisasterTarget) -> MachineRoles:
 
     def count_listed_and_all_stores(worker: Machine) -> tuple[int, int]:
         stores = [each for each in data.stores if worker.name in (copy.machine for copy in data.original_copies(each))]
-        return sum(each.is_listed for each in stores), len(stores)
+        listed_stores = [each for each in stores if each.is_listed]
+        return len(listed_stores), len(stores)
 
     lost = max(target.roles.cluster.workers, key=count_listed_and_all_stores)
     return boot_replacements(target.roles, {lost.name: lost.name})  # the replacement keeps the name
@@ -138,15 +139,16 @@ def _poll_objects_removed(target: DisasterTarget, kind: str, names: Sequence[str
 
 
 def _apply_bad_update(target: DisasterTarget) -> MachineRoles:
-    engine, why, names = target.manager.engine, message("the disaster"), target.object_names("service")
+    engine = target.manager.engine
+    names = target.object_names("service")
     # Update all tasks at once, without an automatic rollback.
     at_once = ("--update-parallelism=0", "--update-order=stop-first", "--update-failure-action=pause")
     modes = {each.name: each.fields["Spec"]["Mode"] for each in target.state.objects_with_prefix("service/")}
     for name in names:
-        is_job = not {"Replicated", "Global"} & modes[name].keys()
+        is_job = "Replicated" not in modes[name] and "Global" not in modes[name]
         rollout_options = () if is_job else at_once
         argv = ("--detach", "--no-resolve-image", f"--image={NO_SUCH_IMAGE}", *rollout_options, name)
-        engine.docker("service", "update", *argv, why=why).or_raise()
+        engine.docker("service", "update", *argv, why=message("the disaster")).or_raise()
     poll = partial(_poll_services_down, target, names)
     target.running_machines.wait(message("no service runs its original image"), poll, seconds=DISASTER_SECONDS)
     return target.roles
@@ -161,7 +163,8 @@ def _poll_services_down(target: DisasterTarget, names: Sequence[str]) -> Answer[
 
 
 def _leave_swarm(target: DisasterTarget) -> MachineRoles:
-    cluster, why = target.running_machines, message("the disaster")
+    cluster = target.running_machines
+    why = message("the disaster")
 
     def why_still_member(machine: Machine) -> Message:
         reply = swarm_state(machine.engine)
@@ -195,41 +198,39 @@ def _lose_registry(target: DisasterTarget) -> MachineRoles:
 
 def _lose_everything(target: DisasterTarget) -> MachineRoles:
     _empty_registry(target)
-    return _machine_loss_disaster(lambda roles: roles.cluster.machines)(target)
+    return _lose_machines(target, choose=lambda roles: roles.cluster.machines)
 
 
 def _empty_registry(target: DisasterTarget) -> None:
     if target.registry and target.data:
         target.registry.wipe()
         images = [each for each in target.data.baseline.images if each.startswith(f"{target.registry.name}/")]
-        if remaining := [image for image, id_ in target.registry.read_image_ids(images).items() if id_]:
+        remaining = [image for image, image_id in target.registry.read_image_ids(images).items() if image_id]
+        if remaining:
             raise ConditionNotMet(message("the registry still serves {images:,}", images=remaining))
         target.data.lost_images = frozenset(images)
 
 
-def _machine_loss_disaster(
-    choose_machines: Callable[[MachineRoles], Sequence[Machine]], *, renamed: bool = False
-) -> Callable[[DisasterTarget], MachineRoles]:
-    """Return a disaster that replaces the chosen machines with empty ones, under new names if `renamed`."""
-
-    def destroy(target: DisasterTarget) -> MachineRoles:
-        lost = choose_machines(target.roles)
-        if not lost:
-            raise UsageProblem(message("no manager is eligible for this disaster"))
-        # New names continue the numbering: manager4, manager5 and so on after three managers.
-        first_number = len(target.roles.cluster.managers) + 1
-        new_names = {each.name: f"manager{n}" if renamed else each.name for n, each in enumerate(lost, first_number)}
-        return boot_replacements(target.roles, new_names)
-
-    return destroy
+def _lose_machines(
+    target: DisasterTarget, *, choose: Callable[[MachineRoles], Sequence[Machine]], rename: bool = False
+) -> MachineRoles:
+    """Replace the machines that `choose` returns with empty ones, under new names if `rename` is set."""
+    lost = choose(target.roles)
+    if not lost:
+        raise UsageProblem(message("no manager is eligible for this disaster"))
+    # New names continue the numbering: manager4, manager5 and so on after three managers.
+    first_number = len(target.roles.cluster.managers) + 1
+    new_names = {each.name: f"manager{n}" if rename else each.name for n, each in enumerate(lost, first_number)}
+    return boot_replacements(target.roles, new_names)
 
 
 def boot_replacements(roles: MachineRoles, replacement_names: Mapping[str, str]) -> MachineRoles:
     """Boot replacement machines. `replacement_names` maps old names to new ones."""
-    lab, names = roles.cluster.lab, list(replacement_names)
-    lost = [machine for machine in roles.cluster.machines if machine.name in names]
+    lab = roles.cluster.lab
+    lost = [machine for machine in roles.cluster.machines if machine.name in replacement_names]
     roles.cluster.disconnect(lost)
-    vagrant.rebuild(lab, names, _plan_with_replacements(lab.plan(), replacement_names), roles.cluster.clock)
+    new_plan = _plan_with_replacements(lab.plan(), replacement_names)
+    vagrant.rebuild(lab, list(replacement_names), new_plan, roles.cluster.clock)
     # `Cluster.of` multiplies the timeouts by the lab's `pace`, its factor for slow machines. This clock already
     # includes that factor, so divide it out first.
     booted = Cluster.of(lab, replace(roles.cluster.clock, scale=roles.cluster.clock.scale / lab.plan().pace))
@@ -260,10 +261,10 @@ def _all_managers_but_one(roles: MachineRoles) -> Sequence[Machine]:
 _DISASTERS: Mapping[Disaster, Callable[[DisasterTarget], MachineRoles]] = {
     Disaster.STACK_REMOVED: _remove_stack,
     Disaster.SECRETS_REMOVED: _remove_secrets,
-    Disaster.ONE_MANAGER_LOST: _machine_loss_disaster(lambda roles: roles.machines_for("followers")[-1:]),
-    Disaster.QUORUM_LOST: _machine_loss_disaster(_all_managers_but_one),
-    Disaster.ALL_MANAGERS_LOST: _machine_loss_disaster(lambda roles: roles.cluster.managers),
-    Disaster.NEW_MACHINES: _machine_loss_disaster(lambda roles: roles.cluster.managers, renamed=True),
+    Disaster.ONE_MANAGER_LOST: partial(_lose_machines, choose=lambda roles: roles.machines_for("followers")[-1:]),
+    Disaster.QUORUM_LOST: partial(_lose_machines, choose=_all_managers_but_one),
+    Disaster.ALL_MANAGERS_LOST: partial(_lose_machines, choose=lambda roles: roles.cluster.managers),
+    Disaster.NEW_MACHINES: partial(_lose_machines, choose=lambda roles: roles.cluster.managers, rename=True),
     Disaster.BAD_UPDATE: _apply_bad_update,
     Disaster.SWARM_LEFT: _leave_swarm,
     Disaster.VOLUMES_LOST: _lose_volumes,

@@ -52,13 +52,15 @@ def summarize_steps(runs: Sequence[StepRun], not_run: Sequence[Message] = ()) ->
         message("{machine}: {line}", machine=each.machine, line=each.text)
         for each in without_warnings(check_steps(runs))
     ]
-    shown = [each for each in runs if not each.succeeded] or runs
-    lines = (f"{run.machine}: {line}" for run in shown for line in run.result.output_tail.splitlines()[-_OUTPUT_LINES:])
+    failed_runs = [each for each in runs if not each.succeeded]
+    lines = []
+    for run in failed_runs or runs:
+        lines += [f"{run.machine}: {line}" for line in run.result.output_tail.splitlines()[-_OUTPUT_LINES:]]
     return StepResults((*failures, *not_run), tuple(dict.fromkeys(lines)))
 
 
 def find_lab_failures(context: DrillContext, failures: Sequence[Reason], first_run: int) -> tuple[Message, ...]:
-    """Return the failures of the lab or of Docker that could explain the `failures` of the steps since `first_run`."""
+    """Return the lab's or Docker's problems that could explain `failures`, given the step runs from `first_run` on."""
     if not failures:
         return ()
     health = read_drill_health(context.cluster, failures, context.step_runner.runs[first_run:])

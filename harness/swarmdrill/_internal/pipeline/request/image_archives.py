@@ -26,4 +26,5 @@ def find_missing_layers(archive: Path) -> list[str]:
         names = set(tar.getnames())
         manifest = tar.extractfile("manifest.json") if "manifest.json" in names else None
         images = json.load(manifest) if manifest else None
-    return [layer for image in images or () for layer in image.get("Layers") or () if layer not in names]
+    layers = [layer for image in images or () for layer in image.get("Layers") or ()]
+    return [layer for layer in layers if layer not in names]

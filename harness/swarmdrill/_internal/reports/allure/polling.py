@@ -24,7 +24,7 @@ class PollingFilter:
     """A pytest and allure-commons plugin that drops a passing test's optional steps before Allure writes them."""
 
     def __init__(self, config: pytest.Config) -> None:
-        self._pending: dict[int, PendingStep] = {}
+        self._pending: dict[int, PendingStep] = {}  # by the `id()` of the step's result
         self._reports: list[pytest.TestReport] = []
         self._failed_tests: set[str] = set()
         config.pluginmanager.register(self, "swarmdrill-polling")
@@ -69,10 +69,11 @@ class PollingFilter:
         kept_steps = []
         for step in parent.steps:
             self._filter(step, keep_all=keep_all)
-            if pending := self._pending.pop(id(step), None):
-                if pending.optional and not (keep_all or step.steps or step.attachments):
-                    continue
-                if pending.attach:
-                    pending.attach()
+            pending = self._pending.pop(id(step), None)
+            has_content = step.steps or step.attachments
+            if pending and pending.optional and not has_content and not keep_all:
+                continue
+            if pending and pending.attach:
+                pending.attach()
             kept_steps.append(step)
         parent.steps = kept_steps

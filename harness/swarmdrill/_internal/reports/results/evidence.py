@@ -15,7 +15,7 @@ from swarmdrill._internal.reports.results.precedence import find_workarounds_use
 from swarmdrill._internal.reports.results.records import RunRecord, ScenarioRecord
 
 MAX_OBSERVATIONS_SHOWN = 3  # distinct ones per outcome, newest first; the rest are only counted
-SIGNIFICANCE_LEVEL = 0.05  # for comparing two shares; a cell has up to two comparisons
+SIGNIFICANCE_LEVEL = 0.05  # for each of the two comparisons in `share_differs`
 # A fixed reference set, the "first campaign": all runs that started between these times, whatever they found.
 REFERENCE_FROM, REFERENCE_UNTIL = "2026-12-25T18:00:00Z", "2026-12-27T00:00:00Z"
 RunRecordPairs = Sequence[tuple[RunRecord, ScenarioRecord]]
@@ -24,18 +24,14 @@ _DEFAULTS = {option.name: option.default for option in OPTIONS}
 
 @dataclass(frozen=True)
 class TrialCounts:
-    """The number of trials with each outcome for a claim.
-
-    `unknown` includes trials that failed before reaching the claim. `broken` and `skipped` trials give no verdict: the
-    lab broke, or the machines lack a required capability.
-    """
+    """The number of trials with each outcome for a claim."""
 
     held: int = 0
     refuted: int = 0
     varied: int = 0
-    unknown: int = 0
-    broken: int = 0
-    skipped: int = 0
+    unknown: int = 0  # includes trials that failed before reaching the claim
+    broken: int = 0  # no verdict, because the lab broke
+    skipped: int = 0  # no verdict, because the machines lack a required capability
 
     def __add__(self, other: "TrialCounts") -> "TrialCounts":
         return TrialCounts(*(getattr(self, field.name) + getattr(other, field.name) for field in fields(TrialCounts)))
@@ -75,20 +71,16 @@ class DistinctObservation:
 
 @dataclass(frozen=True)
 class ScenarioEvidence:
-    """One scenario's evidence for one claim, on one engine version and provider.
-
-    `observations` are the newest few observations of each outcome, and `unlisted_trials` counts the remaining trials.
-    `reason` explains why no trial is evidence, if none is. `workarounds` counts, for each known issue, the confirming
-    trials that needed its workaround.
-    """
+    """One scenario's evidence for one claim, on one engine version and provider."""
 
     name: str
     title: str
     counts: TrialCounts
-    observations: tuple[DistinctObservation, ...]
-    unlisted_trials: int
-    reason: str
-    command: str
+    observations: tuple[DistinctObservation, ...]  # the newest few of each outcome
+    unlisted_trials: int  # the number of trials that `observations` leaves out
+    reason: str  # why no trial is evidence, if none is
+    command: str  # reruns the scenario
+    # For each known issue, the number of confirming trials that needed its workaround.
     workarounds: Mapping[str, int] = field(default_factory=dict)
 
 
@@ -112,7 +104,8 @@ def share_differs(
 def _compare_shares(claim: str, earlier: RunRecordPairs, later: RunRecordPairs) -> bool | None:
     """Whether the claim's two shares differ by Fisher's exact test. None if the trials are too few to ever differ.
 
-    The earlier confidence interval would be no test: one trial's share is 0 or 1, outside that of any varying claim.
+    Testing against the earlier confidence interval would not work: a single later trial has a share of 0 or 1, which
+    is outside the interval of any claim whose outcome varies.
     """
     if not earlier or not later:
         return None
@@ -150,17 +143,20 @@ def collect_evidence(claim: str, records: RunRecordPairs) -> ScenarioEvidence:
                 comparisons = (Comparison("a verdict", f"the scenario failed before this check: {record.reason}"),)
             # Pop and reinsert, to keep the dict ordered by most recent occurrence.
             previous = observations.pop((outcome, comparisons), None)
-            times = previous.trial_count + 1 if previous else 1
-            observations[outcome, comparisons] = DistinctObservation(outcome, comparisons, run, record.trial, times)
+            trial_count = previous.trial_count + 1 if previous else 1
+            observations[outcome, comparisons] = DistinctObservation(
+                outcome, comparisons, run, record.trial, trial_count
+            )
     shown = _newest_per_outcome(observations.values())
     newest_run, newest = records[-1]
+    newest_reason = next(filter(None, reversed(reasons)), "")
     return ScenarioEvidence(
         name=newest.name,
         title=newest.title,
         counts=counts,
         observations=shown,
         unlisted_trials=sum(each.trial_count for each in observations.values() if each not in shown),
-        reason="" if counts.seen else next((reason for reason in reversed(reasons) if reason), ""),
+        reason="" if counts.seen else newest_reason,
         command=rerun_command(newest_run, newest.name, newest.procedure),
         workarounds=dict(sorted(workarounds.items())),
     )
@@ -169,16 +165,16 @@ def collect_evidence(claim: str, records: RunRecordPairs) -> ScenarioEvidence:
 def _count_one_trial(record: ScenarioRecord, outcome: Outcome | None) -> TrialCounts:
     if outcome is not None:
         return TrialCounts(**{outcome.value: 1})
-    return TrialCounts(broken=int(record.status == "broken"), skipped=int(record.status == "skipped"))
+    if record.status == "broken":
+        return TrialCounts(broken=1)
+    return TrialCounts(skipped=1) if record.status == "skipped" else TrialCounts()
 
 
 def _reason_without_verdict(claim: str, record: ScenarioRecord) -> str:
-    unknown = [
-        verdict.observed
-        for verdict in record.verdicts
-        if verdict.claim == claim and verdict.outcome is Outcome.UNKNOWN and record.status != "broken"
-    ]
-    return record.reason or next(iter(unknown), "")
+    if record.reason or record.status == "broken":
+        return record.reason
+    unknown = [each for each in record.verdicts if each.claim == claim and each.outcome is Outcome.UNKNOWN]
+    return unknown[0].observed if unknown else ""
 
 
 def _newest_per_outcome(observations: Iterable[DistinctObservation]) -> tuple[DistinctObservation, ...]:
@@ -196,6 +192,7 @@ def rerun_command(run: RunRecord, name: str, procedure: str = "") -> str:
     setup |= {"procedure": procedure or _DEFAULTS["procedure"]}
     options = [f"--engine={run.engine}"]
     options += [f"--{option}={value}" for option, value in setup.items() if value != _DEFAULTS[option]]
-    options += ["--daemon-json=daemon.json"] if run.daemon_json else []
-    drill = ["swarmdrill", "drill"] if locations.CHECKOUT is None else [".venv/bin/pytest", "scenarios"]
-    return shlex.join([*drill, f"--scenario={name}", *options])
+    if run.daemon_json:
+        options.append("--daemon-json=daemon.json")
+    program = ["swarmdrill", "drill"] if locations.CHECKOUT is None else [".venv/bin/pytest", "scenarios"]
+    return shlex.join([*program, f"--scenario={name}", *options])

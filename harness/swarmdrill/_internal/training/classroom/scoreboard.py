@@ -15,7 +15,6 @@ from swarmdrill._internal.training.classroom.scores import TraineeAttempt
 
 
 def class_attempts(roster: ClassRoster) -> list[TraineeAttempt]:
-    """Return all attempts in the class so far, oldest first."""
     attempts = [attempt for seat in roster.seats for attempt in scores.read_attempts(seat.lab)]
     return sorted(attempts, key=lambda each: each.started)
 
@@ -59,7 +58,8 @@ def render_table(seats: Sequence[str], attempts: Sequence[TraineeAttempt], langu
             tables.append([row_labels])
         tables[-1].append(column)
     legend = message("times are minutes:seconds; ? = one hint; shown = used `challenge solve`")
-    return "\n\n".join([*("\n".join(_table_lines(table)) for table in tables), translated(legend, language)])
+    rendered_tables = ["\n".join(_table_lines(table)) for table in tables]
+    return "\n\n".join([*rendered_tables, translated(legend, language)])
 
 
 def _table_lines(columns: Sequence[Sequence[str]]) -> list[str]:

@@ -69,7 +69,8 @@ class DemoScreen(App[None]):
 
     def on_key(self, event: Key) -> None:
         key = event.key
-        wants_shell, self._wants_shell = self._wants_shell, False  # after `s`, only the very next key chooses a machine
+        chooses_machine = self._wants_shell
+        self._wants_shell = False  # after `s`, only the very next key chooses a machine
         if key in ("up", "down", "pageup", "pagedown"):  # Textual scrolls the text with these
             return
         if key == "q":
@@ -78,7 +79,7 @@ class DemoScreen(App[None]):
             self._is_playing = not self._is_playing
         elif key == "s" and self._lab and self._lab.open_shell:
             self._wants_shell, self._is_playing = True, False
-        elif wants_shell:
+        elif chooses_machine:
             self._open_shell_on_machine(key)
         elif not self.is_waiting:
             self._navigate(key)
@@ -86,6 +87,7 @@ class DemoScreen(App[None]):
         self._draw()
 
     def _navigate(self, key: str) -> None:
+        """Go back or forward. A digit answers the current question, which also goes forward."""
         if key in ("b", "left"):
             self._is_playing = False
             self.cursor.go_back()
@@ -135,12 +137,13 @@ class DemoScreen(App[None]):
         return self.cursor.page.machines if self.cursor.position >= 0 else {}
 
     def _draw(self) -> None:
-        story, cursor = Text(), self.cursor
+        cursor = self.cursor
+        story = Text()  # the latest pages, with the current one highlighted
         for index in range(max(cursor.position - SHOWN_PAGES, 0), cursor.position + 1):
-            style = "bold #f0e442" if cursor.pages[index].kind is PageKind.QUESTION else "bold"
+            highlight = "bold #f0e442" if cursor.pages[index].kind is PageKind.QUESTION else "bold"
             # The machine table has its own widget.
             lines = [line for line in cursor.text(index, self.size.width) if not line.startswith(TABLE_PREFIX)]
-            story.append("".join(f"{line}\n" for line in lines), style if index == cursor.position else "")
+            story.append("".join(f"{line}\n" for line in lines), highlight if index == cursor.position else "")
         story.append(localized(self._shell_notice), _ALERT_STYLE)
         explanation = Text("\n".join(map(localized, self._explanation())))
         self.query_one("#story", Static).update(explanation if self._shows_explanation else story)
@@ -173,17 +176,16 @@ def _machine_table(machines: MachineStates) -> Table:
     for name in machines:
         table.add_column(name, ratio=1)
     for label in status_cells(MachineState()):  # every machine has the same row labels
-        cells = [Text(f" {localized(status_cells(m)[label])} ", _cell_style(label, m)) for m in machines.values()]
-        table.add_row(localized(label), *cells)
+        table.add_row(localized(label), *(_styled_cell(label, machine) for machine in machines.values()))
     return table
 
 
-def _cell_style(label: Message, machine: MachineState) -> str:
-    """Return a cell's style. Colour never carries information that the text lacks."""
+def _styled_cell(label: Message, machine: MachineState) -> Text:
+    """Return a machine's cell in the row `label`. Colour never carries information that the text lacks."""
     passed_probes, total_probes = machine.sample.probes if machine.sample else (0, 0)
     styles = {
         "engine": _ROLE_STYLES.get(machine.role, ""),
         "state": f"bold #000000 on {state_colour(machine.state_letter)}" if machine.state_letter else "",
         "probes": _ALERT_STYLE if passed_probes < total_probes else "",
     }
-    return styles.get(label.key, "")
+    return Text(f" {localized(status_cells(machine)[label])} ", style=styles.get(label.key, ""))

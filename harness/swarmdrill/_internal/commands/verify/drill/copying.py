@@ -31,12 +31,12 @@ def copy_backup(request: RealBackupRequest, roles: MachineRoles) -> None:
     lab = roles.cluster.lab
     sftp = request.drill.drill.servers.sftp
     with trace.phase("copy the backup into the lab"):
-        for part in request.parts:
+        for part in request.parts:  # each is a file or directory of the backup, with its destination
             if part.kind == "s3":
                 script = files("swarmdrill._internal.pipeline") / "on_machines/fill-bucket"
                 program = script.read_text(encoding="utf-8")
                 command = ("python3", "-Ic", program, _MOUNT_POINT, f"{s3.FILER_URL}/buckets/{part.target}/")
-                _run_helper(lab, part, f"--network=container:{container_name(lab, part.machine)}", *command)
+                _run_helper(lab, part, command, network=f"container:{container_name(lab, part.machine)}")
             else:
                 owner = sftp.user if sftp and part.kind == "sftp" else ""
                 _copy_files(lab, part, machines[part.machine], owner)
@@ -50,21 +50,21 @@ def copy_backup(request: RealBackupRequest, roles: MachineRoles) -> None:
 
 def _copy_files(lab: Lab, part: BackupPart, machine: Machine, owner: str) -> None:
     """Copy a part through the node's /proc/1/root, which is as fast as `cp` on the host, unlike SSH."""
-    resolve = f"cd ~{owner} && realpath --canonicalize-missing -- {shlex.quote(part.target)}"
-    target = PurePosixPath(machine.shell.run_untraced(resolve).removesuffix("\n"))
+    resolve_command = f"cd ~{owner} && realpath --canonicalize-missing -- {shlex.quote(part.target)}"
+    target = PurePosixPath(machine.shell.run_untraced(resolve_command).removesuffix("\n"))
     machine.run(f"mkdir -p {shlex.quote(str(target.parent))}")
-    copy = ("cp", "--archive", "--no-target-directory", _MOUNT_POINT, f"/proc/1/root{target}")
-    _run_helper(lab, part, "--network=none", *copy)
+    copy_command = ("cp", "--archive", "--no-target-directory", _MOUNT_POINT, f"/proc/1/root{target}")
+    _run_helper(lab, part, copy_command, network="none")
     if owner:
         # The user's copy may be read-only, but tools such as restic write a lock file.
         path = shlex.quote(str(target))
         machine.run(f"chown --recursive {owner} {path} && chmod --recursive u+rwX {path}", timeout=COPY_SECONDS)
 
 
-def _run_helper(lab: Lab, part: BackupPart, network_option: str, *command: str) -> None:
+def _run_helper(lab: Lab, part: BackupPart, command: tuple[str, ...], *, network: str) -> None:
     """Run a command with the part at /source. The helper shares the node's processes, so it ends with the node."""
     options = (
-        *("--rm", "--log-driver=none", network_option, f"--pid=container:{container_name(lab, part.machine)}"),
+        *("--rm", "--log-driver=none", f"--network={network}", f"--pid=container:{container_name(lab, part.machine)}"),
         *("--cap-add=SYS_PTRACE", "--security-opt=apparmor=unconfined", "--security-opt=label=disable"),
         f"--mount={_read_only_mount(part.source)}",
     )

@@ -24,8 +24,8 @@ from swarmdrill._internal.lab.machines.build.architecture import host_architectu
 DEFAULT_SUITE = "trixie"
 _FILES_DIRECTORY = "files"
 # Debian policy, 5.6.1: NAME_VERSION_ARCHITECTURE.deb. apt writes the colon of an epoch as %3a.
-_ENGINE_PACKAGE = re.compile(r"(?:docker-ce|docker\.io|moby-engine)_(?:\d+(?:%3a|:))?(\d+\.\d+\.\d+).*\.deb")
-_SUITE_IN_FILE_NAME = re.compile(r"~(bullseye|bookworm|trixie|forky)")
+_ENGINE_PACKAGE = re.compile(r"(?:docker-ce|docker\.io|moby-engine)_(?:\d+(?:%3a|:))?(?P<version>\d+\.\d+\.\d+).*\.deb")
+_SUITE_IN_FILE_NAME = re.compile(r"~(?P<suite>bullseye|bookworm|trixie|forky)")
 _VERSION = re.compile(r"\d+\.\d+\.\d+")
 # Debian's names for `e_machine` of elf(5).
 _ELF_ARCHITECTURES = {62: "amd64", 183: "arm64", 40: "armhf", 21: "ppc64el", 22: "s390x", 243: "riscv64"}
@@ -45,14 +45,18 @@ def register_engine(source: str | Path, base: str = "", base_id: str = "") -> st
     releases.engines_directory().mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="new-", dir=releases.engines_directory()) as scratch:
         staging = Path(scratch) / "engine"
-        files = staging / _FILES_DIRECTORY
-        files.mkdir(parents=True)
-        version, entry = _import_files(source, files) if isinstance(source, Path) else _copy_release(source, files)
+        files_dir = staging / _FILES_DIRECTORY
+        files_dir.mkdir(parents=True)
+        if isinstance(source, Path):
+            version, entry = _import_files(source, files_dir)
+        else:
+            version, entry = _copy_release(source, files_dir)
         if base:
             entry["base"] = base
         # The name depends on the content and the base image's id, but not on where the files came from.
-        name_inputs = [releases.directory_digest(files), base_id, {**entry, "origin": ""}]
-        name = f"{version}+{hashlib.sha256(json.dumps(name_inputs).encode()).hexdigest()[:12]}"
+        name_inputs = [releases.directory_digest(files_dir), base_id, {**entry, "origin": ""}]
+        digest = hashlib.sha256(json.dumps(name_inputs).encode()).hexdigest()
+        name = f"{version}+{digest[:12]}"
         lines = [f'[engine."{name}"]', *(f"{key} = {json.dumps(value)}" for key, value in entry.items())]
         (staging / releases.USER_CATALOGUE).write_text("\n".join([*lines, ""]), encoding="utf-8")
         try:
@@ -67,33 +71,33 @@ def register_engine(source: str | Path, base: str = "", base_id: str = "") -> st
 def require_host_architecture(release: releases.EngineRelease) -> None:
     """Raise UsageProblem if the release has its own files and they do not suit this host's architecture."""
     if release.files:
-        _require_engine_files(path=release.files, files=release.files)
+        _require_engine_files(path=release.files, files_dir=release.files)
 
 
-def _copy_release(name: str, files: Path) -> tuple[str, dict[str, object]]:
-    """Copy a named release's files to `files`, and return its version and catalogue entry."""
+def _copy_release(name: str, files_dir: Path) -> tuple[str, dict[str, object]]:
+    """Copy a named release's files to `files_dir`, and return its version and catalogue entry."""
     release = releases.find_release(name)
     entry: dict[str, object] = {"suite": release.suite, "packages": release.packages}
     entry["expired_release_ok"] = release.expired_release_ok
     if release.repository:
         entry["repository"] = release.repository
     if release.files:
-        _copy_flat(release.files, files)
+        _copy_flat(release.files, files_dir)
         entry["files"] = _FILES_DIRECTORY
     entry["origin"] = release.source
     return release.version, entry
 
 
-def _import_files(path: Path, files: Path) -> tuple[str, dict[str, object]]:
-    """Copy a directory or archive to `files`, and return its version and catalogue entry."""
-    _copy_flat(path, files)
-    _require_engine_files(path, files)
-    debs = sorted(files.glob("*.deb"))
-    version = _package_version(path, debs) if debs else _binary_version(path, files)
+def _import_files(path: Path, files_dir: Path) -> tuple[str, dict[str, object]]:
+    """Copy a directory or archive to `files_dir`, and return its version and catalogue entry."""
+    _copy_flat(path, files_dir)
+    _require_engine_files(path, files_dir)
+    debs = sorted(files_dir.glob("*.deb"))
+    version = _package_version(path, debs) if debs else _binary_version(path, files_dir)
     builtin = releases.builtin_releases().get(version)
     suite_match = _SUITE_IN_FILE_NAME.search(" ".join(each.name for each in debs))
     fallback_suite = builtin.suite if builtin else DEFAULT_SUITE
-    suite = suite_match[1] if suite_match else fallback_suite
+    suite = suite_match["suite"] if suite_match else fallback_suite
     expired_ok = any(each.expired_release_ok for each in releases.builtin_releases().values() if each.suite == suite)
     return version, {"suite": suite, "expired_release_ok": expired_ok, "files": _FILES_DIRECTORY, "origin": path.name}
 
@@ -116,18 +120,19 @@ def _copy_flat(path: Path, target: Path) -> None:
 
 
 def _package_version(path: Path, debs: list[Path]) -> str:
-    versions = [match[1] for each in debs if (match := _ENGINE_PACKAGE.fullmatch(each.name))]
+    matches = (_ENGINE_PACKAGE.fullmatch(each.name) for each in debs)
+    versions = [match["version"] for match in matches if match]
     if len(versions) != 1:
         text = message("{path} has {number} engine packages (docker-ce, docker.io)", path=path, number=len(versions))
         raise UsageProblem(message("{problem}: expected exactly one", problem=text))
     return str(versions[0])
 
 
-def _binary_version(path: Path, files: Path) -> str:
+def _binary_version(path: Path, files_dir: Path) -> str:
     """Return the version that dockerd reports, or the one in the path's name if dockerd does not run here."""
     output = ""
     with suppress(OSError):
-        result = programs.run([files / "dockerd", "--version"], timeout=programs.CALL_TIMEOUT_SECONDS)
+        result = programs.run([files_dir / "dockerd", "--version"], timeout=programs.CALL_TIMEOUT_SECONDS)
         output = result.stdout if result.ok else ""
     version_match = _VERSION.search(output) or _VERSION.search(path.name)
     if not version_match:
@@ -139,9 +144,9 @@ def _binary_version(path: Path, files: Path) -> str:
     return version_match.group()
 
 
-def _require_engine_files(path: Path, files: Path) -> None:
-    """Raise UsageProblem unless `files` holds packages or binaries for this host. Errors name the user's `path`."""
-    debs = sorted(files.glob("*.deb"))
+def _require_engine_files(path: Path, files_dir: Path) -> None:
+    """Raise UsageProblem unless `files_dir` holds packages or binaries for this host. Errors name the user's `path`."""
+    debs = sorted(files_dir.glob("*.deb"))
     for each in debs:
         with each.open("rb") as package:
             if package.read(len(_DEB_MAGIC)) != _DEB_MAGIC or "ubuntu" in each.name:
@@ -149,9 +154,9 @@ def _require_engine_files(path: Path, files: Path) -> None:
         _require_architecture(path / each.name, built_for=each.stem.split("_")[-1])
     if debs:
         return
-    if missing := [name for name in _REQUIRED_BINARIES if not (files / name).is_file()]:
+    if missing := [name for name in _REQUIRED_BINARIES if not (files_dir / name).is_file()]:
         raise UsageProblem(message("{path} has no .deb files, and no {programs:,}", path=path, programs=missing))
-    with (files / "dockerd").open("rb") as program:
+    with (files_dir / "dockerd").open("rb") as program:
         elf_header = program.read(20)
     # `e_machine` is in bytes 18 and 19. Byte 5 gives the byte order, and 2 means big-endian (elf(5)).
     elf_machine = int.from_bytes(elf_header[18:], "big" if elf_header[5:6] == b"\2" else "little")
