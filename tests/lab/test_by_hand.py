@@ -1,7 +1,7 @@
 """Manual use of a lab: other sizes, a plain `vagrant up`, status, ssh, reuse and down.
 
 The files in `DRILLS` are small scenarios. Those in test_inspected.py compare `inspect`'s reading of a backup with the
-live swarm.
+live swarm. `leftovers(lab)` returns whatever still exists of a lab, by kind.
 """
 
 import re
@@ -81,7 +81,8 @@ def private_state_dir(product: Product, tmp_path: Path) -> Iterator[Path]:
 @pytest.mark.usefixtures("whole_checkout")
 def test_keep_failed_keeps_the_lab(product: Product, private_state_dir: Path, tmp_path: Path) -> None:
     """With --keep=failed, a failed scenario's lab remains until `down` removes it."""
-    secrets, state_option = tmp_path / "secrets.json", f"--state-dir={private_state_dir}"
+    secrets = tmp_path / "secrets.json"  # required by test_leaking.py, a scenario that fails on purpose
+    state_option = f"--state-dir={private_state_dir}"
     run = product.drill(str(DRILLS / "test_leaking.py"), "--keep=failed", state_option, SECRETS_FILE=str(secrets))
     assert run.wait() == 1
     assert {"machines", "directories"} <= leftovers(run.lab, private_state_dir / "labs").keys()
@@ -92,6 +93,7 @@ def test_keep_failed_keeps_the_lab(product: Product, private_state_dir: Path, tm
 
 
 def vagrant(*arguments: str) -> str:
+    """Run Vagrant in the checkout, assert that it succeeds, and return its output."""
     done = subprocess.run(["vagrant", *arguments], cwd=ROOT, capture_output=True, text=True, timeout=300, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout

@@ -77,6 +77,7 @@ BACKUP_CHECKS = {
         [ "$(shards)" = "$swapped" ]
     """,
 }
+# These run once, before the restore.
 RESTORE_CHECKS = {
     "refuse without a confirmation": "refuses 'Nothing was changed' ./restore.sh <<< no",
     "refuse a backup of another swarm": """
@@ -94,7 +95,7 @@ def client_step(name, script, **step_keys):
     return {"name": name, "run": script, "on": "client", "timeout": "10m", **step_keys}
 
 
-def check_steps(scripts):
+def run_once_steps(scripts):
     """Return steps that run only once, and whose failure does not hide the drill's verdict."""
     skip_if_run_before = '[ ! -e "/run/{name}" ] || exit 0; touch "/run/{name}"'
     return [
@@ -108,21 +109,22 @@ def test_the_installed_timer_makes_a_backup_that_restores(product):
     install, restore, *_ = re.findall(r"(?s)```sh\n(.*?)```", (ROOT / "docs/production-backup.md").read_text())
     (product.tmp_path / "compose.yaml").write_text(STACK)
     subprocess.run([BIN / "swarmdrill", "init"], cwd=product.tmp_path, check=True)
-    path, reports = product.tmp_path / "drill.yaml", product.tmp_path / "reports"
+    drill_file = product.tmp_path / "drill.yaml"
+    reports = product.tmp_path / "reports"
     settings = product.tmp_path / "swarm-backup/backup.conf"
     # Add worker1 to the list of nodes in backup.conf.
     settings.write_text(settings.read_text().replace("manager3)", "manager3 worker1)"))
-    drill = read_yaml(path).data | {
+    drill = read_yaml(drill_file).data | {
         "lab": {"network": "isolated", "workers": 1, "autolock": True},
         "data": {"volumes": ["rows", "queue"], "binds": ["/srv/uploads"], "exclude": ["shard"]},
         "disasters": ["volumes-lost"],
         "prepare": [client_step("install", f"set -e\n{install}")],
-        "backup": [*check_steps(BACKUP_CHECKS), client_step("wait for the timer", WAIT_FOR_THE_TIMER)],
-        "restore": [*check_steps(RESTORE_CHECKS), client_step("restore", restore, stdin="restore\n")],
+        "backup": [*run_once_steps(BACKUP_CHECKS), client_step("wait for the timer", WAIT_FOR_THE_TIMER)],
+        "restore": [*run_once_steps(RESTORE_CHECKS), client_step("restore", restore, stdin="restore\n")],
     }
-    path.write_text(yaml.safe_dump(drill))
+    drill_file.write_text(yaml.safe_dump(drill))
     options = ("--strict", f"--reports-dir={reports}")
-    process = product.swarmdrill("certify", str(path), *options, seconds=2400)
+    process = product.swarmdrill("certify", str(drill_file), *options, seconds=2400)
     print(process.stdout, process.stderr)
     (result,) = json.loads((reports / "certificate.json").read_bytes())["disasters"]
     failed_steps = [each["name"] for each in result["steps"] if each["status"] != 0]

@@ -71,4 +71,4 @@ def test_released_examples_load(commit, tmp_path):
     drills = [*map(read_drill, extract(commit, "examples", tmp_path).rglob("drill.yaml"))]
     procedures = [load_python_procedure(each, loading.load_procedure) for each in drills]
     assert len(drills) >= MIN_EXAMPLES
-    assert any(procedures)
+    assert any(procedures), "at least one example has a Python procedure"

@@ -19,7 +19,6 @@ def test_volumes_with_their_nodes_and_images_are_listed(capsys: pytest.CaptureFi
     main([*command, BACKUP, "--json"])
     output = json.loads(capsys.readouterr().out)
     backup_report = output["backups"][0] if command == ["inspect"] else output  # `inspect` reports a list of backups
-    assert {"kind": "volume", "name": "shop_shared", "services": ["shop_idle"], "nodes": []} in backup_report[
-        "depends_on"
-    ]
+    volume_without_a_node = {"kind": "volume", "name": "shop_shared", "services": ["shop_idle"], "nodes": []}
+    assert volume_without_a_node in backup_report["depends_on"]
     assert "planted" not in f"{text}{output}", "the backup's private values contain this word"

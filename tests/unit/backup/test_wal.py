@@ -22,8 +22,11 @@ SEGMENT = LOG + bytes(64)
 
 
 def test_frames_end_at_the_unused_part() -> None:
-    # `Frame` takes the offset, the size of the data and the size of the padding.
-    assert list(frames(SEGMENT)) == [Frame(0, 16, 0), Frame(24, 5, 3), Frame(40, 200, 0)]
+    assert list(frames(SEGMENT)) == [
+        Frame(offset=0, size=16, padding=0),
+        Frame(offset=24, size=5, padding=3),
+        Frame(offset=40, size=200, padding=0),
+    ]
     assert [frame.end_offset for frame in frames(SEGMENT)] == [24, 40, len(LOG)]
 
 
@@ -41,7 +44,7 @@ def test_frame_includes_its_length_field_and_padding(position: int, frame_offset
 
 
 def test_last_frame_may_extend_beyond_the_content() -> None:
-    assert frame_at(LOG[:100], 90) == Frame(40, 200, 0)
+    assert frame_at(LOG[:100], 90) == Frame(offset=40, size=200, padding=0)
 
 
 @pytest.mark.parametrize("size", [1, 2, 7, 8, 9, 200])

@@ -188,13 +188,8 @@ def test_help_omits_internal_commands(tmp_path: Path) -> None:
     # A command's line is indented by exactly two spaces. Options start with a dash.
     listed = {line.split()[0] for line in output.splitlines() if line.startswith("  ") and line[2].isalpha()}
     assert listed == {name for name, subcommand in SUBCOMMANDS.items() if subcommand.help}
-    assert {name for name, subcommand in SUBCOMMANDS.items() if not subcommand.help} == {
-        "desk",
-        "reap",
-        "plan",
-        "form",
-        "release",
-    }
+    internal_commands = {name for name, subcommand in SUBCOMMANDS.items() if not subcommand.help}
+    assert internal_commands == {"desk", "reap", "plan", "form", "release"}
     assert "--machine" not in output
 
 
@@ -207,11 +202,13 @@ main(sys.argv[1:])
 
 
 @pytest.mark.parametrize(
-    ("argv", "heavy"), [(["--help"], False), (["setup", "--help"], False), (["up", "--help"], True)]
+    ("argv", "needs_heavy_modules"),
+    [(["--help"], False), (["setup", "--help"], False), (["up", "--help"], True)],
+    ids=["main help", "setup", "up"],
 )
-def test_heavy_modules_are_imported_only_if_needed(tmp_path: Path, argv: list[str], heavy: bool) -> None:
+def test_heavy_modules_are_imported_only_if_needed(tmp_path: Path, argv: list[str], needs_heavy_modules: bool) -> None:
     *_, loaded = run_swarmdrill(*argv, cwd=tmp_path, program=PRINT_LOADED_MODULES).splitlines()
-    assert bool(HEAVY_MODULES & set(loaded.split())) is heavy
+    assert bool(HEAVY_MODULES & set(loaded.split())) is needs_heavy_modules
 
 
 def test_inspect_imports_only_cryptography(tmp_path: Path) -> None:

@@ -52,6 +52,7 @@ KEYWORDS = {
 
 @pytest.fixture
 def sample(tmp_path, monkeypatch):
+    """`SOURCE`, imported as a module with the aliases in `MEMBERS` and `KEYWORDS`."""
     (tmp_path / "sample.py").write_text(SOURCE)
     monkeypatch.syspath_prepend(tmp_path)
     monkeypatch.setattr(sys, "meta_path", [_AliasingFinder("", MEMBERS, KEYWORDS), *sys.meta_path])
@@ -61,10 +62,10 @@ def sample(tmp_path, monkeypatch):
 
 @pytest.mark.parametrize("name", ["Frozen", "Pair"])
 def test_constructor_accepts_both_names_and_shows_the_released_one(sample, name):
-    record = getattr(sample, name)
-    assert record("a", took=2) == record("a", seconds=2) == record("a", 2)
-    assert record("a", 2).took == 2
-    assert [*inspect.signature(record).parameters] == ["name", "took"]
+    record_class = getattr(sample, name)
+    assert record_class("a", took=2) == record_class("a", seconds=2) == record_class("a", 2)
+    assert record_class("a", 2).took == 2
+    assert [*inspect.signature(record_class).parameters] == ["name", "took"]
 
 
 def test_copy_with_a_released_field_name_changes_that_field(sample):
@@ -84,7 +85,7 @@ def test_frozen_instance_stays_frozen(sample):
 
 
 def test_methods_accept_released_keywords(sample):
-    assert sample.Timer.of(long=1).more(by=2) == 62
+    assert sample.Timer.of(long=1).more(by=2) == 60 + 2
 
 
 def test_current_code_calls_an_override_of_a_released_method(sample):

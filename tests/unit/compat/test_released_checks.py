@@ -77,9 +77,13 @@ def test_service_without_a_task_is_idle(cluster, monkeypatch):
     assert all(isinstance(check(cluster), NotYet) for check in (serving.all_run, serving.none_idle))
 
 
-@pytest.mark.parametrize(("service", "error"), [({}, "has no image"), ({"image": "redis"}, "registry access is off")])
+@pytest.mark.parametrize(
+    ("service", "error"),
+    [({}, "has no image"), ({"image": "redis"}, "registry access is off")],
+    ids=["no image", "image needs a registry"],
+)
 def test_unavailable_image_is_rejected(course, service, error):
-    # `filled` interpolates the stack's variables; `str` leaves values unchanged. The nodes have only the image nginx.
+    # With `str` as `expand_variables`, the stack's values stay unchanged. The nodes have only the image nginx.
     stack = Mock(services={"web": service}, expand_variables=str, file=course.order.drill.file)
     with pytest.raises(UsageProblem, match=error):
         serving.require_images(course.order.drill, {"app": stack}, known=["nginx"])

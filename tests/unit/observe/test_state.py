@@ -1,7 +1,7 @@
 """Reading a swarm's whole state despite concurrent changes, and comparing it object by object.
 
-`swarm.tell(engine)` makes the fake engine answer with the sample swarm's current documents. `state.beginning(prefix)`
-selects objects by `kind/name`.
+`swarm` holds the documents of a sample swarm, which a test may edit. `swarm.install_replies(engine)` makes the fake
+engine answer with them, and returns the engine. `state.objects_with_prefix(prefix)` selects objects by `kind/name`.
 """
 
 import json
@@ -29,6 +29,11 @@ from swarmdrill._internal.observe.state import (
 LEADERLESS = "Error response from daemon: rpc error: code = Unknown desc = The swarm does not have a leader."
 
 
+def read_state(swarm: SampleSwarm, engine: FakeEngine) -> ClusterState:
+    """Read the sample swarm as it is now, through the fake engine."""
+    return read_cluster_state(swarm.install_replies(engine))
+
+
 @pytest.fixture
 def swarm() -> SampleSwarm:
     return SampleSwarm()
@@ -37,7 +42,7 @@ def swarm() -> SampleSwarm:
 @pytest.fixture
 def state(swarm: SampleSwarm, fake_engine: FakeEngine) -> ClusterState:
     """The state of the sample swarm before the test changes it."""
-    return read_cluster_state(swarm.install_replies(fake_engine))
+    return read_state(swarm, fake_engine)
 
 
 class TestReading:
@@ -64,7 +69,7 @@ class TestReading:
     def test_unlock_key_is_not_requested_without_auto_lock(self, swarm: SampleSwarm, fake_engine: FakeEngine) -> None:
         assert swarm.cluster is not None
         swarm.cluster["Spec"]["EncryptionConfig"]["AutoLockManagers"] = False
-        (cluster,) = read_cluster_state(swarm.install_replies(fake_engine)).objects_with_prefix("cluster")
+        (cluster,) = read_state(swarm, fake_engine).objects_with_prefix("cluster")
         assert "UnlockKey" not in cluster.fields
         assert ("swarm", "unlock-key", "--quiet") not in fake_engine.client_calls
 
@@ -74,20 +79,12 @@ class TestReading:
     def test_empty_swarm_has_only_cluster_and_nodes(self, swarm: SampleSwarm, fake_engine: FakeEngine) -> None:
         for objects in (swarm.services, swarm.secrets, swarm.configs, swarm.networks, swarm.tasks):
             objects.clear()
-        assert read_cluster_state(swarm.install_replies(fake_engine)).names == {
-            "cluster",
-            "node/manager1",
-            "node/manager2",
-        }
+        assert read_state(swarm, fake_engine).names == {"cluster", "node/manager1", "node/manager2"}
 
     def test_binary_config_stays_base64(self, swarm: SampleSwarm, fake_engine: FakeEngine) -> None:
         swarm.configs[0]["Spec"]["Data"] = "/w=="
-        assert (
-            read_cluster_state(swarm.install_replies(fake_engine))
-            .objects_with_prefix("config/")[0]
-            .fields["Spec"]["Data"]
-            == "/w=="
-        )
+        config = read_state(swarm, fake_engine).objects_with_prefix("config/")[0]
+        assert config.fields["Spec"]["Data"] == "/w=="
 
     @pytest.mark.parametrize("stderr", [NOT_FOUND, LEADERLESS], ids=["object removed", "no leader"])
     def test_transient_errors_are_retried(self, state: ClusterState, fake_engine: FakeEngine, stderr: str) -> None:
@@ -132,9 +129,8 @@ class TestWaitForSameState:
         self, swarm: SampleSwarm, state: ClusterState, fake_engine: FakeEngine
     ) -> None:
         swarm.secrets.clear()
-        assert describe_differences(state, wait_for_same_state(swarm.install_replies(fake_engine), state)) == (
-            "lost secret/pw (p1)",
-        )
+        last_read = wait_for_same_state(swarm.install_replies(fake_engine), state)
+        assert describe_differences(state, last_read) == ("lost secret/pw (p1)",)
 
     def test_compares_only_the_selected_part(
         self, swarm: SampleSwarm, state: ClusterState, fake_engine: FakeEngine
@@ -167,26 +163,25 @@ class TestObjectsWithTheSameName:
         """The state after adding a second network called mesh, and a second node called manager2."""
         swarm.networks.append({**network(), "Id": "k2"})
         swarm.nodes.append(node("n3", "manager2", "10.213.0.13"))
-        return read_cluster_state(swarm.install_replies(fake_engine))
+        return read_state(swarm, fake_engine)
 
     def test_both_are_read(self, state_with_duplicates: ClusterState) -> None:
         assert [each.id for each in state_with_duplicates.objects_with_prefix("network/mesh")] == ["k1", "k2"]
         assert [each.id for each in state_with_duplicates.objects_with_prefix("node/manager2")] == ["n2", "n3"]
 
-    @pytest.mark.parametrize("lost", [0, 1])
+    @pytest.mark.parametrize(("index", "lost_id"), [(0, "k1"), (1, "k2")], ids=["first", "second"])
     def test_loss_of_one_is_reported(
-        self, swarm: SampleSwarm, state_with_duplicates: ClusterState, fake_engine: FakeEngine, lost: int
+        self, swarm: SampleSwarm, state_with_duplicates: ClusterState, fake_engine: FakeEngine, index: int, lost_id: str
     ) -> None:
-        del swarm.networks[lost]
-        assert describe_differences(state_with_duplicates, read_cluster_state(swarm.install_replies(fake_engine))) == (
-            f"lost network/mesh (k{lost + 1})",
-        )
+        del swarm.networks[index]
+        after = read_state(swarm, fake_engine)
+        assert describe_differences(state_with_duplicates, after) == (f"lost network/mesh ({lost_id})",)
 
     def test_change_of_one_is_reported(
         self, swarm: SampleSwarm, state_with_duplicates: ClusterState, fake_engine: FakeEngine
     ) -> None:
         swarm.nodes[2]["Spec"]["Availability"] = "pause"
-        assert describe_differences(state_with_duplicates, read_cluster_state(swarm.install_replies(fake_engine))) == (
+        assert describe_differences(state_with_duplicates, read_state(swarm, fake_engine)) == (
             "node/manager2 Spec.Availability: was active, is pause",
         )
 
@@ -210,7 +205,7 @@ class TestChanges:
         long_label = "x" * 300
         swarm.networks[0] |= {"Attachable": False, "Internal": False, "Labels": {"layer": long_label}, "Scope": "local"}
         swarm.secrets.clear()
-        after = read_cluster_state(swarm.install_replies(fake_engine))
+        after = read_state(swarm, fake_engine)
         line = summarize_changes(state, after)
         assert line.endswith(f"layer: was data, is {'x' * 48}…; and 2 more")
         assert len(line) < 300
@@ -240,7 +235,7 @@ class TestQueries:
 
     def test_duplicate_vxlan_id_is_listed_twice(self, swarm: SampleSwarm, fake_engine: FakeEngine) -> None:
         swarm.networks += [{**network(), "Id": "k2"}, {**network(), "Id": "k3", "Options": None}]
-        assert read_cluster_state(swarm.install_replies(fake_engine)).vxlan_ids() == ("4097", "4097", "none")
+        assert read_state(swarm, fake_engine).vxlan_ids() == ("4097", "4097", "none")
         assert VXLAN in network()["Options"]
 
 
@@ -253,7 +248,7 @@ class TestExcludedMembers:
         _, manager2 = swarm.nodes
         manager2["Status"]["State"] = "unknown"
         del manager2["ManagerStatus"]
-        after = read_cluster_state(swarm.install_replies(fake_engine))
+        after = read_state(swarm, fake_engine)
         assert after.without_members(["manager2"]) == state.without_members(["manager2"])
 
     def test_its_labels_and_the_status_of_other_nodes_are_compared(
@@ -264,7 +259,7 @@ class TestExcludedMembers:
         del manager2["ManagerStatus"]
         manager2["Spec"]["Labels"] = {}
         manager1["Status"]["State"] = "down"
-        after = read_cluster_state(swarm.install_replies(fake_engine))
+        after = read_state(swarm, fake_engine)
         assert describe_differences(state.without_members(["manager2"]), after.without_members(["manager2"])) == (
             "node/manager1 Status.State: was ready, is down",
             'node/manager2 Spec.Labels: was {"zone": "north"}, is nothing',
@@ -272,11 +267,7 @@ class TestExcludedMembers:
 
     def test_global_task_on_an_excluded_node_is_ignored(self, swarm: SampleSwarm, fake_engine: FakeEngine) -> None:
         swarm.tasks[1] |= {"Slot": "", "NodeID": "n2"}  # the second replica becomes a global task on manager2
-        (service,) = (
-            read_cluster_state(swarm.install_replies(fake_engine))
-            .without_members(["manager2"])
-            .objects_with_prefix("service/")
-        )
+        (service,) = read_state(swarm, fake_engine).without_members(["manager2"]).objects_with_prefix("service/")
         assert service.fields["Tasks"] == {"1": "running"}
 
 
@@ -289,7 +280,7 @@ def test_recreated_object_is_equal_if_its_id_is_ignored(
     swarm: SampleSwarm, state: ClusterState, fake_engine: FakeEngine
 ) -> None:
     swarm.secrets[0]["ID"] = "p2"
-    recreated = read_cluster_state(swarm.install_replies(fake_engine))
+    recreated = read_state(swarm, fake_engine)
     id_fields = [IgnoredField("secret", "ID", "is another one")]
     assert recreated != state
     assert recreated.without(id_fields) == state.without(id_fields)

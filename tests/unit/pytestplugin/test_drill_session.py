@@ -114,7 +114,9 @@ def test_passed_scenario_is_stored_with_its_metadata(serial_session: Session) ->
     """D5 and D6 are ids of claims: statements about Docker that a scenario tests."""
     scenarios = serial_session.scenarios()
     leader = scenarios["some[leader]", None]
-    assert (leader["title"], leader["status"], leader["reason"]) == ("Restore some: leader", "passed", "")
+    assert leader["title"] == "Restore some: leader"
+    assert leader["status"] == "passed"
+    assert leader["reason"] == ""
     assert leader["name"] == "some[leader]"
     assert leader["claims"] == ["D5", "D6"]
     assert re.fullmatch("[0-9a-f]{16}", leader["source"])
@@ -183,7 +185,8 @@ def test_collecting_stores_nothing(tmp_path: Path) -> None:
 def test_trials_are_spread_over_workers_and_stored_separately(repeated_session: Session) -> None:
     assert repeated_session.status == 0, repeated_session.text
     (document,) = repeated_session.stored_runs()
-    assert (document["run"]["parallel"], document["run"]["repeat"]) == (2, 3)
+    assert document["run"]["parallel"] == 2
+    assert document["run"]["repeat"] == 3
     names = ["some[leader]", "some[follower]"]
     assert sorted(repeated_session.scenarios()) == sorted((name, number) for name in names for number in (1, 2, 3))
     assert {each["title"] for each in repeated_session.scenarios().values()} == {
@@ -199,9 +202,8 @@ def test_trials_are_spread_over_workers_and_stored_separately(repeated_session: 
 def test_trials_are_summed_up_in_one_block(repeated_session: Session) -> None:
     """Each line appears twice: once for the leader's case and once for the follower's."""
     summary = repeated_session.text.split("swarmdrill\n")[-1]
-    assert (
-        len(re.findall(r"^  ✓ Restore some: (leader|follower) +3 trials, [\d.]+ s each$", summary, re.MULTILINE)) == 2
-    )
+    headings = re.findall(r"^  ✓ Restore some: (leader|follower) +3 trials, [\d.]+ s each$", summary, re.MULTILINE)
+    assert len(headings) == 2
     assert summary.count("newest state 2 of 3 (67 %, 21-94 %), old state 1 of 3 (33 %, 6-79 %)") == 2
     assert summary.count("restored: always") == 2
     assert summary.count("D6 held in 3 of 3: newest state SWMTKN-[redacted]") == 2
@@ -209,23 +211,21 @@ def test_trials_are_summed_up_in_one_block(repeated_session: Session) -> None:
     assert page.count("3 trials,") == 2
 
 
+def allure_trial_numbers(session: Session) -> list[str]:
+    """Return the value of every `trial` parameter in the session's Allure results."""
+    parameters = [parameter for result in session.allure_results() for parameter in result["parameters"]]
+    return [parameter["value"] for parameter in parameters if parameter["name"] == "trial"]
+
+
 def test_trials_are_separate_results_in_allure(repeated_session: Session) -> None:
     results = repeated_session.allure_results()
     assert len({result["historyId"] for result in results}) == len(results) == 6
-    numbers = sorted(
-        parameter["value"] for result in results for parameter in result["parameters"] if parameter["name"] == "trial"
-    )
-    assert numbers == ["1", "1", "2", "2", "3", "3"]
+    assert sorted(allure_trial_numbers(repeated_session)) == ["1", "1", "2", "2", "3", "3"]
     assert "Restore some: leader, trial 2" in {result["name"] for result in results}
 
 
 def test_without_trials_allure_has_no_parameter_for_them(serial_session: Session) -> None:
-    assert not [
-        parameter
-        for result in serial_session.allure_results()
-        for parameter in result["parameters"]
-        if parameter["name"] == "trial"
-    ]
+    assert allure_trial_numbers(serial_session) == []
 
 
 def test_a_worker_that_dies_leaves_a_broken_trial(tmp_path: Path) -> None:

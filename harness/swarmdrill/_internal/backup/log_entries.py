@@ -42,14 +42,11 @@ class LogEntry:
 
 @dataclass(frozen=True)
 class HardState:
-    """Raft's persistent state: the current `term`, the Raft id voted for (0 for none) and the `commit` index.
-
-    `commit` may lag while the engine runs, because etcd writes it to disk with the next entry.
-    """
+    """Raft's persistent state."""
 
     term: int = 0
-    vote: int = 0
-    commit: int = 0
+    vote: int = 0  # the Raft id that the manager voted for; 0 for none
+    commit: int = 0  # an index; may lag while the engine runs, because etcd writes it to disk with the next entry
 
 
 @dataclass(frozen=True)
@@ -75,10 +72,10 @@ class RaftLog:
     @property
     def last_position(self) -> SnapshotPosition:
         """The position of the last entry, or of the newest snapshot if no entry follows it."""
-        newest = max(self.snapshots, key=lambda each: each.index, default=SnapshotPosition(0, 0))
-        if self.entries and self.entries[-1].index >= newest.index:
+        newest_snapshot = max(self.snapshots, key=lambda each: each.index, default=SnapshotPosition(0, 0))
+        if self.entries and self.entries[-1].index >= newest_snapshot.index:
             return SnapshotPosition(self.entries[-1].index, self.entries[-1].term)
-        return newest
+        return newest_snapshot
 
     @property
     def last_index(self) -> int:
@@ -124,7 +121,8 @@ def read_log(segments: Sequence[Segment]) -> RaftLog:
 
 class _LogBuilder:
     def __init__(self) -> None:
-        self.raft_id, self.node_id = 0, ""
+        self.raft_id = 0
+        self.node_id = ""
         self.entries: list[LogEntry] = []
         self.state = HardState()
         self.snapshots: list[SnapshotPosition] = []

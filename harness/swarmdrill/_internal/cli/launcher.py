@@ -30,7 +30,8 @@ class PluginRegistration:
     """Registers an object as a named pytest plugin, so that a scenario can look it up."""
 
     def __init__(self, name: str, plugin: object) -> None:
-        self._name, self._plugin = name, plugin
+        self._name = name
+        self._plugin = plugin
 
     def pytest_configure(self, config: pytest.Config) -> None:
         config.pluginmanager.register(self._plugin, self._name)
@@ -51,9 +52,9 @@ def run_job(
     first; raises UsageProblem if swarmdrill did not write that file.
     """
     owned_files.remove_documents(settings.reports_dir, [recording.OBSERVATIONS_FILE])
-    output = ("-v",) if getattr(arguments, "verbose", False) else _QUIET_OPTIONS
+    verbosity = ("-v",) if getattr(arguments, "verbose", False) else _QUIET_OPTIONS
     command_line = batches.command_line_option(arguments)
-    argv = [_LOAD_JOB_PLUGIN, DISABLE_HYPOTHESIS_OPTION, f"-n{workers}", *output, command_line]
+    argv = [_LOAD_JOB_PLUGIN, DISABLE_HYPOTHESIS_OPTION, f"-n{workers}", *verbosity, command_line]
     argv += map(str, (scenario, *more_scenarios))
     status_plugin = ExitStatusPlugin()
     is_stdout_reserved = getattr(arguments, "json", False) and not getattr(arguments, "quiet", False)

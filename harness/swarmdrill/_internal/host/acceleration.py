@@ -24,16 +24,12 @@ EMULATED_BOOT_SECONDS = 100
 
 @dataclass(frozen=True)
 class Acceleration:
-    """The libvirt settings that run virtual machines on this host.
+    """The libvirt settings that run virtual machines on this host."""
 
-    `driver` is "kvm" or "qemu" (emulation), `cpu` is "host-passthrough" or a model name, and `reason` explains the
-    choice. `boot_seconds` is the expected time until three machines are reachable.
-    """
-
-    driver: str
-    cpu: str
-    reason: str
-    boot_seconds: int
+    driver: str  # "kvm", or "qemu" for emulation
+    cpu: str  # "host-passthrough" or a model name
+    reason: str  # explains the choice
+    boot_seconds: int  # the expected time until three machines are reachable
 
 
 def detect_acceleration() -> Acceleration:
@@ -85,10 +81,8 @@ def probe_acceleration(kernel: Path | None = None) -> Acceleration:
         return _kvm_acceleration(reason)
     started = time.monotonic()
     if problem := try_booting_kernel(kernel, "kvm"):
-        reason = message(
-            "{device} and {flag} are present, but {problem}", device=KVM_DEVICE, flag=flag, problem=problem
-        )
-        return emulated_acceleration(reason)
+        text = message("{device} and {flag} are present, but {problem}", device=KVM_DEVICE, flag=flag, problem=problem)
+        return emulated_acceleration(text)
     seconds = time.monotonic() - started
     return _kvm_acceleration(message("{device} booted a kernel in {seconds:.1f} s", device=KVM_DEVICE, seconds=seconds))
 

@@ -27,18 +27,19 @@ def build_coverage_table(checkpoints: Sequence[Checkpoint]) -> Iterator[Coverage
     data = checkpoints[-1].baseline.data
     for store in data.stores:
         nodes = tuple(each.machine for each in data.original_copies(store))
-        yield CoverageRow(store.kind, store.name, *_store_status(store, checkpoints), nodes)
+        status, detail = _store_status(store, checkpoints)
+        yield CoverageRow(store.kind, store.name, status, detail, nodes)
     for image in data.images:
         yield CoverageRow("image", image, *_image_status(image, checkpoints[-1]))
 
 
 def worst_rows(rows: Iterable[CoverageRow]) -> tuple[CoverageRow, ...]:
     """Merge the tables of several drills, keeping the worst row for each store and image."""
-    order = (Coverage.LOST, Coverage.NOT_CHECKED, Coverage.RESTORED, Coverage.NOT_EXERCISED, Coverage.EXCLUDED)
+    worst_first = (Coverage.LOST, Coverage.NOT_CHECKED, Coverage.RESTORED, Coverage.NOT_EXERCISED, Coverage.EXCLUDED)
     rows_by_item: dict[tuple[str, str], list[CoverageRow]] = {}
     for row in rows:
         rows_by_item.setdefault((row.kind, row.name), []).append(row)
-    return tuple(min(each, key=lambda row: order.index(row.status)) for each in rows_by_item.values())
+    return tuple(min(group, key=lambda row: worst_first.index(row.status)) for group in rows_by_item.values())
 
 
 def find_unlisted_losses(checkpoints: Sequence[Checkpoint]) -> Iterator[Reason]:
@@ -84,9 +85,10 @@ def _store_status(store: Store, checkpoints: Sequence[Checkpoint]) -> tuple[Cove
     if data.survived is None:
         return Coverage.NOT_EXERCISED, message("Its tasks still have it, but no restore was tested")
     survivors = data.survived.get(store.name, ())  # the nodes whose copy the disaster spared
-    in_place = message("It was in place on {machines:,} before the restore began", machines=survivors)
-    if not (destroyed := data.destroyed_copies(store)):
-        return Coverage.NOT_EXERCISED, in_place
+    survival_note = message("It was in place on {machines:,} before the restore began", machines=survivors)
+    destroyed = data.destroyed_copies(store)
+    if not destroyed:
+        return Coverage.NOT_EXERCISED, survival_note
     # Judge only the copies that the disaster destroyed.
     destroyed_data = replace(data, originals=tuple(destroyed))
     checkpoint = replace(last, baseline=replace(last.baseline, data=destroyed_data))
@@ -94,7 +96,7 @@ def _store_status(store: Store, checkpoints: Sequence[Checkpoint]) -> tuple[Cove
     status, detail = find_status(store, checkpoint)
     if status is Coverage.RESTORED and survivors:
         restored = message("It was restored on {machines:,}", machines=[each.machine for each in destroyed])
-        return Coverage.NOT_EXERCISED, join_messages([in_place, restored])
+        return Coverage.NOT_EXERCISED, join_messages([survival_note, restored])
     return status, detail
 
 
@@ -132,7 +134,7 @@ def _is_read_by_application(store: Store, original: NodeCopy, checkpoint: Checkp
     result_by_probe = checkpoint.observation.probes or {}
     service_by_probe = checkpoint.baseline.data.probes
     results = [result_by_probe.get(name) for name, service in service_by_probe.items() if service in original.services]
-    is_served = any(result and result.good >= result.wanted for result in results)
+    is_served = any(result and result.good >= result.wanted for result in results)  # enough responses passed
     return is_served or is_confirmed_by_query(store, original, checkpoint.baseline, checkpoint.observation)
 
 
@@ -149,24 +151,24 @@ def _status_by_files(store: Store, checkpoint: Checkpoint) -> tuple[Coverage, st
         return Coverage.NOT_CHECKED, why
     copy_pairs = [(original, current) for original, _service, current in copies_in_use(store, baseline, now)]
     originals = [original for original, _current in copy_pairs]
-    if elsewhere := sorted({place for original in originals for place in original.elsewhere}):
-        why = message("It held only the drill's marker, while its service keeps data in {places:,}", places=elsewhere)
+    if data_places := sorted({place for original in originals for place in original.elsewhere}):
+        why = message("It held only the drill's marker, while its service keeps data in {places:,}", places=data_places)
         return Coverage.NOT_CHECKED, why
     if not any(each.kind == "file" for each in files):
         return Coverage.RESTORED, message("It held only the drill's marker")
     # A copy is `late` if its task started before its files were in place.
     late_pairs = [(original, current) for original, current in copy_pairs if current.late]
-    late = {copy.machine for original, copy in late_pairs if not _is_read_by_application(store, original, checkpoint)}
-    if late:
+    unread = [current for original, current in late_pairs if not _is_read_by_application(store, original, checkpoint)]
+    if unread:
         return Coverage.NOT_CHECKED, message(
             "Its files match, but they arrived on {machines:,} after the task had started. No query or content probe "
             "shows that the application has read them.",
-            machines=sorted(late),
+            machines=sorted({each.machine for each in unread}),
         )
-    matching = count_files(each for each in compared if each.kind == "file")
-    if not matching and not all(is_confirmed_by_query(store, original, baseline, now) for original in originals):
+    matching_count = count_files(each for each in compared if each.kind == "file")
+    if not matching_count and not all(is_confirmed_by_query(store, original, baseline, now) for original in originals):
         return Coverage.NOT_CHECKED, message("The application keeps changing all its files. Check them with a query.")
-    parts = [message("matching files: {number}", number=matching)]
+    parts = [message("matching files: {number}", number=matching_count)]
     if volatile := count_files(filter(is_volatile, files)):
         parts.append(message("changing files, present but not compared: {number}", number=volatile))
     return Coverage.RESTORED, join_messages(parts)
@@ -174,7 +176,7 @@ def _status_by_files(store: Store, checkpoint: Checkpoint) -> tuple[Coverage, st
 
 def _image_status(image: str, checkpoint: Checkpoint) -> tuple[Coverage, str]:
     """Return an image's status and the explanation. A destroyed image is restored once a task runs it again."""
-    data, services = checkpoint.baseline.data, checkpoint.observation.services or {}
+    data = checkpoint.baseline.data
     if image in data.excluded_images:
         return Coverage.EXCLUDED, ""
     if not data.images[image]:  # no service ran this image
@@ -186,6 +188,7 @@ def _image_status(image: str, checkpoint: Checkpoint) -> tuple[Coverage, str]:
             return Coverage.LOST, each.text
     if image not in data.lost_images:
         return Coverage.NOT_EXERCISED, message("The nodes kept it, or the lab supplied it again")
+    services = checkpoint.observation.services or {}
     image_services = [services[name] for name in data.images[image] if name in services]
     if any(each.running or each.rerun for each in image_services):  # `rerun` tasks have completed since the restore
         return Coverage.RESTORED, message("A task runs it again")

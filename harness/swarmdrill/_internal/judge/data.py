@@ -4,7 +4,8 @@ A copy is the live store on one node, not a backup of it. Each copy is compared 
 was observed before the disaster, in the baseline. The drill puts a marker, a file with random content, in each copy.
 
 Files with the same comparison result form a group. `inherited` files existed before their tasks were created, `busy`
-ones changed during the backup, and `access` is set if their owner or mode differs.
+ones changed during the backup, and `access` is set if their owner or mode differs. `copy.files[original.machine]` holds
+the groups from comparing a copy with that original. A query is a command from drill.yaml that prints application data.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -35,7 +36,7 @@ def check_data(baseline: Baseline, now: Observation) -> Iterator[Reason | NotChe
     """Check that every store listed under `data:` in drill.yaml is intact on the nodes where its tasks run."""
     for store in baseline.data.stores:
         if store.is_listed:
-            findings = [*compare_store(store, baseline, now)]
+            findings = list(compare_store(store, baseline, now))
             yield from findings or _report_volatile_files(store, baseline, now)
     yield from compare_queries(None, baseline, now)  # the queries that belong to no store
 
@@ -85,13 +86,18 @@ def copies_in_use(store: Store, baseline: Baseline, now: Observation) -> Iterato
         if baseline.data.restore_has_begun and is_confirmed_by_query(store, original, baseline, now):
             copies = [_ignore_replaced_files(each, original) for each in copies]
         on_original_node = [each for each in copies if baseline.old_name(each.machine) == original.machine]
-        for service in original.services or [""]:
-            mounted = [each for each in copies if service in each.services]
-            # Without a task, any node will do, unless the task may be on one that could not be read.
-            fallback = [each for each in copies if each.error] or [*on_original_node, *copies]
-            candidates = [each for each in mounted if each in on_original_node] or mounted or fallback
+        for service in original.services or [""]:  # "" if no service mounted it
+            candidates = _find_candidate_copies(service, copies, on_original_node)
             intact = [each for each in candidates if _is_intact(each, original, baseline)]
             yield original, service, next(iter(intact or candidates), unread_placeholder)
+
+
+def _find_candidate_copies(service: str, copies: list[NodeCopy], on_original_node: list[NodeCopy]) -> list[NodeCopy]:
+    """Return the copies that the service may be using now, preferring those on the original's node."""
+    if mounted := [each for each in copies if service in each.services]:
+        return [each for each in mounted if each in on_original_node] or mounted
+    # No task was seen. It may be on a node that could not be read; if there is no such node, any copy will do.
+    return [each for each in copies if each.error] or [*on_original_node, *copies]
 
 
 def _ignore_replaced_files(copy: NodeCopy, original: NodeCopy) -> NodeCopy:
@@ -133,7 +139,8 @@ def count_files(groups: Iterable[FileGroup]) -> int:
 
 def _is_intact(copy: NodeCopy, original: NodeCopy, baseline: Baseline) -> bool:
     """Whether a copy holds the data of an original copy."""
-    if (groups := copy.files.get(original.machine)) is None:
+    groups = copy.files.get(original.machine)
+    if groups is None:
         return False
     # Without a restore, only check that this is still the same copy: the running application may change any file.
     if not baseline.data.restore_has_begun:
@@ -150,6 +157,7 @@ def _is_empty(groups: Sequence[FileGroup]) -> bool:
     """Whether all the original files are gone, apart from those that an image or application recreates by itself."""
     present = [each for each in groups if each.kind != "directory" and each.content != "absent"]
     lost_kinds = {each.kind for each in groups if each.kind != "directory" and each.content == "absent"}
+    # With the marker and some files gone, the remaining files count as recreated if all are newer than their tasks.
     is_recreated = lost_kinds == {"marker", "file"} and not any(each.inherited for each in present)
     return bool(lost_kinds) and (not present or is_recreated)
 
@@ -195,7 +203,8 @@ def _describe_damage(store: Store, copy: NodeCopy, original: NodeCopy) -> Reason
         )
     else:
         text = message("{store} differs from the baseline: {details:;}", store=str(store), details=lines)
-    return _make_finding(next(iter(damage)), text, store, copy.machine)
+    main_cause = next(iter(damage))
+    return _make_finding(main_cause, text, store, copy.machine)
 
 
 def _describe_damage_kind(cause: Cause, groups: Sequence[FileGroup]) -> Iterator[Message]:

@@ -52,9 +52,8 @@ def _collect_wheels(directory: Path) -> None:
         constraints = directory / "constraints.txt"
         constraints.write_text(package.pinned_constraints(), encoding="utf-8")
         options = ("--quiet", f"--wheel-dir={directory}", f"--constraint={constraints}")
-        steps.run(
-            [sys.executable, "-m", "pip", "wheel", *options, f"{own_wheel}[board]", "pip"], timeout=TIMEOUT_SECONDS
-        )
+        command = [sys.executable, "-m", "pip", "wheel", *options, f"{own_wheel}[board]", "pip"]
+        steps.run(command, timeout=TIMEOUT_SECONDS)
         constraints.unlink()
 
 
@@ -85,7 +84,7 @@ def _offered_version(deb_package: str) -> tools.Version:
 
 
 def _copy_engine_packages(staging_dir: Path, engines: Sequence[EngineRelease]) -> Iterator[Message]:
-    """Copy the packages of these engines and of all newer ones: a challenge may ask a trainee to upgrade a machine."""
+    """Copy the packages of these engines and of all newer ones: a training exercise may include an upgrade."""
     oldest = min(tools.parse_version(each.version) for each in engines)
     for release in releases.builtin_releases().values():
         if tools.parse_version(release.version) >= oldest:

@@ -110,19 +110,17 @@ class ManagerUpgrade:
         election = message("no election")
         if self.leaderless_seconds is not None:
             election = message("new leader after {seconds:.1f} s", seconds=self.leaderless_seconds)
+        machine, seconds = self.machine, self.seconds
         if self.problem:
             return message(
                 "{machine} is not back after {seconds:.1f} s, {election}: {problem}",
-                machine=self.machine,
-                seconds=self.seconds,
+                machine=machine,
+                seconds=seconds,
                 election=election,
                 problem=self.problem,
             )
         return message(
-            "{machine} is back after {seconds:.1f} s, {election}",
-            machine=self.machine,
-            seconds=self.seconds,
-            election=election,
+            "{machine} is back after {seconds:.1f} s, {election}", machine=machine, seconds=seconds, election=election
         )
 
 
@@ -156,9 +154,9 @@ def wait_for_listed_version(cluster: Cluster, machine: Machine, version: str) ->
 
     def describe_mismatch(manager: Machine) -> Message:
         """Return what the manager lists instead of `version`, or NO_MESSAGE if it lists that."""
-        engine = manager.engine
+        why = message("read the engine version of {machine}", machine=machine)
         try:
-            nodes = engine.listed(NODES, why=message("read the engine version of {machine}", machine=machine)).rows()
+            nodes = manager.engine.listed(NODES, why=why).rows()
         except DaemonError as problem:
             return message("{manager} reports: {words}", manager=manager, words=short_error(problem.stderr))
         listed_version = "".join(node["EngineVersion"] for node in nodes if node["Hostname"] == machine.name)
@@ -170,5 +168,5 @@ def wait_for_listed_version(cluster: Cluster, machine: Machine, version: str) ->
             "{manager} lists {machine} with {version}", manager=manager, machine=machine, version=listed_version
         )
 
-    what = message("every manager lists {machine} with Docker {version}", machine=machine, version=version)
-    cluster.wait_for_each(what, describe_mismatch, seconds=ELECTION_SECONDS, last_words=cluster.describe_views)
+    condition = message("every manager lists {machine} with Docker {version}", machine=machine, version=version)
+    cluster.wait_for_each(condition, describe_mismatch, seconds=ELECTION_SECONDS, last_words=cluster.describe_views)

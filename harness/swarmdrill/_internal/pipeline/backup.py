@@ -51,7 +51,7 @@ def run_backup(
 ) -> BackupResult:
     """Run a backup and report what it changed. Raises ConditionNotMet if the swarm's state cannot be read.
 
-    With `download`, the backup's files are copied to this host for a later restore. If the `earlier_findings` findings
+    With `download`, the backup's files are copied to this host for a later restore. If `earlier_findings`
     show that a backup has already damaged the workload, only the leader and the engines have to recover. `state_before`
     saves reading the swarm's objects, if the previous stage has just done so.
     """
@@ -66,23 +66,25 @@ def run_backup(
     directory = cluster.lab.directory / "kept" / str(backup_number)
     old_files = cluster.on_each(partial(transfer.list_files, paths=paths), context.roles.all_machines) if paths else {}
     # `state_before` is out of date if `before_backup` has just run `data.change` steps.
-    before = state_before if state_before and not context.drill.data.change else _read_state(context)
+    if not state_before or context.drill.data.change:
+        state_before = _read_state(context)
     began = time.time()
     with trace.phase("backup {number}", number=backup_number):
         journal.findings += backup_checks.check_steps(context.procedure.backup(context.roles))
         ended = time.time()
     # Download before waiting for recovery, because tasks take some seconds to restart anyway.
     copies = transfer.download(context.roles.all_machines, paths, directory, old_files) if paths else {}
-    backup = TakenBackup(before, began, ended, copies)
+    backup = TakenBackup(state_before, began, ended, copies)
     journal.backups.append(backup)
     with trace.phase("wait until the swarm is healthy after backup {number}", number=backup_number):
         observation = _check_swarm(deployment, backup_number, began, is_damaged=is_damaged)
     context.data_tracker.after_backup()
-    after = None
+    state_after = None
     if observation.leader:
-        after = observation.state or _read_state(context)
-        journal.findings += find_backup_side_effects(before, after, backup_number)
-    return BackupResult(backup, journal.findings[first_finding_index:], bool(observation.leader), state_after=after)
+        state_after = observation.state or _read_state(context)
+        journal.findings += find_backup_side_effects(state_before, state_after, backup_number)
+    new_findings = journal.findings[first_finding_index:]
+    return BackupResult(backup, new_findings, has_leader=bool(observation.leader), state_after=state_after)
 
 
 def _read_state(context: DrillContext) -> ClusterState:
@@ -91,7 +93,8 @@ def _read_state(context: DrillContext) -> ClusterState:
 
 def _check_swarm(deployment: Deployment, backup_number: int, started_at: float, *, is_damaged: bool) -> Observation:
     """Wait for the swarm to recover from a backup, add any failures to the journal, and return the observation."""
-    context, stage = deployment.context, message("backup {number}", number=backup_number)
+    context = deployment.context
+    stage = message("backup {number}", number=backup_number)
     checks = (check_leader, check_engines) if is_damaged else WORKLOAD_CHECKS
     data = context.data_tracker.baseline
     baseline = Baseline(deployment.baseline, context.requires_same_ids, stable_seconds=_STABLE_SECONDS, data=data)
@@ -127,9 +130,10 @@ def checking_backups(context: DrillContext, activity: backup_checks.EngineActivi
 
     The downloaded files are inspected while the block runs. The block may destroy the machines.
     """
-    journal, keep_paths, last_backup = context.journal, context.drill.keep, context.journal.backups[-1]
+    journal = context.journal
+    keep_paths = context.drill.keep  # the paths to which the backup writes
     managers = [machine.name for machine in context.cluster.managers]
-    copies = last_backup.machine_backups
+    copies = journal.backups[-1].machine_backups
     machines = context.roles.all_machines if keep_paths else ()
     if keep_paths:
         journal.findings += backup_checks.check_new_data_written(copies, state_expected=context.requires_same_ids)

@@ -36,38 +36,32 @@ _REQUESTS_PER_SECOND_WITHOUT_TARGETS = 5
 
 @dataclass(frozen=True)
 class DrillRequest:
-    """A drill to run, with its Compose files by stack name. `coded` is None if the procedure is shell steps.
-
-    Only the process that runs the lab fills in `coded` and `environment`, which contains passwords.
-    """
+    """A drill to run. Only the process that runs the lab fills in `coded` and `environment`."""
 
     drill: LoadedDrill
-    stacks: Mapping[str, ComposeFile]
+    stacks: Mapping[str, ComposeFile]  # by stack name
     as_host: bool = False  # publish every port in host mode
-    coded: ProcedureClass | None = None
-    environment: Mapping[str, str] = field(default_factory=dict, repr=False)
+    coded: ProcedureClass | None = None  # None if the procedure is shell steps
+    environment: Mapping[str, str] = field(default_factory=dict, repr=False)  # contains passwords
     disasters: Sequence[DisasterName] = ()
     faults: Sequence[Fault] = ()
 
 
 @dataclass
 class Journal:
-    """A drill's results in order. Stages append each result immediately, so that a lab failure loses none.
-
-    `unknown_causes` explain an unknown verdict. `assumptions` are what the lab supplied and a real disaster would not.
-    """
+    """A drill's results in order. Stages append each result immediately, so that a lab failure loses none."""
 
     findings: list[Reason] = field(default_factory=list)
-    unknown_causes: list[Message] = field(default_factory=list)
+    unknown_causes: list[Message] = field(default_factory=list)  # the explanations of an unknown verdict
     checkpoints: list[Checkpoint] = field(default_factory=list)
-    assumptions: list[Message] = field(default_factory=list)
+    assumptions: list[Message] = field(default_factory=list)  # what the lab supplied and a real disaster would not
     backups: list[TakenBackup] = field(default_factory=list)
     recovery_times: list[RecoveryTimes] = field(default_factory=list)
 
 
 @dataclass
 class CurrentRoles:
-    """The mutable holder of a context's roles, which change with elections and replacement machines."""
+    """The mutable holder of a context's roles, such as leader and follower, which change during a drill."""
 
     roles: MachineRoles
 
@@ -94,8 +88,9 @@ class DrillContext:
     def create(
         cls, request: DrillRequest, cluster: Cluster, client: Machine, ignored_fields: Sequence[IgnoredField] = ()
     ) -> "DrillContext":
-        """Create the context of a drill on these machines. `ignored_fields` adds to the fields of `judge.accept`."""
-        drill, stacks, directory = request.drill.drill, request.stacks, cluster.lab.directory
+        """Create the context of a drill on these machines. `ignored_fields` adds to drill.yaml's `judge.accept`."""
+        drill, stacks = request.drill.drill, request.stacks
+        directory = cluster.lab.directory
 
         def full_names(service: str) -> tuple[str, ...]:
             return (service, *(f"{stack}_{service}" for stack in stacks))
@@ -133,7 +128,8 @@ class DrillContext:
 
     def assign_roles(self, roles: MachineRoles) -> None:
         """Run steps on these machines from now on, and monitor them."""
-        self.current_roles.roles, self.monitor.cluster = roles, roles.cluster
+        self.current_roles.roles = roles
+        self.monitor.cluster = roles.cluster
 
     def refresh_roles(self) -> None:
         """Assign the roles by the current leader. Raises ConditionNotMet if there is none."""
@@ -142,17 +138,13 @@ class DrillContext:
 
 @dataclass(frozen=True)
 class Deployment:
-    """The user's stacks as they ran in the lab before any backup or upgrade. Later observations are compared with this.
-
-    `required_responses` has the number of nodes that must answer each probe, and `image_ids` is by image name.
-    `canaries` are a secret and a config with known content; None if the procedure recreates objects.
-    """
+    """The user's stacks as they ran before any backup or upgrade. Later observations are compared with this."""
 
     context: DrillContext
     baseline: Observation = field(default_factory=lambda: Observation({}))
-    required_responses: Mapping[str, int] = field(default_factory=dict)
-    image_ids: Mapping[str, str] = field(default_factory=dict)
-    canaries: CanaryObjects | None = None
+    required_responses: Mapping[str, int] = field(default_factory=dict)  # how many nodes must answer each probe
+    image_ids: Mapping[str, str] = field(default_factory=dict)  # by image name
+    canaries: CanaryObjects | None = None  # a secret and a config with known content; None if objects are recreated
 
     def read_probes(self) -> dict[str, ProbeResult]:
         """Return each probe's result from fresh monitor samples, given the response counts in `required_responses`."""
@@ -161,6 +153,8 @@ class Deployment:
     def wait_for_probes(self, seconds: float = PROBE_WAIT_SECONDS) -> None:
         """Wait until the probes pass. Raises ConditionNotMet after `seconds` (scaled)."""
         if self.required_responses:
-            what, samples = message("the probes pass"), self.context.monitor.fresh_samples
-            required = self.required_responses
-            self.context.cluster.wait(what, lambda: probe_counts.poll_probes(samples(), required), seconds=seconds)
+            self.context.cluster.wait(
+                message("the probes pass"),
+                lambda: probe_counts.poll_probes(self.context.monitor.fresh_samples(), self.required_responses),
+                seconds=seconds,
+            )

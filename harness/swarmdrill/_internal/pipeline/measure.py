@@ -37,7 +37,7 @@ def measure_costs(
 ) -> Costs:
     """Return the recovery time and point, the outages during the backups, and the size of the last backup.
 
-    `required_responses` is the number of nodes that must answer each probe. `restored_marks` exist after the restore.
+    `required_responses` is the number of nodes that must answer each probe. `restored_marks` survived the restore.
     """
     if recovery.spans:
         trace.emit_timing(message("recovery after the restore"), recovery.spans)
@@ -61,7 +61,7 @@ def measure_costs(
         service_outage = _measure_service_outage(before_disaster, required_responses, windows)
     return Costs(
         rto=round(max(rto, 0.0), 1) if is_measurable and not is_unfinished else None,
-        more_than=round(time.time() - recovery.began, 1) if is_unfinished else None,
+        more_than=round(time.time() - recovery.began, 1) if is_unfinished else None,  # a lower bound for the RTO
         changes=at_risk_count,
         changes_lost=lost_count,
         rpo=rpo,
@@ -100,11 +100,14 @@ def _measure_outage(samples: Sequence[Sample], windows: Sequence[Period]) -> Out
     """Measure the periods within the windows in which the samples failed."""
     periods = [period for since, until in windows for period in find_outages(samples, since, until)]
     lengths = [end - began for began, end in periods]
-    ended = all(any(sample.passed and sample.at >= end for sample in samples) for _, end in periods)
-    (first_start, _), (_, last_end) = windows[0], windows[-1]
+    last_passed_at = max((sample.at for sample in samples if sample.passed), default=-math.inf)
+    ended = all(last_passed_at >= end for _, end in periods)
+    first_start, _ = windows[0]
+    _, last_end = windows[-1]
     gaps = availability.find_unobserved_periods(samples, first_start, last_end)
     unobserved = sum(end - began for began, end in gaps)
-    return Outage(round(sum(lengths), 1), round(max(lengths, default=0.0), 1), ended, round(unobserved, 1))
+    longest = max(lengths, default=0.0)
+    return Outage(round(sum(lengths), 1), round(longest, 1), ended, not_observed=round(unobserved, 1))
 
 
 def _measure_service_outage(samples: Samples, probes: Collection[str], windows: Sequence[Period]) -> Outage:
@@ -136,7 +139,8 @@ def find_undecided_targets(costs: Costs, targets: Targets) -> Iterator[Message]:
     """Yield a message for each target whose measurement is missing, or only a lower bound."""
     measurements = measurements_by_target(costs)
     for name in (name for name, target in targets if target is not None):
-        if (measurement := measurements.get(name)) is None:
+        measurement = measurements.get(name)
+        if measurement is None:
             yield message("{target} was not measured", target=name)
         elif measurement.is_lower_bound:
             yield message(
@@ -156,35 +160,35 @@ def time_recovery_phases(
     """
     # Readiness is sampled only while there is a leader, so a failed leader poll counts as "not ready".
     leaderless = (each for each in monitor.management_samples if not each.passed)
-    series = {
+    samples_by_phase = {
         "leader": monitor.management_samples,
         "nodes ready": sorted([*monitor.readiness_samples, *leaderless], key=lambda each: each.at),
         "users served": combine_samples(monitor.samples(), required_responses) if required_responses else [],
     }
-    ends = {}
+    end_by_phase = {}
     for span in confirmed_at:
-        samples = [each for each in series.get(span.what, ()) if each.at >= started_at and each.was_observed]
+        samples = [each for each in samples_by_phase.get(span.what, ()) if each.at >= started_at and each.was_observed]
         # Ignore samples after the confirmed end: on a busy host, a slow answer would look like another election.
         if span.what != "users served":
             samples = [each for each in samples if each.at <= span.ended]
         if span.what == "services run":
-            ends[span.what] = _tasks_running_since(monitor.task_samples, started_at, span.ended)
+            end_by_phase[span.what] = _tasks_running_since(monitor.task_samples, started_at, span.ended)
         else:
-            ends[span.what] = last_recovery_time(samples) if samples and samples[-1].passed else span.ended
+            end_by_phase[span.what] = last_recovery_time(samples) if samples and samples[-1].passed else span.ended
     # Nodes cannot be ready before there is a leader, although one response can show both.
     ready = message("nodes ready")
-    if ready in ends:
-        ends[ready] = max(ends[ready], ends.get(message("leader"), started_at))
+    if ready in end_by_phase:
+        end_by_phase[ready] = max(end_by_phase[ready], end_by_phase.get(message("leader"), started_at))
     phases: list[Span] = []
-    for name in sorted(ends, key=lambda name: ends[name]):
-        phases.append(Span(name, phases[-1].ended if phases else started_at, ends[name]))
+    for name in sorted(end_by_phase, key=lambda name: end_by_phase[name]):
+        phases.append(Span(name, phases[-1].ended if phases else started_at, end_by_phase[name]))
     return phases
 
 
 def _tasks_running_since(
     tasks: Sequence[tuple[float, frozenset[str]]], started_at: float, confirmed_at: float
 ) -> float:
-    """Return when the tasks that ran at `confirmed_at` were first seen running together."""
+    """Return when the tasks that ran at `confirmed_at` first ran together. `tasks` has (time, running task ids)."""
     final_ids = next((running for at, running in tasks if at >= confirmed_at), None)
     if not final_ids:
         return confirmed_at

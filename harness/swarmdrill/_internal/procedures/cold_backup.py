@@ -74,7 +74,7 @@ class DocumentProcedure:
         from swarmdrill._internal.procedures.copy_checks import read_backup_from  # noqa: PLC0415  (it loads the inspector)
 
         managers = cluster.managers
-        self._require_state("6", cluster, managers)
+        self._require_state_directory("6", cluster, managers)
         with numbered_step("7"):
             cluster.stop_docker()
         with numbered_step("8"):
@@ -133,14 +133,14 @@ class DocumentProcedure:
         UnfaithfulRestore if a comparison is not of the expected `kind`.
         """
         restored = cluster.managers if only is None else tuple(only)
-        named_in_title = () if only is None else restored
+        title_machines = () if only is None else restored  # a step's title names its machines unless it runs on all
         with numbered_step("12"):
             cluster.stop_docker()
-        with numbered_step("13", named_in_title):
+        with numbered_step("13", title_machines):
             cluster.on_each(self.steps.delete, restored)
-        with numbered_step("14", named_in_title):
+        with numbered_step("14", title_machines):
             cluster.on_each(lambda m: self.steps.copy_back(m, backup), restored)
-        self._require_state("15", cluster, restored, named_in_title)
+        self._require_state_directory("15", cluster, restored, title_machines)
         findings = self.inspect(cluster, backup, restored)
         manifest.require_kind(findings, kind)
         return findings
@@ -162,9 +162,8 @@ class DocumentProcedure:
             trace.observe(message("what was restored"), message("{findings:lines}", findings=descriptions))
         return findings
 
-    def _require_state(
-        self, number: str, cluster: Cluster, machines: Sequence[Machine], named_in_title: Sequence[Machine] = ()
+    def _require_state_directory(
+        self, number: str, cluster: Cluster, machines: Sequence[Machine], title_machines: Sequence[Machine] = ()
     ) -> None:
-        """Run step `number`, which checks that the state directory exists on `machines`."""
-        with numbered_step(number, named_in_title):
+        with numbered_step(number, title_machines):
             cluster.on_each(lambda m: m.run(m.with_data_root(f"test -d {SWARM_DIR} && ls -l {SWARM_DIR}")), machines)

@@ -55,4 +55,4 @@ def test_truncated_log_is_fatal_and_yields_a_prefix_of_the_changes(end: int) -> 
     assert not inspect(files, NOW).is_good
     damaged = [(each.index, each.object) for each in read_changes(files)]
     assert damaged == intact[: len(damaged)]
-    assert len(intact) > 3
+    assert len(intact) > 3, "the intact log must have enough changes for the comparison to mean something"

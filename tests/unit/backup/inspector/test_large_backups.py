@@ -58,6 +58,7 @@ def test_nested_archives_are_streamed(tmp_path: Path, compression: str) -> None:
 
 
 def test_tar_headers_are_not_kept_in_memory(tmp_path: Path) -> None:
+    """Twelve headers of 7 MB each would exceed the 64 MB limit."""
     archive = write_manager_archive(tmp_path, "n1")
     with tarfile.open(archive, "a") as file:
         for number in range(12):
@@ -77,6 +78,7 @@ def test_memory_is_limited_per_manager_and_in_total(tmp_path: Path, monkeypatch:
         path.write_bytes(b"x" * MEGABYTE)
     with pytest.raises(UsageProblem, match="contains more than 3 MB of state in total: inspect one"):
         read_backup(tmp_path / "all")
+
     (tmp_path / "all" / "manager1" / "state.json").write_bytes(b"x" * 2 * MEGABYTE)
     with pytest.raises(UsageProblem, match="contains a state directory of more than 2 MB"):
         read_backup(tmp_path / "all" / "manager1")
@@ -88,6 +90,7 @@ def test_unreadable_lost_and_found_is_skipped(tmp_path: Path) -> None:
     assert len(read_backup(tmp_path)) == 1
 
 
+# Each file is cut to 5000 bytes, to keep the archives small.
 INTACT_FILES = {f"swarm/{path}": content[:5000] for path, content in BackupBuilder().build_files().items()}
 TAR_MODES = {"": "w", "gz": "w:gz", "xz": "w:xz"}
 

@@ -61,7 +61,7 @@ class TestStarts:
 
 class TestEvents:
     @pytest.mark.parametrize(
-        ("message", "kind", "term", "other"),
+        ("message", "kind", "term", "peer"),
         [
             pytest.param(START_MESSAGE, ElectionKind.START, 3, "", id="start"),
             pytest.param(f"{A} is starting a new election at term 3", ElectionKind.CAMPAIGN, 3, "", id="campaign"),
@@ -132,9 +132,9 @@ class TestEvents:
             ),
         ],
     )
-    def test_each_kind_of_event_is_parsed(self, message: str, kind: ElectionKind, term: int, other: str) -> None:
+    def test_each_kind_of_event_is_parsed(self, message: str, kind: ElectionKind, term: int, peer: str) -> None:
         assert parse_raft_events(line(message, second=1)) == (
-            make_event(kind, time=NOON + 1, raft_id=A, term=term, peer=other, message=message),
+            make_event(kind, time=NOON + 1, raft_id=A, term=term, peer=peer, message=message),
         )
 
     def test_log_conflict_event_has_no_manager_id(self) -> None:
@@ -226,5 +226,6 @@ def test_timeline_is_relative_to_the_first_start_and_round_trips_through_text() 
     vote_before_start = replace(vote, time=1.0)
     by_machine = {"a": [vote_before_start, start, vote], "b": [replace(start, time=10.25, raft_id=B)]}
     timeline = ElectionTimeline({"a": "old", "b": "newest"}, election_moments(by_machine), leaders=("a", "b", ""))
+    # After the leaders, each line has a machine, its state, and its events as `MILLISECONDS KIND TERM [PEER]`.
     assert timeline.serialize() == "leaders a b -\na old, 0 START 2, 11500 VOTED 3 b\nb newest, 250 START 2"
     assert ElectionTimeline.parse(timeline.serialize()) == timeline

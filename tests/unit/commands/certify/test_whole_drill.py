@@ -20,15 +20,15 @@ from swarmdrill._internal.pipeline.outcome import DrillOutcome
 from swarmdrill._internal.pipeline.request.compose_file import read_compose
 from swarmdrill._internal.pipeline.request.drill_file import read_drill
 
-STATE, VOLUME = "/var/lib/docker/swarm", "/var/lib/docker/volumes/app_data/_data"
+STATE_DIR, VOLUME_DIR = "/var/lib/docker/swarm", "/var/lib/docker/volumes/app_data/_data"
 STOP, START = {"run": "systemctl stop docker.socket docker"}, {"run": "systemctl start docker"}
-COPY_STATE = {"run": f"rm -rf /root/state && cp -a {STATE} /root/state"}
+COPY_STATE = {"run": f"rm -rf /root/state && cp -a {STATE_DIR} /root/state"}
 COLD_BACKUP = [STOP, COPY_STATE, START]
-RESTORE = [STOP, {"run": f"rm -rf {STATE} && cp -a /root/state {STATE}"}, START]
+RESTORE = [STOP, {"run": f"rm -rf {STATE_DIR} && cp -a /root/state {STATE_DIR}"}, START]
 DO_NOTHING = [{"run": "true"}]
 LABEL_SERVICE = {"run": "docker service update --label-add backed-up=yes app_web", "on": "leader"}
 
-# Stopping all managers at once is reported, but does not change the verdict.
+# A finding's id and machine (none). Stopping all managers at once is reported, but does not change the verdict.
 QUORUM_WARNING = ("quorum-lost-in-backup", "")
 
 WEB = {"image": "nginx:latest", "deploy": {"replicas": 2}}
@@ -39,11 +39,11 @@ DATABASE = {
 }
 VOLUME_DRILL = {
     "disasters": ["volumes-lost"],
-    "backup": [{"run": f"rm -rf /root/data && cp -a {VOLUME} /root/data", "on": "manager1"}],
-    "restore": [{"run": f"rm -rf {VOLUME} && cp -a /root/data {VOLUME}", "on": "manager1"}],
+    "backup": [{"run": f"rm -rf /root/data && cp -a {VOLUME_DIR} /root/data", "on": "manager1"}],
+    "restore": [{"run": f"rm -rf {VOLUME_DIR} && cp -a /root/data {VOLUME_DIR}", "on": "manager1"}],
 }
 SEEDED_DATA = {
-    "seed": [{"run": f"echo alice > {VOLUME}/users", "on": "manager1"}],
+    "seed": [{"run": f"echo alice > {VOLUME_DIR}/users", "on": "manager1"}],
     "queries": [{"service": "db", "exec": "cat /data/users"}],
 }
 # This query prints the same with and without the volume's files.
@@ -59,7 +59,8 @@ class SimulatedLab:
     def drill(self, **settings: object) -> DrillOutcome:
         """Run a drill of a cold backup and a removed stack. `settings` replace keys of its drill.yaml."""
         services = {"web": WEB, "db": DATABASE} if "data" in settings else {"web": WEB}
-        compose, file = self.directory / "compose.yaml", self.directory / "drill.yaml"
+        compose = self.directory / "compose.yaml"
+        drill_file = self.directory / "drill.yaml"
         compose.write_text(yaml.safe_dump({"services": services, "volumes": {"data": {}}}), encoding="utf-8")
         defaults = {
             "version": 1,
@@ -68,12 +69,13 @@ class SimulatedLab:
             "backup": COLD_BACKUP,
             "restore": RESTORE,
         }
-        file.write_text(yaml.safe_dump(defaults | settings), encoding="utf-8")
-        parsed = read_drill(file)
+        drill_file.write_text(yaml.safe_dump(defaults | settings), encoding="utf-8")
+        parsed = read_drill(drill_file)
         (disaster,) = parsed.drill.disaster_names
-        assert self.cluster.outside
+        client = self.cluster.outside  # the machine outside the swarm
+        assert client
         request = DrillRequest(parsed, {"app": read_compose(compose, {})})
-        outcome = run_drill(request, disaster, self.cluster, self.cluster.outside)
+        outcome = run_drill(request, disaster, self.cluster, client)
         assert self.world.unknown_commands == [], "the simulation does not know these commands"
         return outcome
 
@@ -89,7 +91,7 @@ def findings(outcome: DrillOutcome) -> list[tuple[str, str]]:
     return sorted((each.id, each.machine) for each in outcome.reasons)
 
 
-def texts(outcome: DrillOutcome, id_: str) -> list[str]:
+def finding_texts(outcome: DrillOutcome, id_: str) -> list[str]:
     """Return the sorted texts of the findings with the given id."""
     return sorted(each.text for each in outcome.reasons if each.id == id_)
 
@@ -116,7 +118,7 @@ def test_restore_that_does_nothing_fails(lab: SimulatedLab) -> None:
     assert outcome.verdict == "does-not-restore"
     not_restored = [("not-restored", f"manager{number}") for number in (1, 2, 3)]
     assert findings(outcome) == [*not_restored, ("objects-lost", ""), ("objects-lost", ""), QUORUM_WARNING]
-    assert texts(outcome, "objects-lost") == ["network/app_default is lost", "service/app_web is lost"]
+    assert finding_texts(outcome, "objects-lost") == ["network/app_default is lost", "service/app_web is lost"]
 
 
 def test_backup_that_leaves_docker_stopped_fails(lab: SimulatedLab) -> None:
@@ -124,7 +126,9 @@ def test_backup_that_leaves_docker_stopped_fails(lab: SimulatedLab) -> None:
 
     assert outcome.verdict == "restores-with-losses"
     assert findings(outcome) == [*[("engine-left-stopped", "manager3")] * 2, QUORUM_WARNING]
-    assert texts(outcome, "engine-left-stopped") == [f"Docker is not running after backup {each}" for each in (1, 2)]
+    assert finding_texts(outcome, "engine-left-stopped") == [
+        f"Docker is not running after backup {each}" for each in (1, 2)
+    ]
 
 
 def test_lab_failure_is_unknown_and_keeps_earlier_findings(lab: SimulatedLab) -> None:
@@ -148,7 +152,7 @@ def test_backup_that_changes_a_service_fails(lab: SimulatedLab) -> None:
 
     assert outcome.verdict == "restores-with-losses"
     assert findings(outcome) == [("procedure-changed-the-swarm", ""), QUORUM_WARNING]
-    assert "service/app_web Spec.Labels.backed-up" in texts(outcome, "procedure-changed-the-swarm")[0]
+    assert "service/app_web Spec.Labels.backed-up" in finding_texts(outcome, "procedure-changed-the-swarm")[0]
 
 
 def test_accepted_change_to_a_service_restores(lab: SimulatedLab) -> None:
@@ -189,7 +193,9 @@ def test_seed_step_is_titled_by_its_yaml_key_so_that_its_data_is_never_shown(lab
 
 
 def test_error_output_of_an_allowed_failure_is_kept_to_explain_the_loss(lab: SimulatedLab) -> None:
-    misspelled = [{"run": f"cp -a {VOLUME.replace('app_', '')} /root/data", "on": "manager1", "allow_failure": True}]
+    misspelled = [
+        {"run": f"cp -a {VOLUME_DIR.replace('app_', '')} /root/data", "on": "manager1", "allow_failure": True}
+    ]
     outcome = lab.drill(**VOLUME_DRILL | {"backup": misspelled, "restore": DO_NOTHING}, data=SEEDED_DATA)
 
     assert outcome.verdict == "restores-with-losses"

@@ -38,9 +38,10 @@ def ready_file(tmp_path: Path) -> Path:
 
 def ready_then_block(directory: Path, ready_file: Path) -> str:
     """Return shell code that signals readiness, then blocks without exec, which would hide its environment."""
-    if not (directory / "never").exists():
-        os.mkfifo(directory / "never")
-    return f"exec 3<>{directory / 'never'}; echo > {ready_file}; read -r nothing <&3"
+    silent_fifo = directory / "never"  # nothing ever writes to it
+    if not silent_fifo.exists():
+        os.mkfifo(silent_fifo)
+    return f"exec 3<>{silent_fifo}; echo > {ready_file}; read -r nothing <&3"
 
 
 @contextmanager
@@ -125,7 +126,7 @@ def test_the_engine_of_another_checkout_is_not_ours(dockerd: Daemon, ready_file:
     pid_file_text = dockerd.pid_file.read_text()
     assert other.pid() is None
     assert not other.stop(timeout=1)
-    dockerd.pid_file.write_text(pid_file_text)
+    dockerd.pid_file.write_text(pid_file_text)  # `stop` removes a PID file that it considers stale
     assert dockerd.pid() is not None, "the other checkout must not stop this daemon"
 
 
@@ -210,10 +211,8 @@ def test_running_engine_is_reused(shim: Shim, dockerd: Daemon) -> None:
 
 def test_old_engine_must_be_upgraded_by_the_user(shim: Shim) -> None:
     shim("docker", "echo 19.03.15")
-    assert (
-        host_engine.check_engine_version(this_host()).problem
-        == "the engine is version 19.03.15, but 20.10 or later is needed"
-    )
+    status = host_engine.check_engine_version(this_host())
+    assert status.problem == "the engine is version 19.03.15, but 20.10 or later is needed"
     with pytest.raises(steps.UserMustAct, match="upgrade this host's Docker Engine"):
         engine.start(this_host())
 

@@ -156,7 +156,7 @@ def test_permission_error_suggests_joining_the_libvirt_group(shim: Shim, error: 
 def test_with_systemd_the_installed_units_are_started(
     shim: Shim, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, program: str, units: str
 ) -> None:
-    monkeypatch.setattr(service, "SYSTEMD_RUN_DIRECTORY", tmp_path)
+    monkeypatch.setattr(service, "SYSTEMD_RUN_DIRECTORY", tmp_path)  # an existing directory means that systemd runs
     shim(program, "exit 1")
     fake_virsh(shim, f"[ -e {tmp_path}/ready ] || {{ echo {SOCKET_MISSING!r} >&2; exit 1; }}; echo qemu:///system")
     shim("systemctl", f'[ "$*" = "start {units}" ] && echo > {tmp_path}/ready')
@@ -167,12 +167,12 @@ def test_with_systemd_the_installed_units_are_started(
 def test_without_root_the_command_that_starts_it_is_shown(
     shim: Shim, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(apt, "root_prefix", lambda: None)
+    monkeypatch.setattr(apt, "root_prefix", lambda: None)  # neither root nor sudo
     shim("libvirtd", "exit 1")
     fake_virsh(shim, f"echo {SOCKET_MISSING!r} >&2; exit 1")
     with pytest.raises(steps.UserMustAct, match="sudo service virtlogd start && sudo service libvirtd start"):
         libvirt.start()
-    monkeypatch.setattr(service, "SYSTEMD_RUN_DIRECTORY", tmp_path)
+    monkeypatch.setattr(service, "SYSTEMD_RUN_DIRECTORY", tmp_path)  # an existing directory means that systemd runs
     with pytest.raises(steps.UserMustAct, match="sudo systemctl start virtlogd libvirtd"):
         libvirt.start()
 

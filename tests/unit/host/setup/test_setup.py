@@ -1,6 +1,7 @@
 """Setup detects missing requirements, installs them, and leaves existing ones alone.
 
 `shim(name, code)` writes a fake program that runs this shell code, into the only directory in PATH.
+A `Requirement` starts with a name, a purpose and a function that checks it.
 """
 
 import os
@@ -170,7 +171,7 @@ def test_unavailable_optional_requirement_is_skipped_with_a_reason(
         raise AssertionError("installed although its dependency is missing")
 
     missing = ToolStatus(problem="is missing")
-    node = Requirement("Node.js", "", lambda: missing, ("nodejs",), optional=True, minimum_version=(20, 19))
+    node = Requirement("Node.js", "", lambda: missing, packages=("nodejs",), optional=True, minimum_version=(20, 19))
     report_page = Requirement(
         "page", "", lambda: missing, custom_installer=must_not_run, optional=True, depends_on="Node.js"
     )
@@ -230,7 +231,7 @@ def test_exit_status_reflects_the_kind_of_failure(
     problem: Exception | None,
     status: int,
 ) -> None:
-    def fake_set_up(table: object, suggested_command: str) -> None:
+    def fake_set_up(required: object, suggested_command: str) -> None:
         if problem:
             raise problem
 

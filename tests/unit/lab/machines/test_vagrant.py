@@ -49,8 +49,9 @@ def test_error_includes_the_last_output_of_an_exited_machine(
         )
         raise vagrant.ProgramFailed(1, "vagrant up")
 
+    timeout_seconds = 5
     with pytest.raises(LabBroken) as broken:
-        vagrant._run_vagrant(lab, Clock(), 5, "up", fail_like_vagrant_up)
+        vagrant._run_vagrant(lab, Clock(), timeout_seconds, "up", fail_like_vagrant_up)
     assert str(broken.value).splitlines()[1:] == [
         "The container started either never left the state",
         "swarmdrill-run-7-c0ffee-manager2 exited; its last output:",

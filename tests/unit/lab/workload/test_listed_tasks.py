@@ -82,11 +82,12 @@ class TestTasksStayOffANode:
 
 
 class TestWaitUntilTasksStop:
+    """`wait_not_running` takes the ids of the tasks that must stop, and returns a description of their states."""
+
     def test_retries_without_a_leader(self) -> None:
-        answers: list[str | tuple[int, str]] = [
-            (1, "Error response from daemon: The swarm does not have a leader."),
-            "",
-        ]
+        no_leader = (1, "Error response from daemon: The swarm does not have a leader.")
+        no_tasks = ""
+        answers: list[str | tuple[int, str]] = [no_leader, no_tasks]
         via_manager = machine_with_answers("manager1", {"service ps": lambda _: answers.pop(0)})
         assert tasks.wait_not_running(cluster(clock=Clock(1)), via_manager, "web", {"t1"}) == "no task"
 

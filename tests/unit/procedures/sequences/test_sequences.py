@@ -127,6 +127,8 @@ class TestSteps:
 
 
 class TestExpectedStates:
+    """The Raft model (`predict`) says which states a leader may show. Any other state raises ClaimRefuted."""
+
     def after_majority_restore(self) -> ExpectedStates:
         """Return the states after two of three managers were restored to before a change. None has started yet."""
         tracker = ExpectedStates(MANAGERS, leader="manager1")
@@ -150,7 +152,11 @@ class TestExpectedStates:
         self.after_majority_restore().predict({"manager1": OLD_LOG, "manager2": OLD_LOG, "manager3": NEW_LOG}, model)
         assert state_names == {"manager1": "nothing", "manager2": "nothing", "manager3": "change-1"}
 
-    @pytest.mark.parametrize("observed", [leader_state("manager1"), leader_state("manager3", "change-1")])
+    @pytest.mark.parametrize(
+        "observed",
+        [leader_state("manager1"), leader_state("manager3", "change-1")],
+        ids=["restored state", "newer state"],
+    )
     def test_either_state_may_win(self, observed: LeaderState) -> None:
         self.check_start(self.after_majority_restore(), observed)
 
@@ -212,6 +218,7 @@ class TestExpectedStates:
 
 class TestRunSequence:
     def subject(self, seed: int) -> SimulatedSubject:
+        """Return a simulated swarm on which to run the steps."""
         return SimulatedSubject(MANAGERS, random.Random(seed))
 
     def test_contradiction_lists_the_steps_that_led_to_it(self) -> None:

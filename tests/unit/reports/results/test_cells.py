@@ -2,7 +2,7 @@
 
 A claim is a statement about Docker, and a trial is one run of a scenario that checks it. A trial is outdated if its
 scenario has changed since. `trials` makes one scenario's trials with these outcomes for claim D1, and `build` makes
-the matrix from claims and runs.
+the matrix from claims and runs. `record` makes a single trial.
 """
 
 import pytest
@@ -113,7 +113,8 @@ class TestOutdated:
 
     def test_claim_with_only_outdated_trials_is_not_checked(self) -> None:
         cell = only_cell(build([make_claim()], [], outdated=[make_run(*trials((HELD,)))]))
-        assert (cell.finding, cell.counts.seen) == (CellFinding.NOT_CHECKED, 0)
+        assert cell.finding == CellFinding.NOT_CHECKED
+        assert cell.counts.seen == 0
         assert cell.reason == "outdated evidence only: its scenarios changed since"
 
 
@@ -126,6 +127,6 @@ class TestVersionChanges:
         assert only_cell(matrix).counts == TrialCounts(held=2)
 
     def test_version_changes_come_after_single_versions(self) -> None:
-        engines = ("", "20.10.5 to 26.1.5")
+        engines = ("", "20.10.5 to 26.1.5")  # a trial without an engine gets its run's, which is 26.1.5
         columns = build([], [make_run(*(record(engine=engine) for engine in engines))]).columns
         assert [column.engine for column in columns] == ["26.1.5", "20.10.5 to 26.1.5"]

@@ -11,7 +11,7 @@ from swarmdrill._internal.backup.raft.model import LogPosition
 from swarmdrill._internal.backup.raft.replica import RaftMessage, Replica, ReplicaRole
 from swarmdrill._internal.backup.raft.replicated_log import Entry, Panic, ReplicatedLog
 
-TICK_SECONDS = 1.0  # seconds, SwarmKit manager/state/raft/raft.go NewNode
+TICK_SECONDS = 1.0  # the Raft tick interval (SwarmKit manager/state/raft/raft.go, NewNode)
 _WRITE_INTERVAL_SECONDS = 0.05
 
 
@@ -24,7 +24,7 @@ class SimulationTiming:
         start_delays: an additional start delay, by manager name.
         network_seconds: the mean message latency, which varies by 50 %. Messages between two managers stay in order.
         disk_seconds: the time to persist term, vote and entries, during which nothing is sent (SwarmKit `raft.go` Run).
-        write_count: the number of entries added by the first leader that is able to, one every 0.05 s. It starts once
+        write_count: the total number of entries that leaders add, one every 0.05 s. A leader starts writing once
             its initial empty entry is committed (SwarmKit `raft.go` caughtUp).
         timeout_seconds: the time after which a simulation without an outcome ends.
     """
@@ -41,26 +41,24 @@ DEFAULT_TIMING = SimulationTiming()
 
 
 class SimulatedCluster:
-    """Managers that start at about the same time. `rng` decides their start times, delays and election timeouts.
-
-    `now` is in seconds since the earliest possible start. A manager in `panic_messages` has crashed and stays down.
-    """
+    """Managers that start at about the same time. `rng` decides their start times, delays and election timeouts."""
 
     def __init__(self, replicas: Mapping[str, Replica], rng: random.Random, timing: SimulationTiming) -> None:
-        self.now = 0.0
+        self.now = 0.0  # in seconds since the earliest possible start
         self.first_candidate = ""
-        self.panic_messages: dict[str, str] = {}
+        self.panic_messages: dict[str, str] = {}  # by manager; these have crashed and stay down
         self.replicas = dict(replicas)
         self._down: set[str] = set()
-        self._rng, self._timing = rng, timing
+        self._rng = rng
+        self._timing = timing
         self._events: list[tuple[float, int, Callable[[], None]]] = []  # a heap of (time, tie-breaker, callback)
         self._event_counter = count()
         self._last_arrival: dict[tuple[str, str], float] = {}  # by sender and recipient, to keep messages in order
-        self._write_count = 0
+        self._writes_done = 0
         self._start_times = {
             name: rng.uniform(0, timing.start_skew_seconds) + timing.start_delays.get(name, 0.0) for name in replicas
         }
-        self._busy_until = dict(self._start_times)
+        self._busy_until = dict(self._start_times)  # when each manager can send again, after its start or a disk write
         for name, start_time in self._start_times.items():
             self._schedule(start_time + TICK_SECONDS, partial(self._tick, name))
 
@@ -110,7 +108,7 @@ class SimulatedCluster:
 
     def run(self, until: Callable[[], bool]) -> None:
         """Run the simulation until `until` returns true or `SimulationTiming.timeout_seconds` is reached."""
-        while not until() and self._events[0][0] < self._timing.timeout_seconds:
+        while not until() and self._events[0][0] < self._timing.timeout_seconds:  # the time of the next event
             self.now, _, callback = heapq.heappop(self._events)
             callback()
 
@@ -165,11 +163,11 @@ class SimulatedCluster:
     def _keep_writing(self, replica: Replica, term: int) -> None:
         """Make a new leader add an entry, and repeat that while it leads and writes remain."""
         still_leads = self.replicas[replica.name] is replica and replica.is_leader and replica.term == term
-        if not still_leads or self._write_count >= self._timing.write_count:
+        if not still_leads or self._writes_done >= self._timing.write_count:
             return
         if replica.log.term_at(replica.log.commit_index) == term:  # its initial empty entry is committed
-            self._write_count += 1
-            self._run_on(replica.name, lambda: replica.propose(f"{replica.name}, term {term}: {self._write_count}"))
+            self._writes_done += 1
+            self._run_on(replica.name, lambda: replica.propose(f"{replica.name}, term {term}: {self._writes_done}"))
         self._schedule(self.now + _WRITE_INTERVAL_SECONDS, partial(self._keep_writing, replica, term))
 
 

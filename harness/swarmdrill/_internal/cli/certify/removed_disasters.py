@@ -44,11 +44,10 @@ def fail_jobs_with_removed_disasters(merged: MergedBatch, *directories: Path) ->
     }
     # A killed batch has its certificates only in the directories of its jobs.
     job_directories = [job for directory in directories for job in (directory / batch.JOBS_DIR).glob("*/")]
-    removed = files.find_removed_disasters(certificates.values(), *directories, *job_directories)
-    reasons = {
-        path: message("{path}: {problem}", path=path.name, problem=removed_disasters_message(removed[certificate.name]))
-        for path, certificate in certificates.items()
-        if removed.get(certificate.name)
-    }
+    removed_by_name = files.find_removed_disasters(certificates.values(), *directories, *job_directories)
+    reasons = {}
+    for path, certificate in certificates.items():
+        if disasters := removed_by_name.get(certificate.name):
+            reasons[path] = message("{path}: {problem}", path=path.name, problem=removed_disasters_message(disasters))
     failed = {path: replace(merged.jobs[path], status=ExitStatus.FAILED) for path in reasons}
     return replace(merged, jobs={**merged.jobs, **failed}, failure_reasons=reasons)

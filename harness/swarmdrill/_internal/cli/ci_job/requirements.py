@@ -1,5 +1,6 @@
 """Find what a swarmdrill command line needs from its CI job: variables, images and the S3 server.
 
+A drill is a drill.yaml file. A stand-in is a stub that runs in place of a service whose image the lab does not have.
 Invalid input yields no requirements. The command itself reports it afterwards, with all other problems.
 """
 
@@ -62,12 +63,12 @@ class JobRequirements:
 
     def images(self) -> set[str]:
         """Return the stacks' images that neither the drill's archives nor the lab provide."""
-        names = set[str]()
         if not self._drills or not self._deploys_stacks():
-            return names
+            return set()
+        names = set[str]()
         for loaded in self._drills:
             with suppress(UsageProblem, OSError):
-                names |= set(self._images_of(loaded))
+                names |= set(self._images_from_outside_the_lab(loaded))
         return names
 
     def needs_s3_server(self) -> bool:
@@ -83,12 +84,12 @@ class JobRequirements:
             with suppress(UsageProblem, OSError):
                 yield load_upgrade_drill(arguments, Settings.read(vars(arguments), ini_lookup()))
             return
-        paths = [arguments.drill] if self._command == "verify" else arguments.drills or [certify.DEFAULT_DRILL_FILE]
-        for path in filter(None, paths):
+        paths = [arguments.drill] if self._command == "verify" else (arguments.drills or [certify.DEFAULT_DRILL_FILE])
+        for path in filter(None, paths):  # `verify` may have no --drill
             with suppress(UsageProblem, OSError):
                 yield read_drill(locations.expand_home(path), check_files=False)
 
-    def _images_of(self, loaded: LoadedDrill) -> Iterator[str]:
+    def _images_from_outside_the_lab(self, loaded: LoadedDrill) -> Iterator[str]:
         settings = derive_settings(loaded, argparse.Namespace(**vars(self._arguments) | batches.JOB_SETTINGS))
         archived = {name for each in loaded.drill.images for name in archived_images(loaded.resolve_path(each)) or ()}
         use_stand_ins = self._command == "certify" and (self._arguments.stand_in or loaded.drill.lab.stand_in)

@@ -40,7 +40,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         return screens.serve(arguments.serve, argv)
     with closing(Cluster.of(lab, Clock(settings.timeout_scale))) as cluster:
         pollers = [NodePoller(each) for each in cluster.machines]
-        if arguments.served or screens.is_terminal():  # `served`: a browser started this process
+        if arguments.served or screens.is_terminal():  # `--serve` passes --served to each browser's process
             return _show_screen(lab, pollers, seconds, language, shells=not arguments.served)
         with suppress(KeyboardInterrupt):  # this command leaves nothing to clean up
             _print_changes(lab, cluster, pollers, seconds, language)
@@ -52,10 +52,11 @@ def _show_screen(lab: Lab, pollers: Sequence[NodePoller], seconds: float, langua
     screens.require_full_screen_support()
     from swarmdrill._internal.training.board.screen import BoardScreen  # noqa: PLC0415  (an extra, and slow to load)
 
-    board, notices = Board(), list[str]()
+    board = Board()
+    notices: list[str] = []
     while True:
         screen = BoardScreen(pollers, board, notices, poll_seconds=seconds, language=language, allow_shells=shells)
-        machine = screen.run()
+        machine = screen.run()  # the machine on which to open a shell; None if the user quit
         if machine is None:
             return ExitStatus.FAILED if screen.return_code else ExitStatus.GOOD
         board = screen.board

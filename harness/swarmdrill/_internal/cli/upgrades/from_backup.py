@@ -31,8 +31,8 @@ def plan_swarm_copy(arguments: argparse.Namespace, settings: Settings) -> SwarmC
         if options.get("images") or options.get("latest"):
             raise UsageProblem(message("--images and --latest require --from-backup"))
         return None
-    if excluded := [f"--{name.replace('_', '-')}" for name in _INCOMPATIBLE_OPTIONS if options.get(name)]:
-        raise UsageProblem(message("--from-backup cannot be combined with {options:,}", options=excluded))
+    if conflicts := [f"--{name.replace('_', '-')}" for name in _INCOMPATIBLE_OPTIONS if options.get(name)]:
+        raise UsageProblem(message("--from-backup cannot be combined with {options:,}", options=conflicts))
     if not arguments.after:  # --to
         raise UsageProblem(message("--from-backup requires --to=VERSION"))
     key_text = unlock.read_key_text(arguments)
@@ -43,36 +43,36 @@ def plan_swarm_copy(arguments: argparse.Namespace, settings: Settings) -> SwarmC
     inspected = inspect_backups(files, datetime.now(UTC), keys)
     if damaged := [message("{backup}: {why:,}", backup=each.name, why=each.fatal) for each in inspected if each.fatal]:
         raise UsageProblem(message("A damaged backup cannot be used for a rehearsal: {why:;}", why=damaged))
-    restore = plan_restore(files, inspected, keys)
-    # With inconsistent backups the result depends on who is elected, unless the restore uses --force-new-cluster.
-    are_inconsistent = restore.backup_set and not restore.backup_set.of_one_moment
-    if are_inconsistent and not restore.forces_cluster:
+    restore_plan = plan_restore(files, inspected, keys)
+    # If the backups are not of one moment, the result depends on who is elected, unless --force-new-cluster is used.
+    are_inconsistent = restore_plan.backup_set and not restore_plan.backup_set.of_one_moment
+    if are_inconsistent and not restore_plan.forces_cluster:
         raise UsageProblem(message("the backups are inconsistent, so the result of a restore is unpredictable"))
-    restore = replace(restore, members=tuple(sorted(restore.members, key=lambda each: each.name)))
+    restore_plan = replace(restore_plan, members=tuple(sorted(restore_plan.members, key=lambda each: each.name)))
     facts = read_backups(files, keys)
     workers = None if arguments.workers is None else settings.workers
     return SwarmCopy(
-        restore,
-        nodes=assign_nodes(facts, [each.node_id for each in restore.members], workers),
+        restore_plan,
+        nodes=assign_nodes(facts, [each.node_id for each in restore_plan.members], workers),
         facts=facts,
-        unlock_key=unlock.find_matching_key(key_text, restore.members[0].files) if restore.locked else "",
+        unlock_key=unlock.find_matching_key(key_text, restore_plan.members[0].files) if restore_plan.locked else "",
         image_archives=verify_in_lab.find_image_archives(arguments),
     )
 
 
 def starting_engine(swarm_copy: SwarmCopy, arguments: argparse.Namespace, settings: Settings) -> str:
     """Return the Docker version to upgrade from: `--from`, else the backup's or a close one. Raises UsageProblem."""
-    original = swarm_copy.restore_plan.engine  # the version that wrote the backup
+    backup_version = swarm_copy.restore_plan.engine
     requested = arguments.before  # --from
-    match = EngineMatch(requested) if requested else match_engine(original, settings.engine)
+    match = EngineMatch(requested) if requested else match_engine(backup_version, settings.engine)
     start = match.name
-    if original == start == releases.resolve_version(arguments.after):
-        raise UsageProblem(message("The backup already runs Docker {version}. Choose another --to.", version=original))
-    if not requested and (is_older_release(start, original) or is_older_release(original, start)):
+    if backup_version == start == releases.resolve_version(arguments.after):
+        problem = message("The backup already runs Docker {version}. Choose another --to.", version=backup_version)
+        raise UsageProblem(problem)
+    if not requested and (is_older_release(start, backup_version) or is_older_release(backup_version, start)):
         # Starting on another release would skip the very changes that are to be tested.
-        raise UsageProblem(
-            message("The backup's Docker {version} is not built in. Add --from={version}.", version=original)
-        )
+        text = message("The backup's Docker {version} is not built in. Add --from={version}.", version=backup_version)
+        raise UsageProblem(text)
     if match.warning:
         print_to_stderr(message("warning: {reason}", reason=match.warning))
     return start

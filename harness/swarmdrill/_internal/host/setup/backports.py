@@ -59,8 +59,13 @@ def install(packages: Sequence[str], minimum_version: Version, sudo_prefix: Sequ
     with _temporary_sources(backports, sudo_prefix) as directory:
         backports_only = ("-o", "Dir::Etc::SourceList=/dev/null", "-o", f"Dir::Etc::SourceParts={directory}/only")
         all_sources = ("-o", f"Dir::Etc::SourceParts={directory}/both", "-t", backports.suite)
-        # Turn list cleanup off: apt would delete the system's lists, because no source here refers to them.
-        state_options = (*_private_state_options(directory), "-o", "APT::Get::List-Cleanup=false")
+        state_options = (
+            # Keep these lists, and any cache of them, out of the system's apt state.
+            *("-o", f"Dir::State::Lists={directory}/lists"),
+            *("-o", "Dir::Cache::pkgcache=", "-o", "Dir::Cache::srcpkgcache="),
+            # Turn list cleanup off: apt would delete the system's lists, because no source here refers to them.
+            *("-o", "APT::Get::List-Cleanup=false"),
+        )
         try:
             description = message("the package list of {suite}", suite=backports.suite)
             apt.update(sudo_prefix, (*state_options, *backports_only), description=description)
@@ -120,19 +125,11 @@ def _temporary_sources(backports: AptSource, sudo_prefix: Sequence[str]) -> Iter
             (directory / name).mkdir()
         for name in ("only", "both"):
             (directory / name / f"swarmdrill{backports.suffix}").write_text(backports.text, encoding="utf-8")
-        for part in (*SOURCES_DIRECTORY.glob("*.sources"), *SOURCES_DIRECTORY.glob("*.list")):
-            (directory / "both" / part.name).symlink_to(part)
-        for part in apt.PACKAGE_LISTS_DIRECTORY.glob("*_*"):
-            (directory / "lists" / part.name).symlink_to(part)
+        for file in (*SOURCES_DIRECTORY.glob("*.sources"), *SOURCES_DIRECTORY.glob("*.list")):
+            (directory / "both" / file.name).symlink_to(file)
+        for file in apt.PACKAGE_LISTS_DIRECTORY.glob("*_*"):
+            (directory / "lists" / file.name).symlink_to(file)
         yield directory
     finally:
         # Remove the directory as root, because root owns the files that apt wrote.
         steps.run([*sudo_prefix, "rm", "-rf", str(directory)], timeout=_REMOVE_SECONDS)
-
-
-def _private_state_options(directory: Path) -> tuple[str, ...]:
-    """Return the options that keep these lists, and any cache of them, out of the system's apt state."""
-    return (
-        *("-o", f"Dir::State::Lists={directory}/lists"),
-        *("-o", "Dir::Cache::pkgcache=", "-o", "Dir::Cache::srcpkgcache="),
-    )

@@ -2,7 +2,8 @@
 
 Five properties must hold: the exit status is truthful, the swarm keeps running, the last good backup survives, the next
 backup works, and restoring a damaged backup is safe. A trial is one backup under one fault. A doubt is a reason, such
-as a lab failure, why a result cannot be trusted.
+as a lab failure, why a result cannot be trusted. The `*_GENERATIONS` are the versions of the data that a restore may
+yield. `restore_works` is whether a backup that had no fault can be restored.
 """
 
 from collections.abc import Callable, Iterator
@@ -66,16 +67,13 @@ class JudgedTrial:
 
 @dataclass(frozen=True)
 class FaultJudgement:
-    """The result of a fault drill. `failures` and `doubts` are those that belong to no single trial.
-
-    `not_exercised` names listed data that the disaster spared, and `unproven` data whose restore was not checked.
-    """
+    """The result of a fault drill. `failures` and `doubts` are those that belong to no single trial."""
 
     trials: tuple[JudgedTrial, ...]
     failures: tuple[Reason, ...]
     doubts: tuple[str, ...]
-    not_exercised: tuple[str, ...] = ()
-    unproven: tuple[str, ...] = ()
+    not_exercised: tuple[str, ...] = ()  # the data that drill.yaml lists and the disaster spared
+    unproven: tuple[str, ...] = ()  # the data whose restore was not checked
 
     @property
     def verdict(self) -> DrillVerdict:
@@ -105,13 +103,11 @@ def _restore_result(
 
 
 def check_honest_exit(trial: FaultTrial, *, restore_works: bool) -> PropertyResult:
-    """Check that a backup that exits 0 wrote new data and can be restored.
-
-    `restore_works` is whether a backup that had no fault can be restored.
-    """
-    if (backup := trial.backup) is None:
+    """Check that a backup that exits 0 wrote new data and can be restored."""
+    backup = trial.backup
+    if backup is None:
         return _NOT_APPLICABLE
-    if backup.steps.failures:
+    if backup.steps.failures:  # the backup reported its failure
         return _HOLDS
     if backup.new_files is None:
         return PropertyResult(CheckStatus.NOT_CHECKED, _NO_DESTINATION)
@@ -154,13 +150,14 @@ def check_swarm_runs(trial: FaultTrial) -> PropertyResult:
 
 def check_last_backup_safe(trial: FaultTrial, *, restore_works: bool) -> PropertyResult:
     """Check that a restore from the files that the fault left yields the last good backup, or something newer."""
-    if (backup := trial.backup) is None:
+    backup = trial.backup
+    if backup is None:
         return _NOT_APPLICABLE
     if backup.new_files is None:
         return PropertyResult(CheckStatus.NOT_CHECKED, _NO_DESTINATION)
     if not restore_works:
         return PropertyResult(CheckStatus.NOT_CHECKED, _NOTHING_RESTORES)
-    if backup.is_unchanged:
+    if backup.is_unchanged:  # the destination still has exactly the last good backup
         return _HOLDS
     if trial.restore is None:
         return PropertyResult(CheckStatus.NOT_CHECKED, _NOT_REACHED)
@@ -176,14 +173,13 @@ def check_next_backup_works(trial: FaultTrial) -> PropertyResult:
     """Check that the next backup exits 0 and writes new data, although nobody has cleaned up."""
     if trial.backup is None:
         return _NOT_APPLICABLE
-    if (next_backup := trial.next_backup) is None:
+    if trial.next_backup is None:
         return PropertyResult(CheckStatus.NOT_CHECKED, _NOT_REACHED)
     # A swarm that was down already violates SWARM_RUNS, so it is not counted again here.
     was_running = trial.backup.swarm is not None and not trial.backup.swarm.assess().failures
+    assessment = assess_backup(trial.next_backup if was_running else replace(trial.next_backup, swarm=None))
     result = _property_result(
-        assess_backup(next_backup if was_running else replace(next_backup, swarm=None)),
-        Cause.NEXT_BACKUP_FAILED,
-        lambda why: message("The next backup did not work: {why}", why=why),
+        assessment, Cause.NEXT_BACKUP_FAILED, lambda why: message("The next backup did not work: {why}", why=why)
     )
     # An idle backup exited 0 right after the fault without writing anything. That is correct only if the fault left
     # a complete backup, so those files must restore.
@@ -203,7 +199,8 @@ def check_safe_restore(trial: FaultTrial) -> PropertyResult:
     """Check that the restore of a damaged backup recovers from an older one, or fails without touching the swarm."""
     if trial.fault is not Fault.BACKUP_DAMAGED:
         return _NOT_APPLICABLE
-    if (live_restore := trial.live_restore) is None:
+    live_restore = trial.live_restore  # on the running swarm, whereas `trial.restore` follows a disaster
+    if live_restore is None:
         return PropertyResult(CheckStatus.NOT_CHECKED, _NOT_REACHED)
     if live_restore.steps.failures:
         ignoring_exit_status = replace(live_restore, steps=replace(live_restore.steps, failures=()))
@@ -252,11 +249,11 @@ def judge_trial(trial: FaultTrial, *, restore_works: bool) -> JudgedTrial:
 
 def judge_faults(recording: FaultRecording) -> FaultJudgement:
     """Judge every trial, and the backups and restores without a fault that they rely on."""
-    # A failure of the first backups ends the drill. If it has doubts as well, the lab is the suspect.
+    # A failure of the first backups ends the drill. If the recording has doubts, the lab may be at fault: ignore it.
     first_backups = () if recording.doubts else recording.first_backups
     failures = [failure for each in first_backups for failure in assess_backup(each).failures]
-    final_result = _check_good_restore(recording.final_restore)  # of the backup made after all faults
-    first_result = _check_good_restore(recording.first_restore)  # of the backup made before them
+    final_result = _check_faultless_restore(recording.final_restore)  # of the backup made after all faults
+    first_result = _check_faultless_restore(recording.first_restore)  # of the backup made before them
     doubts = [*recording.doubts]
     doubts += [each.detail for each in (final_result, first_result) if each.status is CheckStatus.UNKNOWN]
     restore_works = _HOLDS in (final_result, first_result)
@@ -283,7 +280,7 @@ def judge_faults(recording: FaultRecording) -> FaultJudgement:
     return judgement
 
 
-def _check_good_restore(restore: RestoreObservation | None) -> PropertyResult:
+def _check_faultless_restore(restore: RestoreObservation | None) -> PropertyResult:
     """Check the restore of a backup that had no fault. A violation is worded for the backup made after the faults."""
     if restore is None:
         return _NOT_APPLICABLE

@@ -60,7 +60,7 @@ def _make_loop() -> "asyncio.AbstractEventLoop":
     return loop
 
 
-def _loop() -> "asyncio.AbstractEventLoop":
+def _shared_loop() -> "asyncio.AbstractEventLoop":
     """Return the event loop that all connections share. It runs in its own thread until the process exits."""
     with _loop_lock:  # functools.cache alone lets two threads make two loops
         return _make_loop()
@@ -69,7 +69,7 @@ def _loop() -> "asyncio.AbstractEventLoop":
 def _run_coroutine(coroutine: Coroutine[Any, Any, T]) -> T:
     import asyncio  # noqa: PLC0415  (slow import)
 
-    return asyncio.run_coroutine_threadsafe(coroutine, _loop()).result()
+    return asyncio.run_coroutine_threadsafe(coroutine, _shared_loop()).result()
 
 
 class SshConnection:
@@ -182,7 +182,7 @@ class SshConnection:
             )
             raise CommandTimeout(summary)
         if stdout:
-            return CommandResult(status, "", "", duration)
+            return CommandResult(status, stdout="", stderr="", duration=duration)
         return CommandResult(status, str(result.stdout), str(result.stderr), duration)
 
     async def _forward(self, local: Path, remote: str) -> None:

@@ -16,7 +16,8 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 
 DIRECTORY = "/etc/swarmdrill-servers"
 TRANSFER_SECONDS = 900
-_START_SECONDS, _ANSWER_SECONDS = 90, 10
+_START_SECONDS = 90
+_ANSWER_SECONDS = 10
 # Each exit is recorded, so that a step which restarts a server cannot hide a crash.
 _UNIT = """[Unit]
 StartLimitIntervalSec=0
@@ -59,10 +60,10 @@ def start(machine: Machine, name: str, command: Sequence[str], probe: str) -> No
     machine.run(f"systemctl start swarmdrill-{name}")
 
     def poll_ready() -> Answer[None]:
-        if crash := _crash_message(machine, name):
+        if crash := _describe_crash(machine, name):
             return Never(crash)
-        no_answer = _no_answer_message(machine, name)
-        return NotYet(no_answer) if no_answer else Done(None)
+        probe_failure = _describe_failed_probe(machine, name)
+        return NotYet(probe_failure) if probe_failure else Done(None)
 
     try:
         condition = message("the {name} server answers", name=name)
@@ -98,19 +99,19 @@ def find_server_failures(machine: Machine) -> Iterator[Message]:
         server_names = [file.removesuffix(".probe") for file in files if file.endswith(".probe")]  # written by `start`
         for name in server_names:
             is_active = machine.run(f"systemctl is-active swarmdrill-{name}", check=False).exit_status == 0
-            if crash := _crash_message(machine, name):
+            if crash := _describe_crash(machine, name):
                 yield crash
-            elif is_active and (no_answer := _no_answer_message(machine, name)):
-                yield no_answer
+            elif is_active and (probe_failure := _describe_failed_probe(machine, name)):
+                yield probe_failure
     except LabBroken as error:
         yield summarize_error(error)
 
 
-def _crash_message(machine: Machine, name: str) -> Message | None:
+def _describe_crash(machine: Machine, name: str) -> Message | None:
     result = machine.shell.run_untraced(f"grep -s -m 1 -v ^success {DIRECTORY}/{name}.exits || true").strip()
     return message("The lab's {name} server crashed ({result})", name=name, result=result) if result else None
 
 
-def _no_answer_message(machine: Machine, name: str) -> Message | None:
+def _describe_failed_probe(machine: Machine, name: str) -> Message | None:
     result = machine.run(machine.shell.wrap_in_timeout(f"bash {DIRECTORY}/{name}.probe", _ANSWER_SECONDS), check=False)
     return message("The lab's {name} server does not answer", name=name) if result.exit_status else None

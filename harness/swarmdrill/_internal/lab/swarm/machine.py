@@ -27,7 +27,7 @@ STOP_MARGIN_SECONDS = 10
 # A starting engine loads its containers and networks. With ten labs on one host, that took over a minute.
 START_SECONDS = 180
 
-# The `why` of commands that stop or start an engine. The code that times a restart recognises them by it.
+# The descriptions (`why`) by which the code that times a restart recognises the commands that stop or start an engine.
 STOP_REASON = message("stop the docker service")
 START_REASON = message("start the docker service")
 
@@ -152,9 +152,8 @@ class Machine:
         """
         started = time.monotonic()
         archive = self.shell.run_untraced(f"tar --create --sparse --gzip --file=- {path} | base64")
-        to.shell.run_untraced(
-            f"rm -rf {path} && base64 --decode | tar --extract --gzip --file=- --directory=/", archive
-        )
+        unpack = f"rm -rf {path} && base64 --decode | tar --extract --gzip --file=- --directory=/"
+        to.shell.run_untraced(unpack, archive)
         trace.emit_command_finished(
             self.name,
             f"send {path} to {to.name}",

@@ -18,7 +18,7 @@ _CHECK_SECONDS = 5
 class StaleInterfaceWatch:
     """A callable that tells a wait to give up, once an engine has been rejecting the service's tasks for 20 s.
 
-    Only rejections over a stale interface count: one left by an earlier overlay network, which blocks the new one.
+    A rejection counts only if a stale interface, left by an earlier overlay network, blocks the new network.
     """
 
     def __init__(self, cluster: Cluster, service: ProbeService) -> None:

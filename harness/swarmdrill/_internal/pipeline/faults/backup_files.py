@@ -37,4 +37,4 @@ def may_displace(good_backup: Sequence[StoredFile], before: Listing, after: List
         return False
     earlier_paths = {(each.machine, each.path) for each in before}
     leftovers = (PurePosixPath(each.path) for each in after if (each.machine, each.path) not in earlier_paths)
-    return any(each.parent in PurePosixPath(archive.path).parents for each in leftovers)
+    return any(each.parent in PurePosixPath(archive.path).parents for each in leftovers)  # beside or above the archive

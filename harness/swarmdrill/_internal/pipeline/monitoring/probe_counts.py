@@ -50,13 +50,13 @@ def find_probe_errors(
 ) -> Iterator[Message]:
     """Yield an error for each probe that can never pass. `no_mesh_reason` is empty if the lab has an ingress mesh."""
     services = {each for name, stack in stacks.items() for key in stack.services for each in (key, f"{name}_{key}")}
+    # Setup steps and packages can start services that the stacks do not list.
     knows_all_services = not drill.drill.has_setup_steps and not drill.drill.lab.packages
     for number, probe in enumerate(drill.drill.probes):
         port = find_published_port(probe, stacks) if targets_lab_machine(probe) else None
         if probe.service and probe.service not in services and knows_all_services:
-            text = message(
-                "There is no service {name}. Choose from {names:,}.", name=probe.service, names=sorted(services)
-            )
+            choices = sorted(services)
+            text = message("There is no service {name}. Choose from {names:,}.", name=probe.service, names=choices)
         elif port is None and "{node}" in probe.url and knows_all_services:
             text = message(
                 "no service of the stack publishes port {port} over TCP. Correct the probe.", port=port_of(probe)
@@ -85,7 +85,10 @@ def read_image_ids(cluster: Cluster, running: RunningContainers) -> dict[str, st
             argv = ("inspect", "--format={{.Config.Image}} {{.Image}}", *(each.container_id for each in containers))
             # Ignore the exit status: Docker fails for a container that has exited, but still prints the others.
             lines = machine.engine.docker(*argv, why=message("list the tasks' images")).stdout.splitlines()
-            ids |= {name: id_ for name, _, id_ in (line.partition(" ") for line in lines) if id_}
+            for line in lines:
+                name, _, image_id = line.partition(" ")
+                if image_id:
+                    ids[name] = image_id
     return ids
 
 
@@ -118,8 +121,8 @@ def increase_required_responses(samples: Samples, required_responses: Mapping[st
 
 
 def _samples_by_node(latest: Mapping[str, Sample], probe: str) -> dict[str, Sample]:
-    names = (name for name in latest if name == probe or name.startswith(f"{probe}{NODE_SEPARATOR}"))
-    return {name[len(probe + NODE_SEPARATOR) :]: latest[name] for name in names}
+    prefix = f"{probe}{NODE_SEPARATOR}"  # a probe without `{node}` has one sample, which gets the key ""
+    return {name[len(prefix) :]: sample for name, sample in latest.items() if name == probe or name.startswith(prefix)}
 
 
 def _has_required_responses(latest: Mapping[str, Sample], required_responses: Mapping[str, int]) -> bool:
@@ -136,7 +139,7 @@ def probe_results(samples: Samples, required_responses: Mapping[str, int]) -> di
     for name, required in required_responses.items():
         by_node = _samples_by_node(latest, name)
         problems = {node: each.error for node, each in by_node.items() if not each.passed}
-        results[name] = ProbeResult(len(by_node) - len(problems), required, problems)
+        results[name] = ProbeResult(good=len(by_node) - len(problems), wanted=required, problems=problems)
     return results
 
 

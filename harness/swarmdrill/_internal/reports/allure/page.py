@@ -87,22 +87,19 @@ def build_generator_config(results: Path, history: Path | None) -> dict[str, Any
     # Prefer the session's own categories, because only that process knew all of the run's exception classes.
     file = results / "categories.json"
     categories = json.loads(file.read_text(encoding="utf-8")) if file.exists() else build_categories()
+    page_options = {
+        "singleFile": True,
+        "reportLanguage": current_language(),
+        # Not by claim: a scenario would count once for each, and a refuted claim would look green.
+        "groupBy": ["suite"],
+        "stepTreeExpansion": "expand_failed_only",
+    }
     settings: dict[str, Any] = {
         "name": "swarmdrill",
         "categories": categories,
         # These labels are the same in every result, or reveal the machine's name.
         "hideLabels": ["host", "thread", "framework", "language", "package", *conclusions.LABELS],
-        "plugins": {
-            "awesome": {
-                "options": {
-                    "singleFile": True,
-                    "reportLanguage": current_language(),
-                    # Not by claim: a scenario would count once for each, and a refuted claim would look green.
-                    "groupBy": ["suite"],
-                    "stepTreeExpansion": "expand_failed_only",
-                }
-            },
-        },
+        "plugins": {"awesome": {"options": page_options}},
     }
     if history is not None:
         settings["historyPath"] = str(history.resolve())

@@ -21,17 +21,13 @@ from swarmdrill._internal.reports.results.records import read_run
 
 @dataclass(frozen=True)
 class MergedBatch:
-    """The job results of all shards, by job directory, and messages about the jobs without a result.
+    """The job results of all shards, and messages about the jobs without a result."""
 
-    `missing_results` were planned, while `unmet_requirements` are jobs that only the profile names. `plan` is any one
-    shard's record. `failure_reasons` explains why the merge fails a job that passed in its shard.
-    """
-
-    jobs: Mapping[Path, batch.JobRecord]
-    missing_results: Sequence[Message]
-    unmet_requirements: Sequence[Message]
-    plan: batch.BatchRecord
-    failure_reasons: Mapping[Path, Message] = field(default_factory=dict)
+    jobs: Mapping[Path, batch.JobRecord]  # by job directory
+    missing_results: Sequence[Message]  # about jobs that were planned
+    unmet_requirements: Sequence[Message]  # about jobs that only the profile names
+    plan: batch.BatchRecord  # any one shard's record
+    failure_reasons: Mapping[Path, Message] = field(default_factory=dict)  # for jobs that only the merge fails
 
     @property
     def status(self) -> ExitStatus:
@@ -52,7 +48,7 @@ def is_batch_shard(directory: Path) -> bool:
 
 
 def _died_early(directory: Path) -> bool:
-    """Whether a shard died before it wrote its record. False if the newest stored run was not a job of a batch."""
+    """Whether a shard died before it wrote its record. It then has no stored run, or its newest is a job's."""
     run_ids = attempts.stored_run_ids(directory)
     if (directory / batch.RECORD_FILE).exists():
         return False
@@ -83,21 +79,22 @@ def read_fresh_records(
     """Return the usable records, and a message for each shard that is damaged or stale, or that exited with an error
     although all its jobs passed. Raises UsageProblem if no record is usable.
     """
-    shards, fresh, problems = [], [], []
+    shards = []
+    problems = []
     for directory in directories:
         try:
             shards.append((directory, batch.read(directory)))
         except UsageProblem as error:
             problems.append(error.message)
+    fresh = []
     start_times = [record.began for _, record in shards]
     for shard_dir, record in shards:
-        attempt = attempts.read_last_attempt(shard_dir)
+        attempt = attempts.read_last_attempt(shard_dir)  # the start time and exit status of the last run there
         if stale := merging.check_shard_age(shard_dir, record.began, start_times, max_age):
             problems.append(stale)
         elif attempt and attempt.began > record.began:
-            problems.append(
-                message("{directory}: a later run was interrupted before it stored any results", directory=shard_dir)
-            )
+            text = message("{directory}: a later run was interrupted before it stored any results", directory=shard_dir)
+            problems.append(text)
         else:
             fresh.append((shard_dir, record))
             all_passed = all(job.status == ExitStatus.GOOD for job in record.ended.values())
@@ -114,9 +111,8 @@ def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> Me
     died_early = [directory for directory in directories if _died_early(directory)]
     directories = [directory for directory in directories if directory not in died_early]
     if non_shards := [directory for directory in directories if not is_batch_shard(directory)]:
-        raise UsageProblem(
-            message("{directory} is not a shard: run certify or upgrade with --shard", directory=non_shards[0])
-        )
+        problem = message("{directory} is not a shard: run certify or upgrade with --shard", directory=non_shards[0])
+        raise UsageProblem(problem)
     shards, shard_problems = read_fresh_records(directories, max_age)
     merging.require_same("version", [(path, record.version) for path, record in shards])
     merging.require_same("partition", [(path, record.shard.partition) for path, record in shards])

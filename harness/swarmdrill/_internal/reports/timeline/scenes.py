@@ -2,7 +2,8 @@
 swarm state is the set of objects in a Raft log. It gets a letter (A, B, ...) when a step ends with that state.
 
 The input is samples (`Looked` events). Each has a machine's Raft log, the logs in its backup copies, and the `moments`
-(elections, starts, stops) that its engine logged since the last sample.
+(elections, starts, stops) that its engine logged since the last sample. A moment's `node` is the engine's own Raft id,
+and `other` is that of the other manager involved.
 """
 
 from collections import Counter
@@ -60,16 +61,13 @@ _KINDS_WITH_OWN_TERM = ("start", "candidate", "leader", "follower", "elected", "
 
 @dataclass(frozen=True)
 class MachineState:
-    """A machine's Raft role, term and log at one time, and its latest sample.
-
-    `state_letter` names the swarm state in its log, or is empty. `backup_letters` name those in its backup copies.
-    """
+    """A machine's Raft role, term and log at one time, and its latest sample."""
 
     engine_role: EngineRole = EngineRole.UNKNOWN
     term: int = 0
     log: SeenLog | None = None
-    state_letter: str = ""
-    backup_letters: tuple[str, ...] = ()
+    state_letter: str = ""  # names the swarm state in its log; may be empty
+    backup_letters: tuple[str, ...] = ()  # name the swarm states in its backup copies
     sample: Looked | None = None
 
     @property
@@ -84,17 +82,14 @@ MachineStates = Mapping[str, MachineState]
 
 @dataclass(frozen=True)
 class RunScene:
-    """One event on `machine`, with that machine's state `before` it and all `machines` after it.
-
-    `kind` is an `EngineMoment` kind, or `SAMPLE_KIND` for a sample. `peer` names the other machine involved.
-    """
+    """One event on one machine."""
 
     at: float
-    kind: str
+    kind: str  # an `EngineMoment` kind, or `SAMPLE_KIND` for a sample
     machine: str
-    peer: str
-    before: MachineState
-    machines: MachineStates
+    peer: str  # the other machine involved, if any
+    before: MachineState  # the state of `machine` before the event
+    machines: MachineStates  # the states of all machines after it
 
     @property
     def after(self) -> MachineState:
@@ -174,10 +169,10 @@ class ScenarioTimeline:
 
     def _replay(self) -> Iterator[RunScene]:
         """Yield a scene for each sample and each engine event, in time order."""
-        moments = [(sample.machine, each) for sample in self.samples for each in sample.moments]
-        machine_by_raft_id = {each.node: name for name, each in moments if each.node}
-        events: list[tuple[str, Looked | EngineMoment]] = []
+        machine_by_raft_id: dict[str, str] = {}
+        events: list[tuple[str, Looked | EngineMoment]] = []  # each with its machine's name
         for sample in self.samples:
+            machine_by_raft_id |= {moment.node: sample.machine for moment in sample.moments if moment.node}
             events += [(sample.machine, moment) for moment in sample.moments]
             events.append((sample.machine, sample))
         machines = dict.fromkeys(self.start_event.machines, MachineState())
@@ -194,10 +189,10 @@ class ScenarioTimeline:
     def _apply_sample(self, before: MachineState, sample: Looked) -> MachineState:
         """Return the machine's state after a sample. Raft roles come only from engine events, not from samples."""
         role = before.engine_role
-        was_down = before.sample is not None and not before.sample.runs and role is EngineRole.STOPPED
+        was_sampled_as_stopped = before.sample is not None and not before.sample.runs and role is EngineRole.STOPPED
         if sample.runs is False and role not in DOWN_ROLES:
             role = EngineRole.STOPPED
-        elif sample.runs and (role is EngineRole.UNKNOWN or was_down):
+        elif sample.runs and (role is EngineRole.UNKNOWN or was_sampled_as_stopped):
             role = EngineRole.RUNS
         copies = tuple(map(self._state_letter, sample.copies))
         letter = self._state_letter(sample.log)

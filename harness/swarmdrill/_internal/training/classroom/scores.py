@@ -40,21 +40,15 @@ class ScoreEntry:
 
 @dataclass(frozen=True)
 class TraineeAttempt:
-    """One start of a challenge by one trainee.
-
-    Args:
-        started: when the lab was ready, in seconds since the epoch.
-        state: `shown` if `challenge solve` did the work; `left` if the lab was removed before the attempt ended.
-        seconds: the time until the first successful `check`, until `solve`, or until now; None if `left`.
-        hints: the number of hints shown in that time.
-    """
+    """One start of a challenge by one trainee."""
 
     seat: str
     challenge: str
-    started: float
+    started: float  # when the lab was ready, in seconds since the epoch
+    # `shown`: `challenge solve` did the work. `left`: the lab was removed before the attempt ended.
     state: Literal["working", "solved", "shown", "left"]
-    seconds: float | None
-    hints: int
+    seconds: float | None  # until the first successful `check`, until `solve`, or until now; None if `left`
+    hints: int  # the number of hints shown in that time
 
 
 _ADAPTER = TypeAdapter(ScoreEntry)
@@ -99,7 +93,8 @@ def read_journal(seat: str) -> list[ScoreEntry]:
     """
     file = _journal_file(seat)
     try:
-        return [_ADAPTER.validate_json(line) for line in file.read_bytes().split(b"\n")[:-1]] if file.exists() else []
+        complete_lines = file.read_bytes().split(b"\n")[:-1] if file.exists() else []
+        return [_ADAPTER.validate_json(line) for line in complete_lines]
     except ValidationError as error:
         raise UsageProblem(message("{path}: {problem}", path=file, problem=describe_validation_error(error))) from None
 

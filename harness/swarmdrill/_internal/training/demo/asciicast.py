@@ -6,7 +6,7 @@ Formats: docs.asciinema.org/manual/asciicast/v2, and w3.org/TR/webvtt1.
 import html
 import json
 from collections.abc import Sequence
-from itertools import accumulate, pairwise
+from itertools import pairwise
 
 from swarmdrill._internal.base.text import collapse_whitespace
 from swarmdrill._internal.training.demo.pages import Page, PageKind
@@ -20,13 +20,12 @@ QUESTION_PAUSE_SECONDS = 4.0
 
 def _page_times(pages: Sequence[Page]) -> list[float]:
     """Return each page's start time, followed by the end time of the last page, in seconds."""
-    durations = (
-        PAGE_SECONDS
-        + LINE_SECONDS * len(list(page.render_lines(WIDTH)))
-        + (QUESTION_PAUSE_SECONDS if page.choices else 0)
-        for page in pages
-    )
-    return [round(each, 3) for each in accumulate(durations, initial=0.0)]
+    times = [0.0]
+    for page in pages:
+        reading_seconds = PAGE_SECONDS + LINE_SECONDS * len(list(page.render_lines(WIDTH)))
+        duration = reading_seconds + (QUESTION_PAUSE_SECONDS if page.choices else 0)
+        times.append(times[-1] + duration)
+    return [round(each, 3) for each in times]
 
 
 def render_asciicast(title: str, pages: Sequence[Page]) -> str:

@@ -48,7 +48,7 @@ class Hooks(NamedTuple):
     machine_build: str  # the path of the script `machine-build`
 
 
-def hooks(argv: Sequence[str]) -> Hooks:
+def parse_hooks(argv: Sequence[str]) -> Hooks:
     values = [word.removeprefix("--customize-hook=") for word in argv if word.startswith("--customize-hook=")]
     return Hooks(copy_overlay=values[0], machine_build=values[1])
 
@@ -56,7 +56,7 @@ def hooks(argv: Sequence[str]) -> Hooks:
 def test_overlay_path_is_quoted_for_mmdebstrap(mmdebstrap_argv: list[str], tmp_path: Path) -> None:
     rootfs.bootstrap(RELEASE, RECIPE, tmp_path / "root.tar")
     # shlex stands in for Perl's shellwords, which mmdebstrap uses to split its hooks.
-    verb, overlay, target = shlex.split(hooks(mmdebstrap_argv).copy_overlay)
+    verb, overlay, target = shlex.split(parse_hooks(mmdebstrap_argv).copy_overlay)
     assert (verb, target) == ("sync-in", "/")
     programs = sorted(path.name for path in Path(overlay).rglob("sbin/*"))
     assert programs == [
@@ -72,10 +72,9 @@ def test_overlay_path_is_quoted_for_mmdebstrap(mmdebstrap_argv: list[str], tmp_p
 
 def test_hook_is_passed_as_an_unquoted_executable_path(mmdebstrap_argv: list[str], tmp_path: Path) -> None:
     rootfs.bootstrap(RELEASE, RECIPE, tmp_path / "root.tar")
-    assert os.access(hooks(mmdebstrap_argv).machine_build, os.X_OK)
-    assert (Path(hooks(mmdebstrap_argv).machine_build).parent / "machine-init").exists(), (
-        "the hook needs machine-init in its own directory"
-    )
+    hook = parse_hooks(mmdebstrap_argv).machine_build
+    assert os.access(hook, os.X_OK)
+    assert (Path(hook).parent / "machine-init").exists(), "the hook needs machine-init in its own directory"
 
 
 def test_only_debians_keyring_is_trusted(mmdebstrap_argv: list[str], tmp_path: Path) -> None:
@@ -103,7 +102,7 @@ def test_copied_inputs_are_world_readable_despite_the_umask(mmdebstrap_argv: lis
     for path in (rootfs.NODES_DIRECTORY, *rootfs.NODES_DIRECTORY.rglob("*")):
         path.chmod(path.stat().st_mode & 0o700)
     rootfs.bootstrap(RELEASE, RECIPE, tmp_path / "root.tar")
-    copied_inputs = Path(hooks(mmdebstrap_argv).machine_build).parent
+    copied_inputs = Path(parse_hooks(mmdebstrap_argv).machine_build).parent
     assert rootfs.NODES_DIRECTORY.parent.joinpath("build") in copied_inputs.parents
     modes = {
         path.relative_to(copied_inputs).as_posix(): path.stat().st_mode & 0o777 for path in copied_inputs.rglob("*")

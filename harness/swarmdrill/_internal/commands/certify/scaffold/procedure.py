@@ -34,7 +34,7 @@ class Procedure:
 def recommended_procedure(
     nodes: Sequence[str], stack_files: Sequence[str], *, has_data: bool, has_server: bool
 ) -> Procedure:
-    """Return the scripts that back up the hosts `nodes` with restic, and the steps that run them on the client.
+    """Return the scripts that back up the hosts `nodes` with restic, and the steps that run them on the lab's client.
 
     Without `has_server`, the repository is a directory of the host that runs them, instead of one on an SFTP server.
     """
@@ -44,16 +44,14 @@ def recommended_procedure(
         "STACK_FILES": f"({shlex.join(stack_files)})",
         "RESTIC_REPOSITORY": f"sftp:backup@{_SERVER}:{_REPOSITORY}" if has_server else _REPOSITORY,
     }
-    # Replace the values of these settings in backup.conf.
-    texts[SETTINGS_FILE] = re.sub(
-        rf"(?m)^({'|'.join(settings)})=.*", lambda line: f"{line[1]}={settings[line[1]]}", texts[SETTINGS_FILE]
-    )
+    setting_line = re.compile(rf"(?m)^(?P<name>{'|'.join(settings)})=.*")
+    texts[SETTINGS_FILE] = setting_line.sub(lambda m: f"{m['name']}={settings[m['name']]}", texts[SETTINGS_FILE])
     backup, restore = f"{DIRECTORY}/backup.sh", f"{DIRECTORY}/restore.sh"
     sections = {
         "client": {"packages": ["restic"]},
         "servers": {"sftp": {"host": _SERVER, "directories": [_REPOSITORY]}} if has_server else None,
         "keep": None if has_server else [_REPOSITORY],
-        # A file outside the project would not keep its relative path.
+        # `carry` copies files to the lab. Omit those outside the project, which would not keep their relative paths.
         "carry": [DIRECTORY, *(each for each in stack_files if carried_path(each) == os.path.normpath(each))],
         "prepare": [{"name": "create the repository", "run": CREATE_REPOSITORY, "on": "client"}],
         "backup": [{"name": "back up", "run": f"{backup} {_LAB_NODES}", "on": "client", "timeout": "1h"}],
@@ -72,12 +70,12 @@ def own_procedure(backup: Path, restore: Path, *, has_data: bool) -> Procedure:
     for script in (backup, restore):
         if not script.is_file():
             raise UsageProblem(message("there is no {file}", file=script))
-    # The files listed under `carry` are copied to the lab's machines.
-    carried = [*dict.fromkeys(map(os.path.relpath, (backup, restore)))]
-    if len({*map(carried_path, carried)}) < len(carried):
+    scripts = list(dict.fromkeys([os.path.relpath(backup), os.path.relpath(restore)]))  # one script may do both
+    paths_in_lab = {carried_path(script) for script in scripts}
+    if len(paths_in_lab) < len(scripts):
         raise UsageProblem(message("Both scripts would have the same name in the lab. Copy them into this directory."))
     sections = {
-        "carry": carried,
+        "carry": scripts,
         "backup": [{"name": "back up", "run": _command_for(backup), "on": "managers"}],
         "restore": [{"name": "restore", "run": _command_for(restore), "on": "managers"}],
         "disasters": ["stack-removed", *(["volumes-lost"] if has_data else [])],

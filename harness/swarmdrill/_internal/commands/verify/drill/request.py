@@ -48,8 +48,9 @@ def with_real_variables(drill: LoadedDrill, names: Sequence[str], environment: M
     """Return the drill with these variables from the environment. Raises UsageProblem, which never shows a value."""
     if not all(name.isidentifier() and name.isascii() for name in names):
         raise UsageProblem(message("--env takes only a variable's name. Export its value, which `ps` would show here."))
-    if unset_positions := [str(number) for number, name in enumerate(names, 1) if not environment.get(name)]:
-        # A password in place of a name looks like an unset variable, so show only the names that the drill has.
+    unset_positions = [str(number) for number, name in enumerate(names, 1) if not environment.get(name)]
+    if unset_positions:
+        # The user may have typed a password instead of a name. So show only names from the drill, or else positions.
         known = [name for name in names if not environment.get(name) and name in drill.drill.variables]
         shown_names = known or [message("option number {numbers:,}", numbers=unset_positions)]
         raise UsageProblem(message("--env names a variable that is not set: {names:,}", names=shown_names))
@@ -59,7 +60,8 @@ def with_real_variables(drill: LoadedDrill, names: Sequence[str], environment: M
 
 def require_isolating_provider(settings: Settings) -> Containers:
     """Return the provider. Raises UsageProblem unless it keeps the nodes from other networks and from this host."""
-    if not isinstance(provider := registry.selected_provider(settings), Containers):
+    provider = registry.selected_provider(settings)
+    if not isinstance(provider, Containers):
         problem = message(
             "{name} cannot keep a lab away from both the network and this host, so it must not run a real backup. "
             "Use --provider=docker.",
@@ -119,7 +121,8 @@ def list_public_names(
     drill: LoadedDrill, stacks: Mapping[str, ComposeFile], identities: Mapping[str, Identity]
 ) -> Iterator[str]:
     """Yield the names from the drill and its stacks that reports may show."""
-    spec, declared = drill.drill, DeclaredData(drill, stacks)
+    spec = drill.drill
+    declared = DeclaredData(drill, stacks)
     yield from (CLIENT, "provision", "restore", *identities, *spec.servers.endpoints, *declared.images)
     yield from (text for each in identities.values() for text in (each.hostname, each.address))
     yield from (title_of(step) for step in (*spec.provision, *spec.restore))

@@ -1,6 +1,7 @@
 """Restore a real backup on empty machines with the drill's own steps, and judge the result.
 
-Nothing that `restore_real_backup` returns or raises contains data from the backup (see `privacy`).
+Nothing that `restore_real_backup` returns or raises contains data from the backup (see `privacy`). Such text goes
+to the private log. Its `concealer` hides all foreign text in a result, except the names that were passed to `publish`.
 """
 
 import time
@@ -93,7 +94,8 @@ def _kill_machines(cluster: Cluster) -> None:
 
 def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome: RealBackupOutcome) -> None:
     """Copy the backup into the lab, run the restore steps, check the swarm if they succeed, and fill in `outcome`."""
-    cluster, drill, log = roles.cluster, request.drill.drill, request.private_log
+    cluster, drill = roles.cluster, request.drill.drill
+    concealer = request.private_log.concealer
     declared = DeclaredData(request.drill, request.stacks)
     listed_binds = [each.name for each in listed_mounts(declared) if each.kind == "bind"]
     with servers.attribute_errors_to_failed_servers(cluster):
@@ -110,18 +112,20 @@ def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome:
     step_findings = [*check_steps(runs)]
     outcome.judgement = Judgement(step_findings)
     checkpoints: list[Checkpoint] = []  # the final observation of the swarm; none if a restore step failed
-    # The ways in which the lab differs from production. They may explain a failure.
-    limitations = [*_unknown_addresses(request, cluster)]
-    if not without_warnings(step_findings):
+    limitations: list[Message] = []  # the ways in which the lab differs from production, which may explain a failure
+    if without_address := [each.name for each in cluster.managers if not request.identities[each.name].address]:
+        limitations.append(message("lab.nodes has no address for {machines:,}", machines=without_address))
+    step_failures = without_warnings(step_findings)
+    if not step_failures:
         observer = RealBackupObserver(request, roles, images, copy_began)
         checkpoint = _check_restored_swarm(observer, drill.judge.stable_for or 0)
         checkpoints.append(checkpoint)
         outcome.recovery_seconds = None if checkpoint.assess().problems else time.time() - restore_began
         with suppress(LabBroken):  # a measurement must not cost the verdict
             outcome.restored_bytes = observer.data.measure_bytes()
-        limitations += _unmet_needs(checkpoint.observation, observer)
+        limitations += _find_service_limitations(checkpoint.observation, observer)
         _log_failed_tasks(request, cluster, checkpoint)
-    log.concealer.publish(*images.stand_ins.values(), *images.unpinned.values())
+    concealer.publish(*images.stand_ins.values(), *images.unpinned.values())
     limitations += (
         message("{service} has a stand-in for {name}", service=service, name=name)
         for service, name in images.stand_ins.items()
@@ -129,13 +133,13 @@ def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome:
     outcome.notes += _describe_unpinned(images)
     findings = [*step_findings, *(failure for each in checkpoints for failure in each.assess().failures)]
     recording = Recording(tuple(checkpoints), read_drill_health(cluster, findings, runs))
-    outcome.recording = log.concealer.conceal_record(recording).dump()
+    outcome.recording = concealer.conceal_record(recording).dump()
     judgement = judge_restore(recording, step_findings, limitations)
-    gaps = (gap for each in checkpoints for gap in _list_not_checked(declared, each.observation))
-    outcome.judgement = replace(judgement, not_checked=[*judgement.not_checked, *gaps])
+    not_covered = (item for each in checkpoints for item in _list_not_checked(declared, each.observation))
+    outcome.judgement = replace(judgement, not_checked=[*judgement.not_checked, *not_covered])
     # This also confirms that the firewall stayed in place. Blocked names are private: one can be a customer's domain.
     if blocked := network.describe_blocked_connections(cluster.lab, request.stacks):
-        log.write("blocked connections", "\n".join(blocked[:-1]))  # the last line is advice on allowing hosts
+        request.private_log.write("blocked connections", "\n".join(blocked[:-1]))  # omit the advice in the last line
         outcome.notes.append(message("The lab blocked outgoing connections, which the private log lists."))
 
 
@@ -143,7 +147,8 @@ def _run_restore_steps(request: RealBackupRequest, roles: MachineRoles, notes: l
     """Run the steps until one fails, which decides the verdict. Add the runner's remarks to `notes`."""
     runner = StepRunner(servers.step_variables(request.drill.drill))
     for step in request.drill.drill.restore:
-        if not all(run.succeeded or step.allow_failure for run in runner.run("restore", [step], roles)):
+        runs = runner.run("restore", [step], roles)
+        if not all(run.succeeded or step.allow_failure for run in runs):
             trace.fail_step(next(each.text for each in check_steps(runner.runs) if not each.allowed))
             break
     request.private_log.concealer.publish(*(step.on for step in request.drill.drill.restore))
@@ -159,12 +164,7 @@ def _check_restored_swarm(observer: RealBackupObserver, stable_for: float) -> Ch
         return wait_for_recovery(message("restore"), observer, baseline, REAL_BACKUP_CHECKS, seconds=seconds)
 
 
-def _unknown_addresses(request: RealBackupRequest, cluster: Cluster) -> Iterator[Message]:
-    if names := [each.name for each in cluster.managers if not request.identities[each.name].address]:
-        yield message("lab.nodes has no address for {machines:,}", machines=names)
-
-
-def _unmet_needs(observation: Observation, observer: RealBackupObserver) -> Iterator[Message]:
+def _find_service_limitations(observation: Observation, observer: RealBackupObserver) -> Iterator[Message]:
     """Yield the lab's limitations that stop some services from working, and so may break those that depend on them."""
     services = observation.expectations.services if observation.expectations else {}
     if blocked_services := [name for name, each in services.items() if each.lacks]:
@@ -199,8 +199,8 @@ def _list_not_checked(declared: DeclaredData, observation: Observation) -> Itera
     """Yield what the verdict does not cover."""
     yield NotChecked(message("Overlay traffic"), message("A backup does not record which network paths worked"))
     data = declared.data
-    covered = declared.resolve_stores(*data.volumes, *data.binds, *data.exclude)
-    covered = covered.union(*map(declared.stores_for_query, data.queries))
+    listed = declared.resolve_stores(*data.volumes, *data.binds, *data.exclude)  # a store is a volume or a bind mount
+    covered = listed.union(*map(declared.stores_for_query, data.queries))
     stores = {each.name for each in declared.mounts if not each.read_only and not each.unsupported_reason}
     if unlisted := sorted(stores - covered):
         yield NotChecked(message("{names:,}", names=unlisted), message("The drill does not list it under data"))
