@@ -37,7 +37,7 @@ def open_lesson(browser: Chrome, folder: Path, name: str, language: str = "en") 
     browser.get((folder / "it.html").as_uri())
 
 
-def violations(browser: Chrome) -> list[str]:
+def find_accessibility_violations(browser: Chrome) -> list[str]:
     """Return the ids of the accessibility rules that the page violates. $AXE is the path of axe-core's script."""
     browser.execute_script("document.querySelectorAll('details').forEach(each => each.open = true)")
     browser.execute_script(Path(os.environ["AXE"]).read_text(encoding="utf-8"))
@@ -54,13 +54,13 @@ def test_lesson_has_no_violations_errors_or_requests(
     open_lesson(browser, tmp_path, name, language)
     assert browser.get_log("browser") == []
     assert browser.execute_script("return performance.getEntriesByType('resource')") == []
-    assert violations(browser) == []
+    assert find_accessibility_violations(browser) == []
 
 
 def test_axe_detects_a_missing_label(browser: Chrome, tmp_path: Path) -> None:
     open_lesson(browser, tmp_path, LESSON)
     browser.execute_script("document.getElementById('slider').removeAttribute('aria-label')")
-    assert violations(browser) == ["label"]
+    assert find_accessibility_violations(browser) == ["label"]
 
 
 def test_keys_move_the_timeline_both_ways_and_reveal_an_answer(browser: Chrome, tmp_path: Path) -> None:

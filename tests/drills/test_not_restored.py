@@ -12,7 +12,7 @@ from swarmdrill._internal.pytestplugin.markers import scenario
 
 @scenario(id="not-restored", title="Not restored")
 def test_not_restored(cluster: Cluster, procedure: DocumentProcedure) -> None:
-    """The scenario must fail without an exception, and report both differences."""
+    """The scenario must fail without an exception, and report the missing config and the extra secret."""
     create_config(cluster.client, "before", "x")
     backup = procedure.backup(cluster)
     remove_config(cluster.client, "before")

@@ -20,6 +20,7 @@ SSH = "ssh -oStrictHostKeyChecking=no -oLogLevel=ERROR"
 
 @pytest.fixture
 def bundle(product: Product, tmp_path: Path) -> Iterator[Path]:
+    """An offline installer: one file with swarmdrill and everything that it needs."""
     result = product.swarmdrill("bundle", str(tmp_path / "bundle"), seconds=TIMEOUT_SECONDS)
     assert result.returncode == 0, result.stdout + result.stderr
     yield tmp_path / "bundle"
@@ -70,13 +71,14 @@ def test_class_runs_offline_from_a_bundle(offline_shell: Shell) -> None:
     wait_until(lambda: offline_shell("grep -q Ctrl-C logins").returncode == 0, "logins")
     # `first_login` and `second_login` are the SSH commands with which the two trainees log in.
     first_login, second_login = (line.replace("ssh", SSH, 1) for line in output_of("head -2 logins").splitlines())
-    assert all(" 127.0.0.1:" in line for line in output_of("ss -Hltn").splitlines())
+    listening_sockets = output_of("ss -Hltn").splitlines()
+    assert all(" 127.0.0.1:" in line for line in listening_sockets)
 
     # A trainee cannot reach another trainee's lab, and a node cannot exceed its memory limit.
     address = output_of(f"{second_login} ssh manager1 docker info -f '{{{{.Swarm.NodeAddr}}}}'").strip()
-    connect = f"\"ssh manager2 timeout 3 bash -c ': < /dev/tcp/{address}/2377'\""
-    output_of(f"{second_login} {connect}")
-    output_of(f"{first_login} {connect}", status=124)  # the exit status of `timeout`
+    connect_to_second_lab = f"\"ssh manager2 timeout 3 bash -c ': < /dev/tcp/{address}/2377'\""
+    output_of(f"{second_login} {connect_to_second_lab}")
+    output_of(f"{first_login} {connect_to_second_lab}", status=124)  # the exit status of `timeout`
     # Status 137 means that the OOM killer ended dd.
     assert "status 137" in output_of(
         f"{second_login} 'ssh manager3 dd if=/dev/zero of=/dev/null bs=600M count=1; echo status $?'"
@@ -101,7 +103,9 @@ def test_class_runs_offline_from_a_bundle(offline_shell: Shell) -> None:
 
     # Neither the trainer's `down` nor the second trainee's removes the first trainee's lab.
     output_of(f"swarmdrill down && {second_login} down")
-    assert [name.split("-")[1] for name in output_of("docker ps --format '{{.Names}}'").split()] == ["trainee01"] * 3
+    container_names = output_of("docker ps --format '{{.Names}}'").split()
+    lab_names = [name.split("-")[1] for name in container_names]
+    assert lab_names == ["trainee01"] * 3  # one container for each manager
 
     # The class ends while one trainee boots a lab and the other has a shell.
     output_of(

@@ -35,16 +35,17 @@ def collector(monkeypatch: pytest.MonkeyPatch) -> Iterator[list[tuple[str, bytes
 
 
 def test_collector_receives_scenario_and_step_spans(collector: list[tuple[str, bytes]]) -> None:
-    traces = telemetry.create_trace_exporter()
-    assert traces is not None
-    trace.TRACE.subscribe(traces)
-    trace.emit_scenario_started("full-flow", None, message("Full flow"))
+    exporter = telemetry.create_trace_exporter()
+    assert exporter is not None
+    trace.TRACE.subscribe(exporter)
+    trace.emit_scenario_started("full-flow", trial=None, title=message("Full flow"))
     with trace.phase("back up"):
         pass
-    trace.emit_scenario_finished("full-flow", None, message("Full flow"), status="passed")
-    traces.close()
+    trace.emit_scenario_finished("full-flow", trial=None, title=message("Full flow"), status="passed")
+    exporter.close()
 
     assert [path for path, _ in collector] == ["/v1/traces"]
-    request = ExportTraceServiceRequest.FromString(collector[0][1])
+    _path, body = collector[0]
+    request = ExportTraceServiceRequest.FromString(body)
     spans = [span for resource in request.resource_spans for scope in resource.scope_spans for span in scope.spans]
     assert {span.name for span in spans} == {"Full flow", "back up"}

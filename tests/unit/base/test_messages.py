@@ -1,4 +1,7 @@
-"""Formatting, serialization and redaction of messages."""
+"""Formatting, serialization and redaction of messages.
+
+A `Message` is an English string that also keeps its template (`key`) and arguments, so that it can be translated.
+"""
 
 import copy
 import json
@@ -80,7 +83,9 @@ class TestMessage:
     def test_round_trips_through_json(self, name: str) -> None:
         original, sentence = SENTENCES[name]
         restored = from_record(json.loads(json.dumps(original.record())))
-        assert (restored, restored.key, restored.args) == (sentence, original.key, original.args)
+        assert restored == sentence
+        assert restored.key == original.key
+        assert restored.args == original.args
 
     @pytest.mark.parametrize(
         "duplicate",
@@ -91,7 +96,9 @@ class TestMessage:
     def test_copy_keeps_key_and_arguments(self, name: str, duplicate) -> None:
         original, _ = SENTENCES[name]
         restored = duplicate(original)
-        assert (restored, restored.key, restored.args) == (original, original.key, original.args)
+        assert restored == original
+        assert restored.key == original.key
+        assert restored.args == original.args
 
     def test_arguments_keep_their_types(self) -> None:
         sentence = message("{a} {b} {c} {d} {e}", a=1, b=0.5, c="x", d=[MANAGER1, "y"], e=message("z"))
@@ -153,7 +160,9 @@ class TestErrors:
         assert summarize_error(problem).record() == {"key": "{machine} is down", "args": {"machine": "manager1"}}
 
     @pytest.mark.parametrize(
-        ("problem", "line"), [(ValueError(), "ValueError"), (ValueError("\n a\nb"), "a"), (OSError("x {y}"), "x {y}")]
+        ("problem", "line"),
+        [(ValueError(), "ValueError"), (ValueError("\n a\nb"), "a"), (OSError("x {y}"), "x {y}")],
+        ids=["no text", "several lines", "braces"],
     )
     def test_foreign_error_is_shown_by_its_first_line(self, problem: Exception, line: str) -> None:
         assert summarize_error(problem).record() == {"key": "{text}", "args": {"text": line}}

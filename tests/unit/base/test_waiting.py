@@ -29,6 +29,7 @@ from swarmdrill._internal.base.waiting import (
 
 @pytest.fixture
 def events() -> Iterator[list[Event]]:
+    """The trace events that are emitted during the test."""
     received: list[Event] = []
     unsubscribe = trace.TRACE.subscribe(received.append)
     yield received
@@ -174,29 +175,31 @@ def test_clock_scales_durations() -> None:
 class TestRequireStable:
     def test_polls_for_the_whole_duration_and_reports_it(self, fake_time: FakeClock, events: list[Event]) -> None:
         assert (
-            require_stable(message("none there"), lambda: Done(message("6 elsewhere")), seconds=2)
-            == "6 elsewhere; checked 5 times in 2 s"
+            require_stable(message("no orphans"), lambda: Done(message("6 tasks")), seconds=2)
+            == "6 tasks; checked 5 times in 2 s"
         )
         assert fake_time.slept == pytest.approx([MAX_POLL_SECONDS] * 4)
         assert [event.pause for event in events if isinstance(event, Waiting)] == fake_time.slept
-        assert [event.title for event in events if isinstance(event, StepStarted)] == ["none there, for 2 s"]
+        assert [event.title for event in events if isinstance(event, StepStarted)] == ["no orphans, for 2 s"]
 
-    @pytest.mark.parametrize("other", [NotYet(message("one there")), Never(message("one there"))])
-    def test_fails_at_the_first_answer_that_is_not_done(self, fake_time: FakeClock, other: Answer[str]) -> None:
-        with pytest.raises(ConditionNotMet, match=r"^no longer true after 1\.0 s: none there; last seen: one there$"):
+    @pytest.mark.parametrize(
+        "not_done", [NotYet(message("one orphan")), Never(message("one orphan"))], ids=["NotYet", "Never"]
+    )
+    def test_fails_at_the_first_answer_that_is_not_done(self, fake_time: FakeClock, not_done: Answer[str]) -> None:
+        with pytest.raises(ConditionNotMet, match=r"^no longer true after 1\.0 s: no orphans; last seen: one orphan$"):
             require_stable(
-                message("none there"),
-                scripted_condition(Done(message("x")), Done(message("x")), other, Done(message("x"))),
+                message("no orphans"),
+                scripted_condition(Done(message("x")), Done(message("x")), not_done, Done(message("x"))),
                 seconds=2,
             )
         assert len(fake_time.slept) == 2
 
     def test_failure_at_the_final_poll_counts(self, fake_time: FakeClock) -> None:
         def changes_after_2_seconds() -> Answer[str]:
-            return NotYet(message("one there")) if fake_time.now >= 1002 else Done(message("x"))
+            return NotYet(message("one orphan")) if fake_time.now >= 1002 else Done(message("x"))
 
         with pytest.raises(ConditionNotMet, match=r"after 2\.0 s"):
-            require_stable(message("none there"), changes_after_2_seconds, seconds=2)
+            require_stable(message("no orphans"), changes_after_2_seconds, seconds=2)
 
     def test_slow_poll_does_not_replace_the_final_one(self, fake_time: FakeClock) -> None:
         poll_times = []
@@ -206,7 +209,7 @@ class TestRequireStable:
             fake_time.now += 3
             return Done(message("x"))
 
-        assert require_stable(message("none there"), slow, seconds=2) == "x; checked 2 times in 3 s"
+        assert require_stable(message("no orphans"), slow, seconds=2) == "x; checked 2 times in 3 s"
         assert poll_times == [1000, 1003]
 
     def test_error_of_the_condition_propagates(self, fake_time: FakeClock) -> None:
@@ -214,12 +217,14 @@ class TestRequireStable:
             raise LabBroken(message("gone"))
 
         with pytest.raises(LabBroken, match="gone"):
-            require_stable(message("none there"), broken, seconds=5)
+            require_stable(message("no orphans"), broken, seconds=5)
 
 
 class TestTryWait:
-    def test_returns_the_observation_or_the_reason(self) -> None:
+    def test_returns_true_and_the_observation_on_success(self) -> None:
         assert try_wait(lambda: message("seen")) == (True, "seen")
+
+    def test_returns_false_and_the_reason_on_timeout(self) -> None:
         assert try_wait(lambda: wait_until(message("x"), lambda: NotYet(message("why")), timeout=0)) == (
             False,
             "timed out waiting until x (0.0 s); last seen: why",

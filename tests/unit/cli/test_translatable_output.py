@@ -26,7 +26,7 @@ def callee_name(node: ast.AST) -> str:
     return ""
 
 
-def plain_words(node: ast.AST) -> Iterator[str]:
+def untranslated_literals(node: ast.AST) -> Iterator[str]:
     """Yield the English literals in an expression that are not message keys. Message arguments count too."""
     if isinstance(node, ast.Constant) and isinstance(node.value, str) and TWO_ENGLISH_WORDS.search(node.value):
         yield node.value
@@ -34,32 +34,32 @@ def plain_words(node: ast.AST) -> Iterator[str]:
     if isinstance(node, ast.Call) and callee_name(node) == "message":
         children = node.keywords  # skip the key, which is the positional argument
     for each in children:
-        yield from plain_words(each)
+        yield from untranslated_literals(each)
 
 
-def pieces(node: ast.AST) -> list[ast.AST]:
+def concatenated_parts(node: ast.AST) -> list[ast.AST]:
     """Return the parts of an f-string or a concatenation."""
     match node:
         case ast.JoinedStr(values=values):
-            return [piece for each in values for piece in pieces(each)]
+            return [piece for each in values for piece in concatenated_parts(each)]
         case ast.FormattedValue(value=value):
-            return pieces(value)
+            return concatenated_parts(value)
         case ast.BinOp(op=ast.Add(), left=left, right=right):
-            return [*pieces(left), *pieces(right)]
+            return [*concatenated_parts(left), *concatenated_parts(right)]
     return [node]
 
 
-def problems(source: str) -> Iterator[str]:
+def find_untranslatable_output(source: str) -> Iterator[str]:
     """Yield the line number and the reason for each untranslatable output call in `source`."""
     for node in walk(parse(source)):
         if not isinstance(node, ast.Call):
             continue
         callee = callee_name(node)
-        argument_pieces = [piece for each in node.args for piece in pieces(each)]
+        argument_pieces = [piece for each in node.args for piece in concatenated_parts(each)]
         has_message = any(callee_name(piece) == "message" for piece in argument_pieces)
         is_concatenated = len(argument_pieces) > len(node.args)
         if callee in (*PLAIN_PRINTERS, *TRANSLATING_PRINTERS):
-            literals = [text for each in node.args for text in plain_words(each)]
+            literals = [text for each in node.args for text in untranslated_literals(each)]
             if literals and literals[0] not in ALLOWED_ENGLISH:
                 yield f"{node.lineno}: no key: {literals[0]}"
             elif has_message and callee in PLAIN_PRINTERS:
@@ -70,7 +70,7 @@ def problems(source: str) -> Iterator[str]:
             yield f"{node.lineno}: put together from pieces"
 
 
-def words_of_template(source: str) -> list[str]:
+def untranslated_words(source: str) -> list[str]:
     """Return the words in an HTML template that are not wrapped in `message`."""
     # Drop Jinja's expressions, and then HTML's styles, scripts, tags and entities.
     page = "".join(text if kind == "data" else " " for _, kind, text in Environment(autoescape=True).lex(source))
@@ -80,12 +80,16 @@ def words_of_template(source: str) -> list[str]:
 
 def test_all_printed_text_has_a_translation_key() -> None:
     sources = {path.relative_to(PACKAGE): path.read_text(encoding="utf-8") for path in PACKAGE.rglob("*.py")}
-    printing = {name: text for name, text in sources.items() if re.search(r"print[(_]|write_|base.languages", text)}
-    assert [f"{name}:{each}" for name, text in printing.items() for each in problems(text)] == []
+    sources_with_output = {
+        name: text for name, text in sources.items() if re.search(r"print[(_]|write_|base.languages", text)
+    }
+    assert [
+        f"{name}:{each}" for name, text in sources_with_output.items() for each in find_untranslatable_output(text)
+    ] == []
 
 
 @pytest.mark.parametrize(
-    "planted",
+    "bad_code",
     [
         'print("no lab is up")',
         'terminal.write_line(f"{name} is up")',
@@ -98,16 +102,16 @@ def test_all_printed_text_has_a_translation_key() -> None:
         'print(localized(message("the lab {state}", state="is up")))',
     ],
 )
-def test_check_detects_untranslatable_output(planted: str) -> None:
-    assert len([*problems(planted)]) == 1
+def test_check_detects_untranslatable_output(bad_code: str) -> None:
+    assert len([*find_untranslatable_output(bad_code)]) == 1
 
 
 def test_all_html_text_has_a_translation_key() -> None:
     words_by_page = {
-        path.name: words_of_template(path.read_text(encoding="utf-8")) for path in PACKAGE.rglob("page/*.html")
+        path.name: untranslated_words(path.read_text(encoding="utf-8")) for path in PACKAGE.rglob("page/*.html")
     }
     assert {name: words for name, words in words_by_page.items() if words} == {}
 
 
 def test_check_detects_an_untranslatable_word_on_a_page() -> None:
-    assert words_of_template('<p class="soft">{{ message("Before") }} Planted</p>') == ["Planted"]
+    assert untranslated_words('<p class="soft">{{ message("Before") }} Planted</p>') == ["Planted"]

@@ -65,6 +65,7 @@ def assert_preserved(old, new, path="$"):
         ("challenge.json", lambda: kept.begun(Lab(RELEASED))),
         ("drill.parsed.json", lambda: read_drill(RELEASED / "drill.yaml").drill),
     ],
+    ids=["batch", "last attempt", "lab plan", "challenge in progress", "drill file"],
 )
 def test_file_is_read_without_loss(name, read):
     assert_preserved(read_released(name), to_jsonable_python(read()))
@@ -172,7 +173,9 @@ def test_policy_file_is_read(tmp_path):
     file = tmp_path / "policy.toml"
     file.write_text('cold = true\nmax-age-hours = 26\n[contains]\nstacks = ["web"]')
     policy = read_policy(file)
-    assert (policy.cold, policy.max_age_hours, policy.contains.stacks) == (True, 26, ("web",))
+    assert policy.cold is True
+    assert policy.max_age_hours == 26
+    assert policy.contains.stacks == ("web",)
 
 
 def test_hosts_file_is_read(tmp_path):

@@ -33,7 +33,7 @@ def after_restore(
     original_fields=None,
     copy_fields=None,
     query=None,
-    answer=None,
+    restored_digest=None,
     survived=NOTHING_SURVIVED,
     **data,
 ):
@@ -43,14 +43,14 @@ def after_restore(
         groups: the store's files, grouped by how they compare with the baseline.
         original_fields, copy_fields: more fields of the original and of the restored `NodeCopy`.
         query: the result of a query in the baseline.
-        answer: the output of that query after the restore, if it differs.
+        restored_digest: the digest of that query's output after the restore, if it differs.
         survived: the nodes where the disaster left each store intact. None means a checkpoint before any disaster.
         data: more fields of the `DataBaseline`.
     """
     original = NodeCopy(store.name, "node", services=("db",), **(original_fields or {}))
     copy = NodeCopy(store.name, "node", services=("db",), files={"node": groups}, **(copy_fields or {}))
     queries = {"data.queries.0": query} if query else {}
-    results = {key: replace(each, digest=answer or each.digest) for key, each in queries.items()}
+    results = {key: replace(each, digest=restored_digest or each.digest) for key, each in queries.items()}
     passing_probes = {"page": ProbeResult(good=1, wanted=1)}
     observation = Observation(hosts={}, data=DataState(copies=(copy,), queries=results), probes=passing_probes)
     baseline_data = DataBaseline(stores=(store,), originals=(original,), queries=queries, survived=survived, **data)
@@ -107,7 +107,9 @@ def test_data_that_survived_the_disaster_is_not_reported_as_unproven():
         pytest.param(False, {"query": QUERY}, ["data-missing"], id="not replaced"),
         pytest.param(True, {}, ["data-missing"], id="no query"),
         pytest.param(True, {"query": replace(QUERY, trivial=True)}, ["data-missing"], id="trivial query"),
-        pytest.param(True, {"query": QUERY, "answer": "other"}, ["query-mismatch", "data-missing"], id="query differs"),
+        pytest.param(
+            True, {"query": QUERY, "restored_digest": "other"}, ["query-mismatch", "data-missing"], id="query differs"
+        ),
     ],
 )
 def test_matching_query_excuses_missing_files_only_if_they_were_replaced(replaced, options, causes):
@@ -118,19 +120,21 @@ def test_matching_query_excuses_missing_files_only_if_they_were_replaced(replace
 
 @pytest.mark.parametrize("survived", [None, {}], ids=["after a backup", "after the restore"])
 @pytest.mark.parametrize(
-    ("listing", "written", "failures", "warnings"),
+    ("store_fields", "written", "failures", "warnings"),
     [
         pytest.param({}, True, [], ["volume-lost"], id="unlisted"),
         pytest.param({"policy": "files", "inside": "db"}, True, ["data-detached"], [], id="listed and written"),
         pytest.param({"policy": "files", "inside": "db"}, False, [], [], id="listed but never written"),
     ],
 )
-def test_replaced_anonymous_volume_fails_only_if_listed_and_written(survived, listing, written, failures, warnings):
+def test_replaced_anonymous_volume_fails_only_if_listed_and_written(
+    survived, store_fields, written, failures, warnings
+):
     """The name that Docker generated for the volume changes from "a" to "b", so the volume was replaced. A file group
-    marked "other" has changed content.
+    marked "other" has changed content. A volume is listed if the drill's `data` section gives it a policy.
     """
     groups = (FileGroup("file", "same"), FileGroup("file", "other"))
-    store = replace(ANONYMOUS, **listing)
+    store = replace(ANONYMOUS, **store_fields)
     checkpoint = after_restore(
         groups,
         store=store,
@@ -158,7 +162,7 @@ CHECKED_ONLY_BY_QUERY = {"groups": (), "store": replace(VOLUME, policy="query")}
 
 
 @pytest.mark.parametrize(
-    ("checkpoint", "state", "failing"),
+    ("checkpoint", "state_source", "failing"),
     [
         pytest.param(DATA_SURVIVED, "backup", [], id="incremental state archive"),
         pytest.param(after_restore(), "untouched", [], id="data only"),
@@ -180,13 +184,13 @@ CHECKED_ONLY_BY_QUERY = {"groups": (), "store": replace(VOLUME, policy="query")}
         ),
     ],
 )
-def test_suspected_backup_flaw_becomes_a_warning_if_the_restore_disproves_it(checkpoint, state, failing):
-    """`state` is the source of the restored swarm state. `failing` lists the flaws that are not downgraded.
+def test_suspected_backup_flaw_becomes_a_warning_if_the_restore_disproves_it(checkpoint, state_source, failing):
+    """`state_source` is the source of the restored swarm state. `failing` lists the flaws that are not downgraded.
 
     A restore never disproves stale-backup.
     """
     flaws = [Reason(cause, message("flaw")) for cause in BACKUP_FLAWS]
-    reasons = downgrade_disproved_findings(flaws, [replace(checkpoint, state_source=state)])
+    reasons = downgrade_disproved_findings(flaws, [replace(checkpoint, state_source=state_source)])
     assert [each.cause for each in reasons if each.severity is not Severity.WARNING] == [*failing, "stale-backup"]
 
 

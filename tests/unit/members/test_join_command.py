@@ -33,11 +33,12 @@ def test_refusal_has_an_empty_address() -> None:
     engine = FakeEngine("manager1")
     engine.fail_with("Error response from daemon: rpc error: code = Unknown desc = The swarm does not have a leader.")
     command = membership.read_join_command(machine("manager1", engine))
-    assert (command.address, command.command_line) == ("", "The swarm does not have a leader.")
+    assert command.address == ""
+    assert command.command_line == "The swarm does not have a leader."
 
 
 def test_empty_output_gives_an_empty_command() -> None:
-    assert parse_output("") == membership.JoinCommand("", "")
+    assert parse_output("") == membership.JoinCommand(address="", command_line="")
 
 
 @pytest.mark.parametrize(("endpoint", "host"), [("10.213.0.11:2377", "10.213.0.11"), ("[::1]:2377", "[::1]"), ("", "")])

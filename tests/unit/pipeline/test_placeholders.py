@@ -5,13 +5,15 @@ import pytest
 from swarmdrill._internal.base.documents.yaml_file import read_yaml
 from swarmdrill._internal.pipeline.request.variables import choose_placeholders
 
+# A placeholder in the name of a volume or secret must complete one of these names, if possible.
 OBJECTS = "volumes: {db: {}, prod_logs: {}}\nsecrets: {token_v2: {external: true}}\n"
 
 
 def placeholders_for(tmp_path, setting, objects=OBJECTS):
     """Return the placeholders for a stack of one service with `setting`, if V, W and X are all unset."""
     (tmp_path / "web.env").touch()
-    (file := tmp_path / "stack.yml").write_text(f"services:\n  a:\n    {setting}\n{objects}")
+    file = tmp_path / "stack.yml"
+    file.write_text(f"services:\n  a:\n    {setting}\n{objects}")
     return choose_placeholders([read_yaml(file)], {})
 
 
@@ -72,6 +74,14 @@ def test_a_placeholder_keeps_the_kind_of_value(tmp_path, setting, value):
         ("networks: {n: {name: '${V}_" + "n" * 58 + "_${W}'}}", {"V": "1", "W": "1"}),
         ("volumes: {db: {driver_opts: {type: none, o: bind, device: '${V}'}}}", {"V": "/srv/placeholder-v"}),
         ("volumes: {db: {driver_opts: {type: nfs, o: 'addr=${V}', device: ':${W}'}}}", {}),
+    ],
+    ids=[
+        "name is valid without the variable",
+        "name needs the variable",
+        "long config name",
+        "long network name",
+        "bind device",
+        "NFS options",
     ],
 )
 def test_placeholders_fit_top_level_objects(tmp_path, objects, values):

@@ -18,33 +18,33 @@ SHORTENERS = ("short_error", "describe_validation_error")
 STRING_METHODS = ("strip", "rstrip", "splitlines", "partition", "removeprefix")
 
 
-def assigned_in(scope: ast.AST) -> Mapping[str, list[ast.expr]]:
+def find_assignments(scope: ast.AST) -> Mapping[str, list[ast.expr]]:
     """Return the values assigned to each name in a function."""
-    found: dict[str, list[ast.expr]] = {}
+    values_by_name: dict[str, list[ast.expr]] = {}
     for node in walk(scope):
         if isinstance(node, ast.Assign | ast.AnnAssign | ast.NamedExpr) and node.value:
             targets = node.targets if isinstance(node, ast.Assign) else [node.target]
             for target in (each for each in targets if isinstance(each, ast.Name)):
-                found.setdefault(target.id, []).append(node.value)
-    return found
+                values_by_name.setdefault(target.id, []).append(node.value)
+    return values_by_name
 
 
-def is_external_text(node: ast.expr, assigned: Mapping[str, list[ast.expr]]) -> bool:
+def is_external_text(node: ast.expr, assignments: Mapping[str, list[ast.expr]]) -> bool:
     """Whether an expression looks like external text: a name, an attribute, or a part of one.
 
     Text that this project composes, such as an f-string, a join or a `describe()`, must use `message`.
     """
     match node:
         case ast.Name(id=name):
-            return not any(is_own_text(value) for value in assigned.get(name, ()))
+            return not any(is_own_text(value) for value in assignments.get(name, ()))
         case ast.Attribute(value=value) | ast.Subscript(value=value):
-            return isinstance(value, ast.Name | ast.Attribute) or is_external_text(value, assigned)
+            return isinstance(value, ast.Name | ast.Attribute) or is_external_text(value, assignments)
         case ast.BoolOp(op=ast.Or(), values=[first, *_]):
-            return is_external_text(first, assigned)
+            return is_external_text(first, assignments)
         case ast.Call(func=ast.Attribute(attr=name, value=value)) if name in STRING_METHODS:
-            return is_external_text(value, assigned)
+            return is_external_text(value, assignments)
         case ast.Call(func=ast.Name(id="str"), args=[value]):
-            return is_external_text(value, assigned)
+            return is_external_text(value, assignments)
         case ast.Call(func=ast.Name(id=name)):
             return name in SHORTENERS
     return False
@@ -73,14 +73,15 @@ def find_quoted_own_text(source: str) -> list[str]:
     """Return each call of `quoted` on the project's own text."""
     tree = parse(source)
     scopes = [node for node in walk(tree) if isinstance(node, ast.FunctionDef)]
-    found = []
-    for node in (each for each in walk(tree) if isinstance(each, ast.Call) and function_name(each) == "quoted"):
+    bad_calls = []
+    quoted_calls = (each for each in walk(tree) if isinstance(each, ast.Call) and function_name(each) == "quoted")
+    for node in quoted_calls:
         enclosing_functions = [scope for scope in scopes if scope.lineno <= node.lineno <= (scope.end_lineno or 0)]
         argument = node.args[0] if node.args else node.keywords[0].value
         innermost_scope = enclosing_functions[-1] if enclosing_functions else tree
-        if not is_external_text(argument, assigned_in(innermost_scope)):
-            found.append(f"{node.lineno}: {ast.unparse(node)}")
-    return found
+        if not is_external_text(argument, find_assignments(innermost_scope)):
+            bad_calls.append(f"{node.lineno}: {ast.unparse(node)}")
+    return bad_calls
 
 
 def test_only_external_text_is_quoted() -> None:

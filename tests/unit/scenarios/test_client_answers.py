@@ -1,7 +1,7 @@
 """The scenario for the claim "after a restore at another address, no manager can join" (E3) judges by the resulting
 swarm, not by the output of `docker swarm join`.
 
-The claim holds in the `usual` simulated swarm, and not in the `other` one. `says` returns a claim's reported outcome.
+The claim holds in the `usual` simulated swarm, and not in the `other` one.
 """
 
 from pathlib import Path
@@ -27,10 +27,10 @@ REFUSED = (1, "", "Error response from daemon: remote CA does not match fingerpr
 def join_replies(monkeypatch: pytest.MonkeyPatch) -> list[tuple[int, str, str]]:
     """A list into which the test puts the client's reply to every join, regardless of the real result."""
     replies: list[tuple[int, str, str]] = []
-    join = membership.join_with_token
+    real_join = membership.join_with_token
 
     def join_with_fake_reply(machine: Machine, token: str, through: Machine) -> Reply:
-        join(machine, token, through)
+        real_join(machine, token, through)
         exit_status, stdout, stderr = replies[0]
         elapsed_seconds = 20.9
         return classify_reply(
@@ -41,24 +41,25 @@ def join_replies(monkeypatch: pytest.MonkeyPatch) -> list[tuple[int, str, str]]:
     return replies
 
 
-@pytest.mark.parametrize("answer", [JOINED, TIMED_OUT], ids=["joined", "timed out"])
+@pytest.mark.parametrize("reply", [JOINED, TIMED_OUT], ids=["joined", "timed out"])
 @pytest.mark.parametrize(
-    ("world", "outcome", "status"),
+    ("swarm_setup", "outcome", "status"),
     [(CASES["E3"].usual, Outcome.HELD, "passed"), (CASES["E3"].other, Outcome.REFUTED, "failed")],
     ids=["nobody leads", "it works"],
 )
 def test_verdict_depends_on_the_swarm_not_on_the_clients_reply(
     join_replies: list[tuple[int, str, str]],
-    world: Setup,
-    answer: tuple[int, str, str],
+    swarm_setup: Setup,
+    reply: tuple[int, str, str],
     outcome: Outcome,
     status: str,
     fake_time: FakeClock,
     tmp_path: Path,
 ) -> None:
-    join_replies.append(answer)
-    result = DRILLS[CASES["E3"].drill].run(fake_time, tmp_path, setup=world)
-    assert (result.outcome_of("E3"), result.record.status) == (outcome, status), str(result)
+    join_replies.append(reply)
+    result = DRILLS[CASES["E3"].drill].run(fake_time, tmp_path, setup=swarm_setup)
+    assert result.outcome_of("E3") == outcome, str(result)
+    assert result.record.status == status, str(result)
 
 
 def test_join_refused_before_it_starts_leaves_the_claim_unknown(
@@ -66,4 +67,5 @@ def test_join_refused_before_it_starts_leaves_the_claim_unknown(
 ) -> None:
     join_replies.append(REFUSED)
     result = DRILLS[CASES["E3"].drill].run(fake_time, tmp_path)
-    assert (result.outcome_of("E3"), result.record.status) == (Outcome.UNKNOWN, "failed"), str(result)
+    assert result.outcome_of("E3") == Outcome.UNKNOWN, str(result)
+    assert result.record.status == "failed", str(result)

@@ -1,7 +1,7 @@
 """Rate a trainee's repair on one fake manager. A problem is "wrong", "healing" or a lab failure.
 
 "Wrong" means that the trainee must act. "Healing" means that the problem may clear up by itself.
-It counts as healing for at most `HEALING_SECONDS`.
+It counts as healing for at most `HEALING_SECONDS`; `transient_seconds` is how long it has lasted so far.
 """
 
 from dataclasses import replace
@@ -39,14 +39,14 @@ class OneManager:
     """A fake swarm that is healthy until a test changes its `engine` or its `facts`."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        self.engine, self.facts = FakeEngine("manager1"), HEALTHY_FACTS
+        self.engine = FakeEngine("manager1")
+        self.facts = HEALTHY_FACTS
         self.engine.set_rows("version", {"Version": "26.1.5+dfsg1"})
         self.engine.set_rows("info", {"LocalNodeState": "active", "Error": ""})
         self.engine.set_reply("node ls", "id manager1 Ready Active Leader")
         monkeypatch.setattr(checker, "read_node_facts", lambda *_: self.facts)
         monkeypatch.setattr(checker, "read_cluster_state", lambda _: HEALTHY_STATE)
         monkeypatch.setattr(checker.SwarmCheck, "_log_comparisons", {})
-        # `blind` describes the machines that cannot resolve or reach a task.
         monkeypatch.setattr(ProbeService, "find_network_problems", lambda *_: NO_MESSAGE)
 
     def check(self, expected_version: str = "") -> RepairCheckResult:

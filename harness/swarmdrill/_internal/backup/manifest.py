@@ -62,19 +62,19 @@ def classify_restored_copy(
 ) -> CopyFinding:
     """Classify the directory that was restored on `machine`. The most specific matching kind wins.
 
-    `backups` has every manager's manifest from when the backup was taken, and `current_backup` the current manifest of
-    this machine's backup. `nested_directory` is the subdirectory that `cp -r` creates if its target already exists.
+    `backups` has each manager's manifest at the time of the backup. `current_backup` is this machine's backup as it is
+    now. `nested_directory` is the subdirectory that `cp -r` creates if its target already exists.
     """
     original = backups[machine]
     if restored == original:
         return CopyFinding(machine, CopyKind.FAITHFUL, message("{number} files match the backup", number=len(restored)))
     certificate = _certificate_digest(restored)
-    for other, manifest in backups.items():
-        if other != machine and certificate and certificate == _certificate_digest(manifest):
-            detail = message("the node certificate comes from {machine}'s backup", machine=other)
+    for other_machine, manifest in backups.items():
+        if other_machine != machine and certificate and certificate == _certificate_digest(manifest):
+            detail = message("the node certificate comes from {machine}'s backup", machine=other_machine)
             return CopyFinding(machine, CopyKind.SWAPPED, detail)
     nested_paths = {path for path in restored if path.startswith(f"{nested_directory}/")}
-    if nested_paths and {path.removeprefix(f"{nested_directory}/") for path in nested_paths} >= set(original):
+    if nested_paths and all(f"{nested_directory}/{path}" in nested_paths for path in original):
         detail = message("the backup is in {name}/ inside an older state directory", name=nested_directory)
         return CopyFinding(machine, CopyKind.NESTED, detail)
     damaged = sorted(path for path in original if path in current_backup and current_backup[path] != original[path])

@@ -1,7 +1,7 @@
 """Run a batch: several `certify` or `upgrade` jobs in sequence, each with its own process and reports directory.
 
 A shard is the part of a batch that one computer runs; `swarmdrill merge` combines the shards' results. The partition is
-a digest of the assignment of jobs to shards, so all shards of one batch have the same. A profile is a file that lists
+a digest of the assignment of jobs to shards, which all shards of one batch share. A profile is a file that lists
 the jobs which the batch must include. A job's documents are the files of its certificate or upgrade report.
 """
 
@@ -40,7 +40,7 @@ _RESULT_FILES = ("certificate.json", "upgrade.json")
 _OPTIONS_THAT_MAY_DIFFER = {
     *("shard", "reports_dir", "batch_dir", "state_dir", "docker_host", "subnet", "side_by_side", "timeout_scale"),
     *("key", "unlock_key_file", "ask_unlock_key", "lang", "keep", "export", "pause", "verbose", "json", "quiet"),
-    *("command_line", "origin", "named"),  # how the options were given
+    *("command_line", "origin", "named"),  # these only record how the options were given
     "limit_disks",  # not an option, and not part of stored fingerprints
 }
 
@@ -106,7 +106,8 @@ def plan_shards(jobs: Sequence[batch.BatchJob], settings: Settings) -> batch.Bat
     version = merging.describe_version(swarmdrill.__version__, commit=source["commit"], is_clean=source["clean"])
     required_jobs = batch.read_profile(settings.profile) if settings.profile else ()
     record = batch.plan_batch(jobs, settings.shard or Shard(1, of=1), version, required_jobs)
-    shard, count = record.shard, record.shard.shard_count
+    shard = record.shard
+    count = shard.shard_count
     heading = message(
         "shard {number}/{of}; partition {partition}", number=shard.number, of=count, partition=shard.partition
     )
@@ -132,7 +133,9 @@ def run(jobs: Sequence[batch.BatchJob], settings: Settings) -> ExitStatus:
         _label_runs(record, name, job_directory / "results")
         batch.write(record, reports)
     job_records = {reports / batch.JOBS_DIR / name: job for name, job in record.ended.items()}
-    merged = merged_batch.MergedBatch(job_records, (), record.unmet_requirements, plan=record)  # no missing jobs
+    merged = merged_batch.MergedBatch(
+        job_records, missing_results=(), unmet_requirements=record.unmet_requirements, plan=record
+    )
     merged_batch.collect_job_results(merged, reports)
     status_lines = [batch.job_status_line(name, job.status) for name, job in record.ended.items()]
     print("", *map(localized, status_lines), sep="\n")
@@ -149,9 +152,10 @@ def _find_result_file(reports_dir: Path, job: batch.JobRecord) -> Path | None:
 
 def _label_runs(record: batch.BatchRecord, job: str, results: Path) -> None:
     """Label a job's stored runs, so that `swarmdrill history` shows a row per job and a column per batch."""
-    job_names = sorted(record.requests)  # the jobs of all shards
+    all_jobs = sorted(record.requests)
     # `history` puts runs with the same partition into one column. So record job N as shard N of the batch's partition.
-    shard = ShardRecord(job_names.index(job) + 1, record.shard.partition, tuple((name,) for name in job_names))
+    one_job_per_shard = tuple((name,) for name in all_jobs)
+    shard = ShardRecord(number=all_jobs.index(job) + 1, partition=record.shard.partition, planned=one_job_per_shard)
     for file in record.ended[job].runs:
         stored = records.read_run(results / file)
         records.write_run(replace(stored, run=replace(stored.run, job=job, shard=shard)), results)

@@ -11,8 +11,7 @@ from pathlib import Path
 from swarmdrill._internal.host import tools
 
 DEFAULT_SOCKET = "unix:///var/run/docker.sock"
-# The context name that means "no context".
-_NO_CONTEXT = "default"
+_DEFAULT_CONTEXT = "default"  # built into the client; it uses the default socket
 
 
 def resolve_engine_address(client: str) -> str:
@@ -23,7 +22,7 @@ def resolve_engine_address(client: str) -> str:
     if address := os.environ.get("DOCKER_HOST"):
         return address
     context = os.environ.get("DOCKER_CONTEXT") or _configured_context()
-    if context in ("", _NO_CONTEXT):
+    if context in ("", _DEFAULT_CONTEXT):
         return DEFAULT_SOCKET
     command = [client, "context", "inspect", "--format", "{{.Endpoints.docker.Host}}", context]
     return tools.command_output(command).strip() or f"unix:///no-context-is-called/{context}"
@@ -34,7 +33,8 @@ def redact_address(address: str) -> str:
     if not address.startswith("unix://"):
         scheme, separator, _ = address.partition("://")
         return f"{scheme}://[redacted]" if separator else "[redacted]"
-    path, home = address.removeprefix("unix://"), _home()
+    path = address.removeprefix("unix://")
+    home = _home()
     return f"unix://~{path.removeprefix(home)}" if home and path.startswith(f"{home}/") else address
 
 

@@ -10,12 +10,13 @@ from swarmdrill._internal.judge.services import SETTLE_SECONDS
 
 
 def check_registry(baseline: Baseline, now: Observation) -> Iterator[Reason | NotChecked]:
-    """Check that the registry serves every image that it served before the disaster (`baseline.seen`), by id."""
-    if baseline.seen.registry is None or (baseline.seen.registry and now.registry is None):
+    """Check that the registry serves every image that it served before the disaster, with the same id."""
+    old_ids, new_ids = baseline.seen.registry, now.registry  # image ids by name; None if the registry was not read
+    if old_ids is None or (old_ids and new_ids is None):
         yield now.report_unread(message("Registry"), "registry")
         return
-    for image, old_id in baseline.seen.registry.items():
-        new_id = (now.registry or {}).get(image, "")
+    for image, old_id in old_ids.items():
+        new_id = new_ids.get(image, "") if new_ids else ""
         if old_id and new_id != old_id and image not in baseline.data.excluded_images:
             text = message("The registry cannot serve {image}", image=image)
             if new_id:

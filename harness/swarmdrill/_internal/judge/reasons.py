@@ -395,7 +395,7 @@ class Cause(StrEnum):
     )
 
 
-# Warnings that follow from the kind of procedure, as a cold backup stops the managers. Reports show them as its cost.
+# Warnings that a kind of procedure cannot avoid: a cold backup must stop the managers. Reports show them as its cost.
 INHERENT_CAUSES = frozenset({Cause.QUORUM_LOST})
 # Mistakes in the procedure, from which other findings follow. Each can also lead to the ones after it.
 _ROOT_CAUSES = (
@@ -429,7 +429,8 @@ def causal_rank(reason_id: str) -> int:
         return -1
     if reason_id in _ROOT_CAUSES:
         return _ROOT_CAUSES.index(Cause(reason_id))
-    return len(_ROOT_CAUSES) + 1 if reason_id in _SYMPTOMS else len(_ROOT_CAUSES)
+    after_root_causes = len(_ROOT_CAUSES)
+    return after_root_causes + 1 if reason_id in _SYMPTOMS else after_root_causes
 
 
 @dataclass(frozen=True)
@@ -465,18 +466,17 @@ class Reason:
 def derive_verdict(
     reasons: Iterable[Reason], unknown_causes: Collection[str] = (), *, failure_confirmed: bool = False
 ) -> DrillVerdict:
-    """Return the verdict of the most severe finding, or UNKNOWN if there are `unknown_causes`: texts that say why
-    the run cannot decide, such as a lab failure. `certify`, `verify` and `upgrade` all decide with this.
+    """Return the verdict of the most severe finding, or UNKNOWN if there are `unknown_causes`, such as a lab failure.
 
-    With `failure_confirmed`, a failure outweighs them: the lab was ruled out when it was found, so nothing that
-    happened later can invalidate it.
+    `failure_confirmed` means that the lab was ruled out when a failure was found, so the failure stands despite any
+    `unknown_causes`. `certify`, `verify` and `upgrade` all decide with this function.
     """
-    severities = {each.severity for each in reasons} - {Severity.WARNING}
-    if unknown_causes and not (failure_confirmed and severities):
+    failure_severities = {each.severity for each in reasons} - {Severity.WARNING}
+    if unknown_causes and not (failure_confirmed and failure_severities):
         return DrillVerdict.UNKNOWN
-    if Severity.FATAL in severities:
+    if Severity.FATAL in failure_severities:
         return DrillVerdict.DOES_NOT
-    return DrillVerdict.WITH_LOSSES if severities else DrillVerdict.RESTORES
+    return DrillVerdict.WITH_LOSSES if failure_severities else DrillVerdict.RESTORES
 
 
 def without_warnings(reasons: Iterable[Reason]) -> list[Reason]:
@@ -485,5 +485,5 @@ def without_warnings(reasons: Iterable[Reason]) -> list[Reason]:
 
 def worst_verdict(verdicts: Iterable[DrillVerdict]) -> DrillVerdict:
     """Return the worst verdict of several drills of one procedure. A known failure outweighs an unknown result."""
-    order = (DrillVerdict.RESTORES, DrillVerdict.UNKNOWN, DrillVerdict.WITH_LOSSES, DrillVerdict.DOES_NOT)
-    return max(verdicts, key=order.index, default=DrillVerdict.UNKNOWN)
+    best_to_worst = (DrillVerdict.RESTORES, DrillVerdict.UNKNOWN, DrillVerdict.WITH_LOSSES, DrillVerdict.DOES_NOT)
+    return max(verdicts, key=best_to_worst.index, default=DrillVerdict.UNKNOWN)

@@ -8,7 +8,7 @@ from swarmdrill._internal.judge.results import Coverage, CoverageRow, NotChecked
 
 
 def advice_lines(advice: Mapping[str, str]) -> Iterator[Message]:
-    """Yield a line for each id that has advice."""
+    """Yield a line for each non-empty text in `advice`, which is keyed by the id of a finding."""
     for id_, text in advice.items():
         if text:
             yield message("advice for {id}: {advice}", id=id_, advice=from_stored_text(text))

@@ -25,8 +25,7 @@ SWARM_NETWORKS = ("--filter", "driver=overlay", "--filter", "scope=swarm")
 CURRENT_TASK_STATES = ("ready", "running", "complete")
 # A swarm created without address pools reports this default only after its first restart (seen on 26.1.5).
 DEFAULT_POOLS = ["10.0.0.0/8"]
-# A summary names this many changed fields and counts the rest.
-MAX_NAMED_FIELDS = 3
+MAX_NAMED_FIELDS = 3  # a summary names this many changed fields and counts the rest
 
 
 def read_cluster_state(engine: Engine) -> ClusterState:
@@ -65,18 +64,18 @@ def wait_for_same_state(
     Use it after a restart, when nodes report and tasks are placed gradually. `part` selects the part of the state that
     is compared and returned.
     """
-    reads: list[ClusterState] = []
+    states_read: list[ClusterState] = []
 
     def is_same(state: ClusterState) -> bool:
-        reads.append(part(state))
-        return reads[-1] == before
+        states_read.append(part(state))
+        return states_read[-1] == before
 
     try:
         _read_until(engine, is_same)
     except ConditionNotMet:
-        if not reads:
+        if not states_read:
             raise
-    return reads[-1]
+    return states_read[-1]
 
 
 def _read_until(
@@ -101,7 +100,7 @@ def _try_read(engine: Engine, condition: Callable[[ClusterState], bool]) -> Answ
 
 def _read_state(engine: Engine) -> ClusterState:
     why = message("read the cluster's state")
-    objects = [_parse_object("cluster", "", _read_cluster_object(engine, why))]
+    objects = [_parse_object("cluster", name="", inspected=_read_cluster_object(engine, why))]
     for node in engine.listed(NODES.full_documents, why=why).documents():
         objects.append(_parse_object("node", node["Description"].get("Hostname", ""), node))
     task_states = _read_desired_task_states(engine, why)
@@ -177,22 +176,22 @@ def describe_differences(before: ClusterState, after: ClusterState) -> tuple[Mes
 def compare_states(before: ClusterState, after: ClusterState) -> tuple[Difference, ...]:
     """Return every changed field. A lost or new object has an empty path and its id as the value.
 
-    Objects are matched by kind and id, and the rest by name, so that a recreated object is compared with its original.
+    Objects are matched by id, or else by `str()` (kind and name), so a recreated object is compared with its original.
     """
     changes: list[Difference] = []
     before_ids = {(each.kind, each.id) for each in before.objects}
     after_by_id = {(each.kind, each.id): each for each in after.objects}
-    unmatched = [each for each in after.objects if (each.kind, each.id) not in before_ids]
+    new_objects = [each for each in after.objects if (each.kind, each.id) not in before_ids]
     for original in before.objects:
-        same_name = (each for each in unmatched if str(each) == str(original))
+        same_name = (each for each in new_objects if str(each) == str(original))
         counterpart = after_by_id.get((original.kind, original.id)) or next(same_name, None)
-        if counterpart in unmatched:
-            unmatched.remove(counterpart)
+        if counterpart in new_objects:
+            new_objects.remove(counterpart)
         if counterpart is None:
             changes.append(Difference(str(original), path="", before=original.id, after=None))
         else:
             changes += find_differences(str(original), original.fields, counterpart.fields)
-    return (*changes, *(Difference(str(each), path="", before=None, after=each.id) for each in unmatched))
+    return (*changes, *(Difference(str(each), path="", before=None, after=each.id) for each in new_objects))
 
 
 def summarize_changes(before: ClusterState, after: ClusterState) -> Message:

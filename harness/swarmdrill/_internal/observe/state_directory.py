@@ -37,7 +37,7 @@ def filter_raft_files(paths: Iterable[str]) -> tuple[str, ...]:
 
 def read_raft_id(machine: Machine) -> str:
     """Return the manager's Raft id at its last start. Raises LabBroken if its engine log shows no start."""
-    return parse_last_start_position(machine.name, machine.engine_log(0)).raft_id
+    return parse_last_start_position(machine.name, machine.engine_log(since=0)).raft_id
 
 
 def wait_for_snapshot_count(cluster: Cluster, machine: Machine, count: int) -> Message:

@@ -70,7 +70,8 @@ def check_drill(
     `host_mode_ports` publishes every port in host mode. `use_stand_ins` replaces service images with a stub server.
     """
     result = Preflight()
-    spec, provider = drill.drill, registry.selected_provider(settings)
+    spec = drill.drill
+    provider = registry.selected_provider(settings)
     with result.collect_problems():
         drill.require_files()
     for entry in spec.all_stacks:
@@ -78,12 +79,12 @@ def check_drill(
             with result.collect_problems():
                 result.stacks[entry.name] = load_stack(drill, entry, environment)
     # For each image archive, its images' VOLUME paths by image name; None if the archive cannot be listed.
-    archives = []
+    archive_listings = []
     for archive in filter(Path.exists, map(drill.resolve_path, spec.images)):
         with result.collect_problems():
             require_loadable([archive])
-            archives.append(archived_images(archive))
-    archived = {name: paths for each in archives for name, paths in (each or {}).items()}
+            archive_listings.append(archived_images(archive))
+    archived = {name: paths for each in archive_listings for name, paths in (each or {}).items()}
     # Without virtual IPs for services, the lab has no ingress mesh either.
     has_vips, why_no_vips = provider.can(SERVICE_VIPS)
     lab = LabTraits(
@@ -99,21 +100,22 @@ def check_drill(
         stack.adaptation = adapt(name, stack, lab)
         result.substitutions += stack.adaptation.substitutions
         result.problems += checks.find_deploy_errors(name, stack)
-        if spec.has_setup_steps:  # they may provide whatever the following checks miss
+        if spec.has_setup_steps:  # these steps may add the labels, plugins and images that are checked below
             continue
         result.problems += checks.find_scheduling_errors(stack, lab)
-        idle = {key for key, service in stack.services.items() if placement.never_runs(service, lab.nodes)}
+        idle_services = {key for key, service in stack.services.items() if placement.never_runs(service, lab.nodes)}
         # Reservations are compared with this host, so only if it runs the labs (Docker's default socket).
         if provider.host.uses_default_socket:
-            result.problems += checks.find_oversized_reservations(stack, idle)
-        if None not in archives:  # an archive that cannot be listed may have any image
-            result.problems += checks.find_missing_images(stack, lab.image_sources, stack.services.keys() - idle)
-            result.warnings += checks.find_missing_images(stack, lab.image_sources, idle)
+            result.problems += checks.find_oversized_reservations(stack, idle_services)
+        if None not in archive_listings:  # an archive that cannot be listed may have any image
+            running_services = stack.services.keys() - idle_services
+            result.problems += checks.find_missing_images(stack, lab.image_sources, running_services)
+            result.warnings += checks.find_missing_images(stack, lab.image_sources, idle_services)
     result.problems += checks.find_port_conflicts(result.stacks)
     result.problems += checks.find_unmet_needs(drill, result.stacks, lab.nodes)
     result.warnings += checks.find_bind_warnings(drill, result.stacks, lab.nodes)
     result.problems += servers.find_server_errors(drill, result.stacks)
-    if len(result.stacks) == len(spec.all_stacks):
+    if len(result.stacks) == len(spec.all_stacks):  # every stack was loaded
         declared = DeclaredData(drill, result.stacks)
         result.problems += declared.problems()
         result.warnings += [*declared.warnings(), *find_uncovered(declared, lab.image_sources).warnings()]
@@ -133,8 +135,8 @@ def check_drill(
     result.warnings += _script_warnings(drill)
     result.warnings += servers.find_old_aws_cli(spec, settings.engine)
     result.warnings += _null_expectation_warnings(drill)
-    used = {name for stack in result.stacks.values() for name in stack.variables if environment.get(name)}
-    if names := sorted(used - spec.variables.keys()):
+    set_in_environment = {name for stack in result.stacks.values() for name in stack.variables if environment.get(name)}
+    if names := sorted(set_in_environment - spec.variables.keys()):
         result.warnings.append(message("The lab gets these variables from your environment: {names:,}", names=names))
     return result
 
@@ -196,7 +198,7 @@ def _null_expectation_warnings(drill: LoadedDrill) -> Iterator[Message]:
 
 
 def _script_warnings(drill: LoadedDrill) -> Iterator[Message]:
-    """Warn of scripts under `carry` that will not run: a byte order mark, CRLF, or no execute permission."""
+    """Warn of `carry` scripts (copied to the nodes) with a byte order mark, CRLF, or no execute permission."""
     commands = "\n".join(step.run for phase in PHASES for step in attrgetter(phase)(drill.drill))
     carried = map(drill.resolve_path, drill.drill.carry)
     files_by_entry = (sorted(path.rglob("*")) if path.is_dir() else [path] for path in carried)

@@ -39,7 +39,7 @@ COMPARED_KINDS: Mapping[ObjectKind, tuple[ListEndpoint, AttributeReaders]] = {
         NETWORKS,
         {
             "driver": lambda each: each["Driver"],
-            "subnets": lambda each: ", ".join(one["Subnet"] for one in each["IPAM"]["Config"] or ()),
+            "subnets": lambda each: ", ".join(pool["Subnet"] for pool in each["IPAM"]["Config"] or ()),
             "attachable": lambda each: each["Attachable"],
             "internal": lambda each: each["Internal"],
         },
@@ -58,8 +58,7 @@ class ListedObject:
     attributes: Mapping[str, object]
 
 
-# Objects by (kind, id).
-ObjectListing = Mapping[tuple[str, str], ListedObject]
+ObjectListing = Mapping[tuple[str, str], ListedObject]  # by (kind, id)
 
 
 def list_live_objects(manager: Machine) -> ObjectListing:

@@ -1,7 +1,7 @@
 """Parse the records of a transcript's `events.jsonl` back into events. `transcript` describes the format.
 
-Each record has one translatable message (`from_record`). If an event has several texts, they are its arguments.
-`Looked` is a periodic sample of one machine.
+Each record has one translatable message, which `from_record` returns. If an event has several texts, they are that
+message's arguments. `Looked` is a periodic sample of one machine, and `LooksBegan` marks the start of the sampling.
 """
 
 import json
@@ -16,10 +16,7 @@ Record = Mapping[str, Any]
 
 
 def read_events(file: Path) -> Iterator[events.Event]:
-    """Yield the supported events in a file, in order. Raises ValueError for an invalid line.
-
-    A truncated last line, as a killed process leaves it, is ignored.
-    """
+    """Yield a file's supported events. Skip a last line that a kill truncated; raise ValueError for an invalid line."""
     with file.open(encoding="utf-8") as lines:
         for line in lines:
             if line.endswith("\n") and (event := parse_event(json.loads(line))):
@@ -33,7 +30,7 @@ def parse_event(record: Record) -> events.Event | None:
         """Return the fields that all events have, and those of `names`, which need no conversion."""
         return {name: record[name] for name in ("at", "step", *names)}
 
-    def argument(name: str) -> Message:
+    def message_arg(name: str) -> Message:
         value = from_record(record).args[name]
         return value if isinstance(value, Message) else quoted(str(value))
 
@@ -41,12 +38,12 @@ def parse_event(record: Record) -> events.Event | None:
         case "ScenarioStarted":
             return events.ScenarioStarted(**fields("name", "trial"), title=from_record(record))
         case "ScenarioFinished":
-            return events.ScenarioFinished(**fields("name", "trial", "status"), title=argument("title"))
+            return events.ScenarioFinished(**fields("name", "trial", "status"), title=message_arg("title"))
         case "StepStarted":
             return events.StepStarted(**fields("id", "phase"), title=from_record(record))
         case "StepFinished":
-            title = argument("title") if record["error"] else from_record(record)
-            error = argument("error") if record["error"] else NO_MESSAGE
+            title = message_arg("title") if record["error"] else from_record(record)
+            error = message_arg("error") if record["error"] else NO_MESSAGE
             status = events.StepStatus(record["status"])
             return events.StepFinished(**fields("id", "phase", "duration"), title=title, status=status, error=error)
         case "CommandFinished":
@@ -56,16 +53,16 @@ def parse_event(record: Record) -> events.Event | None:
         case "Observation":
             # If the text is translatable too, the message wraps both the title and the text.
             if from_record(record).args.keys() == {"title", "text"}:
-                return events.Observation(**fields("machine"), title=argument("title"), text=argument("text"))
+                return events.Observation(**fields("machine"), title=message_arg("title"), text=message_arg("text"))
             return events.Observation(**fields("machine", "text"), title=from_record(record))
         case "Waiting":
-            return events.Waiting(**fields("elapsed", "pause"), what=argument("what"), why=argument("why"))
+            return events.Waiting(**fields("elapsed", "pause"), what=message_arg("what"), why=message_arg("why"))
         case "VerdictGiven":
             return events.VerdictGiven(
                 **fields(),
                 claims=tuple(record["claims"]),
-                expected=argument("expected"),
-                observed=argument("observed"),
+                expected=message_arg("expected"),
+                observed=message_arg("observed"),
                 outcome=events.Outcome(record["outcome"]),
                 engine=record.get("engine", ""),
             )
@@ -74,7 +71,7 @@ def parse_event(record: Record) -> events.Event | None:
             details = record.get("details", "")
             return events.TrialObserved(**fields(), outcome=from_record(record), factors=factors, details=details)
         case "Timed":
-            return events.Timed(**fields(), title=argument("title"), spans=tuple(map(_parse_span, record["spans"])))
+            return events.Timed(**fields(), title=message_arg("title"), spans=tuple(map(_parse_span, record["spans"])))
         case "LooksBegan":
             return events.LooksBegan(**fields(), machines=tuple(record["machines"]))
         case "Looked":

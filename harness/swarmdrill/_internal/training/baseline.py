@@ -17,8 +17,8 @@ from swarmdrill._internal.observe.observer import Observer
 from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS
 from swarmdrill._internal.training.check_result import RepairFinding
 
-_FILE = "baseline.json"
-_ADAPTER = TypeAdapter(Observation)
+_BASELINE_FILE = "baseline.json"
+_OBSERVATION_ADAPTER = TypeAdapter(Observation)
 _CHECKS = (check_leader, check_services, check_discovery, check_traffic)
 
 
@@ -31,20 +31,21 @@ def save_baseline(cluster: Cluster, service: ProbeService) -> None:
         return NotYet(join_messages(problems)) if problems else Done(observation)
 
     observation = cluster.wait(message("the baseline is recorded"), poll_healthy, seconds=RECOVERY_SECONDS)
-    (cluster.lab.directory / _FILE).write_bytes(_ADAPTER.dump_json(replace(observation, state=None, contents=None)))
+    without_objects = replace(observation, state=None, contents=None)
+    (cluster.lab.directory / _BASELINE_FILE).write_bytes(_OBSERVATION_ADAPTER.dump_json(without_objects))
 
 
 def find_regressions(cluster: Cluster, service: ProbeService) -> tuple[RepairFinding, ...]:
     """Return what worked in the baseline and fails now. Raises LabBroken if the swarm cannot be read."""
-    file = cluster.lab.directory / _FILE
+    file = cluster.lab.directory / _BASELINE_FILE
     try:
-        before = _ADAPTER.validate_json(file.read_bytes())
+        before = _OBSERVATION_ADAPTER.validate_json(file.read_bytes())
     except FileNotFoundError:
         return ()  # an earlier version of swarmdrill started this challenge
     except ValidationError as error:
         raise UsageProblem(message("{path}: {problem}", path=file, problem=describe_validation_error(error))) from None
     assessment = assess(Baseline(before, stable_seconds=0), _observe(cluster, service), _CHECKS)
-    if assessment.problems and not assessment.failures:
+    if assessment.problems and not assessment.failures:  # nothing failed, but some checks could not run
         raise LabBroken(join_messages(assessment.problems))
     why = message("it worked before the challenge began")
     return tuple(RepairFinding(each.machine, each.text, why, is_transient=True) for each in assessment.failures)

@@ -11,8 +11,7 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.lab.faults.engines import DAEMON_FILE
 from swarmdrill._internal.lab.swarm.machine import ENGINE_LOG, Machine
 
-# Nodes discover each other's tasks through this port. Managers talk to each other on 2377.
-GOSSIP_PORT = 7946
+GOSSIP_PORT = 7946  # nodes discover each other's tasks through this port
 WAL_PATTERN = f"{WAL}/*.wal"
 
 # Prints the addresses that accept no connection within a second. One process tries them all, because on a busy host
@@ -53,31 +52,20 @@ cat {SWARM_DIR}/{identity.CERTIFICATE_FILE} 2>/dev/null || true
 
 @dataclass(frozen=True)
 class NodeFacts:
-    """A node's state, as read without the Docker API.
+    """A node's state, as read without the Docker API."""
 
-    Args:
-        unit_states: systemd's states of docker.service: loaded or masked; active or failed; enabled or disabled.
-        uptime_seconds: dockerd's uptime; negative if it is not running.
-        unreachable_addresses: the addresses, possibly including its own, whose gossip port it cannot reach.
-        swarm_id: the swarm id in its certificate; empty without a certificate.
-        certificate_expired: whether that certificate has expired, by the machine's own clock.
-        missing_files: the files that a manager's state directory needs and this one lacks.
-        validation_error: dockerd's error for daemon.json; always empty before Docker 23, which added `--validate`.
-        leaderless: whether the dockerd log names no leader since it started or last lost one.
-    """
-
-    unit_states: tuple[str, ...]
-    uptime_seconds: int
+    unit_states: tuple[str, ...]  # of docker.service: loaded or masked, active or failed, enabled or disabled
+    uptime_seconds: int  # of dockerd; negative if it is not running
     started_outside_systemd: bool
     listens_for_gossip: bool
-    unreachable_addresses: tuple[str, ...]
-    swarm_id: str
-    certificate_expired: bool = False
-    missing_files: tuple[str, ...] = ()
+    unreachable_addresses: tuple[str, ...]  # those whose gossip port it cannot reach, possibly including its own
+    swarm_id: str  # from its certificate; empty without one
+    certificate_expired: bool = False  # by the machine's own clock
+    missing_files: tuple[str, ...] = ()  # of those that a manager's state directory needs
     half_installed_packages: tuple[str, ...] = ()
     daemon_json: str = ""
-    validation_error: str = ""
-    leaderless: bool = False
+    validation_error: str = ""  # dockerd's error for daemon.json; empty before Docker 23, which added `--validate`
+    leaderless: bool = False  # the dockerd log names no leader since it started or last lost one
 
     @property
     def has_bad_daemon_json(self) -> bool:
@@ -118,7 +106,8 @@ def read_node_facts(machines: Sequence[Machine], machine: Machine) -> NodeFacts:
     daemon_json, validation_error, last_raft_event, now = lines[7:]
     try:
         certificate = identity.read_identity(certificate_pem.encode())
-        swarm_id, expired = certificate.cluster_id, certificate.valid_until.timestamp() < int(now)
+        swarm_id = certificate.cluster_id
+        expired = certificate.valid_until.timestamp() < int(now)
     except identity.PARSE_ERRORS:
         swarm_id, expired = "", False
     return NodeFacts(

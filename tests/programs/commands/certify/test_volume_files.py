@@ -84,24 +84,26 @@ def test_damage_is_told_apart_from_the_applications_own_writes(volume, restore, 
     """`restore` changes the volume before its tasks are created, and `application` afterwards; `:` does nothing."""
     volume.run("truncate -s 20K ledger compacted")
     # Scan before each of the two backups. Then the application appends to two files and shrinks a third.
-    earlier, before = volume.scan("first"), volume.scan("second", ignore_patterns=["*.tmp"])
+    before_first_backup = volume.scan(marker="first")
+    before_backup = volume.scan(marker="second", ignore_patterns=["*.tmp"])
     volume.run("echo more | tee -a log ledger; truncate -s 19K compacted")
-    reference = ReferenceManifests(before, before_previous_backup=earlier, later_scans=(volume.scan(),))
+    reference = ReferenceManifests(
+        before_backup, before_previous_backup=before_first_backup, later_scans=(volume.scan(),)
+    )
 
     volume.run(restore)
     tasks_created_at = time.time()
     volume.run(f"sleep 0.02; {application}")  # file times lag by up to a clock tick
 
-    copy = NodeCopy(
-        store="v", machine="node", services=("db",), files={"node": compare(reference, volume.scan(), tasks_created_at)}
-    )
-    observation = Observation({}, data=DataState((copy,)))
+    file_groups = compare(reference, volume.scan(), tasks_created_at)
+    copy = NodeCopy(store="v", machine="node", services=("db",), files={"node": file_groups})
+    observation = Observation(hosts={}, data=DataState((copy,)))
     store = Store("volume", name="v", path="", policy="files")
     baseline = Baseline(observation, data=DataBaseline((store,), (copy,), survived={}))
     causes = [each.cause for each in check_data(baseline, observation) if isinstance(each, Reason)]
     assert causes == ([cause] if cause else [])
     # The files' names and contents must not appear in the results.
-    assert "planted" not in repr(observation) + before.read_text()
+    assert "planted" not in repr(observation) + before_backup.read_text()
 
 
 def test_growing_file_restored_from_the_previous_backup_counts_as_truncated(volume):
@@ -109,15 +111,17 @@ def test_growing_file_restored_from_the_previous_backup_counts_as_truncated(volu
     for size in ("10K", "20K", "30K", "10K"):
         volume.run(f"truncate -s {size} ledger")
         scans.append(volume.scan())
-    earlier, before, during, restored = scans
-    reference = ReferenceManifests(before, before_previous_backup=earlier, later_scans=(during,))
+    before_first_backup, before_backup, after_backup, restored = scans
+    reference = ReferenceManifests(
+        before_backup, before_previous_backup=before_first_backup, later_scans=(after_backup,)
+    )
     groups = compare(reference, restored, time.time())
-    assert [*filter(None, map(damage_kind, groups))] == ["data-truncated"]
+    assert [damage_kind(group) for group in groups if damage_kind(group)] == ["data-truncated"]
 
 
 def test_marking_and_wiping_follow_no_link(volume, tmp_path):
     volume.run("ln -s ../outside/file .swarmdrill-marker")
-    volume.scan("marker")
+    volume.scan(marker="marker")
     volume.scan(wipe=True)
     assert [*(tmp_path / "volume").iterdir()] == []
     assert (tmp_path / "outside" / "file").read_text() == "planted\n"
@@ -139,21 +143,20 @@ def test_marking_and_wiping_follow_no_link(volume, tmp_path):
 def test_rotated_files_are_told_apart_from_lost_ones(volume, application, replaced, lost):
     """A file counts as `replaced` if the application rewrote it, or rotated it to a name with another number."""
     volume.run("echo 1 | tee aof.1.base aof.1.incr manifest photo1 photo2")
-    before = volume.scan()
+    before_backup = volume.scan()
     tasks_created_at = time.time()
     volume.run(f"sleep 0.02; {application}")
-    changed = [
-        each for each in compare(ReferenceManifests(before), volume.scan(), tasks_created_at) if each.content != "same"
-    ]
+    groups = compare(ReferenceManifests(before_backup), volume.scan(), tasks_created_at)
+    changed = [each for each in groups if each.content != "same"]
     assert sum(each.count for each in changed if each.replaced) == replaced
     assert sum(each.count for each in changed if not each.replaced) == lost
 
 
 def test_disasters_writes_are_not_attributed_to_the_application(volume):
-    before = volume.scan()
+    before_backup = volume.scan()
     tasks_created_at = time.time()
     volume.run("sleep 0.02; echo encrypted > planted")
-    groups = compare(ReferenceManifests(before, after_damage=volume.scan()), volume.scan(), tasks_created_at)
+    groups = compare(ReferenceManifests(before_backup, after_damage=volume.scan()), volume.scan(), tasks_created_at)
     (damaged,) = (each for each in groups if damage_kind(each))
     assert damage_kind(damaged) == "data-changed"
     assert damaged.replaced is False

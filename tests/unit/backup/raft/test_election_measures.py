@@ -17,7 +17,8 @@ from swarmdrill._internal.backup.raft.elections import ElectionTimeline
 def make_timeline(moments: str) -> ElectionTimeline:
     """Return a fixed election timeline of managers a and b, plus manager c with the events `moments`.
 
-    An event is "MILLISECONDS KIND TERM [PEER]". Manager a requests votes in terms 3 and 4.
+    An event is "MILLISECONDS KIND TERM [PEER]". Manager a requests votes in term 3 at 11.5 s and in term 4 at 23.5 s.
+    "old" and "newest" describe the managers' Raft logs.
     """
     return ElectionTimeline.parse(
         "leaders a\n"

@@ -100,7 +100,7 @@ def test_every_state_path_in_the_source_is_known() -> None:
 
 
 @pytest.mark.parametrize(
-    "planted",
+    "user_file",
     [
         "thesis.txt",
         "results/1.json",
@@ -109,14 +109,15 @@ def test_every_state_path_in_the_source_is_known() -> None:
         "bench/decbe50/thesis.txt",
     ],
 )
-def test_foreign_file_stays_and_is_reported(state: Path, planted: str) -> None:
-    (state / planted).parent.mkdir(exist_ok=True)
-    (state / planted).touch()
+def test_foreign_file_stays_and_is_reported(state: Path, user_file: str) -> None:
+    (state / user_file).parent.mkdir(exist_ok=True)
+    (state / user_file).touch()
     (line,) = remove_state()
-    assert line.startswith(f"not removed: {state}/{planted.partition('/')[0]}")
+    top_level_entry = Path(user_file).parts[0]
+    assert line.startswith(f"not removed: {state}/{top_level_entry}")
     assert sorted(path for path in state.rglob("*") if not path.is_dir()) == [
         state / STATE_MARKER_FILE,
-        state / planted,
+        state / user_file,
     ]
 
 
@@ -155,13 +156,14 @@ def test_lab_created_meanwhile_stays(state: Path) -> None:
 @pytest.mark.parametrize("name", ["fresh.lock", "building", "labs/run-1-c0ffee.lock"])
 def test_locked_file_or_directory_stays(state: Path, name: str) -> None:
     in_use = state / name
-    with (
-        locks.hold_lock(in_use, message("it"))
-        if in_use.is_file()
-        else locks.wait_for_lock(in_use, message("it"), timeout=0)
-    ):
+    if in_use.is_file():
+        lock = locks.hold_lock(in_use, message("it"))
+    else:
+        lock = locks.wait_for_lock(in_use, message("it"), timeout=0)
+    with lock:
         (line,) = remove_state()
-    assert line.startswith(f"not removed: {state / name.partition('/')[0]}: ")
+    top_level_entry = Path(name).parts[0]
+    assert line.startswith(f"not removed: {state / top_level_entry}: ")
     assert (state / name).exists()
 
 

@@ -60,9 +60,10 @@ def test_machine_is_overloaded_only_if_two_commands_in_a_row_are_slow(
 
 def test_unmeasured_recovery_target_makes_the_verdict_unknown() -> None:
     context: Any = SimpleNamespace(journal=Journal(), drill=SimpleNamespace(targets=Targets(rpo=60)))
+    healthy_lab = LabHealth(())
     # The drill has an RPO target, so measuring only the RTO is not enough.
-    assert [*find_unknown_causes(context, [], Costs(rto=3), LabHealth(()))] == ["rpo was not measured"]
-    assert [*find_unknown_causes(context, [], Costs(rpo=3), LabHealth(()))] == []
+    assert [*find_unknown_causes(context, [], Costs(rto=3), healthy_lab)] == ["rpo was not measured"]
+    assert [*find_unknown_causes(context, [], Costs(rpo=3), healthy_lab)] == []
 
 
 # The monitor polls every 0.5 s: the probe runs at 0.5, 2.5 and 4.5 s, or at all ten polls if it finds no container.
@@ -78,7 +79,8 @@ def test_exec_probe_runs_every_two_seconds_but_retries_sooner_if_it_finds_no_con
     probe = Probe(exec="true", service="web")
     monitor: Any = Monitor(cluster(), machine("client"), [probe], resolve_service=lambda _: (), mark_file=Path())
     monitor._stop_event = SimpleNamespace(wait=wait_and_stop_after_five_seconds)
-    monkeypatch.setattr(exec_probe, "run", lambda *_: ("no good", finds_container))
+    probe_error = "no good"
+    monkeypatch.setattr(exec_probe, "run", lambda *_: (probe_error, finds_container))
     monitor.cluster = SimpleNamespace(clock=Clock())
     with simulated_environment(fake_time):
         monitor._run_exec_probes([probe])
@@ -92,7 +94,7 @@ def test_exec_probe_without_a_recent_sample_is_a_lab_failure() -> None:
         monitor.fresh_samples()
 
 
-def state(password: str, *, locked: bool = True) -> ClusterState:
+def make_state(password: str, *, locked: bool = True) -> ClusterState:
     """Return a cluster state with `password` in a config and a service. `locked` enables autolock."""
     return ClusterState(
         (
@@ -104,7 +106,7 @@ def state(password: str, *, locked: bool = True) -> ClusterState:
 
 
 def test_changed_password_is_reported_without_its_value(monkeypatch: pytest.MonkeyPatch) -> None:
-    states = iter([state("hunter2"), state("hunter2"), state("hunter3")])
+    states = iter([make_state("hunter2"), make_state("hunter2"), make_state("hunter3")])
     monkeypatch.setattr(observer, "read_cluster_state", lambda _: next(states))
     before, same, after = (observer.read_user_objects(machine("manager1")) for _ in range(3))
     assert [*objects.compare_states(before, same, same_ids=True)] == []
@@ -117,13 +119,15 @@ def test_changed_password_is_reported_without_its_value(monkeypatch: pytest.Monk
 
 
 def test_recreated_swarm_must_keep_its_settings() -> None:
-    (reason,) = objects.compare_states(state("a"), state("a", locked=False), same_ids=False)
+    (reason,) = objects.compare_states(make_state("a"), make_state("a", locked=False), same_ids=False)
     assert reason.cause == Cause.OBJECTS_CHANGED
     assert "AutoLockManagers" in reason.text
 
 
 def test_passphrase_in_step_output_is_redacted(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(steps, "run_script", lambda *_: (2, NO_MESSAGE, "+ gpg --passphrase hunter2 /srv"))
+    exit_code = 2
+    output = "+ gpg --passphrase hunter2 /srv"
+    monkeypatch.setattr(steps, "run_script", lambda *_: (exit_code, NO_MESSAGE, output))
     result = steps.run_shell_line(
         machine("manager1"), "./backup.sh", {"PASSPHRASE": "hunter2", "DIR": "/srv"}, timeout=1
     )

@@ -1,7 +1,6 @@
 """Each preflight check of `upgrade` (made before any lab boots) detects its own problem.
 
 The check with the id "known" tests that the target version supports every option that the swarm uses.
-In `SwarmFacts`, `asked` is the `docker info` of a running swarm, and `volumes` are cluster volumes.
 """
 
 import re
@@ -167,6 +166,7 @@ class TestChecks:
         ({"Mounts": [{"TmpfsOptions": {"Options": [["exec"]]}}]}, "26.1.5", "27.0.1"),
         ({"Healthcheck": {"StartInterval": 5}}, "24.0.7", "25.0.0"),
     ],
+    ids=["oom-score-adj", "volume-subpath", "tmpfs-options", "start-interval"],
 )
 def test_options_that_the_target_lacks_are_reported(container: object, last_without: str, first_with: str) -> None:
     spec = {"Name": "web", "Mode": {"Global": {}}, "TaskTemplate": {"ContainerSpec": container}}
@@ -190,12 +190,12 @@ def test_host_bits_in_a_swarm_subnet_are_an_error_only_for_a_strict_engine() -> 
     assert results_by_id(replace(with_host_bits, networks=[local_network]), "25.0.0")["subnets"] == "passing"
 
 
-@pytest.mark.parametrize(("labelled", "result"), [(1, "warning"), (2, "passing")])
-def test_label_of_a_single_node_pins_a_service(labelled: int, result: str) -> None:
+@pytest.mark.parametrize(("labelled_node_count", "result"), [(1, "warning"), (2, "passing")])
+def test_label_of_a_single_node_pins_a_service(labelled_node_count: int, result: str) -> None:
     nodes = [node(name) for name in MANAGERS]
-    for each in nodes[:labelled]:
+    for each in nodes[:labelled_node_count]:
         each["Spec"]["Labels"] = {"db": "true"}
-    facts = SwarmFacts(nodes, [service({"Global": {}}, "node.labels.db == true")], [])
+    facts = SwarmFacts(nodes, services=[service({"Global": {}}, "node.labels.db == true")], networks=[])
     assert results_by_id(facts)["constraints"] == result
 
 
@@ -233,6 +233,15 @@ def swarm_with_backup(*, hours: float = 1, days_left: float = 80, fatal: tuple[s
         ({"fatal": ("it has no log",)}, "backup", "error"),
         ({"days_left": 3}, "certificates", "warning"),
         ({"days_left": -1}, "certificates", "error"),
+    ],
+    ids=[
+        "recent-backup",
+        "valid-certificate",
+        "no-pinned-service",
+        "old-backup",
+        "damaged-backup",
+        "certificate-expires-soon",
+        "certificate-expired",
     ],
 )
 def test_backups_age_damage_and_certificate_expiry_are_checked(
@@ -287,11 +296,10 @@ def test_zero_swap_is_an_option_that_needs_docker_29() -> None:
 def test_target_engine_checks_daemon_json_and_clients(
     has_local_docker: bool, daemon_json: str, clients: list[str], expected: object, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    components = engine_probe.EngineComponents(containerd="1", runc="1", oldest_api="1.24", newest_api="1.51")
+    monkeypatch.setattr(engine_probe, "probe_components", lambda *_: components)
     monkeypatch.setattr(
-        engine_probe, "probe_components", lambda *_: engine_probe.EngineComponents("1", "1", "1.24", "1.51")
-    )
-    monkeypatch.setattr(
-        engine_probe, "try_daemon_json", lambda _, __, text, ___: "no such key" if "gone" in text else ""
+        engine_probe, "try_daemon_json", lambda _image, _host, text, _version: "no such key" if "gone" in text else ""
     )
     containers: Any = SimpleNamespace(answers=lambda: has_local_docker, prepare=lambda _: "image", host=None)
     findings = engine.check_with_engine(releases.find_release("28.5.2"), containers, daemon_json, clients)
@@ -299,7 +307,7 @@ def test_target_engine_checks_daemon_json_and_clients(
 
 
 def test_start_version_that_the_nodes_do_not_run_is_listed_as_not_covered() -> None:
-    facts = SwarmFacts([node("a", version="26.1.5+dfsg1")], (), ())
+    facts = SwarmFacts([node("a", version="26.1.5+dfsg1")], services=(), networks=())
     assert not [*check_start_version(facts, "26.1.5+mine")]
     outcome = decide_outcome(successful_upgrade(checks=[*check_start_version(facts, "20.10.5")]))
     assert "your nodes run Docker 26.1.5, but the rehearsal starts from 20.10.5" in outcome.not_covered
@@ -342,4 +350,5 @@ def test_the_advice_for_a_single_replica_protects_local_data() -> None:
 
 @pytest.mark.parametrize(("target", "result"), [("26.1.4", "warning"), ("26", None), ("26.1.5", None), ("28", None)])
 def test_a_downgrade_is_pointed_out(target, result):
+    """The nodes run 26.1.5. A `result` of None means that the check is not reported."""
     assert results_by_id(SwarmFacts(**HEALTHY), target).get("downgrade") == result

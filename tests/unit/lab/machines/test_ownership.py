@@ -125,7 +125,9 @@ class TestLabels:
         assert ownership_problem(other) == f"{other.directory} has no lab plan and no lock file"
 
     @pytest.mark.parametrize(
-        ("plan", "reported_id"), [({"id": "run-8-12345678"}, "'run-8-12345678'"), ({}, "'None'"), ([], "'None'")]
+        ("plan", "reported_id"),
+        [({"id": "run-8-12345678"}, "'run-8-12345678'"), ({}, "'None'"), ([], "'None'")],
+        ids=["another id", "no id", "not an object"],
     )
     def test_directory_with_another_labs_plan_is_rejected(self, lab: Lab, plan: object, reported_id: str) -> None:
         lab.plan_file.write_text(json.dumps(plan), encoding="utf-8")

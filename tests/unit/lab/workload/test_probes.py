@@ -1,11 +1,11 @@
 """Checking from every machine that a service's tasks resolve in DNS and answer requests. The fake swarm is healthy,
 partitioned, or has machines on which the probe cannot run.
 
-`wait_found` waits for the tasks to resolve in DNS, and `wait_served` for them to answer. In their result, `since` is
-the time at which each machine began to pass, and `at_first` describes the problems at the first poll.
+`wait_dns_exact` waits until DNS returns exactly the tasks' addresses, and `wait_reachable` until the tasks answer.
+Their result has `passing_since`, the time at which each machine began to pass.
 
-In the fake swarm, `finds(a, b)` says whether machine a resolves b's task, and `reaches(a, b)` whether that task answers
-it. `inside[machine]` overrides the result of every command in that machine's task.
+In the fake swarm, `can_resolve(a, b)` says whether machine a resolves b's task, and `can_reach(a, b)` whether that task
+answers it. `task_results[machine]` overrides the result of every command in that machine's task.
 """
 
 import pytest
@@ -71,7 +71,7 @@ def test_stale_dns_address_is_reported(swarm: DiscoverySwarm, web: ProbeService)
     swarm.task_results["worker1"] = CommandResult(0, getent_output, "", 0.0)
     with pytest.raises(ConditionNotMet, match=r"DNS on worker1 returns 10\.0\.1\.9, where no task is running"):
         web.wait_dns_exact(swarm.cluster)
-    # `wait_named` tolerates stale addresses.
+    # `wait_dns_complete` tolerates stale addresses.
     assert web.wait_dns_complete(swarm.cluster, seconds=30).initial_problems == ""
 
 
@@ -88,7 +88,7 @@ def test_machine_whose_engine_runs_no_task_is_reported(swarm: DiscoverySwarm, we
         web.wait_running(swarm.cluster)
 
 
-@pytest.mark.parametrize("names", [["worker1"], ["worker1", "manager1"]])
+@pytest.mark.parametrize("names", [["worker1"], ["worker1", "manager1"]], ids=["one engine", "two engines"])
 def test_silent_engine_is_a_broken_lab(swarm: DiscoverySwarm, web: ProbeService, names: list[str]) -> None:
     for name in names:
         swarm.engines[name].fail_with(CONNECTION_ERROR)
@@ -111,6 +111,7 @@ def test_image_without_the_probe_program_is_a_harness_error(swarm: DiscoverySwar
 @pytest.mark.parametrize(
     ("status", "stderr"),
     [(1, "nsenter: reassociate to namespace 'ns/mnt' failed: Operation not permitted"), (137, "Killed")],
+    ids=["not permitted", "killed"],
 )
 def test_task_that_cannot_be_entered_is_a_broken_lab(
     swarm: DiscoverySwarm, web: ProbeService, status: int, stderr: str

@@ -115,10 +115,10 @@ def allure_results(tmp_path_factory: pytest.TempPathFactory) -> list[dict[str, A
     return results
 
 
-def matching_categories(result: dict[str, Any], *, whole: bool) -> list[str]:
-    """Return the categories that match a result. Allure 2 matches the `whole` message, Allure 3 any part of it."""
+def matching_categories(result: dict[str, Any], *, full_match: bool) -> list[str]:
+    """Return the categories that match a result. Allure 2 needs a `full_match` of the message; Allure 3 does not."""
     message = result.get("statusDetails", {}).get("message", "")
-    matches = re.fullmatch if whole else re.search
+    matches = re.fullmatch if full_match else re.search
     return [
         category["name"]
         for category in build_categories()
@@ -127,40 +127,40 @@ def matching_categories(result: dict[str, Any], *, whole: bool) -> list[str]:
 
 
 @pytest.mark.session
-@pytest.mark.parametrize("whole", [False, True], ids=["Allure 3", "Allure 2"])
+@pytest.mark.parametrize("full_match", [False, True], ids=["Allure 3", "Allure 2"])
 @pytest.mark.parametrize(
     "category",
     ["Claim refuted", "Outcome unknown", "Lab broken", "Harness error", "Other failure"],
 )
 def test_each_exception_gets_its_category_and_no_other(
-    allure_results: list[dict[str, Any]], category: str, whole: bool
+    allure_results: list[dict[str, Any]], category: str, full_match: bool
 ) -> None:
     prefix = "test_" + category.lower().replace(" ", "_")
-    of_this_kind = [result for result in allure_results if result["name"].startswith(prefix)]
-    assert of_this_kind
-    for result in of_this_kind:
-        assert matching_categories(result, whole=whole) == [category], result["name"]
+    category_results = [result for result in allure_results if result["name"].startswith(prefix)]
+    assert category_results
+    for result in category_results:
+        assert matching_categories(result, full_match=full_match) == [category], result["name"]
 
 
 @pytest.mark.session
 def test_passed_and_skipped_tests_have_no_category(allure_results: list[dict[str, Any]]) -> None:
     uncategorized = [result for result in allure_results if result["name"].startswith("test_none")]
     assert len(uncategorized) == 2
-    assert not [result for result in uncategorized if matching_categories(result, whole=False)]
+    assert not [result for result in uncategorized if matching_categories(result, full_match=False)]
 
 
 def test_subclass_gets_the_category_of_its_base() -> None:
     message = f"{__name__}.CableCut: the cable was cut"
     result = {"status": "broken", "statusDetails": {"message": message}}
-    assert matching_categories(result, whole=True) == ["Lab broken"]
+    assert matching_categories(result, full_match=True) == ["Lab broken"]
 
 
 def test_allure_3_configuration_uses_the_written_categories(tmp_path: Path) -> None:
-    assert build_generator_config(tmp_path, None)["categories"] == build_categories()
-    write_session(tmp_path, {}, {})
-    assert build_generator_config(tmp_path, None)["categories"] == build_categories()
+    assert build_generator_config(tmp_path, history=None)["categories"] == build_categories()
+    write_session(tmp_path, environment={}, ci_variables={})
+    assert build_generator_config(tmp_path, history=None)["categories"] == build_categories()
     (tmp_path / "categories.json").write_text("[1]", encoding="utf-8")
-    assert build_generator_config(tmp_path, None)["categories"] == [1]
+    assert build_generator_config(tmp_path, history=None)["categories"] == [1]
 
 
 def test_environment_survives_odd_characters(tmp_path: Path) -> None:
@@ -171,7 +171,7 @@ def test_environment_survives_odd_characters(tmp_path: Path) -> None:
         "#x": "  !",
         "a key:": "\tv",
     }
-    write_session(tmp_path / "new", environment, {})
+    write_session(tmp_path / "new", environment, ci_variables={})
     assert read_properties((tmp_path / "new" / "environment.properties").read_bytes()) == environment
 
 
@@ -250,5 +250,5 @@ def test_executor_is_detected_from_ci_variables(environ: dict[str, str], expecte
 
 
 def test_the_executor_is_written(tmp_path: Path) -> None:
-    write_session(tmp_path, {}, GITLAB)
+    write_session(tmp_path, environment={}, ci_variables=GITLAB)
     assert json.loads((tmp_path / "executor.json").read_text(encoding="utf-8")) == detect_executor(GITLAB)

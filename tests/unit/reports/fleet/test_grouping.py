@@ -1,4 +1,8 @@
-"""Tests for grouping scenarios into work units (lists of scenario indices) by shape, the lab layout they need."""
+"""Tests for grouping scenarios into work units (lists of scenario indices) by shape, the lab layout they need.
+
+A unit needs one boot for each shape in it. Its duration, with boots, is limited to three quarters of a worker's share
+of the total time, or to the longest scenario plus one boot if that is more. The default shape is "".
+"""
 
 from itertools import groupby
 
@@ -25,8 +29,11 @@ def test_custom_shape_is_grouped_and_default_scenarios_follow_longest_first() ->
 def test_unit_with_boot_is_limited_to_three_quarters_of_a_workers_share() -> None:
     """The total is 1,650 s, so the limit is 619 s for two workers and 413 s for three."""
     estimates = [*five_manager_scenarios(*[130] * 5), *default_shape_scenarios(*[100] * 10)]
-    assert [len(unit) for unit in group_into_units(estimates, workers=2, boot_seconds=BOOT_SECONDS)[:2]] == [3, 2]
-    assert [len(unit) for unit in group_into_units(estimates, workers=3, boot_seconds=BOOT_SECONDS)[:3]] == [2, 2, 1]
+    # The units of the five-manager scenarios come first.
+    units_for_two = group_into_units(estimates, workers=2, boot_seconds=BOOT_SECONDS)
+    assert [len(unit) for unit in units_for_two[:2]] == [3, 2]
+    units_for_three = group_into_units(estimates, workers=3, boot_seconds=BOOT_SECONDS)
+    assert [len(unit) for unit in units_for_three[:3]] == [2, 2, 1]
 
 
 def test_unit_may_be_as_long_as_the_longest_scenario() -> None:
@@ -48,8 +55,8 @@ def test_shapes_get_separate_units_if_both_boots_do_not_fit() -> None:
 
 
 def test_scenario_joins_its_shape_even_if_an_earlier_unit_has_room() -> None:
-    other = [ScenarioEstimate("workers=1", 200), ScenarioEstimate("workers=1", 50)]
-    estimates = [*five_manager_scenarios(300), *other, *default_shape_scenarios(225, 225)]
+    one_worker_scenarios = [ScenarioEstimate("workers=1", 200), ScenarioEstimate("workers=1", 50)]
+    estimates = [*five_manager_scenarios(300), *one_worker_scenarios, *default_shape_scenarios(225, 225)]
     assert group_into_units(estimates, workers=2, boot_seconds=BOOT_SECONDS)[:2] == [[0], [1, 2]]
 
 

@@ -115,13 +115,14 @@ def find_policy_violations(
 def _check_backup(policy: Policy, backup: Inspection, now: datetime) -> Iterator[Message]:
     if policy.cold and backup.hot:  # hot: copied while Docker was running, or after a crash
         yield message("it was not copied while Docker was stopped")
-    if policy.max_age_hours is not None and now - backup.written > timedelta(hours=policy.max_age_hours):
-        hours = (now - backup.written) / timedelta(hours=1)
-        yield message("it is {hours:.1f} hours old; the limit is {most:g}", hours=hours, most=policy.max_age_hours)
-    if policy.max_age_hours is not None and backup.written - now > _MAX_CLOCK_SKEW:
-        yield message(
-            "its newest file is dated {time}, which is in the future", time=f"{backup.written:%Y-%m-%d %H:%M}"
-        )
+    if policy.max_age_hours is not None:
+        age = now - backup.written
+        if age > timedelta(hours=policy.max_age_hours):
+            hours = age / timedelta(hours=1)
+            yield message("it is {hours:.1f} hours old; the limit is {most:g}", hours=hours, most=policy.max_age_hours)
+        if backup.written > now + _MAX_CLOCK_SKEW:
+            written = f"{backup.written:%Y-%m-%d %H:%M}"
+            yield message("its newest file is dated {time}, which is in the future", time=written)
     if policy.min_certificate_days is not None:
         days_left = (backup.identity.valid_until - now) / timedelta(days=1) if backup.identity else 0.0
         if days_left < policy.min_certificate_days:
@@ -129,10 +130,10 @@ def _check_backup(policy: Policy, backup: Inspection, now: datetime) -> Iterator
             yield message(
                 "its certificate is valid for {days:.1f} days; the minimum is {least:g}", days=days_left, least=minimum
             )
-    yield from _missing_objects(policy.contains, backup)
+    yield from _check_required_objects(policy.contains, backup)
 
 
-def _missing_objects(required: Contents, backup: Inspection) -> Iterator[Message]:
+def _check_required_objects(required: Contents, backup: Inspection) -> Iterator[Message]:
     if backup.state is None:
         if required != Contents():
             yield message("cannot check for the required objects: its contents are unreadable")

@@ -49,14 +49,17 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     last_passed = {**dict.fromkeys(expected_drills), **files.find_last_passes(certificates)}
     if arguments.metrics:
         metrics.write(certificates, last_passed, Path(arguments.metrics), problems=len(history_errors))
-    fails_max_age = max_age is not None and (not _report_ages(last_passed, max_age) or not certificates)
-    problems = list(_find_recent_failures(certificates, last_passed, settings.reports_dir))
-    for problem in problems:
+    fails_max_age = False
+    if max_age is not None:
+        all_recent = _report_ages(last_passed, max_age)
+        fails_max_age = not all_recent or not certificates
+    recent_failures = list(_find_recent_failures(certificates, last_passed, settings.reports_dir))
+    for problem in recent_failures:
         if arguments.require_latest:
             print(f"✗ {localized(problem)}")
         else:
             print_to_stderr(message("warning: {reason}", reason=problem))
-    fails_require_latest = arguments.require_latest and (problems or not certificates)
+    fails_require_latest = arguments.require_latest and (recent_failures or not certificates)
     return ExitStatus.FAILED if history_errors or fails_max_age or fails_require_latest else ExitStatus.GOOD
 
 
@@ -69,10 +72,10 @@ def _report_ages(last_passed: Mapping[str, Certificate | None], max_age: timedel
             print_message(message("✓ {name}: the last passing drill was on {issued}", name=name, issued=issued))
             continue
         all_recent = False
-        when = message("no drill has ever passed")
+        explanation = message("no drill has ever passed")
         if certificate:
-            when = message("the last passing drill was {days} days ago", days=files.age(certificate).days)
-        print(f"✗ {name}: {localized(when)}")
+            explanation = message("the last passing drill was {days} days ago", days=files.age(certificate).days)
+        print(f"✗ {name}: {localized(explanation)}")
     return all_recent
 
 
@@ -93,5 +96,5 @@ def _find_recent_failures(
     command = attempt.command
     if attempt.status is None:
         yield message("the latest `swarmdrill {command}` has not completed", command=command)
-    elif attempt.status:
+    elif attempt.status != ExitStatus.GOOD:
         yield message("the latest `swarmdrill {command}` exited {status}", command=command, status=attempt.status)

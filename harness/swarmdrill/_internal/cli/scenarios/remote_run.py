@@ -51,9 +51,7 @@ class RemoteWorkersPlugin:
         self._heartbeat_seconds = HEARTBEAT_SECONDS * settings.timeout_scale
 
         self._hosts = [each.host for each in hosts]
-        self.facts_by_host = {
-            each.host.name: each.host_facts for each in hosts
-        }  # as each host reported, for the run file
+        self.facts_by_host = {each.host.name: each.host_facts for each in hosts}  # stored with the run's results
         self.dropped_hosts = dict(lost_hosts)  # why each host was dropped, by name
         self._lost_hosts: set[str] = set()
         self._unfit_hosts: set[str] = set()
@@ -64,16 +62,14 @@ class RemoteWorkersPlugin:
         self._next_worker_is_spare = False
         self._has_dead_worker = False
 
-        # Keyed by worker and test id. A failing verdict is sent early, in case the worker dies mid-scenario. It is not
-        # needed once the scenario is finalized: it has failed or finished its teardown.
+        # All three are keyed by (worker, test id). A worker sends a failing verdict early, in case it dies during the
+        # scenario. That copy is not needed once the scenario is finalized: reported as failed, or torn down.
         self._failing_verdicts: dict[tuple[object, str], Mapping[str, Any]] = {}
         self._finalized_scenarios: set[tuple[object, str]] = set()
         self._scenarios_with_outcome: set[tuple[object, str]] = set()  # their teardown may be unfinished
 
     def prepare(self, versions: Collection[str]) -> None:
-        """Build the node images for these Docker versions on every host. If a build fails, the scenario that needs the
-        image builds it again and reports the error.
-        """
+        """Build these Docker versions' node images on every host. Scenarios retry and report a failed build."""
         if versions:
             engines = f"--engines={','.join(sorted(versions))}"
             run_in_parallel(
@@ -99,7 +95,8 @@ class RemoteWorkersPlugin:
         collection_path = node.workerinput.get(COLLECTED_FILE_KEY, "")
         host = node.gateway.spec.via
         # If the host hangs, kill its SSH connection so that it is handled as lost.
-        self._leases[node] = WorkerLease(node.gateway._group[host]._io.kill, self._heartbeat_seconds)
+        ssh_process = node.gateway._group[host]._io
+        self._leases[node] = WorkerLease(ssh_process.kill, self._heartbeat_seconds)
         channel.setcallback(partial(self._receive, node, channel, collection_path), endmarker=False)
         node.workerinput |= {
             WORKER_HOST_KEY: host,
@@ -117,7 +114,7 @@ class RemoteWorkersPlugin:
             self._leases[node].stop()
         elif payload is True:  # a heartbeat
             _echo_heartbeat(channel)
-        elif isinstance(payload, str):
+        elif isinstance(payload, str):  # why the worker's host is unfit
             self._quit_reasons[node] = payload
         elif isinstance(payload, dict):  # failing verdicts, by test id
             self._failing_verdicts |= {(node, nodeid): verdict for nodeid, verdict in payload.items()}
@@ -125,13 +122,11 @@ class RemoteWorkersPlugin:
             self._write_chunk(collection_path, *payload)
 
     def _write_chunk(self, collection_path: str, name: str, offset: int, content: bytes) -> None:
-        """Write a chunk of a remote worker's file to the reports directory, as a local worker would. The list of
-        collected scenarios goes to `collection_path` instead.
-        """
+        """Write a chunk of a worker's file to the reports directory, or of its scenario list to `collection_path`."""
         path = PurePosixPath(name)
         if path.is_absolute() or ".." in path.parts:
             return
-        # A session that selects nothing is not a drill, and has no file for the collection.
+        # A session that selects no scenario has no `collection_path`.
         if name == remote_worker.COLLECTED_FILE and not collection_path:
             return
         target = Path(collection_path) if name == remote_worker.COLLECTED_FILE else self._reports_dir / path
@@ -183,7 +178,7 @@ class RemoteWorkersPlugin:
         self._next_worker_is_spare = False
         if not error:
             # Exit if this was the last worker, and the scenarios that an unfit host returned are still pending.
-            dsession = self._dsession()
+            dsession = self._xdist_session()
             if self._unfit_hosts and dsession._active_nodes == {node} and not dsession.sched.tests_finished:
                 pytest.exit(NO_HOST_LEFT_MESSAGE)
             return
@@ -221,15 +216,15 @@ class RemoteWorkersPlugin:
 
     def _next_host(self) -> str | None:
         """Return the next usable host in round-robin order, or None. If no worker is alive either, end the session."""
-        if usable := [name for name in self.facts_by_host if name not in self._lost_hosts | self._unfit_hosts]:
-            return usable[len(self._spares) % len(usable)]
-        workers = self._dsession()._active_nodes
+        unusable_hosts = self._lost_hosts | self._unfit_hosts
+        if usable_hosts := [name for name in self.facts_by_host if name not in unusable_hosts]:
+            return usable_hosts[len(self._spares) % len(usable_hosts)]
+        workers = self._xdist_session()._active_nodes
         if all(each.gateway.spec.via in self._lost_hosts or self.is_lost(each) for each in workers):
             pytest.exit(NO_HOST_LEFT_MESSAGE)
         return None
 
-    def _dsession(self) -> Any:
-        """Return xdist's session plugin, which has the active workers and the scheduler."""
+    def _xdist_session(self) -> Any:
         return self._config.pluginmanager.get_plugin("dsession")
 
     def _replace_worker(self, clone_worker: Callable[[Any], Any], node: Any) -> Any:
@@ -260,15 +255,13 @@ class RemoteWorkersPlugin:
 
     def spares(self) -> Collection[Any]:
         """Return the spares that are still active."""
-        return self._spares.intersection(self._dsession()._active_nodes)
+        return self._spares.intersection(self._xdist_session()._active_nodes)
 
     def prepare_restart(self, node: object, nodeid: str) -> bool:
-        """Return whether a lost worker's scenario must be run again, and if so discard its reports.
-
-        It is not run again if it has an outcome. A failing verdict that arrived before the loss counts as one.
-        """
+        """Return whether to rerun a lost worker's scenario, and if so discard its reports."""
+        # A scenario with an outcome is not rerun. A failing verdict that arrived before the loss counts as one.
         if (node, nodeid) in self._failing_verdicts and (node, nodeid) not in self._finalized_scenarios:
-            self._dsession().handle_crashitem(nodeid, node)
+            self._xdist_session().handle_crashitem(nodeid, node)
             return False
         if (node, nodeid) in self._scenarios_with_outcome:
             return False
@@ -279,18 +272,16 @@ class RemoteWorkersPlugin:
 
 
 def _echo_heartbeat(channel: Any) -> None:
-    """Answer a worker's heartbeat. A worker that was told to exit gets no answer: it no longer reads its channel, so
-    the proxy that relays its messages would fail.
-    """
+    """Answer a heartbeat, unless the worker was told to exit: it no longer reads, so its host's proxy would fail."""
     if channel.gateway in channel.gateway._group:
         with suppress(OSError):  # it has exited meanwhile
             channel.send(True)
 
 
-def _is_connected(proxy: Any) -> bool:
-    """Whether a host is still connected. Waits briefly, because its workers go down just before the connection."""
-    proxy.join(timeout=1)
-    return bool(proxy.hasreceiver())
+def _is_connected(host_gateway: Any) -> bool:
+    """Return whether a host is still connected. Wait briefly, since its workers go down just before its connection."""
+    host_gateway.join(timeout=1)
+    return bool(host_gateway.hasreceiver())
 
 
 def _terminate_workers(group: Any) -> None:

@@ -1,4 +1,4 @@
-"""Run random upgrade plans, each in its own process and lab, and shrink the first failing one (NO-GO) to a minimum."""
+"""Run random upgrade plans (sequences of moves), each in its own lab, and shrink the first one that ends in NO-GO."""
 
 import argparse
 import sys
@@ -22,8 +22,7 @@ EXIT_STATUS_BY_DECISION = {
     Decision.NO_GO: ExitStatus.FAILED,
     Decision.UNKNOWN: ExitStatus.LAB_BROKE,
 }
-# A full-depth trial on emulated VMs takes hours.
-TRIAL_TIMEOUT_SECONDS = 12 * 3600
+TRIAL_TIMEOUT_SECONDS = 12 * 3600  # a full-depth trial on emulated VMs takes hours
 _PER_TRIAL_OPTIONS = ("--order", "--seed", "--trials", "--reports-dir")
 
 
@@ -33,27 +32,28 @@ def run(argv: Sequence[str], swarm_size: SwarmSize, seeds: range, settings: Sett
     for option in _PER_TRIAL_OPTIONS:
         parser.add_argument(option)
     _, base_argv = parser.parse_known_args(argv)
-    verdicts = Counter[Decision]()
+    verdict_counts = Counter[Decision]()
     reasons: list[str] = []
     results: dict[str, tuple[ExitStatus, Path | None]] = {}
     for seed in seeds:
         directory = settings.reports_dir / f"seed-{seed}"
         outcome = _run_trial([*base_argv, "--order=random", f"--seed={seed}"], directory)
         results[directory.name] = EXIT_STATUS_BY_DECISION[outcome.verdict], directory / page.JSON_FILE
-        lines = (page.verdict_line(outcome), *outcome.reasons, *outcome.assumptions)
-        reasons += (message("{what}: {why}", what=directory.name, why=each) for each in lines)
-        verdicts[outcome.verdict] += 1
+        report_lines = (page.verdict_line(outcome), *outcome.reasons, *outcome.assumptions)
+        reasons += (message("{what}: {why}", what=directory.name, why=each) for each in report_lines)
+        verdict_counts[outcome.verdict] += 1
         if outcome.verdict is Decision.NO_GO:
             _shrink_failing_plan(base_argv, swarm_size, outcome, settings.reports_dir / f"seed-{seed}-shrunk")
             break
     labels = page.DECISION_LABELS
-    counts = (
-        message("{verdict} {number} of {total}", verdict=labels[each], number=verdicts[each], total=verdicts.total())
+    total = verdict_counts.total()
+    count_texts = (
+        message("{verdict} {number} of {total}", verdict=labels[each], number=verdict_counts[each], total=total)
         for each in Decision
-        if verdicts[each]
+        if verdict_counts[each]
     )
-    print(*map(localized, counts), sep=", ")
-    worst = next(each for each in (Decision.NO_GO, Decision.UNKNOWN, Decision.GO) if verdicts[each])
+    print(*map(localized, count_texts), sep=", ")
+    worst = next(each for each in (Decision.NO_GO, Decision.UNKNOWN, Decision.GO) if verdict_counts[each])
     command_result.publish(command_result.combine_results(EXIT_STATUS_BY_DECISION[worst], reasons, results))
     return EXIT_STATUS_BY_DECISION[worst]
 
@@ -61,10 +61,10 @@ def run(argv: Sequence[str], swarm_size: SwarmSize, seeds: range, settings: Sett
 def _shrink_failing_plan(argv: Sequence[str], swarm_size: SwarmSize, failed: UpgradeOutcome, reports_dir: Path) -> None:
     """Find and print the shortest plan that fails for the same cause."""
     reproducer = _Reproducer(argv, reports_dir, failed.causes)
-    moves = format_moves(swarm_size.shrink_plan(swarm_size.parse_moves(failed.moves), reproducer))
-    shortest = message(
-        "shortest failing plan: {command} --moves={moves}", command=batches.format_command_line(argv), moves=moves
-    )
+    failing_plan = swarm_size.parse_moves(failed.moves)
+    moves = format_moves(swarm_size.shrink_plan(failing_plan, reproducer))
+    command = batches.format_command_line(argv)
+    shortest = message("shortest failing plan: {command} --moves={moves}", command=command, moves=moves)
     effort = message(
         "  {drills} smaller plans were tested once each; {undecided} were inconclusive",
         drills=reproducer.run_count,

@@ -62,10 +62,10 @@ class InspectedBackup:
     def describe(self) -> Iterator[str]:
         node = message("{node_id} at {address}", node_id=self.node, address=self.address) if self.address else self.node
         day = f"{self.written:%Y-%m-%d %H:%M}"
-        copy = message("hot copy from {day}", day=day) if self.hot else message("cold copy from {day}", day=day)
+        copy_kind = message("hot copy from {day}", day=day) if self.hot else message("cold copy from {day}", day=day)
         unreadable = message("locked") if self.locked else message("no readable contents")
         contents = unreadable if self.objects is None else message("{objects} objects", objects=self.objects)
-        yield message("{backup}: {what:,}", backup=self.backup, what=(node, copy, contents))
+        yield message("{backup}: {what:,}", backup=self.backup, what=(node, copy_kind, contents))
         if self.certificate_from and self.certificate_until:
             swarm = [self.cluster, f"Docker {self.engine}"] if self.engine else [self.cluster]
             first, last = f"{self.certificate_from:%Y-%m-%d}", f"{self.certificate_until:%Y-%m-%d}"
@@ -169,8 +169,10 @@ VERIFICATION_ADAPTER: TypeAdapter[Verification] = TypeAdapter(Verification)
 
 def format_result(result: Verification) -> Iterator[str]:
     yield from (f"  {localized(line)}" for each in result.backups for line in each.describe())
-    if engine := result.engine:
-        yield message("a restore would use Docker {engine}", engine=engine) if result.offline else f"Docker {engine}"
+    if result.engine and result.offline:
+        yield message("a restore would use Docker {engine}", engine=result.engine)
+    elif result.engine:
+        yield f"Docker {result.engine}"
     if result.objects:
         names_by_kind: dict[str, list[str]] = {}
         for each in result.objects:
@@ -178,13 +180,14 @@ def format_result(result: Verification) -> Iterator[str]:
             names_by_kind.setdefault(each.kind, []).append(name)
         yield message("restored objects:")
         yield from (f"  {kind:8} {', '.join(names)}" for kind, names in names_by_kind.items())
-    if idle := [each for each in result.objects if each.runs is False]:
+    if not_running := [each for each in result.objects if each.runs is False]:
         yield message("restored, but cannot run in this lab:")
-        yield from (f"  {each.name}: {lack.kind}: {localized(lack.what)}" for each in idle for lack in each.lacks)
+        for service in not_running:
+            yield from (f"  {service.name}: {unmet.kind}: {localized(unmet.what)}" for unmet in service.lacks)
     if result.depends_on:
         yield message("needed, but not part of a state backup:")
         yield from (f"  {localized(each.describe())}" for each in result.depends_on)
-    # An unfinished run may not have counted its packets.
+    # `passed` counts the packets that got through the lab's firewall. An unfinished run may not have counted them.
     if not result.offline and (result.passed or result.verdict is not BackupVerdict.UNKNOWN):
         leaked = message("packets that left the lab: {passed}", passed=result.passed)
         attempts = message("{left}; attempted destinations: {tried:,}", left=leaked, tried=result.tried)
@@ -207,4 +210,5 @@ def format_result(result: Verification) -> Iterator[str]:
 
 def _other_backup_versions(result: Verification) -> list[str]:
     """Return the backed-up managers' Docker versions that differ from the one used for the restore."""
-    return sorted({each.engine for each in result.backups} - {"", result.engine.partition("+")[0]})
+    restore_version, _, _build_suffix = result.engine.partition("+")
+    return sorted({each.engine for each in result.backups if each.engine} - {restore_version})

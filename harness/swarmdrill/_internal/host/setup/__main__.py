@@ -1,6 +1,6 @@
 """Set up this host. With --check, only report what is missing."""
 
-# An older Python must be able to parse this file, so that it can report that it is too old.
+# An older Python must be able to load this file and report that it is too old, so the functions import what they need.
 from __future__ import annotations
 
 import argparse
@@ -13,8 +13,7 @@ if TYPE_CHECKING:
     from swarmdrill._internal.host.setup.requirements import Requirement
 
 MINIMUM_PYTHON = (3, 11)
-# base.errors.ExitStatus.BAD_REQUEST, for a Python that cannot read that module.
-TOO_OLD_EXIT_CODE = 2
+TOO_OLD_EXIT_CODE = 2  # ExitStatus.BAD_REQUEST, which an old Python cannot import
 
 
 def main(arguments: Sequence[str] | None = None) -> int:

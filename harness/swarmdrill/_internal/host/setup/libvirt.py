@@ -19,6 +19,11 @@ STATE_SUBDIRECTORY = "hypervisor"
 VIRTLOGD_SOCKET = Path("/run/libvirt/virtlogd-sock")
 KVM_DEVICE = Path("/dev/kvm")
 _STOP_SECONDS = 60
+_JOIN_GROUP_ADVICE = message(
+    "this user cannot access libvirt: join the libvirt group, then run `{setup}` again:\n  sudo usermod"
+    ' -aG libvirt "$USER" && newgrp libvirt',
+    setup=suggest_command("setup", "libvirt"),
+)
 
 
 def start(daemons: Sequence[Daemon] | None = None) -> None:
@@ -55,17 +60,9 @@ def stop(daemons: Sequence[Daemon] | None = None) -> bool:
     """
     if not started_by_us(daemons) or list_running_domains():
         return False
-    # libvirtd first, as it uses virtlogd.
-    for daemon in reversed(_daemons_or_default(daemons)):
+    for daemon in reversed(_daemons_or_default(daemons)):  # libvirtd first, as it uses virtlogd
         daemon.stop(timeout=_STOP_SECONDS)
     return True
-
-
-_JOIN_GROUP_ADVICE = message(
-    "this user cannot access libvirt: join the libvirt group, then run `{setup}` again:\n  sudo usermod"
-    ' -aG libvirt "$USER" && newgrp libvirt',
-    setup=suggest_command("setup", "libvirt"),
-)
 
 
 def _systemd_units() -> tuple[str, ...]:

@@ -24,10 +24,7 @@ class UserMustAct(SwarmdrillError):
 
 @contextmanager
 def step(key: str, /, **args: Argument) -> Iterator[None]:
-    """Run the block as a setup step, then print its title with ✓ or ✗ and its duration.
-
-    `key` and `args` make the title, as in `message`. A terminal also shows the title while the step runs.
-    """
+    """Run the block as a step titled `message(key, **args)`, then print the title with ✓ or ✗ and the duration."""
     title = message(key, **args)
     started = time.monotonic()
     is_terminal = sys.stdout.isatty()

@@ -1,9 +1,8 @@
-"""Define the observations of a fault drill, which tests a backup procedure under faults such as SIGKILL. The verdict
-depends only on these observations, so it can be recomputed without a lab. `doubts` are reasons, such as lab failures,
-why a result cannot be trusted.
+"""Define the observations of a fault drill, which tests a backup procedure under faults such as SIGKILL.
 
-A trial is one backup under one fault, with the backup that follows it. The destination is every place where backups are
-stored: the `keep` paths, and the lab's SFTP and S3 servers.
+The verdict depends only on these observations, so it can be recomputed without a lab. `doubts` are reasons, such as lab
+failures, not to trust a result. A trial is one backup under one fault, with the backup that follows it. The destination
+is every place where backups are stored: the `keep` paths in drill.yaml, and the lab's SFTP and S3 servers.
 """
 
 from collections.abc import Mapping
@@ -31,37 +30,24 @@ class StepResults:
 
 @dataclass(frozen=True)
 class BackupObservation:
-    """One run of the backup, and the swarm after it.
-
-    Args:
-        new_files: the number of non-empty files that it added to the destination or rewrote; None if the drill names
-            no destination.
-        is_unchanged: whether the destination has exactly the files, contents, owners and times of the last good backup.
-        swarm: None if the swarm was not observed.
-    """
+    """One run of the backup, and the swarm after it."""
 
     steps: StepResults
-    new_files: int | None = None
-    is_unchanged: bool = False
-    swarm: Checkpoint | None = None
+    new_files: int | None = None  # the non-empty files added to or rewritten in the destination; None without one
+    is_unchanged: bool = False  # the destination has the same files, contents, owners and times as the last good backup
+    swarm: Checkpoint | None = None  # None if the swarm was not observed
 
 
 @dataclass(frozen=True)
 class RestoreObservation:
-    """One run of the restore, and the swarm after it.
-
-    Args:
-        swarm: the nodes, services and probes.
-        contents: the swarm's objects and data, compared with each generation that the restore may legitimately yield.
-        stopped: the engines and services that the restore was seen to stop. Only a live swarm is watched.
-        doubts: the lab failures that could explain a bad result.
-    """
+    """One run of the restore, and the swarm after it."""
 
     steps: StepResults
-    swarm: Checkpoint
+    swarm: Checkpoint  # the nodes, services and probes
+    # The swarm's objects and data, compared with each generation that the restore may legitimately yield.
     contents: Mapping[Generation, Checkpoint] = field(default_factory=dict)
-    stopped: tuple[Text, ...] = ()
-    doubts: tuple[Text, ...] = ()
+    stopped: tuple[Text, ...] = ()  # the engines and services that it was seen to stop; only a live swarm is watched
+    doubts: tuple[Text, ...] = ()  # the lab failures that could explain a bad result
 
 
 @dataclass(frozen=True)
@@ -93,22 +79,14 @@ class FaultTrial:
 
 @dataclass(frozen=True)
 class FaultRecording(Recording):
-    """The observations of a whole fault drill.
+    """The observations of a whole fault drill."""
 
-    Args:
-        first_backups: the backups before any fault.
-        final_restore: the restore of the last good backup, which was made after the faults.
-        first_restore: the restore of the backup before any fault. It runs only if the final restore failed.
-        doubts: why the drill ended early.
-        is_strict: whether a pass requires evidence for all listed data.
-    """
-
-    first_backups: tuple[BackupObservation, ...] = ()
+    first_backups: tuple[BackupObservation, ...] = ()  # made before any fault
     trials: tuple[FaultTrial, ...] = ()
-    final_restore: RestoreObservation | None = None
-    first_restore: RestoreObservation | None = None
-    doubts: tuple[Text, ...] = ()
-    is_strict: bool = False
+    final_restore: RestoreObservation | None = None  # of the last good backup, which was made after the faults
+    first_restore: RestoreObservation | None = None  # of the backup before any fault; only if the final restore failed
+    doubts: tuple[Text, ...] = ()  # why the drill ended early
+    is_strict: bool = False  # a pass requires evidence for all listed data
 
 
 def read_fault_recordings(content: bytes) -> list[FaultRecording]:

@@ -17,7 +17,7 @@ def fill_disk(machine: Machine, directory: str, *, free_megabytes: int) -> None:
     Space reserved for root counts as free, because the copies run as root (statfs(2): f_bfree, not f_bavail).
     """
     machine.taken.add(InjectedFault.DISK)  # so that health checks know that the full disk is intended
-    machine.run(
+    machine.run(  # $1 is the number of free blocks, and $2 the block size
         f"set -- $(stat --file-system --format '%f %S' {directory}) && "
         f"fallocate --length $(($1 * $2 / 1048576 - {free_megabytes}))M {directory}/{_FILLER_FILE}",
         why=message("fill the disk, leaving {leaving} MB", leaving=free_megabytes),
@@ -31,7 +31,7 @@ def free_disk(machine: Machine, directory: str) -> None:
 
 @dataclass(frozen=True)
 class DiskFull(AlwaysAvailable):
-    """A fault that fills the disk of `directory` except for `free_megabytes` megabytes. `free_disk` undoes it."""
+    """A fault that fills the disk of `directory` except for `free_megabytes`. `free_disk` undoes it."""
 
     directory: str = "/var/lib/docker"
     free_megabytes: int = 1

@@ -21,7 +21,7 @@ def cut_power(cluster: Cluster, machines: Sequence[Machine]) -> None:
     """Power off `machines` immediately. Data that they have not flushed to disk is lost."""
     with trace.step("cut the power to {machines:,}", machines=machines):
         for machine in machines:
-            machine.taken.add(InjectedFault.POWER)  # `taken` is the set of faults injected into the machine
+            machine.taken.add(InjectedFault.POWER)
         cluster.hypervisor.cut_power([machine.name for machine in machines])
         cluster.disconnect(machines)
 

@@ -18,7 +18,7 @@ from swarmdrill._internal.lab.swarm.snapshots import save_golden_snapshot
 
 # Masks Docker on the client, the optional machine outside the swarm. A container does that itself (node-init), but all
 # virtual machines boot from the same disk image.
-_DISABLE_ENGINE = (
+_MASK_DOCKER_SCRIPT = (
     "set -e; units='swarmdrill-workload.service docker.socket docker.service containerd.service'; "
     "cd /etc/systemd/system; [ ! -L docker.service ] || exit 0; systemctl stop $units; "
     "for unit in $units; do ln -sf /dev/null $unit; done; systemctl daemon-reload"
@@ -34,10 +34,7 @@ _MANAGER_COUNTS = {
 
 
 def boot(lab: Lab, settings: Settings, clock: Clock) -> Cluster:
-    """Plan the lab, boot its machines, form the swarm and check the Docker version.
-
-    Raises UsageProblem if this host cannot run the lab, and LabBroken if the boot fails.
-    """
+    """Boot the lab and form its swarm. Raises UsageProblem if this host cannot run it, and LabBroken on failure."""
     make_plan(lab, settings)
     lab_size = _MANAGER_COUNTS.get(settings.managers) or message("{number} managers", number=settings.managers)
     if settings.workers == 1:
@@ -53,14 +50,14 @@ def boot(lab: Lab, settings: Settings, clock: Clock) -> Cluster:
         with in_background(lambda: [import_module(name) for name in _SLOW_IMPORTS]):
             vagrant.up(lab, clock)
         cluster = Cluster.of(lab, clock)
-        if client := cluster.outside:  # the optional machine outside the swarm
+        if client := cluster.outside:
             # Check the client's address here: unlike a node, it never joins the swarm, which would reveal a wrong one.
             find_address = f"ip -oneline -4 address | grep -F ' {client.address}/'"
             client.run(find_address, why=message("check the node's address"))
-            client.run(_DISABLE_ENGINE, why=message("stop Docker on the client"))
+            client.run(_MASK_DOCKER_SCRIPT, why=message("stop Docker on the client"))
         try:
             ensure_swarm_formed(cluster)
-            require_version(cluster.client, settings.engine)  # `cluster.client` is the first manager's engine
+            require_version(cluster.client, settings.engine)  # asks the first manager, not the client machine
         except ConditionNotMet as problem:
             raise LabBroken(message("cannot form a swarm: {problem}", problem=problem)) from problem
     save_golden_snapshot(cluster)  # the state that a reset returns to

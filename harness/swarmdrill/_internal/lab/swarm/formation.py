@@ -19,14 +19,14 @@ def ensure_swarm_formed(cluster: Cluster) -> None:
     Joins are sequential because each membership change needs a majority, which two joins at once can break.
     """
     cluster.wait_engines(cluster.machines)
-    first = cluster.managers[0]
-    view = read_manager_view(first.engine, why=message("check for an existing swarm"))
+    first_manager = cluster.managers[0]
+    view = read_manager_view(first_manager.engine, why=message("check for an existing swarm"))
     if view.error or {node.hostname for node in view.nodes} != {machine.name for machine in cluster.machines}:
         with trace.step("form the swarm"):
             why = message("initialise the swarm")
-            first.engine.ask(lambda client: client.swarm.init(advertise_address=first.address), why=why)
-            join(cluster, "manager", cluster.managers[1:], via_manager=first)
-            join(cluster, "worker", cluster.workers, via_manager=first)
+            first_manager.engine.ask(lambda client: client.swarm.init(advertise_address=first_manager.address), why=why)
+            join(cluster, "manager", cluster.managers[1:], via_manager=first_manager)
+            join(cluster, "worker", cluster.workers, via_manager=first_manager)
     cluster.wait_ready()
 
 
@@ -37,11 +37,11 @@ def recreate_swarm(cluster: Cluster, options: Sequence[str]) -> None:
     """
     with trace.step("recreate the swarm"):
         cluster.on_each(Machine.wipe_engine, cluster.machines)
-        first = cluster.managers[0]
-        argv = ("swarm", "init", f"--advertise-addr={first.address}", *options)
-        first.engine.docker(*argv, why=message("initialise the swarm")).or_raise()
-        join(cluster, "manager", cluster.managers[1:], via_manager=first)
-        join(cluster, "worker", cluster.workers, via_manager=first)
+        first_manager = cluster.managers[0]
+        argv = ("swarm", "init", f"--advertise-addr={first_manager.address}", *options)
+        first_manager.engine.docker(*argv, why=message("initialise the swarm")).or_raise()
+        join(cluster, "manager", cluster.managers[1:], via_manager=first_manager)
+        join(cluster, "worker", cluster.workers, via_manager=first_manager)
     cluster.wait_ready()
 
 
@@ -57,12 +57,12 @@ def join(cluster: Cluster, role: str, machines: Sequence[Machine], *, via_manage
         return
     token = join_token(via_manager, role)
 
-    def join_as(machine: Machine, client: WhalesClient) -> None:
+    def join_swarm(machine: Machine, client: WhalesClient) -> None:
         client.swarm.join(f"{via_manager.address}:2377", advertise_address=machine.address, token=token)
 
     for machine in machines:
         try:
-            machine.engine.ask(partial(join_as, machine), why=message("join as {role}", role=role))
+            machine.engine.ask(partial(join_swarm, machine), why=message("join as {role}", role=role))
         except EngineRefused as refusal:
             if JOIN_TIMEOUT_ERROR not in refusal.stderr:
                 raise
@@ -73,7 +73,8 @@ def join(cluster: Cluster, role: str, machines: Sequence[Machine], *, via_manage
 
 def _poll_membership(manager: Machine, machine: Machine) -> Answer[Message]:
     view = read_manager_view(manager.engine, why=message("list the nodes that have joined"))
-    return done_if(view.describe(), holds=view.healthy() and machine.name in {node.hostname for node in view.nodes})
+    is_listed = any(node.hostname == machine.name for node in view.nodes)
+    return done_if(view.describe(), holds=view.healthy() and is_listed)
 
 
 def configure_raft_snapshots(via_manager: Machine, *, interval_entries: int, keep_old_snapshots: int) -> None:

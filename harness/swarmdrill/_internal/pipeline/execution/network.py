@@ -18,12 +18,12 @@ from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
 from swarmdrill._internal.pipeline.request.drill_file import LabSection
 from swarmdrill._internal.pipeline.stacks.images import registry_of
 
-# The addresses of the allowed names. It is written to the lab's directory once the firewall is up.
+# Maps each host name in `lab.allow` to its addresses. It exists in the lab's directory once the firewall is up.
 _ALLOWED_NAMES_FILE = "allowed-names.json"
 _MAX_LISTED = 20
 HOW_TO_ALLOW = message("To permit a test destination, add it to lab.allow.")
 # DNS lookups that are not worth reporting: Docker itself looks up services that are down, and images' registries.
-_INTERNAL_NAME = re.compile(rf"[^.]*|tasks\.[^.]*|(tasks\.)?{OWN_PREFIX}.*|.*\.arpa|(registry-1\.)?docker\.io")
+_ROUTINE_LOOKUP = re.compile(rf"[^.]*|tasks\.[^.]*|(tasks\.)?{OWN_PREFIX}.*|.*\.arpa|(registry-1\.)?docker\.io")
 
 
 def why_isolation_unsupported(section: LabSection, provider: Provider) -> Message:
@@ -41,23 +41,25 @@ def isolate(section: LabSection, lab: Lab) -> None:
     """Isolate the lab, once, if the drill asks for it. Raises UsageProblem or LabBroken if that is not possible."""
     if not section.is_isolated or (lab.directory / _ALLOWED_NAMES_FILE).exists():
         return
-    provider, plan = registry.provider_of_lab(lab), lab.plan()
+    provider = registry.provider_of_lab(lab)
+    plan = lab.plan()
     why = why_isolation_unsupported(section, provider)
     if why or not isinstance(provider, IsolatingProvider):
         raise UsageProblem(why)
-    entries = [Destination.parse(each) for each in section.allow]
-    addresses = {each.host: each.resolve(gateway_address(plan)) for each in entries}
-    allowed = [replace(each, host=address) for each in entries for address in addresses[each.host]]
+    destinations = [Destination.parse(each) for each in section.allow]
+    addresses = {each.host: each.resolve(gateway_address(plan)) for each in destinations}
+    allowed = [replace(each, host=address) for each in destinations for address in addresses[each.host]]
     with trace.phase("isolate the lab's network"):
         provider.isolate(plan, lab.directory, allowed)
     if provider.has_firewall:
-        names = {each.host: addresses[each.host] for each in entries if each.is_hostname}
-        (lab.directory / _ALLOWED_NAMES_FILE).write_text(json.dumps(names), encoding="utf-8")
+        addresses_by_name = {each.host: addresses[each.host] for each in destinations if each.is_hostname}
+        (lab.directory / _ALLOWED_NAMES_FILE).write_text(json.dumps(addresses_by_name), encoding="utf-8")
 
 
 def configure_name_resolution(lab: Lab, machine: Machine) -> None:
     """Let a node resolve the allowed names, and send its other lookups to the firewall, which records them."""
-    if (file := lab.directory / _ALLOWED_NAMES_FILE).exists():
+    file = lab.directory / _ALLOWED_NAMES_FILE
+    if file.exists():
         names = json.loads(file.read_text(encoding="utf-8"))
         hosts = "".join(f"{address} {name}\n" for name, addresses in names.items() for address in addresses)
         gateway = gateway_address(lab.plan())
@@ -77,7 +79,7 @@ def describe_blocked_connections(lab: Lab, stacks: Mapping[str, ComposeFile]) ->
     images = (str(service.get("image")) for stack in stacks.values() for service in stack.services.values())
     registries = {registry_of(image).partition(":")[0] for image in images}
     for attempt in provider.blocked(plan):
-        is_routine_name = _INTERNAL_NAME.fullmatch(attempt.target) or attempt.target in registries
+        is_routine_name = _ROUTINE_LOOKUP.fullmatch(attempt.target) or attempt.target in registries
         if not (attempt.protocol == "dns" and is_routine_name):
             source = node_names.get(attempt.source, attempt.source)
             sources.setdefault(f"{attempt.target} ({attempt.protocol})", set()).add(source)

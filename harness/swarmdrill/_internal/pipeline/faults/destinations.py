@@ -7,6 +7,7 @@ import json
 import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from importlib.resources import files
 from itertools import count
 from pathlib import PurePosixPath
@@ -22,7 +23,7 @@ from swarmdrill._internal.pipeline.context import DrillContext
 DestinationKind = Literal["keep", "sftp", "s3"]
 # A copy of the S3 server's objects on the client, so that they can be handled like files.
 S3_MIRROR = "/var/lib/swarmdrill/s3"
-_PROGRAM = "/run/swarmdrill-backup-files"
+_SCRIPT_PATH = "/run/swarmdrill-backup-files"
 _PATHS_PER_COMMAND = 200
 
 
@@ -33,8 +34,8 @@ class StoredFile(NamedTuple):
     path: str
     size: int
     digest: str
-    modified: int
-    access: str
+    modified: int  # in seconds since the epoch
+    access: str  # owner:group:mode
 
 
 Listing = frozenset[StoredFile]
@@ -63,9 +64,11 @@ def find_new_files(listing: Listing, earlier: Listing) -> list[StoredFile]:
 
 def _resolve_paths(machine: Machine, paths: Sequence[str]) -> list[str]:
     """Return the paths without symbolic links, and without those that lie inside another."""
-    resolved = machine.shell.run_untraced(f"readlink -mz -- {shlex.join(paths)}").split("\0")[:-1] if paths else []
-    unique = set(resolved)
-    return sorted(path for path in unique if unique.isdisjoint(map(str, PurePosixPath(path).parents)))
+    if not paths:
+        return []
+    output = machine.shell.run_untraced(f"readlink -mz -- {shlex.join(paths)}")
+    resolved = set(output.split("\0")[:-1])  # each path ends with a NUL
+    return sorted(path for path in resolved if resolved.isdisjoint(map(str, PurePosixPath(path).parents)))
 
 
 class Destinations:
@@ -74,7 +77,7 @@ class Destinations:
     def __init__(self, context: DrillContext) -> None:
         self._context = context
         self._save_numbers = count(1)
-        self._resolved: dict[tuple[str, tuple[str, ...]], list[str]] = {}
+        self._resolved_paths_cache: dict[tuple[str, tuple[str, ...]], list[str]] = {}
         self.why_unknown = _why_unknown(context)
         drill = context.drill
         paths: dict[DestinationKind, Sequence[str]] = {}
@@ -92,11 +95,11 @@ class Destinations:
     def paths_on(self, machine: Machine, kind: DestinationKind | None = None) -> list[str]:
         """Return a machine's resolved destination paths, of one `kind` or of all. They need not exist."""
         is_client = machine == self._context.roles.client
-        kinds = (each for each in self.paths if kind in (None, each) and (is_client or each == "keep"))
-        paths = tuple(path for each in kinds for path in self.paths[each])
-        if (machine.name, paths) not in self._resolved:
-            self._resolved[machine.name, paths] = _resolve_paths(machine, paths)
-        return self._resolved[machine.name, paths]
+        kinds_on_machine = [each for each in self.paths if is_client or each == "keep"]
+        paths = tuple(path for each in kinds_on_machine if kind in (None, each) for path in self.paths[each])
+        if (machine.name, paths) not in self._resolved_paths_cache:
+            self._resolved_paths_cache[machine.name, paths] = _resolve_paths(machine, paths)
+        return self._resolved_paths_cache[machine.name, paths]
 
     def list_files(self) -> Listing:
         """List every file with the digest of its content."""
@@ -107,19 +110,21 @@ class Destinations:
         def list_machine(machine: Machine) -> list[StoredFile]:
             paths = self.paths_on(machine)
             rows = json.loads(_run_files_script(machine, "list", *paths)) if paths else []
-            return [StoredFile(self._original_name(machine), *row) for row in rows]
+            return [StoredFile(self._name_before_disaster(machine), *row) for row in rows]
 
         return frozenset().union(*roles.cluster.on_each(list_machine, roles.all_machines).values())
 
     def save(self, listing: Listing) -> SavedFiles:
         """Download the files, whose `listing` has just been read."""
-        roles, keep = self._context.roles, self._context.drill.keep
+        roles = self._context.roles
+        keep_paths = self._context.drill.keep
         directory = roles.cluster.lab.directory / "kept" / f"fault-{next(self._save_numbers)}"
-        on_servers = [path for kind, paths in self.paths.items() if kind != "keep" for path in paths]
+        server_paths = [path for kind, paths in self.paths.items() if kind != "keep" for path in paths]
+        download = partial(transfer.download, preexisting_files={})
         return SavedFiles(
             listing,
-            transfer.download(roles.all_machines, keep, directory, {}) if keep else {},
-            transfer.download([roles.client], on_servers, directory / "servers", {}) if on_servers else {},
+            keep=download(roles.all_machines, keep_paths, directory) if keep_paths else {},
+            servers=download([roles.client], server_paths, directory / "servers") if server_paths else {},
         )
 
     def put_back(self, saved: SavedFiles) -> None:
@@ -132,10 +137,10 @@ class Destinations:
             empty = '[ ! -e "$path" ] || find "$path" -mindepth "$([ -d "$path" ] && echo 1 || echo 0)" -delete'
             machine.shell.run_untraced(f"for path in {shlex.join(self.paths_on(machine))}; do {empty}; done")
             for copies in (saved.keep, saved.servers):
-                if copy := copies.get(self._original_name(machine)):
-                    transfer.upload(machine, copy, ())
+                if copy := copies.get(self._name_before_disaster(machine)):
+                    transfer.upload(machine, copy, paths=())
 
-        changed_machines = [each for each in roles.all_machines if self._original_name(each) in changed_names]
+        changed_machines = [each for each in roles.all_machines if self._name_before_disaster(each) in changed_names]
         roles.cluster.on_each(put_back_on, changed_machines)
         if roles.client.name in changed_names:
             self._push_s3_mirror()
@@ -143,7 +148,7 @@ class Destinations:
     def truncate(self, stored_files: Sequence[StoredFile]) -> list[int]:
         """Cut off half of each file's content, and return their new sizes. Raises LabBroken."""
         for machine in self._context.roles.all_machines:
-            paths = [each.path for each in stored_files if each.machine == self._original_name(machine)]
+            paths = [each.path for each in stored_files if each.machine == self._name_before_disaster(machine)]
             for start in range(0, len(paths), _PATHS_PER_COMMAND):
                 _run_files_script(machine, "truncate", *paths[start : start + _PATHS_PER_COMMAND])
         self._push_s3_mirror()
@@ -157,8 +162,7 @@ class Destinations:
         if "s3" in self.paths:
             _run_files_script(self._context.roles.client, "push", s3.FILER_URL, S3_MIRROR)
 
-    def _original_name(self, machine: Machine) -> str:
-        """Return the machine's name before any disaster."""
+    def _name_before_disaster(self, machine: Machine) -> str:
         old_names = {new_name: old_name for new_name, (old_name, _address) in self._context.roles.predecessors.items()}
         return old_names.get(machine.name, machine.name)
 
@@ -167,14 +171,14 @@ def _why_unknown(context: DrillContext) -> Message:
     drill = context.drill
     if not (drill.keep or drill.servers.sftp or drill.servers.s3):
         return message("The drill has no keep path, SFTP server or S3 server")
-    for live in map(PurePosixPath, context.data_tracker.listed_paths()):
+    for live_path in map(PurePosixPath, context.data_tracker.listed_paths()):
         for path in drill.keep:
-            if live.is_relative_to(path) or PurePosixPath(path).is_relative_to(live):
+            if live_path.is_relative_to(path) or PurePosixPath(path).is_relative_to(live_path):
                 return message("The keep path {path} holds live data, so it cannot be told from the backup", path=path)
     return NO_MESSAGE
 
 
 def _run_files_script(machine: Machine, *arguments: str) -> str:
-    program = (files("swarmdrill._internal.pipeline") / "on_machines" / "backup-files").read_text(encoding="utf-8")
-    command = f"cat > {_PROGRAM} && python3 -IS {_PROGRAM} {shlex.join(arguments)}"
-    return machine.shell.run_untraced(command, program, timeout=transfer.COPY_SECONDS)
+    script = (files("swarmdrill._internal.pipeline") / "on_machines" / "backup-files").read_text(encoding="utf-8")
+    command = f"cat > {_SCRIPT_PATH} && python3 -IS {_SCRIPT_PATH} {shlex.join(arguments)}"
+    return machine.shell.run_untraced(command, script, timeout=transfer.COPY_SECONDS)

@@ -23,7 +23,7 @@ _ALLOWED_VALUES = {
 }
 _MIN_MEMORY_BYTES = 4 << 20
 _MAX_SERVICE_NAME_LENGTH = 63
-_MAX_KIB = {"secrets": 500, "configs": 1000}
+_MAX_SIZE_KIB = {"secrets": 500, "configs": 1000}
 _LOCAL_LOG_DRIVERS = ("json-file", "local", "none", "journald", "syslog")
 _REMOTE_LOG_DRIVERS = ("awslogs", "fluentd", "gcplogs", "gelf", "logentries", "splunk")
 
@@ -34,44 +34,44 @@ def find_deploy_errors(name: str, stack: ResolvedStack) -> Iterator[Message]:
     defined = {kind: stack.objects(kind) for kind in OBJECT_KINDS}
     defined["networks"].setdefault("default", {})
     for key, service in stack.services.items():
-        where = ("services", key)
-        yield from (stack.with_location((*where, *path), text) for path, text in rejected_settings(key, service))
+        key_path = ("services", key)
+        yield from (stack.with_location((*key_path, *path), text) for path, text in rejected_settings(key, service))
         if not service.get("image"):
             text = message("service {name} has no image. Add one: Swarm does not build images.", name=key)
-            yield stack.with_location(where, text)
+            yield stack.with_location(key_path, text)
         full_name = f"{name}_{key}"
         if len(full_name) > _MAX_SERVICE_NAME_LENGTH:
-            yield stack.with_location(where, _name_too_long_error(full_name, _MAX_SERVICE_NAME_LENGTH))
+            yield stack.with_location(key_path, _name_too_long_error(full_name, _MAX_SERVICE_NAME_LENGTH))
         references = [(kind, used) for kind in OBJECT_KINDS for used in referenced_keys(service, kind)]
         for kind, used in references:
             if used not in defined[kind]:
                 text = message("{name} is not defined. Add it to the top-level {key}.", name=used, key=kind)
-                yield stack.with_location((*where, kind), text)
+                yield stack.with_location((*key_path, kind), text)
             elif kind == "networks" and defined[kind][used].get("driver") == "bridge":
                 text = message("Services cannot use the bridge network {name}. Set its driver to overlay.", name=used)
                 yield stack.with_location((kind, used, "driver"), text)
     yield from _long_name_errors(name, stack)
     for kind in ("secrets", "configs"):
-        for key, each in defined[kind].items():
-            file = Path(each.get("file", ""))
+        for key, definition in defined[kind].items():
+            file = Path(definition.get("file", ""))
             if file.is_file() and not file.stat().st_size:
                 text = message("{file} is empty, which Swarm rejects. Give it content.", file=file)
                 yield stack.with_location((kind, key), text)
-            elif file.is_file() and file.stat().st_size >= _MAX_KIB[kind] * 1024:
-                text = message("{file} must be smaller than {limit} KiB.", file=file, limit=_MAX_KIB[kind])
+            elif file.is_file() and file.stat().st_size >= _MAX_SIZE_KIB[kind] * 1024:
+                text = message("{file} must be smaller than {limit} KiB.", file=file, limit=_MAX_SIZE_KIB[kind])
                 yield stack.with_location((kind, key), text)
 
 
-def _long_name_errors(name: str, stack: ResolvedStack) -> Iterator[Message]:
+def _long_name_errors(stack_name: str, stack: ResolvedStack) -> Iterator[Message]:
     for kind, limit in MAX_NAME_LENGTHS.items():
         objects = stack.objects(kind)
         used = {key for service in stack.services.values() for key in referenced_keys(service, kind)}
         # Docker creates every secret and config, but only the networks and volumes that a service uses.
         created = {key for key, each in objects.items() if kind in ("secrets", "configs") and not each.get("external")}
         for key in sorted(used | created):
-            each = objects.get(key, {})
-            default_name = key if each.get("external") else f"{name}_{key}"
-            full_name = str(each.get("name") or default_name)
+            definition = objects.get(key, {})
+            default_name = key if definition.get("external") else f"{stack_name}_{key}"
+            full_name = str(definition.get("name") or default_name)
             if len(full_name) > limit:
                 yield stack.with_location((kind, key, "name"), _name_too_long_error(full_name, limit))
 
@@ -98,14 +98,15 @@ def find_missing_images(
 def find_scheduling_errors(stack: ResolvedStack, lab: LabTraits) -> Iterator[Message]:
     """Yield an error for each service that lacks eligible nodes, a plugin or its storage in this lab."""
     for name, service in stack.services.items():
-        needed, count = placement.required_node_count(service), len(placement.eligible_nodes(service, lab.nodes))
+        needed = placement.required_node_count(service)
+        eligible = len(placement.eligible_nodes(service, lab.nodes))
         # A constraint on node.ip cannot be checked yet, because addresses are assigned when the lab boots.
-        is_known = all(each.is_valid and each.key != "node.ip" for each in placement.constraints_of(service))
-        if count < needed and is_known and not placement.is_global(service):
+        is_checkable = all(each.is_valid and each.key != "node.ip" for each in placement.constraints_of(service))
+        if eligible < needed and is_checkable and not placement.is_global(service):
             text = message(
                 "{name} needs {needed} eligible nodes, but the lab has only {count} (constraints: {constraints}). "
                 "Add labels or host names under lab.nodes, or raise lab.workers.",
-                count=count,
+                count=eligible,
                 needed=needed,
                 name=name,
                 constraints=section(service, "deploy", "placement").get("constraints") or (),
@@ -143,7 +144,8 @@ def _exceeds_host(resource: str, amount: object) -> bool:
     """Return whether this host lacks the reserved memory (in bytes), CPUs or generic resources."""
     if not re.fullmatch(r"\d*\.?\d+", str(amount)):
         return resource == "generic_resources" and bool(amount)
-    return float(str(amount)) > (resources.read_meminfo("MemTotal") if resource == "memory" else os.cpu_count() or 1)
+    available = resources.read_meminfo("MemTotal") if resource == "memory" else (os.cpu_count() or 1)
+    return float(str(amount)) > available
 
 
 def _missing_plugin_error(driver: object) -> Message:
@@ -152,7 +154,7 @@ def _missing_plugin_error(driver: object) -> Message:
 
 def find_port_conflicts(stacks: Mapping[str, ResolvedStack]) -> Iterator[Message]:
     """Yield an error for each ingress port that a second service publishes."""
-    owners: dict[tuple[int, bool], str] = {}
+    owners: dict[tuple[int, bool], str] = {}  # service names by (port, is UDP)
     for name, stack in stacks.items():
         for port in (each for each in stack.ports() if each.mesh):
             service = f"{name}_{port.service}"
@@ -204,7 +206,8 @@ def _mounted_paths(stacks: Mapping[str, ResolvedStack], nodes: placement.Nodes) 
 
 def _missing_externals(drill: LoadedDrill, stacks: Mapping[str, ResolvedStack]) -> Iterator[tuple[Need, str]]:
     """Yield each object or path that the stacks need and `external` lacks, with the entry that would provide it."""
-    provided, project = interpolated_externals(drill.drill, stacks).model_dump(), drill.directory
+    project = drill.directory
+    provided = interpolated_externals(drill.drill, stacks).model_dump()
     for kind in ("binds", "files"):
         provided[kind] = [str(binds.entry_to_path(each, project)) for each in provided[kind]]
     provided = {kind: set(names) for kind, names in provided.items()}
@@ -218,18 +221,20 @@ def _missing_externals(drill: LoadedDrill, stacks: Mapping[str, ResolvedStack]) 
             continue
         elif need.kind != "binds":
             yield need, need.name
-        elif not binds.may_exist_on_nodes(entry := binds.bind_entry(need.name, need.mount_target, project)):
-            yield need, entry
+        else:
+            entry = binds.bind_entry(need.name, need.mount_target, project)
+            if not binds.may_exist_on_nodes(entry):
+                yield need, entry
 
 
 def rejected_settings(name: str, service: Model) -> Iterator[tuple[KeyPath, Message]]:
     """Yield the path and fix of each setting that `docker stack config` accepts but a deployment rejects."""
     if not re.fullmatch(r"[\w-]*[A-Za-z0-9]", name):
         yield (), message("Rename {name}: a service name may contain only letters, digits, - and _.", name=name)
-    for where, choices in _ALLOWED_VALUES.items():
-        value = section(service, *where[:-1]).get(where[-1])
+    for key_path, choices in _ALLOWED_VALUES.items():
+        value = section(service, *key_path[:-1]).get(key_path[-1])
         if value and value not in choices:
-            yield where, message("Swarm rejects {value}. Use one of {choices:,}.", value=str(value), choices=choices)
+            yield key_path, message("Swarm rejects {value}. Use one of {choices:,}.", value=str(value), choices=choices)
     if placement.is_global(service) and "replicas" in service["deploy"]:
         yield ("deploy", "replicas"), message("A global service has no replicas. Remove that key.")
     # Check only the last path component without its tag or digest: hosts and tags may have capitals.

@@ -43,31 +43,35 @@ class SourceDigester:
         return self._digest(ast.parse(text))
 
     def digests_by_id(self, texts: Iterable[str]) -> dict[str, str]:
-        digests = ((tree, self._digest(tree)) for tree in map(ast.parse, texts))
-        return {id_: digest for tree, digest in digests for id_ in _titles_by_id(tree)}
+        digests: dict[str, str] = {}
+        for tree in map(ast.parse, texts):
+            digests |= dict.fromkeys(_titles_by_id(tree), self._digest(tree))
+        return digests
 
     def _digest(self, tree: ast.Module) -> str:
         code_by_module: dict[str, str] = {}
-        pending = [
-            *map(self._current_module, _imported_names(tree)),
+        pending_modules = [
+            *map(self._resolve_moved_import, _imported_names(tree)),
             *(FIXTURE_MODULES[name] for name in _parameter_names(tree) if name in FIXTURE_MODULES),
         ]
-        while pending:
-            name = pending.pop()
+        while pending_modules:
+            name = pending_modules.pop()
             module = self._parse_module_cached(name)
             if module is not None and name not in code_by_module:
                 code_by_module[name], imports = module
-                pending += imports
+                pending_modules += imports
         parts = [_normalize(tree), *(f"{name} {code_by_module[name]}" for name in sorted(code_by_module))]
         return sha256("\n".join(parts).encode()).hexdigest()[:_DIGEST_DIGITS]
 
-    def _current_module(self, name: str) -> str:
+    def _resolve_moved_import(self, name: str) -> str:
         """Return the module that now holds an import from an earlier release; any other `name` is unchanged."""
         path = name.removeprefix(f"{_PACKAGE}.")
         module, _, attribute = path.rpartition(".")
-        moved = self._moves["modules"].get(path) or self._moves["names"].get(module, {}).get(attribute)
-        is_in_package = path != name
-        return f"{_PACKAGE}.{moved.partition(':')[0]}" if moved and is_in_package else name
+        new_location = self._moves["modules"].get(path) or self._moves["names"].get(module, {}).get(attribute)
+        if not new_location or not name.startswith(f"{_PACKAGE}."):
+            return name
+        new_module, _, _new_name = new_location.partition(":")
+        return f"{_PACKAGE}.{new_module}"
 
     def _parse_module(self, name: str) -> tuple[str, frozenset[str]] | None:
         """Return a module's normalized code and its imports, or None if it is excluded or not swarmdrill's."""
@@ -91,7 +95,7 @@ def read_package_source(name: str) -> str | None:
 
 @cache
 def file_digest(file: Path) -> str:
-    """Return the digest of a scenario file, cached per process, or "" if it cannot be read."""
+    """Return the digest of a scenario file, or "" if it cannot be read."""
     try:
         if file.is_relative_to(locations.PACKAGE_DIRECTORY / _COMMAND_SCENARIOS):
             return _package_digest(file)
@@ -101,7 +105,7 @@ def file_digest(file: Path) -> str:
 
 
 def _package_digest(file: Path) -> str:
-    """Return a digest of `file` and all internal modules as they are. Parsing them would delay a command by seconds."""
+    """Return a digest of the raw bytes of `file` and all internal modules. Parsing them would take seconds."""
     digest = sha256(file.read_bytes())
     for module in sorted((locations.PACKAGE_DIRECTORY / "_internal").rglob("*.py")):
         digest.update(module.read_bytes())
@@ -110,14 +114,15 @@ def _package_digest(file: Path) -> str:
 
 @cache
 def current_digests() -> Mapping[str, str]:
-    """Return the digest of every built-in scenario by id, cached per process."""
+    """Return the digest of every built-in scenario by id."""
     files = sorted(locations.scenarios_directory().rglob("test_*.py"))
     return _installed_sources().digests_by_id(file.read_text(encoding="utf-8") for file in files)
 
 
 def builtin_titles() -> dict[str, str]:
     files = locations.scenarios_directory().rglob("test_*.py")
-    return {id_: title for file in files for id_, title in _titles_by_id(ast.parse(file.read_bytes())).items()}
+    trees = (ast.parse(file.read_bytes()) for file in files)
+    return {id_: title for tree in trees for id_, title in _titles_by_id(tree).items()}
 
 
 @cache
@@ -126,7 +131,7 @@ def builtin_revisions() -> Mapping[str, int]:
     return {
         id_: ast.literal_eval(arguments["revision"])
         for file in locations.scenarios_directory().rglob("test_*.py")
-        for id_, arguments in _declarations(ast.parse(file.read_bytes()))
+        for id_, arguments in _scenario_declarations(ast.parse(file.read_bytes()))
         if "revision" in arguments
     }
 
@@ -161,14 +166,14 @@ def _parameter_names(tree: ast.AST) -> set[str]:
 def _titles_by_id(tree: ast.AST) -> dict[str, str]:
     """Return the title of each `@scenario(id="restore-one", title=message("..."))` in a module, by id."""
     by_id = {}
-    for id_, arguments in _declarations(tree):
+    for id_, arguments in _scenario_declarations(tree):
         # Take the first constant in the title's expression, or else the id.
         title_nodes = ast.walk(arguments.get("title", arguments["id"]))
         by_id[id_] = str(next((each.value for each in title_nodes if isinstance(each, ast.Constant)), ""))
     return by_id
 
 
-def _declarations(tree: ast.AST) -> Iterator[tuple[str, dict[str | None, ast.expr]]]:
+def _scenario_declarations(tree: ast.AST) -> Iterator[tuple[str, dict[str | None, ast.expr]]]:
     """Yield the id and the keyword arguments of each `@scenario` in a module."""
     for node in ast.walk(tree):
         if isinstance(node, ast.Call) and isinstance(node.func, ast.Name) and node.func.id == "scenario":

@@ -23,12 +23,14 @@ def render_scene_svg(timeline: ScenarioTimeline, scene: RunScene, caption: Messa
     """Render a scene. All scenes of a timeline share one size and scale, so that they can be shown in sequence."""
     translate = partial(translated, language=language)
     log_lengths = [(each.machine, each.after.log.last_index) for each in timeline.scenes if each.after.log]
-    scale = MAX_LOG_WIDTH / max([1, *(length for _, length in log_lengths)])
+    scale = MAX_LOG_WIDTH / max([1, *(length for _, length in log_lengths)])  # pixels per log entry
     managers = sorted({name for name, _ in log_lengths})
     row_tops = {name: 32 + ROW_HEIGHT * row for row, name in enumerate(managers)}
     boxes: list[SvgBox] = []
-    texts: list[tuple[float, float, str]] = [(STATE_X - 2, 20, translate(message("state")))]  # x, y, text
-    texts.append((LOG_X, 20, translate(message("its own log"))))
+    texts: list[tuple[float, float, str]] = [  # (x, y, text), starting with the column headings
+        (STATE_X - 2, 20, translate(message("state"))),
+        (LOG_X, 20, translate(message("its own log"))),
+    ]
     descriptions = []
     for name, top in row_tops.items():
         machine = scene.machines[name]
@@ -46,7 +48,7 @@ def render_scene_svg(timeline: ScenarioTimeline, scene: RunScene, caption: Messa
         descriptions.append(f"{name}: {role} {machine.state_letter} {machine.log.last_index if machine.log else ''}")
     arrows = [
         (row_tops[sender] + 12, row_tops[receiver] + 12)
-        for sender, receiver in _arrows(scene)
+        for sender, receiver in _senders_and_receivers(scene)
         if sender != receiver and sender in row_tops and receiver in row_tops
     ]
     return load_picture_template("logs.svg", language).render(
@@ -70,7 +72,7 @@ def _term_boxes(log: SeenLog, top: int, scale: float, translate: Callable[[Messa
         offset = max(first - 1, 0)  # the number of entries before this term
         full_label = message("term {term}: {first} to {last}", term=term, first=first, last=last)
         labels = [full_label, message("term {term}", term=term)]
-        if not first:
+        if first == 0:
             labels = [message("at startup: up to term {term}", term=term)]
         # Borrow two role styles only for their colours, so that consecutive terms alternate.
         style = "follower" if term % 2 else "runs"
@@ -78,8 +80,8 @@ def _term_boxes(log: SeenLog, top: int, scale: float, translate: Callable[[Messa
         yield SvgBox(LOG_X + offset * scale, top, (last - offset) * scale, BOX_HEIGHT, style, texts)
 
 
-def _arrows(scene: RunScene) -> list[tuple[str, str]]:
-    """Return (sender, receiver) for the scene's messages: vote requests, their answers, or the leader's entries."""
+def _senders_and_receivers(scene: RunScene) -> list[tuple[str, str]]:
+    """Return a pair for each of the scene's messages: vote requests, their answers, or the leader's entries."""
     if scene.kind == "candidate":
         return [(scene.machine, name) for name, each in scene.machines.items() if each.role not in DOWN_ROLES]
     is_sampled_follower = scene.kind == scenes.SAMPLE_KIND and scene.after.role is EngineRole.FOLLOWER

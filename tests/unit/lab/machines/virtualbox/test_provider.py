@@ -71,6 +71,7 @@ esac
 
 @pytest.fixture
 def client(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeVBoxManage:
+    """A fake VBoxManage without machines, on a PATH that has only fake programs (shims)."""
     return FakeVBoxManage(tmp_path, only_shims(tmp_path / "bin", monkeypatch))
 
 
@@ -179,11 +180,11 @@ def without_machine_name(call: str) -> str:
 
 class TestHypervisor:
     @pytest.fixture(autouse=True)
-    def running(self, client: FakeVBoxManage) -> None:
+    def running_managers(self, client: FakeVBoxManage) -> None:
         for machine in MANAGERS:
             client.add(f"swarmdrill-{LAB}-{machine}")
 
-    def steps(self, client: FakeVBoxManage) -> list[str]:
+    def commands_for_both_machines(self, client: FakeVBoxManage) -> list[str]:
         """Return the VBoxManage commands without machine names, one for each pair of consecutive calls.
 
         Asserts that each pair is the same command for both machines, so that neither machine gets a step ahead.
@@ -200,15 +201,27 @@ class TestHypervisor:
 
     def test_save_pauses_all_machines_before_the_first_snapshot(self, client: FakeVBoxManage) -> None:
         VirtualBox(host()).hypervisor.save(LAB, "golden", MANAGERS)
-        assert self.steps(client) == ["controlvm pause", "snapshot take golden", "controlvm resume"]
+        assert self.commands_for_both_machines(client) == [
+            "controlvm pause",
+            "snapshot take golden",
+            "controlvm resume",
+        ]
 
     def test_restore_reverts_all_machines_before_the_first_start(self, client: FakeVBoxManage) -> None:
         VirtualBox(host()).hypervisor.restore(LAB, "golden", MANAGERS)
-        assert self.steps(client) == ["controlvm poweroff", "snapshot restore golden", "startvm --type headless"]
+        assert self.commands_for_both_machines(client) == [
+            "controlvm poweroff",
+            "snapshot restore golden",
+            "startvm --type headless",
+        ]
 
     def test_power_and_snapshot_deletion_commands_are_issued(self, client: FakeVBoxManage) -> None:
         hypervisor = VirtualBox(host()).hypervisor
         hypervisor.cut_power(LAB, MANAGERS)
         hypervisor.power_on(LAB, MANAGERS)
         hypervisor.forget(LAB, "golden", MANAGERS)
-        assert self.steps(client) == ["controlvm poweroff", "startvm --type headless", "snapshot delete golden"]
+        assert self.commands_for_both_machines(client) == [
+            "controlvm poweroff",
+            "startvm --type headless",
+            "snapshot delete golden",
+        ]

@@ -30,7 +30,8 @@ def find_public_key(settings: Settings) -> Path:
 
 def warn_of_key_change(settings: Settings) -> list[Message]:
     """Return a warning if the default key is not the one that signed the project's newest certificate."""
-    envelope, key = _newest_envelope(settings.reports_dir), find_public_key(settings)
+    envelope = _newest_envelope(settings.reports_dir)
+    key = find_public_key(settings)
     if envelope is None or _is_signed_by(envelope, key):
         return []
     warning = message(

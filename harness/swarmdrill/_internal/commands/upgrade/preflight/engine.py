@@ -16,7 +16,7 @@ from swarmdrill._internal.lab.machines.daemon_json import adapt_for_lab
 def check_with_engine(
     release: EngineRelease, containers: Containers, daemon_json: str, clients: Sequence[str]
 ) -> Iterator[Check]:
-    """Check the text of daemon.json and the clients (NAME=API). Either may be empty. Raises LabBroken."""
+    """Check the text of daemon.json and the clients, given as NAME=API_VERSION. Both are optional. Raises LabBroken."""
     source = f"Docker {release.name}"
     config = json.loads(daemon_json) if daemon_json else None
     if (daemon_json or clients) and not containers.answers():
@@ -44,7 +44,8 @@ def check_with_engine(
 
 def _check_client_max_api(clients: Sequence[str], min_api: str, max_api: str, source: str) -> Check:
     finding = message("the engine supports API {oldest} to {newest}", oldest=min_api, newest=max_api)
-    if too_new := [each for each in clients if parse_version(each.rpartition("=")[2]) > parse_version(max_api)]:
+    client_apis = [(client, client.split("=")[-1]) for client in clients]
+    if too_new := [client for client, api in client_apis if parse_version(api) > parse_version(max_api)]:
         advice = message("Check that {clients:,} can negotiate an older API version.", clients=too_new)
         return Check("clients", CheckResult.WARNING, finding, advice, source)
     return Check("clients", CheckResult.PASSING, finding, source=source)

@@ -7,8 +7,7 @@ from fnmatch import fnmatchcase
 
 from swarmdrill._internal.host.tools import parse_version
 
-# None is an unknown value. A sequence matches if any of its items does.
-Value = str | bool | Sequence[str] | None
+Value = str | bool | Sequence[str] | None  # None is an unknown value
 DOCKER_HUB = "docker.io"
 _DOCKER_HUB_PREFIX = re.compile(r"^((index|registry-1)\.)?docker\.io/")
 _OPERATORS = {"<": operator.lt, "<=": operator.le, "=": operator.eq, ">=": operator.ge, ">": operator.gt}
@@ -85,15 +84,14 @@ def matches_number(number: int, patterns: Sequence[str]) -> bool | None:
 
 
 def range_bounds(pattern: str) -> list[str]:
-    """Return the versions that a range names."""
     return [bound for _, bound in _BOUND.findall(pattern)]
 
 
 def _in_range(text: str, pattern: str) -> bool | None:
-    if not (version := _VERSION.fullmatch(text)):
+    if not (match := _VERSION.fullmatch(text)):
         return None
-    parts = parse_version(version[1])
-    return all_of(_compare_versions(parts, sign, parse_version(bound)) for sign, bound in _BOUND.findall(pattern))
+    version = parse_version(match[1])
+    return all_of(_compare_versions(version, sign, parse_version(bound)) for sign, bound in _BOUND.findall(pattern))
 
 
 def _compare_versions(version: tuple[int, ...], sign: str, bound: tuple[int, ...]) -> bool | None:
@@ -105,17 +103,17 @@ def _compare_versions(version: tuple[int, ...], sign: str, bound: tuple[int, ...
 
 def split_image(reference: str) -> tuple[str, str, str]:
     """Return the repository, tag and digest of a reference or pattern. Missing parts are empty."""
-    named, _, digest = reference.partition("@")
-    directory, slash, last = named.rpartition("/")
-    name, _, tag = last.partition(":")
+    without_digest, _, digest = reference.partition("@")
+    directory, slash, name_and_tag = without_digest.rpartition("/")
+    name, _, tag = name_and_tag.partition(":")
     return directory + slash + name, tag, digest
 
 
 def image_registry(repository: str) -> str:
     """Return the host, with its port, from which a repository is pulled."""
-    first, slash, _ = _DOCKER_HUB_PREFIX.sub("", repository).partition("/")
-    is_host_name = "." in first or ":" in first or first == "localhost"
-    return first if slash and is_host_name else DOCKER_HUB
+    first_part, slash, _ = _DOCKER_HUB_PREFIX.sub("", repository).partition("/")
+    is_host_name = "." in first_part or ":" in first_part or first_part == "localhost"
+    return first_part if slash and is_host_name else DOCKER_HUB
 
 
 def matches_image(repository: str, tag: str, digest: str, patterns: Sequence[str]) -> bool | None:
@@ -126,19 +124,21 @@ def matches_image(repository: str, tag: str, digest: str, patterns: Sequence[str
         if _matches_repository(repository, pattern):
             return True
         name, wanted_tag, wanted_digest = split_image(pattern)
-        same_tag = not wanted_tag or matches(tag, [wanted_tag])
-        same_digest = not wanted_digest or (fnmatchcase(digest, wanted_digest) if digest else None)
+        same_tag = matches(tag, [wanted_tag]) if wanted_tag else True
+        same_digest: bool | None = True
+        if wanted_digest:
+            same_digest = fnmatchcase(digest, wanted_digest) if digest else None
         return all_of((_matches_repository(repository, name), same_tag, same_digest))
 
     return any_of(map(matches_one, patterns))
 
 
 def _matches_repository(repository: str, pattern: str) -> bool:
-    short = _DOCKER_HUB_PREFIX.sub("", repository).removeprefix("library/")
-    if fnmatchcase(repository, pattern) or fnmatchcase(short, pattern):
+    short_name = _DOCKER_HUB_PREFIX.sub("", repository).removeprefix("library/")
+    if fnmatchcase(repository, pattern) or fnmatchcase(short_name, pattern):
         return True
     # Only a pattern that has the prefix is compared with the full name, or `*docker*` would match all of Docker Hub.
-    is_on_hub = image_registry(short) == DOCKER_HUB
+    is_on_hub = image_registry(short_name) == DOCKER_HUB
     has_prefix = bool(_DOCKER_HUB_PREFIX.match(pattern)) or pattern.startswith("library/")
-    names = (short,) if "/" in short else (short, f"library/{short}")
+    names = (short_name,) if "/" in short_name else (short_name, f"library/{short_name}")
     return is_on_hub and has_prefix and any(fnmatchcase(name, _DOCKER_HUB_PREFIX.sub("", pattern)) for name in names)

@@ -39,7 +39,7 @@ def find_parts(root: Path, drill: Drill, node_names: Mapping[str, str]) -> list[
 
     The drill's destinations are its SFTP directories, its S3 buckets and its `keep` paths (paths on the nodes). `root`
     holds their files in `sftp/DIRECTORY`, `s3/BUCKET` and `NODE/`. If the drill has just one SFTP directory or bucket,
-    and no `keep` path is found, all of `root` is that destination's content.
+    all of `root` is that destination's content, unless the drill also has `keep` paths and some part exists.
     Raises UsageProblem if the drill has no destination, or `root` has files but no part.
     """
     server_parts = [*_server_parts(root, drill)]
@@ -48,13 +48,13 @@ def find_parts(root: Path, drill: Drill, node_names: Mapping[str, str]) -> list[
         raise UsageProblem(
             message("The drill does not say where its backups go. Add keep, servers.sftp or servers.s3.buckets.")
         )
-    parts = [each for each in (*node_parts, *server_parts) if each.source.exists()]
-    if len(server_parts) == 1 and not (drill.keep and parts):
+    existing_parts = [each for each in (*node_parts, *server_parts) if each.source.exists()]
+    if len(server_parts) == 1 and not (drill.keep and existing_parts):
         return [replace(server_parts[0], source=root)]
-    if not parts and measure_backup(root).files:
+    if not existing_parts and measure_backup(root).files:
         expected = [str(each.source.relative_to(root)) for each in (*node_parts, *server_parts)]
         raise UsageProblem(message("{path} has none of these: {names:,}", path=root, names=expected))
-    return parts
+    return existing_parts
 
 
 def _server_parts(root: Path, drill: Drill) -> Iterator[BackupPart]:
@@ -85,20 +85,24 @@ def measure_backup(*paths: Path) -> BackupSize:
 
     A file with several hard links adds its size once. Modification times over an hour in the future are ignored.
     """
-    files, size, newest = 0, 0, 0.0
+    file_count = total_bytes = 0
+    newest_mtime = 0.0
     seen_inodes: set[tuple[int, int]] = set()
     future_limit = time.time() + _CLOCK_SKEW_SECONDS
     for path in paths:
         try:
             for status in _stat_files(path) if path.is_dir() else [path.stat()]:
-                files += 1
-                size += 0 if (status.st_dev, status.st_ino) in seen_inodes else status.st_size
-                newest = max(newest, status.st_mtime if status.st_mtime < future_limit else 0)
+                file_count += 1
+                inode = (status.st_dev, status.st_ino)
+                if inode not in seen_inodes:
+                    total_bytes += status.st_size
                 if status.st_nlink > 1:
-                    seen_inodes.add((status.st_dev, status.st_ino))
+                    seen_inodes.add(inode)
+                if status.st_mtime < future_limit:
+                    newest_mtime = max(newest_mtime, status.st_mtime)
         except OSError as error:
             raise UsageProblem(message("{file} cannot be read: {why}", file=path, why=error.strerror or "")) from None
-    return BackupSize(files, size, newest)
+    return BackupSize(file_count, total_bytes, newest_mtime)
 
 
 def _stat_files(directory: Path | os.DirEntry[str]) -> Iterator[os.stat_result]:

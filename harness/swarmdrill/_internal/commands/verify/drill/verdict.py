@@ -43,7 +43,8 @@ def advice_for(cause: Cause) -> Message:
 def check_steps(runs: Sequence[StepRun]) -> Iterator[Reason]:
     """Report each step that failed or timed out. A known error is paraphrased, and no output is quoted."""
     for run in (each for each in runs if not each.succeeded):
-        line, status = title_of(run.step), run.result.exit_code
+        line = title_of(run.step)
+        status = run.result.exit_code
         if status is None or run.result.interruption:
             text = message("{phase}: `{line}`: {problem}", phase=run.phase, line=line, problem=run.result.interruption)
         else:
@@ -81,13 +82,12 @@ def judge_restore(recording: Recording, step_findings: Sequence[Reason], limitat
         not_checked += [*assessment.not_checked, *find_unchecked_expectations(checkpoint.observation)]
     failures = without_warnings(findings)
     missing_evidence = [each.describe() for each in not_checked if each.required]
+    unknown_causes: list[Message] = []
     if not failures and not recording.checkpoints:
-        unknown_causes = [message("The restored swarm was not observed")]
-    elif recording.health and (failures or missing_evidence or recording.health.servers):
+        unknown_causes.append(message("The restored swarm was not observed"))
+    elif recording.health and (failures or missing_evidence or recording.health.servers):  # failures of lab servers
         culprit = find_culprit({each.cause for each in failures}, recording.health)
-        unknown_causes = [*culprit.explanation]  # empty unless the lab or Docker is blamed
-    else:
-        unknown_causes = []
+        unknown_causes += culprit.explanation  # empty unless the lab or Docker is blamed
     if failures and all(map(_may_be_caused_by_lab, failures)):
         unknown_causes += (message("The cause may be the lab, not the backup: {why}", why=each) for each in limitations)
     if not failures:
@@ -108,9 +108,10 @@ def _may_be_caused_by_lab(failure: Reason) -> bool:
 def list_absent_nodes(observation: Observation) -> list[str]:
     """Name the lab's machines that are not ready in the swarm, and the swarm's nodes that the lab does not have."""
     members = observation.members or ()
-    ready = {each.id: each.hostname for each in members if each.is_ready}
-    machines = [name for name, host in observation.hosts.items() if host.node_id not in ready]
+    ready_names_by_id = {each.id: each.hostname for each in members if each.is_ready}
+    unready_machines = [name for name, host in observation.hosts.items() if host.node_id not in ready_names_by_id]
+    lab_node_ids = {host.node_id for host in observation.hosts.values()}
+    without_machine = {each.hostname for each in members if each.id not in lab_node_ids}
     # A node that joined again leaves its old entry behind, under the same host name.
-    lab_ids = {host.node_id for host in observation.hosts.values()}
-    without_machine = {each.hostname for each in members if each.id not in lab_ids} - {*ready.values(), *machines}
-    return [*machines, *sorted(without_machine)]
+    without_machine -= {*ready_names_by_id.values(), *unready_machines}
+    return [*unready_machines, *sorted(without_machine)]

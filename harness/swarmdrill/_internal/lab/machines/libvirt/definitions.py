@@ -9,16 +9,12 @@ from swarmdrill._internal.lab.machines.plan import CLIENT_OCTET, FIRST_MANAGER_O
 # The XML namespace of the network metadata that records the lab's directory.
 NAMESPACE = "urn:swarmdrill:lab"
 ET.register_namespace("swarmdrill", NAMESPACE)
-# The possible last octets of a machine's IPv4 address.
-MACHINE_OCTETS = range(FIRST_MANAGER_OCTET, CLIENT_OCTET + 1)
+MACHINE_OCTETS = range(FIRST_MANAGER_OCTET, CLIENT_OCTET + 1)  # the possible last octets of a machine's IPv4 address
 
 
 def network_xml(name: str, lab: str, directory: Path, subnet: str) -> str:
-    """Return the XML of an isolated network whose DHCP server assigns fixed addresses by MAC address.
-
-    `subnet` is a /24 such as 10.213.7.0/24. The lab's `directory` is recorded in the metadata.
-    """
-    prefix = subnet.rsplit(".", 1)[0]
+    """Return the XML of an isolated network whose DHCP server assigns fixed addresses by MAC address."""
+    prefix = subnet.rsplit(".", 1)[0]  # `subnet` is a /24, so 10.213.7.0/24 gives 10.213.7
     root = ET.Element("network")
     ET.SubElement(root, "name").text = name
     metadata = ET.SubElement(root, "metadata")

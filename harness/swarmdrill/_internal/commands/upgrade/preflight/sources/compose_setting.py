@@ -8,6 +8,7 @@ from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
 
+# Matches $NAME, ${NAME} and ${NAME:?error}. It also consumes the escape $$, so that $$NAME is not taken for a variable.
 _VARIABLE_WITHOUT_DEFAULT = re.compile(r"\$\$|\$\w+|\$\{\w+(?::?\?[^}]*)?\}")
 
 
@@ -54,8 +55,8 @@ class Setting:
         # files (it has no YAML `root` node), because the source text of only one file is known.
         spellings = self.compose.file.texts if self.compose.file.root else {}
         text = "" if self.value is None else spellings.get(self.path, str(self.value))
-        # `filled` replaces an unset variable with an empty string.
-        if any(not self.compose.expand_variables(variable) for variable in _VARIABLE_WITHOUT_DEFAULT.findall(text)):
+        variables = _VARIABLE_WITHOUT_DEFAULT.findall(text)
+        if not all(map(self.compose.expand_variables, variables)):  # an unset variable expands to ""
             self.unresolved_settings.add(self.name)
         return self.compose.expand_variables(text)
 
@@ -69,6 +70,7 @@ class Setting:
             raise self.invalid_value_error(message("an integer")) from None
 
     def as_choice(self, default: str, *others: str) -> str:
-        if (text := self.as_text() or default) not in (default, *others):
+        text = self.as_text() or default
+        if text not in (default, *others):
             raise self.invalid_value_error(" | ".join((default, *others)))
         return text
