@@ -49,12 +49,12 @@ from swarmdrill._internal.pytestplugin.markers import Shape, scenario
 
 # These objects change by themselves while engines stop, so their versions are not compared.
 VOLATILE_KINDS = (ObjectKind.NODE, ObjectKind.NETWORK, ObjectKind.CLUSTER)
+COMPARED_DETAILS = {kind: readers for kind, (_endpoint, readers) in COMPARED_KINDS.items()}
 # For each kind: the details that the inspector shows, and a function that reads each from the docker client's output.
-# `COMPARED_KINDS` has a pair for each kind, whose second item is such a mapping.
 DETAIL_READERS: Mapping[ObjectKind, Mapping[str, Callable[[Any], object]]] = {
-    **{kind: readers for kind, (_, readers) in COMPARED_KINDS.items()},
+    **COMPARED_DETAILS,
     ObjectKind.NODE: {
-        **COMPARED_KINDS[ObjectKind.NODE][1],
+        **COMPARED_DETAILS[ObjectKind.NODE],
         "address": lambda each: each["Status"]["Addr"],
         "engine": lambda each: each["Description"]["Engine"]["EngineVersion"],
     },
@@ -246,9 +246,9 @@ def expect_backups_match_swarm(cluster: Cluster, procedure: DocumentProcedure, s
     }
     files = {name: read_backup(archive)[0] for name, archive in archives.items()}
     now = datetime.now(UTC)
-    inspections = {name: (each, inspect(each, now, unlock_keys=[unlock_key])) for name, each in files.items()}
+    inspections = {name: inspect(each, now, unlock_keys=[unlock_key]) for name, each in files.items()}
 
-    for name, (_, inspection) in inspections.items():
+    for name, inspection in inspections.items():
         objects = inspection.state.objects if inspection.state else ()
         compared = (each for each in objects if each.kind in DETAIL_READERS and not each.is_predefined)
         in_backup = {(each.kind, each.id): summarize(each) for each in compared}
@@ -264,7 +264,7 @@ def expect_backups_match_swarm(cluster: Cluster, procedure: DocumentProcedure, s
                 map(quoted, [*differences, *(each.what for each in inspection.findings)]), if_empty=message("all")
             ),
         )
-    backup_set = assess_backup_set(list(inspections.values()))
+    backup_set = assess_backup_set([(files[name], inspection) for name, inspection in inspections.items()])
     if backup_set:
         set_description = quoted("; ".join(line.strip() for line in format_backup_set(backup_set, len(files))))
     else:
@@ -275,7 +275,7 @@ def expect_backups_match_swarm(cluster: Cluster, procedure: DocumentProcedure, s
         holds=backup_set is not None and backup_set.is_restorable_together and not backup_set.without_backup,
         observed=set_description,
     )
-    return tuple(inspection for _, inspection in inspections.values())
+    return tuple(inspections.values())
 
 
 def has_snapshot(inspection: Inspection) -> bool:

@@ -10,7 +10,7 @@ from bench.parts.overhead import busy_ticks
 BASE = {"up": [10.0, 11.0, 9.0], "command": [0.004, 0.004, 0.004], "flow": [60.0, 50.0, 55.0]}
 
 
-def head(**changed: list[float]) -> dict[str, list[float]]:
+def head_with(**changed: list[float]) -> dict[str, list[float]]:
     """Return measurements for HEAD: the base commit's, plus a shell script's, with `changed` applied."""
     return {**BASE, "shell": [58.0, 50.0, 55.0], **changed}
 
@@ -21,7 +21,7 @@ def exceeded_limits_for(head_measurements: dict[str, list[float]]) -> list[str]:
 
 
 def test_table_shows_medians_ranges_and_per_round_ratios() -> None:
-    table = figures.table({"decbe5f": BASE, "HEAD": head(up=[10.5, 11.0, 9.9])}, ["decbe5f", "HEAD"])
+    table = figures.table({"decbe5f": BASE, "HEAD": head_with(up=[10.5, 11.0, 9.9])}, ["decbe5f", "HEAD"])
     assert "| measurement | decbe5f | HEAD | ratio | limit |" in table
     row = next(line for line in table.splitlines() if "vagrant up" in line)
     assert "| 10.0 s (9.0 to 11.0, n = 3) | 10.5 s (9.9 to 11.0, n = 3) | 1.05 (1.00 to 1.10) |" in row
@@ -30,7 +30,7 @@ def test_table_shows_medians_ranges_and_per_round_ratios() -> None:
 
 
 def test_unchanged_speed_exceeds_no_limit() -> None:
-    assert exceeded_limits_for(head()) == []
+    assert exceeded_limits_for(head_with()) == []
 
 
 @pytest.mark.parametrize(
@@ -41,23 +41,32 @@ def test_unchanged_speed_exceeds_no_limit() -> None:
         ("flow", [62.0, 62.0, 62.0], '1.13 times "full flow: shell script", at most 1.05'),
         ("long log, memory", [300.0] * 3, "300 MB, at most 256 MB"),
     ],
+    ids=["boot-versus-base", "command-versus-base", "flow-versus-shell-script", "absolute-memory-limit"],
 )
 def test_exceeded_limit_is_reported(name: str, values: list[float], expected_text: str) -> None:
-    exceeded = exceeded_limits_for(head(**{name: values}))
+    exceeded = exceeded_limits_for(head_with(**{name: values}))
     assert any(expected_text in reason for reason in exceeded), exceeded
 
 
 def test_quickstart_limit_is_relative_to_its_longer_scenario():
-    assert exceeded_limits_for(head(quickstart=[1240.0], **{"longer scenario": [1000.0]})) == []
-    exceeded = exceeded_limits_for(head(quickstart=[126.0], **{"longer scenario": [100.0]}))
+    """The quickstart may take 1.25 times as long as the longer of its scenarios."""
+    assert exceeded_limits_for(head_with(quickstart=[1240.0], **{"longer scenario": [1000.0]})) == []
+    exceeded = exceeded_limits_for(head_with(quickstart=[126.0], **{"longer scenario": [100.0]}))
     assert '1.26 times "the longer of' in exceeded[0]
 
 
-@pytest.mark.parametrize(("wall", "cpu", "limits"), [(124, 74, []), (126, 74, ["1.25"]), (124, 76, ["1.50"])])
+@pytest.mark.parametrize(
+    ("wall", "cpu", "limits"),
+    [
+        pytest.param(124, 74, [], id="within-both"),
+        pytest.param(126, 74, ["1.25"], id="wall-time-exceeded"),
+        pytest.param(124, 76, ["1.50"], id="processor-time-exceeded"),
+    ],
+)
 def test_certify_has_limits_for_wall_time_and_processor_time(wall, cpu, limits):
     """The limits are 1.25 times a plain script's wall time (here 100 s), and 1.50 times its processor time (50 s)."""
     script = {"cold backup, script": [100.0], "cold backup, script, cpu": [50.0]}
-    exceeded = exceeded_limits_for(head(**script, **{"cold backup": [wall], "cold backup, cpu": [cpu]}))
+    exceeded = exceeded_limits_for(head_with(**script, **{"cold backup": [wall], "cold backup, cpu": [cpu]}))
     # Each message ends with the limit that was exceeded.
     assert [reason.split()[-1] for reason in exceeded] == limits
 
@@ -69,17 +78,17 @@ def test_processor_time_excludes_idle_waiting_and_stolen_time():
 
 
 def test_one_slow_round_exceeds_no_limit() -> None:
-    assert exceeded_limits_for(head(up=[10.0, 30.0, 9.0])) == []
+    assert exceeded_limits_for(head_with(up=[10.0, 30.0, 9.0])) == []
 
 
 def test_no_ratio_is_shown_or_checked_without_a_base() -> None:
-    table = figures.table({"HEAD": head()}, ["HEAD"])
+    table = figures.table({"HEAD": head_with()}, ["HEAD"])
     assert "ratio" not in table
-    assert figures.exceeded_limits({"HEAD": head(up=[1000.0] * 3)}, ["HEAD"]) == []
+    assert figures.exceeded_limits({"HEAD": head_with(up=[1000.0] * 3)}, ["HEAD"]) == []
 
 
 def test_figure_missing_from_the_base_has_empty_cells() -> None:
-    rows = figures.rows({"b": BASE, "HEAD": head(entry=[0.03])}, ["b", "HEAD"])
+    rows = figures.rows({"b": BASE, "HEAD": head_with(entry=[0.03])}, ["b", "HEAD"])
     row = next(each for each in rows if "entry point" in each.cells[0])
     base_cell, head_cell, ratio_cell = row.cells[1:4]
     assert head_cell == "30.0 ms (n = 1)"

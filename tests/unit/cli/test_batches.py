@@ -1,9 +1,10 @@
-"""`certify` and `upgrade` on a batch of jobs (drills or version pairs), split into shards and merged again. The
-commands are real; the labs' results are fake.
+"""`certify` and `upgrade` on a batch of jobs (drills or version pairs), split into shards and merged again.
 
-There are three drills (`DRILLS`): blog, shop and wiki. `run_shard(n)` runs shard n of 2 into the directory `n`, and
-returns its exit status. Shard 1 has shop, and shard 2 the others. The status LAB_BROKE stands for any lack of a
-verdict.
+The commands are real, and the labs' results are fake. There are three drills (`DRILLS`): blog, shop and wiki.
+`run_shard(n)` runs shard n of 2 into the directory `n`, and returns its exit status. Shard 1 has shop, and shard 2 the
+others. The status LAB_BROKE stands for any lack of a verdict.
+
+A drill passes unless a test sets its entry in `verdicts`; `DrillVerdict.DOES_NOT` means "does not restore".
 """
 
 import json
@@ -48,17 +49,35 @@ def test_each_stack_gets_a_certificate_whose_signature_survives_the_merge(capsys
     assert len({json.loads(path.read_bytes())["historyId"] for path in results}) == 3
 
 
-def test_merge_notices_a_missing_repeated_false_or_changed_shard(capsys: Capture) -> None:
+@pytest.fixture
+def merged_shards(verdicts: Verdicts) -> None:
+    """Run both shards, and merge them into `reports`."""
     assert run_shard(1) == ExitStatus.GOOD
     assert run_shard(2) == ExitStatus.GOOD
     assert main(["merge", "1", "2"]) == ExitStatus.GOOD
+
+
+@pytest.mark.usefixtures("merged_shards")
+def test_merge_reports_a_missing_shard_and_drops_its_earlier_documents(capsys: Capture) -> None:
     assert main(["merge", "1"]) == ExitStatus.LAB_BROKE
     assert "missing: wiki, from shard 2/2" in capsys.readouterr().err
     assert not batch.document_digests(Path("reports/jobs/wiki"))
+
+
+@pytest.mark.usefixtures("merged_shards")
+def test_merge_rejects_a_repeated_shard(capsys: Capture) -> None:
     assert main(["merge", "1", "2", "1"]) == ExitStatus.BAD_REQUEST
     assert "shop appears twice" in capsys.readouterr().err
+
+
+@pytest.mark.usefixtures("merged_shards")
+def test_merge_rejects_a_directory_that_is_not_a_shard(capsys: Capture) -> None:
     assert main(["merge", "1/jobs/shop"]) == ExitStatus.BAD_REQUEST
     assert "is not a shard" in capsys.readouterr().err
+
+
+@pytest.mark.usefixtures("merged_shards")
+def test_merge_reports_a_changed_certificate(capsys: Capture) -> None:
     Path("1/jobs/shop/certificate.json").write_text("{}")
     assert main(["merge", "1", "2"]) == ExitStatus.LAB_BROKE
     assert "shop: its documents are missing or were changed" in capsys.readouterr().err
@@ -74,7 +93,7 @@ def test_bad_verdict_fails_the_batch_but_stops_no_other_job(
     assert run_shard(1) == ExitStatus.GOOD
     assert run_shard(2) == status
     assert main(["merge", "1", "2"]) == status
-    assert batch.read(Path("2")).ended["wiki"].status == 0
+    assert batch.read(Path("2")).ended["wiki"].status == ExitStatus.GOOD
 
 
 @pytest.mark.parametrize(
@@ -107,6 +126,7 @@ def test_stacks_have_separate_results_and_need_distinct_names(verdicts: Verdicts
     history = Path("reports/history/history.json").read_text()
     assert "procedure[blog]" in history
     assert "procedure[shop]" in history
+    # Two drill files with the same name are rejected, and the earlier documents of shop no longer count.
     Path(SHOP_DRILL).write_text(Path(BLOG_DRILL).read_text())
     assert main(["certify", *DRILLS]) == ExitStatus.BAD_REQUEST
     assert "uses the same name" in capsys.readouterr().err
@@ -114,7 +134,7 @@ def test_stacks_have_separate_results_and_need_distinct_names(verdicts: Verdicts
 
 
 def test_missing_or_stale_shard_fails_the_merge(capsys: Capture) -> None:
-    Path("2").mkdir()
+    Path("2").mkdir()  # shard 2 has not run
     assert run_shard(1) == ExitStatus.GOOD
     assert main(["merge", "1", "2"]) == ExitStatus.LAB_BROKE
     assert 'errors="3"' in Path("reports/junit/no-verdict.xml").read_text()
@@ -151,6 +171,7 @@ def test_stale_shards_are_missing_and_hide_no_failure(verdicts: Verdicts) -> Non
 
 def test_shards_with_another_stack_or_commit_are_rejected(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
     run_shard(2)
+    # Shard 1 runs after a change to a stack, and then once more at another commit.
     Path("wiki/compose.yaml").write_text("services: {other: {image: nginx}}\n")
     assert run_shard(1) == ExitStatus.GOOD
     assert main(["merge", "1", "2"]) == ExitStatus.BAD_REQUEST
@@ -206,7 +227,7 @@ def test_matrix_plan_puts_the_longest_pair_first_and_checks_the_profile(capsys: 
 
 
 def test_dropped_disaster_is_detected_against_an_earlier_single_run(monkeypatch: pytest.MonkeyPatch) -> None:
-    """`blog` never had that disaster, and is not compared with the certificate of `shop`."""
+    """`shop` fails because its drill drops `swarm-left`. `blog` never had that disaster, so it passes."""
     monkeypatch.setattr(pytest, "main", fake_pytest_main(DrillVerdict.RESTORES))
     assert main(["certify", SHOP_DRILL]) == ExitStatus.GOOD
     Path(SHOP_DRILL).write_text(Path(SHOP_DRILL).read_text().replace(", swarm-left", ""))
@@ -232,18 +253,20 @@ def test_matrix_runs_each_pair_and_seed_once_and_fails_on_a_no_go(
 ) -> None:
     commands = []
 
-    def job(command: Sequence[str]) -> int:
+    def run_fake_job(command: Sequence[str]) -> int:
         """Check that the job's command line is valid, record it, and write an empty result."""
-        assert main([*command[3:], "--plan"]) == ExitStatus.GOOD
-        # Omit `python -m swarmdrill`, and the last three options, which include the job's reports directory.
-        commands.append(tuple(command[3:-3]))
-        reports = Path(command[-2].removeprefix("--reports-dir="))
+        arguments = command[3:]  # without `python -m swarmdrill`
+        assert main([*arguments, "--plan"]) == ExitStatus.GOOD
+        # The batch appends three options to the job's own arguments.
+        *job_arguments, _, reports_option, _ = arguments
+        commands.append(tuple(job_arguments))
+        reports = Path(reports_option.removeprefix("--reports-dir="))
         reports.mkdir(parents=True)
         (reports / "upgrade.json").write_text("{}")
         is_no_go = {"--to=28.5.2", "--seed=1"} <= set(command)
         return ExitStatus.FAILED if is_no_go else ExitStatus.GOOD
 
-    monkeypatch.setattr(programs, "run_in_foreground", job)
+    monkeypatch.setattr(programs, "run_in_foreground", run_fake_job)
     for number in (1, 2):
         monkeypatch.setenv("SWARMDRILL_SHARD", f"{number}/2")
         main(["upgrade", *PAIR_OPTIONS, "--order=random", "--trials=2", f"--reports-dir={number}"])

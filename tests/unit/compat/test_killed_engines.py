@@ -1,4 +1,7 @@
-"""The legacy `killed` and `require_none` report a killed Docker Engine as a lab failure, unless the drill ended it."""
+"""The legacy `killed` and `require_none` report a killed Docker Engine as a lab failure, unless the drill ended it.
+
+`killed` lists the machines whose engine was killed, and `require_none` raises LabBroken if there are any.
+"""
 
 import pytest
 

@@ -11,7 +11,7 @@ BEFORE_START, AFTER_EXIT = 1, 4_000_000_000
 
 
 @pytest.mark.parametrize(
-    ("exit_code", "was_stopped", "failed_checks", "engine_started", "ending"),
+    ("exit_code", "was_stopped", "failed_checks", "engine_started", "exit_reason"),
     [
         (0, False, 0, BEFORE_START, "completed"),
         (0, False, 1, BEFORE_START, "completed"),
@@ -30,7 +30,7 @@ BEFORE_START, AFTER_EXIT = 1, 4_000_000_000
     ],
 )
 def test_exited_container_is_classified(
-    exit_code: int, was_stopped: bool, failed_checks: int, engine_started: int, ending: str
+    exit_code: int, was_stopped: bool, failed_checks: int, engine_started: int, exit_reason: str
 ) -> None:
     labels = {"task.name": "api.1.t", "service.name": "api", "task.id": "t"}
     inspected = {
@@ -48,5 +48,5 @@ def test_exited_container_is_classified(
     }
     # The machine prints grep's status (1 if the container was stopped manually), then the time of the engine's start.
     output = f"{int(was_stopped)}\n{engine_started}\n"
-    worker = machine("worker1", run=lambda _: CommandResult(0, output, "", 0.0))
-    assert _parse_container(worker, inspected, clock_offset=0).exit_reason == ending
+    worker = machine("worker1", run=lambda _: CommandResult(0, stdout=output, stderr="", duration=0.0))
+    assert _parse_container(worker, inspected, clock_offset=0).exit_reason == exit_reason

@@ -30,7 +30,14 @@ def parse_samples(text: str) -> list[Sample]:
 
 @pytest.mark.parametrize(
     ("text", "expected"),
-    [("....", []), ("..xx..", [(2, 4)]), ("x..x", [(0, 1), (3, 9)]), ("", []), ("xxx", [(0, 9)])],
+    # Each outage is (start, end) in seconds. One that never ends lasts until the end of the period, at 9.
+    [
+        pytest.param("....", [], id="no-failure"),
+        pytest.param("..xx..", [(2, 4)], id="one-outage"),
+        pytest.param("x..x", [(0, 1), (3, 9)], id="at-both-ends"),
+        pytest.param("", [], id="no-samples"),
+        pytest.param("xxx", [(0, 9)], id="never-passes"),
+    ],
 )
 def test_an_outage_lasts_until_the_next_good_answer(text: str, expected: list[tuple[int, int]]) -> None:
     assert find_outages(parse_samples(text), since=0, until=9) == expected
@@ -123,6 +130,9 @@ def test_expect_option_requires_kind_and_name() -> None:
 def test_any_rpo_is_missed_if_no_write_was_restored() -> None:
     (reason,) = find_missed_targets(Costs(changes=8, changes_lost=8), Targets(rpo=86400))
     assert "no change was restored" in str(reason.text)
+
+
+def test_rpo_is_not_missed_if_no_write_was_made() -> None:
     assert not list(find_missed_targets(Costs(), Targets(rpo=1)))
 
 
@@ -152,14 +162,17 @@ def test_probe_log_lines_are_read_once_and_only_when_complete() -> None:
         mark_file=Path(),
     )
     monitor.start_network_probes()
-    assert [*monitor.samples().values()] == [[Sample(1.0, "refused"), Sample(2.0, "")]]
-    log_text += "od\n"
-    assert [*monitor.samples().values()] == [[Sample(1.0, "refused"), Sample(2.0, ""), Sample(3.0, "")]]
+    refused = Sample(at=1.0, error="refused")
+    passed = Sample(at=2.0, error="")
+    assert [*monitor.samples().values()] == [[refused, passed]]
+    log_text += "od\n"  # completes the last line
+    assert [*monitor.samples().values()] == [[refused, passed, Sample(at=3.0, error="")]]
 
 
 def test_paused_monitor_writes_no_marks_but_still_polls_the_leader(monkeypatch: pytest.MonkeyPatch) -> None:
     monitor = Monitor(cluster(), machine("client"), probes=[], resolve_service=lambda _: (), mark_file=Path())
     managers_written_to: list[object] = []
+    # `_find_manager` returns the manager that answered, an error and the time.
     monkeypatch.setattr(monitor, "_find_manager", lambda: ("manager1", "", time.time()))
     monkeypatch.setattr(monitor, "_write_mark", managers_written_to.append)
 

@@ -18,7 +18,8 @@ PAGE = ROOT / "docs" / "extending.md"
 @pytest.fixture
 def example() -> dict[str, Any]:
     """The names that the page's code defines."""
-    section = PAGE.read_text(encoding="utf-8").partition("## A procedure")[2].partition("\n## ")[0]
+    _, _, after_heading = PAGE.read_text(encoding="utf-8").partition("## A procedure")
+    section, _, _ = after_heading.partition("\n## ")
     (code,) = re.findall(r"```python\n(.*?)```", section, re.DOTALL)
     namespace: dict[str, Any] = {}
     exec(compile(code, str(PAGE), "exec"), namespace)
@@ -46,6 +47,6 @@ def test_example_steps_compose_with_other_steps(example: dict[str, Any]) -> None
     steps.copy_back(manager, Backup("/backup", {}))
     steps.delete(manager)
     assert isinstance(manager.remote, FakeRemote)
-    interrupted, kept = manager.remote.commands
-    assert "ulimit -f" in interrupted
-    assert kept.endswith("mv /var/lib/docker/swarm /var/lib/docker/swarm.old")
+    copy_back_command, delete_command = manager.remote.commands
+    assert "ulimit -f" in copy_back_command  # `InterruptedCopy` limits the file size
+    assert delete_command.endswith("mv /var/lib/docker/swarm /var/lib/docker/swarm.old")

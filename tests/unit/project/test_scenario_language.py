@@ -40,34 +40,11 @@ ALLOWED_IMPORTS |= {"time.monotonic", "typing"} | {
 }
 ALLOWED_IMPORTS |= {f"swarmdrill.api.{name}" for name in api.__all__ if name != "Engine"}
 ALLOWED_BUILTINS = {
-    "abs",
-    "all",
-    "any",
-    "bool",
-    "dict",
-    "enumerate",
-    "frozenset",
-    "int",
-    "isinstance",
-    "len",
-    "list",
-    "map",
+    *("bool", "dict", "float", "frozenset", "int", "list", "object", "set", "str", "tuple"),
+    *("all", "any", "enumerate", "len", "map", "next", "range", "reversed", "sorted", "zip"),
+    *("abs", "max", "min", "round", "sum"),
+    *("isinstance", "property", "super"),
 }
-ALLOWED_BUILTINS |= {
-    "max",
-    "min",
-    "next",
-    "object",
-    "property",
-    "range",
-    "reversed",
-    "set",
-    "sorted",
-    "str",
-    "sum",
-    "tuple",
-}
-ALLOWED_BUILTINS |= {"zip", "float", "round", "super"}
 # Methods that only strings have: `name.split()`, but not `names.index(name)`.
 TEXT_METHODS = {
     name for name in set(dir(str)) - set(dir(list)) - set(dir(tuple)) - set(dir(set)) if not name.startswith("__")
@@ -82,14 +59,14 @@ SHELL_SYNTAX = re.compile(r"^-|\s-|[|;&$`<>*\\]|\{\{")
 
 def find_command_methods() -> set[str]:
     """Return the methods of machines, shells and engines that take a command or a docker client callback."""
-    found = {"ask", "connect"}  # these give access to the docker client, which their parameter names don't show
+    method_names = {"ask", "connect"}  # these give access to the docker client, which their parameter names don't show
     for kind in (Machine, Shell, Engine, SshConnection):
         for name, method in inspect.getmembers(kind, inspect.isfunction):
             parameters = inspect.signature(method).parameters.values()
             takes_varargs = any(each.kind is each.VAR_POSITIONAL for each in parameters)
             if not name.startswith("_") and (takes_varargs or COMMAND_PARAMETERS & {each.name for each in parameters}):
-                found.add(name)
-    return found
+                method_names.add(name)
+    return method_names
 
 
 def find_command_functions() -> set[str]:
@@ -116,8 +93,9 @@ def find_violations(source: str) -> list[str]:
     """Return each violation in a scenario, with its line number."""
     tree = ast.parse(source)
     names = imported_names(tree)
-    found = [f"{node.lineno}: {problem}" for node in ast.walk(tree) for problem in violations_of_node(node, names)]
-    return found + [f"{text.lineno}: shell syntax: {text.value!r}" for text in plain_texts(tree) if is_shell(text)]
+    problems = [f"{node.lineno}: {problem}" for node in ast.walk(tree) for problem in violations_of_node(node, names)]
+    shell_strings = filter(has_shell_syntax, non_message_strings(tree))
+    return problems + [f"{string.lineno}: shell syntax: {string.value!r}" for string in shell_strings]
 
 
 def imported_names(tree: ast.AST) -> dict[str, str]:
@@ -168,7 +146,7 @@ def violations_of_node(node: ast.AST, names: Mapping[str, str]) -> Iterator[str]
         case ast.Call(func=ast.Name(id="int" | "float")):
             yield f"parses a number: {ast.unparse(node)}"
         case ast.Compare(left=left, ops=ops) if any(isinstance(each, ast.In | ast.NotIn) for each in ops):
-            if is_text(left):
+            if is_string_literal(left):
                 yield f"searches for a substring: {ast.unparse(node)}"
         case ast.Match():
             yield "uses a `match` statement"
@@ -186,12 +164,12 @@ def function_name(node: ast.Call) -> str:
     return node.func.attr if isinstance(node.func, ast.Attribute) else getattr(node.func, "id", "")
 
 
-def is_text(node: ast.expr) -> bool:
+def is_string_literal(node: ast.expr) -> bool:
     """Whether the expression is a string literal or an f-string."""
     return isinstance(node, ast.JoinedStr) or (isinstance(node, ast.Constant) and isinstance(node.value, str))
 
 
-def plain_texts(tree: ast.AST) -> Iterator[ast.Constant]:
+def non_message_strings(tree: ast.AST) -> Iterator[ast.Constant]:
     """Yield the source's string literals, except docstrings and messages."""
     exempt_ids = set()
     for node in ast.walk(tree):
@@ -204,7 +182,7 @@ def plain_texts(tree: ast.AST) -> Iterator[ast.Constant]:
             yield node
 
 
-def is_shell(text: ast.Constant) -> bool:
+def has_shell_syntax(text: ast.Constant) -> bool:
     """Whether the string contains shell syntax or command-line options."""
     return SHELL_SYNTAX.search(str(text.value)) is not None
 

@@ -47,7 +47,7 @@ def test_has_its_own(cluster, procedure, stack):
 
 
 def run_scenarios(directory: Path, text: str, *arguments: str, **environment: str) -> Session:
-    """Run a drill of only these scenarios."""
+    """Run a drill of the scenarios in the source `text`, without those that `drill` itself writes to test_it.py."""
     (directory / "test_ours.py").write_text(text, encoding="utf-8")
     return drill(directory, "test_ours.py", "--deselect=test_it.py", *arguments, **environment)
 
@@ -115,7 +115,7 @@ def test_user_claims_are_checked_along_with_builtin_ones(tmp_path: Path, claims_
 
 @pytest.mark.parametrize("source", ["option", "ini file", "workers"])
 @pytest.mark.parametrize(
-    ("old", "new", "error"),
+    ("valid_text", "broken_text", "error"),
     [
         ("text", "test", "claim 'OURS-1' in {file}: text: Field required"),
         ("title = ", "title ", "{file}: invalid TOML: Expected '=' after a key in a key/value pair (at line 3,"),
@@ -124,10 +124,10 @@ def test_user_claims_are_checked_along_with_builtin_ones(tmp_path: Path, claims_
     ids=["missing field", "invalid TOML", "built-in name"],
 )
 def test_a_bad_file_of_claims_is_a_usage_error(
-    tmp_path: Path, claims_file: Path, source: str, old: str, new: str, error: str
+    tmp_path: Path, claims_file: Path, source: str, valid_text: str, broken_text: str, error: str
 ) -> None:
     (tmp_path / "work").mkdir()
-    claims_file.write_text(CLAIMS_TOML.replace(old, new, 1), encoding="utf-8")
+    claims_file.write_text(CLAIMS_TOML.replace(valid_text, broken_text, 1), encoding="utf-8")
     arguments, variables = claims_setting(claims_file, source)
     session = run_scenarios(tmp_path / "work", CHECKS_CLAIMS, *arguments, **variables)
     assert session.status == pytest.ExitCode.USAGE_ERROR, session.text
@@ -161,7 +161,7 @@ def test_meets_it():
 def test_unexpected_known_issue_fails_as_reproduced(tmp_path: Path) -> None:
     """The issue is not expected on Docker 20.10.24, so reproducing it there fails the scenario."""
     session = run_scenarios(tmp_path, HITS_KNOWN_ISSUE, "--engine=20.10.24")
-    assert session.status == 1, session.text
+    assert session.status == pytest.ExitCode.TESTS_FAILED, session.text
     (trial,) = session.scenarios().values()
     assert trial["reason"].startswith("swarmkit#2959 reproduced. Expected: a WAL error.")
     assert "ClaimUnexpectedlyHeld: swarmkit#2959 reproduced." in session.text

@@ -1,6 +1,7 @@
 """Tests for `swarmdrill challenge list`: the challenges' order and numbers, and a trainee's progress.
 
 They also cover `--brief`, which repeats the current task. Neither output may reveal the fault.
+In a `ChallengeState`, `at` is the start time, `held` the swarm's objects and `done` the completed steps.
 """
 
 from pathlib import Path
@@ -31,7 +32,11 @@ def test_challenges_are_numbered_from_easy_to_hard() -> None:
     assert difficulties == sorted(difficulties, key=list(curriculum.DIFFICULTIES).index)
 
 
-@pytest.mark.parametrize(("target", "name"), [("1", "missing-manager"), ("0", "0"), ("99", "99"), ("mine", "mine")])
+@pytest.mark.parametrize(
+    ("target", "name"),
+    [("1", "missing-manager"), ("0", "0"), ("99", "99"), ("mine", "mine")],
+    ids=["first", "zero", "too-high", "a-name"],
+)
 def test_only_an_existing_number_is_resolved(target: str, name: str) -> None:
     assert curriculum.resolve_number(target) == name
 

@@ -91,8 +91,7 @@ class Proportion:
 
     @property
     def confidence_interval(self) -> tuple[float, float]:
-        """The 95 % confidence interval of the proportion."""
-        return wilson_interval(self.count, self.trials)
+        return wilson_interval(self.count, self.trials)  # at 95 % confidence
 
     def __str__(self) -> str:
         return str(self.describe())
@@ -131,7 +130,7 @@ class Distribution:
 
     def summary_line(self) -> str:
         """Summarize with 95 % intervals: `newest state 13 of 20 (65 %, 43-82 %), old state 7 of 20 (35 %, 18-57 %)`."""
-        return message("{each:,}", each=[share.describe() for share in self.proportions]) if self.counts else ""
+        return message("{each:,}", each=[each.describe() for each in self.proportions]) if self.counts else ""
 
     def table_lines(self) -> list[str]:
         """Return the lines of a table of factor values against outcomes; none if there is only one outcome."""
@@ -157,8 +156,8 @@ class Distribution:
         return lines
 
     def _row_labels(self) -> list[str]:
-        varying = (table for table in self.tables.values() if len(table) > 1)
-        values = [f"  {_display_text(value)}" for table in varying for value in [*table][:MAX_FACTOR_VALUES]]
+        varying_tables = (table for table in self.tables.values() if len(table) > 1)
+        values = [f"  {_display_text(value)}" for table in varying_tables for value in list(table)[:MAX_FACTOR_VALUES]]
         return [*map(_display_text, self.tables), *values]
 
 
@@ -171,9 +170,12 @@ def count_outcomes(scenario: str, trials: Iterable[Trial]) -> Distribution:
 
 
 def _cross_tabulate(factor: str, trials: list[Trial]) -> Mapping[str, Mapping[str, int]]:
-    pairs = [(trial.factors.get(factor, MISSING_FACTOR), trial.outcome) for trial in trials]
-    values = _sort_by_frequency(Counter(value for value, _ in pairs))
-    return {value: Counter(outcome for each, outcome in pairs if each == value) for value in values}
+    """Count the outcomes for each value of `factor`, most frequent value first."""
+    values = [trial.factors.get(factor, MISSING_FACTOR) for trial in trials]
+    table = {value: Counter[str]() for value in _sort_by_frequency(Counter(values))}
+    for value, trial in zip(values, trials, strict=True):
+        table[value][trial.outcome] += 1
+    return table
 
 
 def _sort_by_frequency(counts: Counter[str]) -> dict[str, int]:

@@ -7,15 +7,12 @@ from typing import Any
 
 @dataclass(frozen=True)
 class IgnoredField:
-    """A field to leave out of comparisons, for one `kind` of object or, if that is empty, for all.
+    """A field to leave out of comparisons."""
 
-    `path` is its dotted path in `docker KIND inspect`. With a `name`, it applies only to that object.
-    """
-
-    kind: str
-    path: str
+    kind: str  # the kind of object; empty for all kinds
+    path: str  # the field's dotted path in `docker KIND inspect`
     why: str
-    name: str = ""
+    name: str = ""  # the only object to which it applies; empty for all objects
 
 
 # All other fields are compared. Seen on 20.10.24, 26.1.5 and 28.5.2, where no other source is given.

@@ -54,9 +54,8 @@ def swarm_state(engine: Engine) -> SwarmState:
 def poll_error_on_all(cluster: Cluster, machines: Sequence[Machine], error_text: str) -> Answer[Message]:
     """Return `Done` once every machine's swarm state is `error`, with a message that contains `error_text`."""
     states = cluster.on_each(lambda machine: swarm_state(machine.engine), machines)
-    answer = join_messages(state.describe() for state in states.values())
-    all_match = all(state.matches("error", error_text) for state in states.values())
-    return done_if(answer, holds=all_match)
+    description = join_messages(state.describe() for state in states.values())
+    return done_if(description, holds=all(state.matches("error", error_text) for state in states.values()))
 
 
 def wait_for_swarm_error(cluster: Cluster, machines: Sequence[Machine], error_text: str) -> Message:
@@ -113,8 +112,9 @@ def dockerd_pids(machine: Machine) -> tuple[int, ...]:
 
 def find_divergence_signs(mark: LogMark) -> dict[str, tuple[str, ...]]:
     """Return the signs of diverged Raft state (a panic, "unrecognized member") in each engine's log since `mark`."""
-    signs = {PANIC_SIGN: "level=panic", "unrecognized member": "unrecognized member"}
-    return {name: tuple(word for word, sign in signs.items() if sign in log) for name, log in mark.read_all().items()}
+    log_texts = {PANIC_SIGN: "level=panic", "unrecognized member": "unrecognized member"}
+    logs = mark.read_all()
+    return {name: tuple(sign for sign, text in log_texts.items() if text in log) for name, log in logs.items()}
 
 
 def poll_swarm_state(machine: Machine) -> Answer[SwarmState]:

@@ -56,8 +56,8 @@ def expect_restored_objects(leader: Machine, backups: Collection[Inspection]) ->
             message("backup contents"), message("the backups are locked or were copied while Docker was running")
         )
         return
-    count, differences = _wait_for_objects(leader, expected)
-    observed = join_messages(differences, if_empty=message("{number} objects", number=count))
+    object_count, differences = _wait_for_objects(leader, expected)
+    observed = join_messages(differences, if_empty=message("{number} objects", number=object_count))
     _record_verdict(message("the restored state matches the backups"), holds=not differences, observed=observed)
 
 
@@ -66,7 +66,7 @@ def _wait_for_objects(leader: Machine, backup_listings: Sequence[ObjectListing])
 
     Right after a restart there may briefly be no leader, and a manager's lists may still be incomplete.
     """
-    results: list[tuple[int, Sequence[Message]]] = []
+    comparisons: list[tuple[int, Sequence[Message]]] = []  # one for each poll that the leader answered
 
     def poll_match() -> Answer[None]:
         try:
@@ -75,15 +75,15 @@ def _wait_for_objects(leader: Machine, backup_listings: Sequence[ObjectListing])
             return NotYet(describe_if_leaderless(leader, problem))
         per_backup = [tuple(object_listing.describe_differences(each, live)) for each in backup_listings]
         differences = min(per_backup, key=len)
-        results.append((len(live), differences))
+        comparisons.append((len(live), differences))
         return NotYet(join_messages(differences)) if differences else Done(None)
 
     try:
         leader.engine.wait(message("the restored state matches the backups"), poll_match, seconds=READY_SECONDS)
     except ConditionNotMet:
-        if not results:
+        if not comparisons:
             raise
-    return results[-1]
+    return comparisons[-1]
 
 
 def _record_verdict(expected: Message, *, holds: bool, observed: Message) -> None:

@@ -43,7 +43,7 @@ class Progress:
         self._run_started_at = clock()
         self._start_times: dict[str, float] = {}
         self._counts: Counter[ScenarioStatus] = Counter()
-        # Their ratio is the run's pace. Both start at the longest estimate, so that one early result cannot swing it.
+        # Totals whose ratio is the run's pace. Both start at the longest estimate, so one early result cannot swing it.
         self._actual_seconds = self._expected_seconds = max([1.0, *expected_seconds.values()])
 
     def mark_started(self, nodeid: str) -> None:

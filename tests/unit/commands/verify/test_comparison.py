@@ -24,12 +24,13 @@ from swarmdrill._internal.commands.verify.plan import (
 )
 from swarmdrill._internal.commands.verify.restore import RestoredBackup, VerifyJob
 
+# The objects in the backup. The nodes alpha and beta are restored on manager1 and manager2.
 OBJECTS = (
-    StoredObject(ObjectKind.CLUSTER, "c1", "default", 1),
-    StoredObject(ObjectKind.NODE, "n1", "alpha", 2),
-    StoredObject(ObjectKind.NODE, "n2", "beta", 3),
-    StoredObject(ObjectKind.SECRET, "x1", "tls", 4),
-    StoredObject(ObjectKind.SERVICE, "s1", "web", 5, details={"image": "shop", "replicas": 2}),
+    StoredObject(ObjectKind.CLUSTER, id="c1", name="default", version=1),
+    StoredObject(ObjectKind.NODE, id="n1", name="alpha", version=2),
+    StoredObject(ObjectKind.NODE, id="n2", name="beta", version=3),
+    StoredObject(ObjectKind.SECRET, id="x1", name="tls", version=4),
+    StoredObject(ObjectKind.SERVICE, id="s1", name="web", version=5, details={"image": "shop", "replicas": 2}),
 )
 NODES = [each for each in OBJECTS if each.kind is ObjectKind.NODE]
 # The row that `docker service ls` prints for the unchanged service.
@@ -41,10 +42,10 @@ def set_identity(engine: FakeEngine, node: str, swarm: str = "c1") -> None:
     engine.set_reply("info", json.dumps({"NodeID": node, "Cluster": {"ID": swarm, "Spec": {"Name": "default"}}}))
 
 
-def compare_after(change: Callable[[FakeEngine], object], *unsettled: str) -> RestoredBackup:
+def compare_after(change: Callable[[FakeEngine], object], *uncommitted_ids: str) -> RestoredBackup:
     """Compare two managers with the backup, after applying `change` to the second one.
 
-    `unsettled` has the ids of objects with uncommitted changes at backup time.
+    `uncommitted_ids` has the ids of objects with uncommitted changes at backup time.
     """
     engines = {name: FakeEngine(name) for name in ("manager1", "manager2")}
     members = []
@@ -54,10 +55,12 @@ def compare_after(change: Callable[[FakeEngine], object], *unsettled: str) -> Re
         engine.set_rows("secret ls", {"ID": "x1", "Name": "tls", "Version": "4"})
         engine.set_rows("service ls", WEB)
         inspection = SimpleNamespace(identity=SimpleNamespace(node_id=node.id))
-        members.append(BackedUpManager(node.name, "", cast(Any, Path()), cast(Any, inspection)))
+        members.append(
+            BackedUpManager(node.name, address="", files=cast(Any, Path()), inspection=cast(Any, inspection))
+        )
     change(engines["manager2"])
     plan = cast(Any, SimpleNamespace(members=members, objects=OBJECTS))
-    restored = RestoredBackup(VerifyJob(plan, uncommitted_ids=unsettled), managers(engines))
+    restored = RestoredBackup(VerifyJob(plan, uncommitted_ids=uncommitted_ids), managers(engines))
     restored.compare_with_backup()
     return restored
 
@@ -122,17 +125,21 @@ def test_difference_on_one_manager_is_reported(kind: str, row: dict[str, str], s
 
 
 @pytest.mark.parametrize(
-    ("unsettled", "problems", "notes"),
+    ("uncommitted_id", "problem_count", "note_count"),
     [pytest.param("s1", 0, 1, id="the-changed-service"), pytest.param("x1", 1, 0, id="another-object")],
 )
 def test_difference_is_only_a_note_if_the_object_had_uncommitted_changes(
-    unsettled: str, problems: int, notes: int
+    uncommitted_id: str, problem_count: int, note_count: int
 ) -> None:
-    restored = compare_after(lambda engine: engine.set_rows("service ls", WEB | {"Replicas": "1"}), unsettled)
-    assert (len(restored.problems), len(restored.notes)) == (problems, notes)
+    restored = compare_after(lambda engine: engine.set_rows("service ls", WEB | {"Replicas": "1"}), uncommitted_id)
+    assert len(restored.problems) == problem_count
+    assert len(restored.notes) == note_count
 
 
-@pytest.mark.parametrize(("uncommitted_entries", "ids"), [(0, set()), (1, {"x1"})])
+@pytest.mark.parametrize(
+    ("uncommitted_entries", "ids"),
+    [pytest.param(0, set(), id="all-committed"), pytest.param(1, {"x1"}, id="secret-uncommitted")],
+)
 def test_objects_changed_after_the_last_raft_commit_are_listed_as_uncommitted(
     uncommitted_entries: int, ids: set[str], tmp_path: Path
 ) -> None:
@@ -164,9 +171,9 @@ def test_unresponsive_manager_is_a_lab_failure() -> None:
 
 
 def test_killed_manager_is_a_lab_failure(monkeypatch: pytest.MonkeyPatch) -> None:
-    def killed(_: object) -> None:
+    def report_broken_lab(_: object) -> None:
         raise LabBroken
 
-    monkeypatch.setattr(comparison, "require_healthy_isolated_lab", killed)
+    monkeypatch.setattr(comparison, "require_healthy_isolated_lab", report_broken_lab)
     with pytest.raises(LabBroken):
         compare_after(lambda engine: engine.fail_with("Cannot connect to the Docker daemon"))

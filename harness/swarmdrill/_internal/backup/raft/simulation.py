@@ -68,7 +68,6 @@ class RestoreCase:
 
     def log_positions(self) -> dict[str, LogPosition]:
         """Return each manager's log position. The lowest-numbered managers are the restored ones."""
-        last = len(self.newest_entries())
         term = 1 + self.elections + self.failed_elections
         logs = {}
         for number in range(1, self.managers + 1):
@@ -77,20 +76,19 @@ class RestoreCase:
                 index = self.entries_per_term - (self.restored - number) * self.backup_length_step
                 logs[name] = LogPosition(term=1, last_term=1, last_index=index, commit=index, state_name=BACKED_UP)
             else:
-                logs[name] = LogPosition(term, last_term=term, last_index=last, commit=last, state_name=NEWEST)
+                index = len(self.newest_entries())
+                logs[name] = LogPosition(term=term, last_term=term, last_index=index, commit=index, state_name=NEWEST)
         return logs
 
 
 @dataclass(frozen=True)
 class SimulatedRun:
-    """The result of one simulated restart. `leader` is the final leader, and `seconds_to_leader` is the time until all
-    managers followed one leader.
-    """
+    """The result of one simulated restart. `seconds_to_leader` ends once all managers follow the same leader."""
 
     outcome: StartOutcome
     seconds_to_leader: float
     first_candidate: str
-    leader: str
+    leader: str  # the final one
     elections_started: int
 
 
@@ -101,12 +99,12 @@ def newest_win_rate(case: RestoreCase, trials: int, seed: int, timing: Simulatio
     """
     entries, logs = case.newest_entries(), case.log_positions()
 
-    def winner(trial: int) -> str:
+    def surviving_state(trial: int) -> str:
         cluster = SimulatedCluster.from_logs(entries, logs, random.Random(f"{seed} {trial}"), timing)
         cluster.run(lambda: cluster.leader() != "")
-        return _outcome(cluster, entries, logs).state_name
+        return _read_outcome(cluster, entries, logs).state_name
 
-    return sum(winner(trial) == NEWEST for trial in range(trials)) / trials
+    return sum(surviving_state(trial) == NEWEST for trial in range(trials)) / trials
 
 
 def simulate_restart(
@@ -121,16 +119,15 @@ def simulate_restart(
     """
     cluster = SimulatedCluster.from_logs(entries, logs, rng, timing)
     cluster.run(lambda: cluster.leader() != "")
-    seconds = cluster.now
+    seconds_to_leader = cluster.now
     cluster.settle()
-    candidacies = sum(replica.elections_started for replica in cluster.replicas.values())
-    return SimulatedRun(
-        _outcome(cluster, entries, logs), seconds, cluster.first_candidate, cluster.leader(), candidacies
-    )
+    elections_started = sum(replica.elections_started for replica in cluster.replicas.values())
+    outcome = _read_outcome(cluster, entries, logs)
+    return SimulatedRun(outcome, seconds_to_leader, cluster.first_candidate, cluster.leader(), elections_started)
 
 
-def _outcome(cluster: SimulatedCluster, entries: Sequence[Entry], logs: Mapping[str, LogPosition]) -> StartOutcome:
-    """Return the name of the state that the leader has, and the worst condition of any manager's log."""
+def _read_outcome(cluster: SimulatedCluster, entries: Sequence[Entry], logs: Mapping[str, LogPosition]) -> StartOutcome:
+    """Return the name of the leader's swarm state, and the worst fate (condition of the log) of any manager."""
     leader = cluster.leader()
     if not leader:
         return StartOutcome("", ReplicaFate.LEADERLESS)
@@ -151,5 +148,5 @@ def classify_log(leader_log: ReplicatedLog, follower_log: ReplicatedLog) -> Repl
     pairs = zip(leader_log.entries_from(), follower_log.entries_from(), strict=False)
     conflicts = [(ours, theirs) for ours, theirs in pairs if ours != theirs]
     if any(ours.term == theirs.term for ours, theirs in conflicts):
-        return ReplicaFate.DIVERGED
+        return ReplicaFate.DIVERGED  # Raft compares only index and term, so it never notices this conflict
     return ReplicaFate.FROZEN if conflicts or leader_log.last_index != follower_log.last_index else ReplicaFate.ALIKE

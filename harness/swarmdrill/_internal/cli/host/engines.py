@@ -31,17 +31,17 @@ def run(_: argparse.Namespace, settings: Settings) -> None:
     built_heading = message("BUILT FOR {provider}", provider=provider.name.upper())
     rows: list[tuple[str, ...]] = [(message("VERSION"), message("FROM"), built_heading, *extra_headings)]
     for name in sorted(engines, key=parse_version):
-        columns: tuple[str, ...] = (digests.get(name, message("not yet")), *empty_cells)
+        build_cells: tuple[str, ...] = (digests.get(name, message("not yet")), *empty_cells)
         if is_reachable and uses_containers:
             tag = image.node_image_tag(engines[name])
             if image.is_built(tag, provider.host):
                 prepare_state_directory(settings.state_dir)
-                columns = _image_columns(tag, provider.host)
-        rows.append((name, engines[name].source, *columns))
+                build_cells = _image_cells(tag, provider.host)
+        rows.append((name, engines[name].source, *build_cells))
     print("\n".join(align_columns([*map(localized, row)] for row in rows)))
 
 
-def _image_columns(tag: str, host: Host) -> tuple[str, ...]:
+def _image_cells(tag: str, host: Host) -> tuple[str, ...]:
     components = engine_probe.probe_components(tag, host)
     size = int(host.docker("image", "inspect", "--format={{.Size}}", tag))
     api_range = message(

@@ -54,7 +54,8 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     lab_settings = load_challenge(fault.challenge).lab.apply_to(settings)
     stop_progress = show_progress()
     resources.require_temp_space()
-    lab, clock = default_lab(), Clock(settings.timeout_scale)
+    lab = default_lab()
+    clock = Clock(settings.timeout_scale)
     if lab.is_kept:
         raise UsageProblem(message("a lab is already running: remove it with `swarmdrill down`"))
     registry.provider_for_run(lab, lab_settings).require()
@@ -68,7 +69,8 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
             # From here on, progress output would reveal the fault to the player at this terminal.
             stop_progress()
             print(f"\n{briefing.game_day_brief(language)}\n", flush=True)
-            with watching_users(cluster.machines, UserView(sys.stdout, language, state.at + minutes * 60)):
+            ends_at = state.at + minutes * 60
+            with watching_users(cluster.machines, UserView(sys.stdout, language, ends_at)):
                 gameday.run_game_day(cluster, lab, state, fault, minutes)
         finally:
             cluster.close()
@@ -83,7 +85,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
 
 @contextmanager
 def _recording_transcript(directory: Path) -> Iterator[None]:
-    """Write a transcript of the block's observations to `directory`, without the checker's thousands of commands."""
+    """Write a transcript of the block to `directory`: only observations, not the repair check's many commands."""
     with closing(Transcript(directory)) as transcript:
         unsubscribe = trace.TRACE.subscribe(lambda event: transcript(event) if isinstance(event, Observation) else None)
         try:
@@ -106,7 +108,7 @@ def _print_line(text: Message, language: str) -> None:
     print(redact(translated(text, language)), flush=True)
 
 
-def _print_debrief(game_day: GameDay, title: str, explain: str, language: str) -> None:
+def _print_debrief(game_day: GameDay, title: str, explanation: str, language: str) -> None:
     for at, text in game_day.timeline():
         print(redact(f"{time.strftime('%H:%M:%S', time.localtime(at))}  {translated(text, language)}"))
     show = partial(_print_line, language=language)
@@ -118,12 +120,12 @@ def _print_debrief(game_day: GameDay, title: str, explain: str, language: str) -
         too_early = message("the game day ended before the fault occurred")
         show(as_message(GameDayEvent.GIVEN_UP) if game_day.was_interrupted else too_early)
         return
-    if without_history := game_day.machines_with_unread_history:
-        show(message("the command history of {machines} is unavailable", machines=without_history))
+    if unread_machines := game_day.machines_with_unread_history:
+        show(message("the command history of {machines} is unavailable", machines=unread_machines))
     if diagnosis := game_day.first_diagnosis:
         seconds = diagnosis.at - game_day.fault_at
         show(message("noticed after {seconds:.0f} s: {line}", seconds=seconds, line=diagnosis.line))
-    elif not without_history:
+    elif not unread_machines:
         show(message("nobody investigated"))
     for line in game_day.describe_user_impact():
         show(line)
@@ -137,4 +139,4 @@ def _print_debrief(game_day: GameDay, title: str, explain: str, language: str) -
         show(as_message(GameDayEvent.GIVEN_UP))
     else:
         show(message("undecided: the swarm may still have been recovering when time ran out"))
-    print(f"\n{explain}\n")
+    print(f"\n{explanation}\n")

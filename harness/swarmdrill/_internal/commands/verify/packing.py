@@ -17,47 +17,49 @@ def repack_state(files: StateFiles) -> bytes:
     source, root = files.location  # the backup (an archive or directory), and the state directory's path in it
     packed = BytesIO()
     hard_link_targets: dict[str, str] = {}
-    with tarfile.open(fileobj=packed, mode="w:gz", compresslevel=1) as target:
-        for path, mtime, open_file, size, link in _list_files(source, root):
+    with tarfile.open(fileobj=packed, mode="w:gz", compresslevel=1) as output:
+        for path, size, mtime, open_file, link_target in _list_files(source, root):
             if path not in files.contents:
                 continue
-            if link:  # to another file, anywhere in the archive
-                hard_link_targets[path] = link
-                continue
-            info = tarfile.TarInfo(path)
-            info.size, info.mtime, info.mode = size, int(mtime), 0o600
-            with open_file() as stream:
-                target.addfile(info, stream)
+            if link_target:  # another file, anywhere in the archive
+                hard_link_targets[path] = link_target
+            else:
+                _add_file(output, path, size, mtime, open_file)
         if hard_link_targets:
-            _add_hard_link_targets(target, source, hard_link_targets)
+            _add_hard_links(output, source, hard_link_targets)
     return packed.getvalue()
 
 
-def _add_hard_link_targets(target: tarfile.TarFile, source: Archive, hard_links: Mapping[str, str]) -> None:
+def _add_file(output: tarfile.TarFile, path: str, size: int, mtime: float, open_file: Callable[[], BinaryIO]) -> None:
+    info = tarfile.TarInfo(path)
+    info.size, info.mtime, info.mode = size, int(mtime), 0o600
+    with open_file() as stream:
+        output.addfile(info, stream)
+
+
+def _add_hard_links(output: tarfile.TarFile, source: Archive, hard_link_targets: Mapping[str, str]) -> None:
     """Add each hard link as a regular file with its target's content. `rsync --link-dest` makes such links."""
     for member in archives.stream_members(source):
-        for path in (path for path, link in hard_links.items() if link == member.path and member.is_file):
-            info = tarfile.TarInfo(path)
-            info.size, info.mtime, info.mode = member.size, int(member.modified_at), 0o600
-            with member.open() as stream:
-                target.addfile(info, stream)
+        for path, link_target in hard_link_targets.items():
+            if link_target == member.path and member.is_file:
+                _add_file(output, path, member.size, member.modified_at, member.open)
 
 
 def _open_binary(path: Path) -> BinaryIO:
     return path.open("rb")
 
 
-def _list_files(source: Archive, root: str) -> Iterator[tuple[str, float, Callable[[], BinaryIO], int, str]]:
-    """Yield (relative path, modification time, opener, size, hard link target) for a state directory's files."""
+def _list_files(source: Archive, root: str) -> Iterator[tuple[str, int, float, Callable[[], BinaryIO], str]]:
+    """Yield (relative path, size, modification time, opener, hard link target) for a state directory's files."""
     if isinstance(source, Path) and source.is_dir():
         top = source / root
         for path in sorted(top.rglob("*")):
             if path.is_file() and not path.is_symlink():
                 info = path.stat()
-                yield str(path.relative_to(top)), info.st_mtime, partial(_open_binary, path), info.st_size, ""
+                yield str(path.relative_to(top)), info.st_size, info.st_mtime, partial(_open_binary, path), ""
         return
     for member in archives.stream_members(source):
         path_in_archive = PurePosixPath(member.path)
         if (member.is_file or member.link_target) and path_in_archive.is_relative_to(root or "."):
             relative_path = str(path_in_archive.relative_to(root or "."))
-            yield relative_path, member.modified_at, member.open, member.size, member.link_target
+            yield relative_path, member.size, member.modified_at, member.open, member.link_target

@@ -1,7 +1,4 @@
-"""Manage a lab's directory. A lab is a disposable set of machines.
-
-The directory holds the SSH key and the plan (`lab.json`), which lists the machines for the Vagrantfile.
-"""
+"""Manage the directory of a lab (a disposable set of machines): its SSH key, its lock and its plan (machine list)."""
 
 import dataclasses
 import os
@@ -48,7 +45,7 @@ class Lab:
 
     @property
     def plan_file(self) -> Path:
-        return self.directory / "lab.json"
+        return self.directory / "lab.json"  # the Vagrantfile reads it
 
     @property
     def ssh_config(self) -> Path:
@@ -94,7 +91,7 @@ class Lab:
         except OSError:
             return None
         # Older versions left the file empty, and had a state directory inside each project.
-        project = Path(recorded) if recorded else self.directory.parents[2]
+        project = Path(recorded) if recorded else self.directory.parents[2]  # PROJECT/.swarmdrill/labs/NAME
         return project if project != locations.project_directory() and os.access(project, os.F_OK) else None
 
     def mark_not_reusable(self) -> None:

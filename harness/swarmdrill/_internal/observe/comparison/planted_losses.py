@@ -16,16 +16,12 @@ from swarmdrill._internal.observe.assertions import require
 
 @dataclass(frozen=True)
 class PlantedLoss:
-    """A deliberate change to a swarm's state, as docker command lines that plant and undo it.
+    """A deliberate change to a swarm's state, as docker command lines that plant and undo it."""
 
-    The comparison must report all `fields`, written like `service/web Spec.Labels`. `unrestorable_fields` may still
-    differ after the undo.
-    """
-
-    fields: tuple[str, ...]
+    fields: tuple[str, ...]  # the comparison must report all of these, written like `service/web Spec.Labels`
     plant_commands: tuple[str, ...]
     undo_commands: tuple[str, ...] = ()
-    unrestorable_fields: tuple[IgnoredField, ...] = ()
+    unrestorable_fields: tuple[IgnoredField, ...] = ()  # these may still differ after the undo
 
     @classmethod
     def combine(cls, losses: Sequence["PlantedLoss"]) -> "PlantedLoss":
@@ -39,18 +35,20 @@ class PlantedLoss:
 
 
 _CREATE = "service create --detach --no-resolve-image --replicas 0"
-_SECRET_FILE, _OTHER_FILE = "/etc/hostname", "/etc/hosts"
+_UPDATE = "service update --detach --no-resolve-image"
+_CONTENT_FILE, _OTHER_CONTENT_FILE = "/etc/hostname", "/etc/hosts"  # arbitrary contents for secrets and configs
 _NETWORK = "network create --driver overlay --subnet 10.214.9.0/24"
 # For each kind of immutable object, the command that creates one called `spare`, which no service uses.
 _CREATE_SPARE = {
-    "secret": f"secret create --label of=web spare {_SECRET_FILE}",
-    "config": f"config create --label of=web spare {_SECRET_FILE}",
+    "secret": f"secret create --label of=web spare {_CONTENT_FILE}",
+    "config": f"config create --label of=web spare {_CONTENT_FILE}",
     "network": f"{_NETWORK} --gateway 10.214.9.1 --attachable --internal --opt encrypted --label layer=data spare",
 }
 # Creates the objects that the losses below change. The services run no tasks: only the managers' state is compared.
+# Most changes go to the service `kept`. The others test ports, networks, a virtual IP and the replica count.
 SETUP_COMMANDS = (
-    f"secret create used {_SECRET_FILE}",
-    f"config create used {_SECRET_FILE}",
+    f"secret create used {_CONTENT_FILE}",
+    f"config create used {_CONTENT_FILE}",
     _CREATE_SPARE["secret"],
     _CREATE_SPARE["config"],
     "network create --driver overlay --subnet 10.214.8.0/24 mesh",
@@ -71,9 +69,8 @@ SETUP_COMMANDS = (
 
 def _service_loss(service: str, field: str, plant: str, undo: str, *other_fields: str) -> PlantedLoss:
     """Return a loss that `docker service update` plants with the options `plant` and undoes with `undo`."""
-    line = "service update --detach --no-resolve-image {} {}"
     fields = tuple(f"service/{service} {each}" for each in (field, *other_fields))
-    return PlantedLoss(fields, (line.format(plant, service),), (line.format(undo, service),))
+    return PlantedLoss(fields, (f"{_UPDATE} {plant} {service}",), (f"{_UPDATE} {undo} {service}",))
 
 
 _TASK = "Spec.TaskTemplate"
@@ -120,13 +117,13 @@ SERVICE_LOSSES = (
     _service_loss("scaled", "Spec.Mode.Replicated.Replicas", "--replicas 1", "--replicas 0", "Tasks"),
     # Both pairs of updates end with the same Spec, so only PreviousSpec differs.
     PlantedLoss(
-        ("service/kept PreviousSpec.TaskTemplate.ContainerSpec.Hostname",),
-        tuple(f"service update --detach --no-resolve-image --hostname {name} kept" for name in ("one", "kept")),
-        tuple(f"service update --detach --no-resolve-image --hostname {name} kept" for name in ("two", "kept")),
+        fields=("service/kept PreviousSpec.TaskTemplate.ContainerSpec.Hostname",),
+        plant_commands=(f"{_UPDATE} --hostname one kept", f"{_UPDATE} --hostname kept kept"),
+        undo_commands=(f"{_UPDATE} --hostname two kept", f"{_UPDATE} --hostname kept kept"),
     ),
     PlantedLoss(
-        ("service/addressed Endpoint.VirtualIPs",),
-        tuple(f"service update --detach --no-resolve-image --network-{do} mesh addressed" for do in ("rm", "add")),
+        fields=("service/addressed Endpoint.VirtualIPs",),
+        plant_commands=(f"{_UPDATE} --network-rm mesh addressed", f"{_UPDATE} --network-add mesh addressed"),
         unrestorable_fields=(IgnoredField("service", "Endpoint.VirtualIPs", "is allocated again"),),
     ),
 )
@@ -134,18 +131,18 @@ SERVICE_LOSSES = (
 
 def _recreation_loss(kind: str, fields: Sequence[str], create_altered: str) -> PlantedLoss:
     """Return a loss for an immutable object called `spare`, which is removed and recreated with other options."""
-    regenerated_fields = ("ID", "Id", "CreatedAt", f"Options.{VXLAN_ID_OPTION}")
+    regenerated = ("ID", "Id", "CreatedAt", f"Options.{VXLAN_ID_OPTION}")
     return PlantedLoss(
-        tuple(f"{kind}/spare {field}" for field in fields),
-        (f"{kind} rm spare", create_altered),
-        (f"{kind} rm spare", _CREATE_SPARE[kind]),
-        tuple(IgnoredField(kind, each, "belongs to a recreated object") for each in regenerated_fields),
+        fields=tuple(f"{kind}/spare {field}" for field in fields),
+        plant_commands=(f"{kind} rm spare", create_altered),
+        undo_commands=(f"{kind} rm spare", _CREATE_SPARE[kind]),
+        unrestorable_fields=tuple(IgnoredField(kind, each, "belongs to a recreated object") for each in regenerated),
     )
 
 
 IMMUTABLE_OBJECT_LOSSES = (
-    _recreation_loss("secret", ["ID", "Spec.Labels"], f"secret create spare {_SECRET_FILE}"),
-    _recreation_loss("config", ["ID", "Spec.Labels", "Spec.Data"], f"config create spare {_OTHER_FILE}"),
+    _recreation_loss("secret", ["ID", "Spec.Labels"], f"secret create spare {_CONTENT_FILE}"),
+    _recreation_loss("config", ["ID", "Spec.Labels", "Spec.Data"], f"config create spare {_OTHER_CONTENT_FILE}"),
     _recreation_loss(
         "network",
         ["Attachable", "Internal", "Options.encrypted", "IPAM.Config[0].Gateway", "Labels"],
@@ -167,8 +164,8 @@ CLUSTER_LOSSES = (
     _swarm_loss("Spec.CAConfig.NodeCertExpiry", "--cert-expiry 2000h", "--cert-expiry 2160h"),
     _swarm_loss("Spec.EncryptionConfig.AutoLockManagers", "--autolock=true", "--autolock=false", "UnlockKey"),
     PlantedLoss(
-        ("cluster JoinTokens.Worker",),
-        ("swarm join-token --rotate --quiet worker",),
+        fields=("cluster JoinTokens.Worker",),
+        plant_commands=("swarm join-token --rotate --quiet worker",),
         unrestorable_fields=(IgnoredField("cluster", "JoinTokens", "is generated again"),),
     ),
 )

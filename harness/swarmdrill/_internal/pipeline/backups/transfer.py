@@ -28,14 +28,12 @@ _PACK = "nice tar --create --sparse --gzip"
 
 @dataclass(frozen=True)
 class BackupFile:
-    """A file written by a backup. `written_at` is when it was written, by the machine's clock and regardless of its
-    mtime. `identity` consists of its inode, birth time, mtime and size, so it survives a change of name, mode or owner.
-    """
+    """A file written by a backup."""
 
     path: str
     size_bytes: int
-    written_at: float
-    identity: str
+    written_at: float  # its ctime, by the machine's clock; a copy can keep an older mtime
+    identity: str  # its inode, birth time, mtime and size, which survive a change of name, mode or owner
 
 
 @dataclass(frozen=True)
@@ -67,12 +65,11 @@ class TakenBackup:
 def list_files(machine: Machine, paths: Sequence[str]) -> tuple[BackupFile, ...]:
     """List the files at or below these paths. Links in the paths are resolved, as they are in the archive."""
     # Inodes are reused at once and `cp -a` keeps the mtime, so only the birth time identifies a new copy.
-    find = (
-        r'find "$(readlink -f "$path")" -type f -exec stat --dereference --printf="%s %.3Z %i-%.9W-%.9Y-%s %n\0" {} +'
-    )
+    stat = r'stat --dereference --printf="%s %.3Z %i-%.9W-%.9Y-%s %n\0"'
+    find = f'find "$(readlink -f "$path")" -type f -exec {stat} {{}} +'
     output = machine.shell.run_untraced(f'for path in {shlex.join(paths)}; do [ ! -e "$path" ] || {find}; done')
     rows = (each.split(" ", 3) for each in output.split("\0") if each)
-    return tuple(BackupFile(path, int(size), float(changed), identity) for size, changed, identity, path in rows)
+    return tuple(BackupFile(path, int(size), float(ctime), identity) for size, ctime, identity, path in rows)
 
 
 def download(
@@ -89,7 +86,7 @@ def download(
 
 def _download_one(machine: Machine, paths: Sequence[str], archive: Path) -> MachineBackup:
     files = list_files(machine, paths)
-    # Empty directories are kept too, because scripts test for them.
+    # Pack each existing path and its link target, with empty directories, because scripts test for them.
     # tar exits with 1 if a file changed while it was read, which is tolerated.
     pack = (
         f"cd / && found=(); for path in {shlex.join(paths)}; do "
@@ -106,18 +103,19 @@ def changed_paths(
 ) -> list[str]:
     """Return the `paths` whose files differ between `backup` and `current_files`, ignoring `excluded_paths`."""
 
-    def files_below(path: str, files: Iterable[BackupFile]) -> list[BackupFile]:
-        return [each for each in files if PurePosixPath(each.path).is_relative_to(path)]
+    def files_below(roots: Sequence[str], files: Iterable[BackupFile]) -> set[BackupFile]:
+        return {each for each in files if any(PurePosixPath(each.path).is_relative_to(root) for root in roots)}
 
+    all_files = (*backup.files, *current_files)
     in_backup = {(each.path, each.identity) for each in backup.files}
     unchanged = in_backup & {(each.path, each.identity) for each in current_files}
-    changed = {each for each in (*backup.files, *current_files) if (each.path, each.identity) not in unchanged}
-    changed -= {each for path in excluded_paths for each in files_below(path, changed)}
-    result = [path for path in paths if files_below(path, changed)]
+    changed = {each for each in all_files if (each.path, each.identity) not in unchanged}
+    changed -= files_below(excluded_paths, changed)
+    result = [path for path in paths if files_below([path], changed)]
     # Files have resolved paths, so a changed file outside all `paths` was reached through a symbolic link. Any path
     # that seems to have no files may be that link.
-    if changed - {each for path in paths for each in files_below(path, changed)}:
-        result += [path for path in paths if not files_below(path, (*backup.files, *current_files))]
+    if changed - files_below(paths, changed):
+        result += [path for path in paths if not files_below([path], all_files)]
     return result
 
 
@@ -136,7 +134,7 @@ def upload(machine: Machine, backup: MachineBackup, paths: Sequence[str], exclud
 
 @dataclass(frozen=True)
 class BackupContents:
-    """The swarm state directories and the truncated archives that a backup shows without the user's keys."""
+    """The swarm state directories and the truncated archives that are visible in a backup without the user's keys."""
 
     state_directories: tuple[Inspection, ...]
     truncated_archives: tuple[Message, ...]

@@ -1,8 +1,7 @@
 """Run the steps and queries under `data:` in drill.yaml. Their text and output hold data, so neither is recorded.
-A query is a command in a service's container whose output must survive a restore.
 
-A store is a volume or bind mount. A stand-in service runs a stub in place of its own image, so its steps and queries
-are skipped.
+A query is a command in a service's container whose output must survive a restore. A store is a volume or bind mount.
+A stand-in service runs a stub in place of its own image, so its steps and queries are skipped.
 """
 
 import hashlib
@@ -11,6 +10,7 @@ from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
+from typing import NamedTuple
 
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import ConditionNotMet
@@ -36,6 +36,12 @@ _STDERR_FILE = "/run/swarmdrill-query-errors"
 _BLANK_CHECKSUMS = {hashlib.sha256(each).hexdigest() for each in (b"", b"\n")}
 
 
+class _QueryRun(NamedTuple):
+    key: str  # `data.queries.N`, followed by `@SLOT` (the replica number) or `@MACHINE` if there are several results
+    result: QueryResult
+    stderr: str
+
+
 def run_steps(declared_data: DeclaredData, key: str, roles: MachineRoles, backup_number: int) -> None:
     """Run the steps of `data.seed` or `data.change`, as `key` says. Raises UsageProblem if a step fails."""
     run_private_steps(declared_data, getattr(declared_data.data, key), ("data", key), roles, backup_number)
@@ -47,7 +53,7 @@ def run_private_steps(
     """Run the steps at `key_path` in drill.yaml without recording their text. Raises UsageProblem if one fails."""
     variables = {**servers.step_variables(declared.drill.drill), "BACKUP": str(backup_number)}
     for number, step in enumerate(steps):
-        command, where = step.run, step.on
+        command, machines = step.run, step.on
         if step.service:
             service = min(declared.resolve_services(step.service))  # the preflight check allows only one match
             if service in declared.stand_in_services:
@@ -57,11 +63,11 @@ def run_private_steps(
                 require_healthy_lab(roles.cluster)
                 text = message("{service} has no running task", service=service)
                 raise declared.drill.file.error_at((*key_path, number), text)
-            where = tasks[0].machine
+            machines = tasks[0].machine
             options = [f"--env={name}" for name in variables]
             command = shlex.join(["docker", "exec", "--interactive", *options, tasks[0].id, "sh", "-c", command])
         name = (step.name or "").strip() or ".".join(map(str, (*key_path, number)))
-        resolved_step = step.model_copy(update={"run": command, "on": where, "name": name})
+        resolved_step = step.model_copy(update={"run": command, "on": machines, "name": name})
         with trace.hiding_command_output():
             phase = str(key_path[1]) if key_path[0] == "data" else "disaster"
             runs = StepRunner(variables, hide_commands=True).run(phase, [resolved_step], roles)
@@ -72,9 +78,9 @@ def run_private_steps(
 
 def run_queries(declared: DeclaredData, cluster: Cluster, stores: Collection[Store] = ()) -> dict[str, QueryResult]:
     """Run the queries in the tasks of their services, and return the results by key. Raises LabBroken."""
-    numbers = _runnable_query_indexes(declared)
-    running = _all_containers(cluster) if numbers else []
-    return {key: each for number in numbers for key, each, _ in _run_query(declared, number, cluster, stores, running)}
+    indexes = _runnable_query_indexes(declared)
+    running = _all_containers(cluster) if indexes else []
+    return {run.key: run.result for index in indexes for run in _run_query(declared, index, cluster, stores, running)}
 
 
 def record_baseline_queries(
@@ -89,17 +95,16 @@ def record_baseline_queries(
 
     def poll_steady(number: int, latest: dict[str, QueryResult]) -> Answer[None]:
         """Run a query twice, store its results in `latest`, and return Done if both runs agree in every task."""
-        running = _all_containers(cluster)
-        run_query = partial(_run_query, declared, number, cluster, stores, running)
-        first_run = list(run_query())
-        has_output = any(result.status == 0 and result.digest for _, result, _ in first_run)
-        second_results = {key: result for key, result, _ in run_query()} if has_output else {}
-        errors.extend(stderr for _, _, stderr in first_run if stderr)
-        problems = {key: _why_unusable(result, second_results.get(key)) for key, result, _ in first_run}
+        run_query = partial(_run_query, declared, number, cluster, stores, _all_containers(cluster))
+        first_runs = list(run_query())
+        has_output = any(run.result.status == 0 and run.result.digest for run in first_runs)
+        second_results = {run.key: run.result for run in run_query()} if has_output else {}
+        errors.extend(run.stderr for run in first_runs if run.stderr)
+        problems = {run.key: _why_unusable(run.result, second_results.get(run.key)) for run in first_runs}
         latest.clear()
-        for key, result, _ in first_run:
-            text = message("Before the backup on {machine}: {why}", machine=result.machine, why=problems[key])
-            latest[key] = replace(result, problem=text if problems[key] else "")
+        for run in first_runs:
+            text = message("Before the backup on {machine}: {why}", machine=run.result.machine, why=problems[run.key])
+            latest[run.key] = replace(run.result, problem=text if problems[run.key] else "")
         distinct_problems = dict.fromkeys(filter(None, problems.values()))
         return NotYet(join_messages(distinct_problems)) if distinct_problems else Done(None)
 
@@ -141,42 +146,40 @@ def _run_query(
     cluster: Cluster,
     stores: Collection[Store],
     containers: Sequence[RunningContainer],
-) -> Iterator[tuple[str, QueryResult, str]]:
-    """Yield a key, result and stderr for each task of a query. Tasks that share their data share one run.
-
-    The key is `data.queries.N`, followed by `@SLOT` (the replica number) or `@MACHINE` if there are several results.
-    """
-    query, name = declared.data.queries[query_number], f"data.queries.{query_number}"
+) -> Iterator[_QueryRun]:
+    """Yield a query's result for each task of its service. Tasks that see the same data share one execution."""
+    query = declared.data.queries[query_number]
+    query_key = f"data.queries.{query_number}"
     service = min(declared.resolve_services(query.service))  # the preflight check allows only one match
-    names = declared.stores_for_query(query)
-    matching_names = [each.name for each in stores if matches_any_name(each, names)]
-    default_store = min(matching_names or names, default="")
+    declared_names = declared.stores_for_query(query)
+    matching_names = [each.name for each in stores if matches_any_name(each, declared_names)]
+    default_store = min(matching_names or declared_names, default="")
+    empty_result = QueryResult(default_store, service, query=query_key)
     oldest_first = sorted((each for each in containers if each.service == service), key=lambda each: each.created_at)
     # Keep the newest container of each slot or, for a global service, of each machine.
     tasks = {each.slot or each.machine: each for each in oldest_first}
     task_stores = {place: queried_stores(query, each, stores, declared) for place, each in tasks.items()}
     if not tasks:
-        yield name, QueryResult(default_store, service, query=name), ""
+        yield _QueryRun(query_key, empty_result, stderr="")
     elif query.volume is not None and not any(task_stores.values()):
         # No task mounts the query's volume, so the query reads over the network and any task (`ANY_SLOT`) will do.
         task = next(iter(tasks.values()))
-        status, digest, error = _exec_in_container(cluster, task, query.exec)
-        yield name, QueryResult(default_store, service, task.machine, status, digest, query=name, slot=ANY_SLOT), error
+        status, digest, stderr = _exec_in_container(cluster, task, query.exec)
+        result = replace(empty_result, machine=task.machine, status=status, digest=digest, slot=ANY_SLOT)
+        yield _QueryRun(query_key, result, stderr)
     else:
-        runs: dict[object, tuple[int, str, str]] = {}
+        outputs: dict[object, tuple[int, str, str]] = {}
         for place, task in sorted(tasks.items()):
             store_names = tuple(each.name for each in task_stores[place])
-            # Tasks that mount the same stores on one machine see the same data.
-            data_location = (task.machine, store_names or task.id)
-            if data_location not in runs:
-                runs[data_location] = _exec_in_container(cluster, task, query.exec)
-            status, digest, error = runs[data_location]
+            data_location = (task.machine, store_names or task.id)  # the same stores on one machine hold the same data
+            if data_location not in outputs:
+                outputs[data_location] = _exec_in_container(cluster, task, query.exec)
+            status, digest, stderr = outputs[data_location]
             # With several stores, it is unknown which of these candidates holds the queried data.
             store = store_names[0] if len(store_names) == 1 else ""
             candidates = () if store else store_names
-            result = QueryResult(store, service, task.machine, status, digest, name, task.slot, candidates)
-            key = name if len(tasks) == 1 else f"{name}@{place}"
-            yield key, result, error
+            result = QueryResult(store, service, task.machine, status, digest, query_key, task.slot, candidates)
+            yield _QueryRun(query_key if len(tasks) == 1 else f"{query_key}@{place}", result, stderr)
 
 
 def _exec_in_container(cluster: Cluster, task: RunningContainer, command: str) -> tuple[int, str, str]:
@@ -185,7 +188,7 @@ def _exec_in_container(cluster: Cluster, task: RunningContainer, command: str) -
     line = f'exec {task.id} sh -c "$(cat)" 2>{_STDERR_FILE} | sha256sum; echo "${{PIPESTATUS[0]}}"'
     with trace.hiding_command_output():
         reply = machine.engine.typed(line, why=message("read the data"), timeout=_QUERY_SECONDS, stdin=command)
-        checksum, _, status = reply.stdout.split()
+        checksum, _file_name, status = reply.stdout.split()
         error = machine.shell.run_untraced(f"head --bytes=300 {_STDERR_FILE}").strip() if int(status) else ""
     return int(status), "" if checksum in _BLANK_CHECKSUMS else hmac_digest(checksum), error
 

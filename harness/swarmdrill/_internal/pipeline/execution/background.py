@@ -15,8 +15,7 @@ from swarmdrill._internal.base.waiting import Answer, Done, NotYet, wait_until
 from swarmdrill._internal.lab.machines.ssh import CommandTimeout, MachineUnreachable
 from swarmdrill._internal.lab.swarm.machine import Machine
 
-# The length of a step's output that reports show, from its end.
-OUTPUT_TAIL_BYTES = 4000
+OUTPUT_TAIL_BYTES = 4000  # reports show only the end of a step's output
 _MAX_MATCH_BYTES = 64_000
 _SCRIPTS = files("swarmdrill._internal.pipeline") / "on_machines"
 _UNITS = ("swarmdrill-step@.service", "swarmdrill-watch@.service")
@@ -25,13 +24,11 @@ _UNITS = ("swarmdrill-step@.service", "swarmdrill-watch@.service")
 _MEMORY_DIR, _DISK_DIR = "/run/swarmdrill", "/var/lib/swarmdrill"
 # Units are linked here by hand. After `systemctl enable`, the user's `systemctl` would warn of changed units.
 _WANTS_DIR = "/etc/systemd/system/multi-user.target.wants"
-# Disk space that is reserved for a watcher's log, in case the disk fills up.
-_RESERVED_LOG_SIZE = "1MiB"
+_RESERVED_LOG_SIZE = "1MiB"  # allocated in advance for a watcher's log, in case the disk fills up
 # The output of `systemctl is-system-running` during a shutdown or a boot.
 _STOPPING = "stopping"
 _SHUTDOWN_OR_BOOT_STATES = {_STOPPING, "initializing", "starting"}
-# The watchers that run on every swarm node.
-WATCHERS = ("watch-engine", "free-networks")
+WATCHERS = ("watch-engine", "free-networks")  # these run on every swarm node
 _step_numbers = count(1)
 
 
@@ -59,21 +56,20 @@ def run_script(machine: Machine, name: str, timeout: float) -> tuple[int | None,
     After `timeout` seconds (scaled), the script and its children are killed and the status is None. If the script
     reboots its machine, this waits for the boot. Raises MachineUnreachable if the machine does not answer in time.
     """
-    unit, status, problem = f"swarmdrill-step@{name}", None, NO_MESSAGE
+    unit = f"swarmdrill-step@{name}"
+    status: int | None
     try:
-        status, problem = _wait_for_step(machine, unit, name, timeout)
+        status, interruption = _wait_for_step(machine, unit, name, timeout)
     except (CommandTimeout, ConditionNotMet):
-        problem = message("timed out after {seconds:g} s", seconds=timeout)
+        status, interruption = None, message("timed out after {seconds:g} s", seconds=timeout)
         machine.run(f"systemctl kill --kill-who=all --signal=KILL {unit}; systemctl stop {unit}", check=False)
+    read_tail = f"tail --bytes={OUTPUT_TAIL_BYTES} {_MEMORY_DIR}/{name}.output || true"
     try:
-        output_tail = machine.shell.run_untraced(
-            f"tail --bytes={OUTPUT_TAIL_BYTES} {_MEMORY_DIR}/{name}.output || true"
-        )
-        return status, problem, output_tail
+        return status, interruption, machine.shell.run_untraced(read_tail)
     except MachineUnreachable:
         if status is None:
             raise
-        return status, problem, ""  # the result is known even without the output
+        return status, interruption, ""  # the result is known even without the output
 
 
 def search_output(machine: Machine, name: str, pattern: str) -> str:
@@ -88,17 +84,19 @@ def _wait_for_step(machine: Machine, unit: str, name: str, timeout: float) -> tu
     """Start a step and wait for it, reconnecting if needed. Raises CommandTimeout or ConditionNotMet on a timeout."""
     line = f"systemctl start {unit} 2>/dev/null; {_state_command(unit, name)}"
     try:
-        state = machine.shell.run_untraced(line, timeout=timeout).split()
-        if _STOPPING not in state and state and state[-1].isdigit():
-            return _parse_result(state)
+        state_words = machine.shell.run_untraced(line, timeout=timeout).split()
+        has_exit_status = bool(state_words) and state_words[-1].isdigit()
+        if has_exit_status and _STOPPING not in state_words:
+            return _parse_result(state_words)
         connection_error = None
     except MachineUnreachable as error:
         connection_error = error
-    what, poll = message("the step finishes in the background"), partial(_poll_step_end, machine, unit, name)
-    final_state = wait_until(what, poll, timeout=timeout, clock=machine.shell.clock)
-    if "uploaded" in final_state and "started" not in final_state:
+    what = message("the step finishes in the background")
+    poll = partial(_poll_step_end, machine, unit, name)
+    final_words = wait_until(what, poll, timeout=timeout, clock=machine.shell.clock)
+    if "uploaded" in final_words and "started" not in final_words:
         raise connection_error or LabBroken(message("systemd did not start {unit}", unit=unit))
-    return _parse_result(final_state)
+    return _parse_result(final_words)
 
 
 def _state_command(unit: str, name: str) -> str:
@@ -114,25 +112,25 @@ def _state_command(unit: str, name: str) -> str:
 def _poll_step_end(machine: Machine, unit: str, name: str) -> Answer[list[str]]:
     """Return Done, with the words that `_state_command` printed, once the step and any reboot have ended."""
     try:
-        state = machine.shell.run_untraced(_state_command(unit, name)).split()
+        state_words = machine.shell.run_untraced(_state_command(unit, name)).split()
     except MachineUnreachable as error:
         # Ctrl-C removes the lab's directory. This thread must then stop, not poll for the rest of the step's timeout.
         if not machine.remote.ssh_config.parent.exists():
             raise
         return NotYet(summarize_error(error))
-    # While systemd does not answer, the unit has no state.
-    has_ended = bool({"inactive", "failed"} & set(state)) and not _SHUTDOWN_OR_BOOT_STATES & set(state)
-    return Done(state) if has_ended else NotYet(message("it is still running"))
+    has_ended = "inactive" in state_words or "failed" in state_words  # neither appears while systemd does not answer
+    is_rebooting = any(word in _SHUTDOWN_OR_BOOT_STATES for word in state_words)
+    return Done(state_words) if has_ended and not is_rebooting else NotYet(message("it is still running"))
 
 
-def _parse_result(state: Sequence[str]) -> tuple[int, Message]:
+def _parse_result(state_words: Sequence[str]) -> tuple[int, Message]:
     """Return the exit status and any interruption, given the words that `_state_command` printed.
 
     Without a status, the step was interrupted. Its script is in memory, so a missing `uploaded` means a reboot.
     """
-    if state[-1].isdigit():
-        return int(state[-1]), NO_MESSAGE
-    if "uploaded" in state:
+    if state_words[-1].isdigit():
+        return int(state_words[-1]), NO_MESSAGE
+    if "uploaded" in state_words:
         return 1, message("its shell was killed")
     return 1, message("the machine rebooted while it ran")
 

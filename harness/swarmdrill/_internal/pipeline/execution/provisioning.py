@@ -47,19 +47,19 @@ def provision(
     """Set up host names, the files listed under `carry:`, packages, bind paths and images, and run `provision:`.
 
     `machines` includes the client only in the first call. Later calls provision replaced or reinstalled nodes.
-    Pass `images=False` for machines that kept Docker's data root. Bind mounts get no files at or below
+    Pass `load_images=False` for machines that kept Docker's data root. Bind mounts get no files at or below
     `excluded_paths`. Raises UsageProblem if the drill is at fault, and LabBroken otherwise.
     """
     with trace.phase("prepare {machines:,} for the procedure", machines=machines):
-        carried = pack_files([(drill.resolve_path(each), carried_path(each)) for each in drill.drill.carry])
-        hosts = "".join(f"{machine.address} {machine.name}\\n" for machine in roles.all_machines)
+        carried_files = pack_files([(drill.resolve_path(each), carried_path(each)) for each in drill.drill.carry])
+        hosts_entries = "".join(f"{machine.address} {machine.name}\\n" for machine in roles.all_machines)
 
         def prepare(machine: Machine) -> None:
             install_units(machine)
             if roles.cluster.hypervisor.is_available:  # the lab runs on VMs
                 # A VM's clock stood still while it was a snapshot. Set it before the watcher scripts log any times.
                 clock.sync_with_host(machine)
-            unpack_files(machine, carried, steps.PROCEDURE_DIRECTORY)
+            unpack_files(machine, carried_files, steps.PROCEDURE_DIRECTORY)
             network.configure_name_resolution(roles.cluster.lab, machine)
             if machine != roles.client:
                 for watcher in WATCHERS:
@@ -67,13 +67,14 @@ def provision(
 
         roles.cluster.on_each(prepare, machines)
         # The suffix `# lab` marks these entries, so that the next call replaces them.
-        write_hosts = f"sed -i '/ # lab$/d' /etc/hosts; printf '{hosts}' | sed 's/$/ # lab/' >> /etc/hosts"
+        write_hosts = f"sed -i '/ # lab$/d' /etc/hosts; printf '{hosts_entries}' | sed 's/$/ # lab/' >> /etc/hosts"
         roles.cluster.on_each(lambda machine: machine.shell.run_untraced(write_hosts), roles.all_machines)
         _configure_client(roles)
-        spec, nodes = drill.drill, [each for each in machines if each != roles.client]
+        spec = drill.drill  # the contents of drill.yaml
+        nodes = [each for each in machines if each != roles.client]
         registry = servers.registry_of(spec, roles.client)
         if spec.lab.packages:
-            # The registry's host needs the backup tools too.
+            # If the client hosts a registry, it needs the backup tools too.
             prerequisites.install_packages(spec.lab.packages, roles.cluster, machines if registry else nodes)
         if roles.client in machines and spec.client.packages and not spec.client_image_packages:
             prerequisites.install_packages(spec.client.packages, roles.cluster, [roles.client])
@@ -134,14 +135,14 @@ def deploy(drill: Drill, stacks: Mapping[str, ComposeFile], roles: MachineRoles,
 
 def _copy_stack(drill: Drill, compose: ComposeFile, client: Machine, *, host_mode_ports: bool) -> list[str]:
     """Copy a stack's files to the client, and return the Compose files to deploy there."""
-    paths = {path: _absolute(path) for path in compose.referenced_files()}
-    unpack_files(client, pack_files((path, name) for path, name in paths.items() if path.is_file()), STACKS_DIRECTORY)
+    absolute_paths = {path: _absolute(path) for path in compose.referenced_files()}
+    existing = ((path, name) for path, name in absolute_paths.items() if path.is_file())
+    unpack_files(client, pack_files(existing), STACKS_DIRECTORY)
     # Files named by an absolute path must also exist at that path.
-    unpack_files(
-        client, pack_files((path, _absolute(path)) for path in compose.absolute_files() if path.is_file()), "/"
-    )
+    named_absolutely = ((path, _absolute(path)) for path in compose.absolute_files() if path.is_file())
+    unpack_files(client, pack_files(named_absolutely), "/")
     # A missing file gets a placeholder that starts with `#`: secrets must not be empty, and env files ignore it.
-    missing = {name: path for path, name in paths.items() if not path.is_file()}
+    missing = {name: path for path, name in absolute_paths.items() if not path.is_file()}
     generated = {STACKS_DIRECTORY + name: f"#{prerequisites.PLACEHOLDER}-{path.name}" for name, path in missing.items()}
     files = [STACKS_DIRECTORY + _absolute(each.path) for each in compose.sources]
     model = compose.adaptation.model  # the resolved stack with the lab's changes

@@ -38,7 +38,7 @@ exec {runc} "$@"
 
 
 def plan_node_outage(deployment: Deployment, operator: Operator) -> list[Injector]:
-    """Plan the outage of the dispensable node that runs the most services with data. Raises NotApplicable."""
+    """Plan the outage of the worker or follower that runs the most services with data. Raises NotApplicable."""
     roles = deployment.context.roles
     followers = roles.machines_for("followers") if len(roles.cluster.managers) >= _MIN_MANAGERS_TO_LOSE_ONE else ()
     dispensable = [*roles.cluster.workers, *(each for each in followers if each.name != roles.any_follower)]
@@ -62,7 +62,7 @@ def plan_service_outage(deployment: Deployment, operator: Operator) -> list[Inje
         raise NotApplicable(message("No running service holds data"))
     data = deployment.context.data_tracker.baseline
     with_anonymous_volume = {each.service for each in data.stores if each.is_anonymous and each.is_listed}
-    pinned = [each for each in with_listed_data or with_any_data if _is_pinned(deployment, each)]
+    pinned = [each for each in (with_listed_data or with_any_data) if _is_pinned(deployment, each)]
     if not pinned:
         raise NotApplicable(message("Swarm would move a service away from its data. Pin the service to its node."))
     candidates = [each for each in pinned if each not in with_anonymous_volume]
@@ -74,8 +74,12 @@ def plan_service_outage(deployment: Deployment, operator: Operator) -> list[Inje
 
 
 def _nodes_by_data_service(deployment: Deployment, *, listed_only: bool) -> dict[str, set[str]]:
-    """Return the nodes of each long-running service that is queried, or mounts a volume or a bind under `data:`."""
-    data, services = deployment.context.data_tracker.baseline, deployment.baseline.services or {}
+    """Return the nodes of each long-running service that is queried or mounts a store (a volume or bind mount).
+
+    Stores count if drill.yaml lists them under `data:`. Without `listed_only`, unlisted volumes count too.
+    """
+    data = deployment.context.data_tracker.baseline
+    services = deployment.baseline.services or {}
     stores = {
         each.name
         for each in data.stores
@@ -103,7 +107,8 @@ def _is_pinned(deployment: Deployment, service: str) -> bool:
 
 @contextmanager
 def _node_down(deployment: Deployment, operator: Operator, node: Machine) -> Iterator[Injection]:
-    roles, why = deployment.context.roles, message("take the node down")
+    roles = deployment.context.roles
+    why = message("take the node down")
     services = sorted({each.service for each in running_containers(node) if each.service})
     peers = ",".join(each.address for each in roles.all_machines if each != node)
     jumps = (f"INPUT -s {peers} -j {_CHAIN}", f"OUTPUT -d {peers} -j {_CHAIN}")
@@ -132,7 +137,7 @@ def _node_down(deployment: Deployment, operator: Operator, node: Machine) -> Ite
 
 @contextmanager
 def _service_down(deployment: Deployment, operator: Operator, service: str) -> Iterator[Injection]:
-    cluster, why = deployment.context.cluster, message("take the service down")
+    cluster = deployment.context.cluster
 
     def containers_on(machine: Machine) -> Sequence[str]:
         return [each.id for each in running_containers(machine) if each.service == service]
@@ -146,7 +151,7 @@ def _service_down(deployment: Deployment, operator: Operator, service: str) -> I
         machine.shell.run_untraced(f"cat | install /dev/stdin {_RUNC_WRAPPER}", script)
         if containers := containers_on(machine):
             # A task that exits 0 would count as finished work, and no longer be checked.
-            machine.engine.docker("kill", *containers, why=why)
+            machine.engine.docker("kill", *containers, why=message("take the service down"))
 
     def why_running(machine: Machine) -> Message:
         text = message("{service} still runs on {machine}", service=service, machine=machine)
@@ -157,7 +162,7 @@ def _service_down(deployment: Deployment, operator: Operator, service: str) -> I
     cluster.wait_for_each(what, why_running, seconds=_DOWN_SECONDS, machines=cluster.machines)
     effect = message("{service} had no running task before and after the backup", service=service)
     yield Injection(effect, stopped_services=[service])
-    still_running = [*filter(None, cluster.on_each(why_running, cluster.machines).values())]
+    still_running = [text for text in cluster.on_each(why_running, cluster.machines).values() if text]
     cluster.on_each(lambda machine: machine.shell.run_untraced(f"rm {_RUNC_WRAPPER}"), cluster.machines)
     operator.restart_abandoned([service])
     if still_running:

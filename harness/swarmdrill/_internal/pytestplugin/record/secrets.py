@@ -14,8 +14,7 @@ def redact_session_files(
     """Redact the session's Allure results, transcripts and JUnit file, in case a secret got past the first redaction.
 
     Other files in `reports_dir` are skipped, because another session's JUnit file may have keys as test names.
-    `allure_dir` may be a user's directory (`--alluredir`); `preexisting_results` are the results that were already in
-    it.
+    So are `preexisting_results`: the files already in `allure_dir`, which may be the user's (`--alluredir`).
     """
     redaction.redact_files(path for path in owned_files.allure_files(allure_dir) if path not in preexisting_results)
     junit_files = [Path(junit_path)] if junit_path else []
@@ -26,6 +25,8 @@ def redact_session_files(
 
 def redact_report(report: Any) -> None:
     """Redact what pytest prints itself: the traceback and the captured output."""
-    if report.failed and (text := redaction.redact(report.longreprtext)) != report.longreprtext:
-        report.longrepr = text
+    if report.failed:
+        redacted = redaction.redact(report.longreprtext)
+        if redacted != report.longreprtext:
+            report.longrepr = redacted
     report.sections = [(title, redaction.redact(text)) for title, text in report.sections]

@@ -1,4 +1,4 @@
-"""Hook into pytest-xdist: choose the number of workers, share their collection, and install the scheduler."""
+"""Adapt pytest-xdist to a drill (a session with scenarios): the worker count, shared collection and scheduler."""
 
 from collections.abc import Generator, Sequence
 from pathlib import Path
@@ -81,12 +81,12 @@ def pytest_collection_finish(session: pytest.Session) -> None:
     """Write the collected scenarios to the file that the controller, or a pre-collecting parent process, named."""
     config = session.config
     config.stash[_SELECTED_ITEMS] = session.items
-    if path := worker_input_of(config).get(COLLECTED_FILE_KEY) or process_environment().get(
-        precollection.COLLECTION_FILE_VARIABLE
-    ):
+    path = worker_input_of(config).get(COLLECTED_FILE_KEY)
+    path = path or process_environment().get(precollection.COLLECTION_FILE_VARIABLE)
+    if path:
         from swarmdrill._internal.pytestplugin.collecting import collected  # noqa: PLC0415  (it loads pydantic)
 
-        last_junit.preserve(config)  # that other process writes the JUnit file
+        last_junit.preserve(config)  # the controller or parent process writes the JUnit file
         settings = settings_of(config)
         items = filter(needs_cluster, session.items)
         scenarios = {item.nodeid: collected.describe_item(item, settings) for item in items}
@@ -99,7 +99,7 @@ def pytest_xdist_node_collection_finished(node: Any, ids: Sequence[str]) -> None
     """In the controller, handle an empty selection and print how the run is split into shards (CI jobs)."""
     if not ids:
         last_junit.preserve_if_drill_requested(node.config)
-    if node.gateway.id == "gw0" and (shard := shard_of(node.config)):
+    if node.gateway.id == "gw0" and (shard := shard_of(node.config)):  # print it only for the first worker
         node.config.get_terminal_writer().line(localized(sharding.describe_partition(shard)))
 
 
@@ -175,5 +175,5 @@ def estimate_scenarios(config: pytest.Config) -> "dict[str, ScenarioEstimate]":
     for nodeid, scenario in _read_collection(config).scenarios.items():
         is_skipped = not scenario.seconds
         longest_run = max(shipped_seconds.get(scenario.name, 0.0), local_seconds.get(scenario.name, 0.0))
-        estimates[nodeid] = ScenarioEstimate(scenario.shape, 0.0 if is_skipped else longest_run or scenario.seconds)
+        estimates[nodeid] = ScenarioEstimate(scenario.shape, 0.0 if is_skipped else (longest_run or scenario.seconds))
     return estimates

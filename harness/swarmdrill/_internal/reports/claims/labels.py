@@ -192,11 +192,9 @@ def _join_nonempty(*parts: str) -> Message:
 
 def engine_label(engine: str) -> str:
     """Return an engine's label. Every engine is Debian's `docker.io` build, which uses Debian's own libraries."""
-    return (
-        message("across versions")
-        if engine == cells.VERSION_CHANGE_HEADING
-        else message("Debian's {engine}", engine=engine)
-    )
+    if engine == cells.VERSION_CHANGE_HEADING:
+        return message("across versions")
+    return message("Debian's {engine}", engine=engine)
 
 
 def column_subheading(column: Column) -> str:
@@ -217,7 +215,7 @@ def describe_expectation(row: ClaimRow, engines: Iterable[str]) -> str:
 
 
 def describe_provenance(row: ClaimRow) -> str:
-    """Describe when the expectation was written and which runs it is based on, as far as known."""
+    """Describe when the claim's expected outcome was written down and which runs it is based on, as far as known."""
     provenance = row.claim.written
     parts = []
     if provenance.since:

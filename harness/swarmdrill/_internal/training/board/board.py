@@ -19,15 +19,11 @@ ACTIVE_ROLES = (SwarmRole.LEADS, SwarmRole.FOLLOWS, SwarmRole.LEADERLESS)
 
 @dataclass(frozen=True)
 class BoardRow:
-    """One labelled line in a machine's column.
-
-    A row about a Raft log is drawn with a bar. `bar_fraction` is then its length relative to the newest log, from 0 to
-    1.
-    """
+    """One labelled line in a machine's column. A row about a Raft log is drawn with a bar."""
 
     name: Message
     text: Message
-    bar_fraction: float | None = None
+    bar_fraction: float | None = None  # the log's length relative to the newest log, from 0 to 1
     is_newest: bool = False
 
 
@@ -90,7 +86,8 @@ class Board:
         last_shared = max((one.index for one, other in common_entries(log, newest) if one == other), default=entries)
         missing = newest.last_index - last_shared
         is_growing = directory == STATE_DIR_NAME and status.role in ACTIVE_ROLES
-        if missing <= (MAX_LAG_ENTRIES if is_growing else 0):
+        allowed_lag = MAX_LAG_ENTRIES if is_growing else 0
+        if missing <= allowed_lag:
             return BoardRow(name, message("{entries} entries, the newest", entries=entries), share, is_newest=True)
         return BoardRow(name, message("{entries} entries, {missing} behind", entries=entries, missing=missing), share)
 

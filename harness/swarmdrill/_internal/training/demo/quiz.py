@@ -43,22 +43,22 @@ class Quiz:
     def answer_from(self, verdict: VerdictGiven) -> Page | None:
         """Return the answer to the open question that this verdict decides; None if there is no such question."""
         key = current_wording(verdict.expected.key)  # old recordings may word an expectation differently
-        decided = (number for number, each in self._unanswered.items() if current_wording(each.verdict) == key)
-        number = next(decided, None)
+        decided_numbers = (number for number, each in self._unanswered.items() if current_wording(each.verdict) == key)
+        number = next(decided_numbers, None)
         if number is None:
             return None
         question = self._unanswered.pop(number)
-        prose = [self._translate(message("observed: {observed}", observed=verdict.observed))]
+        paragraphs = [self._translate(message("observed: {observed}", observed=verdict.observed))]
         correct_choice = question.correct_choice_for(verdict.outcome)
         if correct_choice:
             heading = f"{correct_choice}) {question.choices[correct_choice - 1].in_language(self._language)}"
-            prose = [question.why.in_language(self._language), *prose, *self._describe_frequency(verdict)]
+            paragraphs = [question.why.in_language(self._language), *paragraphs, *self._describe_frequency(verdict)]
         elif verdict.outcome is Outcome.REFUTED:
             heading = self._translate(message("The run did not go as this question expects."))
         else:
             heading = self._translate(UNKNOWN_RESULT)
-        prose.insert(0, self._reminder(question))
-        return Page(PageKind.ANSWER, heading, tuple(prose), correct_choice=correct_choice, question_number=number)
+        paragraphs.insert(0, self._reminder(question))
+        return Page(PageKind.ANSWER, heading, tuple(paragraphs), correct_choice=correct_choice, question_number=number)
 
     def close(self) -> Iterator[Page]:
         """Yield an answer for each question that the run ended without deciding."""

@@ -46,8 +46,8 @@ _KEPT_EVENTS = (
     "VerdictGiven",
     "TrialObserved",
     "Timed",
-    "LooksBegan",
-    "Looked",
+    "LooksBegan",  # the start of the machines' sampling, for the timeline
+    "Looked",  # one sample of a machine
 )
 _READ_ERRORS = (OSError, EOFError, ValueError, LookupError, TypeError, AttributeError, zlib.error)
 
@@ -132,25 +132,19 @@ def write_recording(file: Path, metadata: Mapping[str, Any], records: Iterable[M
 
 
 def is_command_shown(command: str, *, in_phase: bool) -> bool:
-    """Whether a demo shows the command. `in_phase` is true if it ran directly in a phase.
-
-    Of the commands in waits and other nested steps, only those that change state are shown.
-    """
+    """Whether a demo shows the command. In a wait or other nested step (not `in_phase`), it must change state."""
     return not command.startswith(_OBSERVING_COMMANDS) if in_phase else bool(_CHANGING_COMMAND.match(command))
 
 
 def select_demo_records(records: Sequence[Mapping[str, Any]]) -> Iterator[Mapping[str, Any]]:
-    """Yield the records that a demo needs: phases, their commands, observations and verdicts.
-
-    Paths of temporary files are shortened to their base names.
-    """
+    """Yield the phases, their commands, the observations and the verdicts. Temporary paths become base names."""
     phase_ids = {each["id"] for each in records if each["event"] == "StepStarted" and each["phase"]}
     for each in records:
         kind = each["event"]
         if kind in _KEPT_EVENTS or (kind in ("StepStarted", "StepFinished") and each["phase"]):
             yield each
         elif kind == "CommandFinished" and is_command_shown(each["command"], in_phase=each["step"] in phase_ids):
-            output = {
-                name: "".join(each[name].splitlines(keepends=True)[:MAX_OUTPUT_LINES]) for name in ("stdout", "stderr")
-            }
-            yield {**each, **output, "command": _TEMP_DIRECTORY.sub("", each["command"])}
+            shortened = {**each, "command": _TEMP_DIRECTORY.sub("", each["command"])}
+            for stream in ("stdout", "stderr"):
+                shortened[stream] = "".join(each[stream].splitlines(keepends=True)[:MAX_OUTPUT_LINES])
+            yield shortened

@@ -29,14 +29,18 @@ from swarmdrill._internal.pipeline.execution.steps import CommandExit, StepRun
 from swarmdrill._internal.pipeline.request.drill_file import Step
 
 TASK = TaskRun(id="t1", slot="1", machine="manager1", seconds=30)
+# Observed states of the service `db`.
 RUNNING = Service("replicated", wanted=1, running=(TASK,))
 DOWN = Service("replicated", wanted=1)
-SERVER = ExpectedService()  # must keep running
-BATCH = ExpectedService(may_exit=True)
-NO_IMAGE = message("no image")
+# Requirements that a stack file can place on it.
+MUST_RUN = ExpectedService()
+MAY_EXIT = ExpectedService(may_exit=True)
+NO_IMAGE = message("no image")  # something that the lab could not provide
 
 
-def judge(service=RUNNING, expected=SERVER, volume=None, query=None, *, is_queried=False, limitations=(), **overrides):
+def judge(
+    service=RUNNING, expected=MUST_RUN, volume=None, query=None, *, is_queried=False, limitations=(), **overrides
+):
     """Judge a restored swarm with one service. Return the verdict, followed by the findings' causes.
 
     `service` is its observed state (None: missing), and `expected` what its stack file requires. `volume` and `query`
@@ -63,22 +67,29 @@ def judge(service=RUNNING, expected=SERVER, volume=None, query=None, *, is_queri
 
 
 @pytest.mark.parametrize(
+    # `situation` has the arguments of `judge`. `result` is the verdict, followed by the cause of any finding.
     ("situation", "result"),
     [
         ({"volume": "restored-files", "query": "met"}, "good"),
         ({"service": None}, "failed objects-lost"),
         ({"service": DOWN}, "failed not-serving"),
-        ({"service": Service("replicated", wanted=0), "expected": BATCH}, "failed not-serving"),
+        ({"service": Service("replicated", wanted=0), "expected": MAY_EXIT}, "failed not-serving"),
         ({"service": Service("replicated", wanted=0), "expected": ExpectedService(has_replicas=False)}, "good"),
         ({"service": replace(RUNNING, wanted=2)}, "failed service-degraded"),
         ({"service": replace(RUNNING, wanted=2), "expected": ExpectedService(unplaceable=1)}, "good"),
         ({"service": replace(RUNNING, running=(replace(TASK, seconds=2),))}, "failed service-degraded"),
-        ({"service": replace(DOWN, completed=(TASK,)), "expected": BATCH}, "good"),
-        ({"service": replace(DOWN, may_finish=True), "expected": BATCH}, "failed not-serving"),
-        ({"service": replace(DOWN, may_finish=True), "expected": replace(BATCH, has_completed=True)}, "good"),
-        ({"service": replace(DOWN, scheduled=1), "expected": replace(BATCH, has_completed=True)}, "failed not-serving"),
+        ({"service": replace(DOWN, completed=(TASK,)), "expected": MAY_EXIT}, "good"),
+        ({"service": replace(DOWN, may_finish=True), "expected": MAY_EXIT}, "failed not-serving"),
+        ({"service": replace(DOWN, may_finish=True), "expected": replace(MAY_EXIT, has_completed=True)}, "good"),
+        (
+            {"service": replace(DOWN, scheduled=1), "expected": replace(MAY_EXIT, has_completed=True)},
+            "failed not-serving",
+        ),
         ({"service": replace(DOWN, completed=(TASK,))}, "failed not-serving"),
-        ({"service": replace(DOWN, completed=(TASK,), crashed=(TASK,)), "expected": BATCH}, "failed service-degraded"),
+        (
+            {"service": replace(DOWN, completed=(TASK,), crashed=(TASK,)), "expected": MAY_EXIT},
+            "failed service-degraded",
+        ),
         ({"service": DOWN, "expected": ExpectedService(lacks=NO_IMAGE)}, "good"),
         ({"service": DOWN, "expected": ExpectedService(lacks=NO_IMAGE), "volume": "no-task"}, "unknown"),
         ({"service": DOWN, "expected": ExpectedService(lacks=NO_IMAGE), "query": "no-task"}, "unknown"),
@@ -125,7 +136,8 @@ def test_verdict_follows_from_the_observation(situation, result):
     ],
 )
 def test_failed_step_counts_unless_the_lab_may_be_its_cause(output, limitations, server_failures, verdict):
-    run = StepRun("restore", "manager1", Step(run="./restore.sh"), CommandExit(1, NO_MESSAGE, output), 0, 1)
+    failure = CommandExit(exit_code=1, interruption=NO_MESSAGE, output_tail=output)
+    run = StepRun("restore", "manager1", Step(run="./restore.sh"), failure, started_at=0, ended_at=1)
     judgement = judge_restore(Recording((), LabHealth((), servers=server_failures)), [*check_steps([run])], limitations)
     assert judgement.verdict == verdict
     assert "4111" not in repr(judgement)
@@ -145,10 +157,15 @@ def test_recorded_case_gets_its_expected_findings(file):
     assert [*case.find_problems(result)] == []
 
 
-@pytest.mark.parametrize(("down_node", "expected"), [("prod-worker", ["prod-worker"]), ("prod-a", [])])
+@pytest.mark.parametrize(
+    ("down_node", "expected"),
+    [pytest.param("prod-worker", ["prod-worker"], id="absent"), pytest.param("prod-a", [], id="joined-again")],
+)
 def test_backed_up_node_that_the_lab_lacks_is_named_unless_it_joined_again(down_node, expected):
-    members = (Member("new", "prod-a", "ready", "active", "reachable"), Member("old", down_node, "down", "active", ""))
+    lab_manager = Member("new", "prod-a", "ready", "active", "reachable")
+    backed_up_node = Member("old", down_node, "down", "active", "")
+    members = (lab_manager, backed_up_node)
     now = Observation(
-        {"manager1": MachineReport(manager=True, running=True, node_id="new")}, "manager1", members=members
+        {"manager1": MachineReport(manager=True, running=True, node_id="new")}, leader="manager1", members=members
     )
     assert list_absent_nodes(now) == expected

@@ -29,18 +29,19 @@ def draft_from_swarm(
     """
     if not swarm.stacks:
         raise UsageProblem(message("no stack is deployed on that swarm"))
-    managers, workers = min(len(swarm.managers), MAX_MANAGERS), min(len(swarm.workers), MAX_WORKERS)
+    managers = min(len(swarm.managers), MAX_MANAGERS)
     if managers % 2 == 0:  # a lab has an odd number of managers
         managers -= 1
-    # Pair each lab node's name with the swarm node that it represents.
-    members = list(zip(lab_nodes(managers, workers, {}), (*swarm.managers[:managers], *swarm.workers), strict=False))
+    workers = min(len(swarm.workers), MAX_WORKERS)
+    candidates = (*swarm.managers[:managers], *swarm.workers)
+    nodes_by_lab_name = dict(zip(lab_nodes(managers, workers, {}), candidates, strict=False))
     lab = {
         "network": "isolated",
         "managers": managers,
         "workers": workers,
         "engine": engine,
         "autolock": swarm.autolock,
-        "nodes": {name: _identity_of(node) for name, node in members},
+        "nodes": {name: _identity_of(node) for name, node in nodes_by_lab_name.items()},
     }
     files = {name: list(map(str, _find_stack_files(name, swarm, stack_files))) for name in swarm.stacks}
     stacks = dict(_resolve_stacks(files, environment))
@@ -52,16 +53,16 @@ def draft_from_swarm(
                 for name, (file, *overrides) in files.items()
             ],
             "lab": lab,
-            "prepare": [{"run": line, "on": "manager1"} for line in _prepare_commands(swarm, members)],
+            "prepare": [{"run": line, "on": "manager1"} for line in _prepare_commands(swarm, nodes_by_lab_name)],
             "probes": [probe_for(port, port) for port in swarm.ports if port != SSH_PORT],
             "data": {"volumes": volumes} if volumes else {},
         },
         stacks=stacks,
         hosts=[node.name for node in (*swarm.managers, *swarm.workers)],
     )
-    count = len(swarm.managers) + len(swarm.workers)
-    if len(members) < count:
-        note = message("The lab represents {some} of the swarm's {count} nodes.", some=len(members), count=count)
+    lab_size, swarm_size = len(nodes_by_lab_name), len(swarm.managers) + len(swarm.workers)
+    if lab_size < swarm_size:
+        note = message("The lab represents {some} of the swarm's {count} nodes.", some=lab_size, count=swarm_size)
         draft.notes.append(note)
     if swarm.other_engines:
         note = message(
@@ -81,7 +82,7 @@ def _identity_of(node: NodeSnapshot) -> dict[str, str]:
 def _resolve_stacks(
     files: Mapping[str, Sequence[str]], environment: Mapping[str, str]
 ) -> Iterator[tuple[str, ResolvedStack]]:
-    """Yield the stacks whose files are at hand and valid. `certify --check` reports the others."""
+    """Yield the stacks whose files exist and are valid. `certify --check` reports the others."""
     for name, (file, *overrides) in files.items():
         with suppress(UsageProblem):
             sources = [read_services(Path(file)), *(read_yaml(Path(each)) for each in overrides)]
@@ -101,6 +102,7 @@ def _bound_volumes(stacks: Mapping[str, ResolvedStack]) -> list[str]:
 
 
 def _find_stack_files(stack: str, swarm: SwarmSnapshot, stack_files: Sequence[Path]) -> Sequence[Path]:
+    """Return a stack's Compose file, then any overrides. If none exists, suggest the path `STACK.yaml`."""
     if len(swarm.stacks) == 1:
         with suppress(UsageProblem):
             return stack_files or find_stack(Path())
@@ -109,9 +111,9 @@ def _find_stack_files(stack: str, swarm: SwarmSnapshot, stack_files: Sequence[Pa
     return [next(filter(Path.exists, paths), paths[0])]
 
 
-def _prepare_commands(swarm: SwarmSnapshot, members: Sequence[tuple[str, NodeSnapshot]]) -> Iterator[str]:
+def _prepare_commands(swarm: SwarmSnapshot, nodes_by_lab_name: Mapping[str, NodeSnapshot]) -> Iterator[str]:
     """Yield commands that create node labels, networks, and placeholder secrets and configs."""
-    for name, node in members:
+    for name, node in nodes_by_lab_name.items():
         if labels := [f"--label-add={key}={value}" for key, value in node.labels.items()]:
             yield shlex.join(["docker", "node", "update", *labels, name])
     for name, attachable in swarm.networks.items():

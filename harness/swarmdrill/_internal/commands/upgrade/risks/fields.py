@@ -1,4 +1,4 @@
-"""Match a rule's field paths, such as `container.Mounts.Type`, against objects in the format of the Engine API."""
+"""Match an upgrade risk rule's field paths, such as `container.Mounts.Type`, against Engine API objects."""
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
@@ -18,8 +18,7 @@ FIELD_ROOTS: Mapping[str, Mapping[str, str]] = {
 # These lists are matched as one string, so that a pattern can span several words.
 _COMMAND_LINES = ("Command", "Args", "Test")
 _PATTERNS_FOR_UNSET = ("false", "0")
-# Patterns by dotted path. The empty path is the value itself.
-_Tests = Mapping[str, Sequence[str]]
+_PatternsByPath = Mapping[str, Sequence[str]]  # paths are dotted, and the empty one is the value itself
 
 
 def is_field_path(kind: str, name: str) -> bool:
@@ -33,22 +32,23 @@ def require_known_field(kind: str, name: str) -> None:
     root, *parts = name.split(".")
     object_type = FIELD_ROOTS[kind][root]
     for part in parts:
-        if object_type == "map":
+        if object_type == "map":  # it may have any key
             return
-        if part not in (known := visible_fields(object_type)):
-            raise UsageProblem(_describe_unknown_field(name, part, [*known]))
-        object_type = known[part]
+        types_by_field = visible_fields(object_type)
+        if part not in types_by_field:
+            raise UsageProblem(_describe_unknown_field(name, part, list(types_by_field)))
+        object_type = types_by_field[part]
 
 
 def _describe_unknown_field(path: str, name: str, known: Sequence[str]) -> Message:
     by_lower_case = {each.lower(): each for each in known}
-    if close := get_close_matches(name.lower(), by_lower_case, 1):
+    if close := get_close_matches(name.lower(), by_lower_case, n=1):
         near = by_lower_case[close[0]]
         return message("{path}: there is no field {name}; did you mean {near}?", path=path, name=name, near=near)
     return message("{path}: there is no field {name}; the fields are {known:,}", path=path, name=name, known=known)
 
 
-def match_fields(value: object, tests: _Tests) -> bool | None:
+def match_fields(value: object, tests: _PatternsByPath) -> bool | None:
     """Whether a document passes all `tests`, which map dotted paths to patterns. None means undecided.
 
     Paths that lead through a list must all match the same item: `Mounts.Type` and `Mounts.Source` test one mount.
@@ -71,14 +71,13 @@ def _first_key(path: str, document: Mapping[str, object]) -> str:
     return path if path in document else path.partition(".")[0]
 
 
-def _match_child(document: Mapping[str, object], key: str, tests: _Tests) -> bool | None:
+def _match_child(document: Mapping[str, object], key: str, tests: _PatternsByPath) -> bool | None:
     child = document.get(key)
     return match_fields(" ".join(child) if key in _COMMAND_LINES and isinstance(child, list) else child, tests)
 
 
 def _match_value(value: object, patterns: Sequence[str]) -> bool | None:
-    # The sources differ in whether they omit empty, zero and false fields.
-    if not value:
+    if not value:  # a missing field equals an empty, zero or false one, because only some sources omit those
         return any(each in _PATTERNS_FOR_UNSET for each in patterns)
     if isinstance(value, int) and not isinstance(value, bool):
         return matches_number(value, patterns)

@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from enum import Enum
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any, TypeVar, cast
 
 from swarmdrill._internal.base import events, trace
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, Value, message
@@ -100,8 +100,7 @@ class Concealer:
 
     def conceal_record(self, record: T) -> T:
         """Return a copy of nested dataclasses with each private string replaced by its HMAC. Equal ids stay equal."""
-        concealed: T = self._conceal_field(record)
-        return concealed
+        return cast(T, self._conceal_field(record))
 
     def _conceal_field(self, value: Any) -> Any:
         if value is None or isinstance(value, Enum | int | float):
@@ -109,7 +108,7 @@ class Concealer:
         if isinstance(value, Message):
             return self.conceal_text(value)
         if isinstance(value, str):
-            return value if value in self._public else paraphrase_error(value) or hmac_digest(value)
+            return value if value in self._public else (paraphrase_error(value) or hmac_digest(value))
         if isinstance(value, Mapping):
             return {key if key in self._public else hmac_digest(key): self._conceal_field(value[key]) for key in value}
         if isinstance(value, tuple | list | frozenset):
@@ -135,10 +134,10 @@ class PrivateLog:
         """Create the file in the work directory, and delete the logs that are over two weeks old."""
         directory = state_dir / LOG_DIRECTORY
         directory.mkdir(mode=0o700, parents=True, exist_ok=True)
-        for old in directory.glob("verify-*.log"):
-            with suppress(FileNotFoundError):  # another run was faster
-                if old.stat().st_mtime < time.time() - _LOG_RETENTION_SECONDS:
-                    old.unlink()
+        for old_log in directory.glob("verify-*.log"):
+            with suppress(FileNotFoundError):  # another run has just deleted it
+                if old_log.stat().st_mtime < time.time() - _LOG_RETENTION_SECONDS:
+                    old_log.unlink()
         descriptor, name = tempfile.mkstemp(".log", time.strftime("verify-%Y%m%dT%H%M%SZ-", time.gmtime()), directory)
         os.close(descriptor)
         self.path, self.concealer = Path(name), concealer

@@ -13,8 +13,7 @@ from swarmdrill._internal.base.programs import CALL_TIMEOUT_SECONDS
 from swarmdrill._internal.host import kernel
 from swarmdrill._internal.host.host import Host
 
-# The label of probe containers, which belong to no lab.
-LABELS = ("--label", "swarmdrill.lab=probe")
+LABELS = ("--label", "swarmdrill.lab=probe")  # probe containers belong to no lab
 BOOT_ID = Path("/proc/sys/kernel/random/boot_id")
 # The equivalent of --privileged without CAP_SYS_RESOURCE (a sandboxed host lacks it) or CAP_SYS_TIME, and with only the
 # loop devices (numbers from the kernel's admin-guide/devices.txt).
@@ -25,8 +24,7 @@ UNPRIVILEGED_RUN_ARGS = (
     *("--security-opt", "apparmor=unconfined"),
     *("--security-opt", "systempaths=unconfined"),
 )
-# The mount point of the volume that holds a node's disk.
-VOLUME = "/var/lib/swarmdrill"
+VOLUME = "/var/lib/swarmdrill"  # the mount point of the volume that holds a node's disk
 PROBE_DISK_BYTES = 64_000_000
 
 
