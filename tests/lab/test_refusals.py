@@ -61,16 +61,16 @@ def test_full_disk_is_reported(product: Product, tmp_path: Path) -> None:
     (tmp_path / "small").mkdir()
     subprocess.check_call(["mount", "-t", "tmpfs", "-o", "size=1m", "tmpfs", str(tmp_path / "small")])
     try:
-        state = tmp_path / ".swarmdrill"
-        (state / "bin").mkdir(parents=True)
+        state_dir = tmp_path / ".swarmdrill"
+        (state_dir / "bin").mkdir(parents=True)
         docker = tmp_path / "docker"
-        (state / "bin" / "docker").symlink_to(docker)
-        real = subprocess.check_output(["which", "docker"], text=True).strip()
+        (state_dir / "bin" / "docker").symlink_to(docker)
+        real_docker = subprocess.check_output(["which", "docker"], text=True).strip()
         docker.write_text(
-            f'#!/bin/sh\ncase "$*" in *DockerRootDir*) echo {tmp_path}/small ;; *) exec {real} "$@" ;; esac\n'
+            f'#!/bin/sh\ncase "$*" in *DockerRootDir*) echo {tmp_path}/small ;; *) exec {real_docker} "$@" ;; esac\n'
         )
         docker.chmod(0o755)
-        assert_refused(product, "free some space", SWARMDRILL_STATE_DIR=str(state))
+        assert_refused(product, "free some space", SWARMDRILL_STATE_DIR=str(state_dir))
     finally:
         subprocess.check_call(["umount", str(tmp_path / "small")])
 
@@ -81,9 +81,9 @@ def test_lab_of_another_run_is_left_alone(product: Product) -> None:
     lab = Lab(LABS / f"held-{os.getpid()}")
     with lab.lock():
         lab.directory.mkdir()
-        done = product.swarmdrill("clean", "--labs")
-        assert done.returncode == 1
-        assert f"not removed: {lab.directory} is in use" in done.stderr
+        result = product.swarmdrill("clean", "--labs")
+        assert result.returncode == 1
+        assert f"not removed: {lab.directory} is in use" in result.stderr
         assert lab.directory.exists()
         lab.directory.rmdir()
 

@@ -32,7 +32,7 @@ PACKAGE_CONTENTS = {
     "docker-ce-cli": (f"5:{FAKE_VERSION}", ("docker",), ()),
     "containerd.io": ("2.2.1", ("containerd", "containerd-shim-runc-v2", "ctr", "runc"), ("containerd.service",)),
 }
-# The commands that debhelper's scripts run for a unit.
+# A package's post-installation script, with the commands that debhelper generates for systemd units.
 POSTINST = """#!/bin/sh -e
 groupadd --system --force docker
 deb-systemd-helper unmask {units}
@@ -114,7 +114,7 @@ def test_a_base_image_gets_the_repository_and_its_key(tmp_path: Path) -> None:
     try:
         with sandbox.build_lock() as scratch:
             release = sources.locate_sources(replace(releases.find_release(FAKE_VERSION), base=base), scratch)
-            recipe = rootfs.Recipe((), ("common",)).with_engine(release)
+            recipe = rootfs.Recipe(packages=(), overlays=("common",)).with_engine(release)
             oci_rootfs.bootstrap(this_host(), release, recipe, tmp_path / "node.tar")
     finally:
         run("docker", "image", "rm", base)

@@ -64,7 +64,8 @@ def test_successful_upgrade_is_a_go(product: Product) -> None:
     assert report["verdict"] == "go", report["reasons"]
     assert [step["exchanged"] for step in report["steps"]] == ["", "", ""]
     assert [call for step in report["steps"] for call in step["calls"] if call["problem"]] == []
-    assert {"join", "promote", "demote", "leave"} < {call["name"] for call in report["steps"][0]["calls"]}
+    first_step_calls = {call["name"] for call in report["steps"][0]["calls"]}
+    assert {"join", "promote", "demote", "leave"} < first_step_calls
     assert report["elections"] >= 1
     assert report["assumptions"] == []
     assert [(rollback["way"], rollback["works"]) for rollback in report["way_back"]] == [
@@ -99,6 +100,7 @@ def test_planted_faults_are_reported(product: Product) -> None:
     single_failure_url = "http://client:9000/one"
     outage_url = "http://client:9000/outage"
     probes = [{"http": single_failure_url}, {"http": outage_url}]
+    # `carry` lists the files to copy to /opt/procedure on the machines.
     drill = write_drill_option(product, prepare=prepare, probes=probes, carry=[FAULTY_SERVER.name])
     report = run_upgrade(product, drill, "--moves=follower1:mixed")
     assert report["verdict"] == "no-go", report["reasons"]
@@ -166,9 +168,12 @@ def test_manager_that_does_not_restart_is_reported(product: Product) -> None:
 
 
 def test_stopped_load_generator_is_reported(product: Product) -> None:
-    stop = "until [ -e /run/begun ]; do sleep 0.2; done; systemctl stop swarmdrill-watch@ask-pages"
+    stop_generator = "until [ -e /run/begun ]; do sleep 0.2; done; systemctl stop swarmdrill-watch@ask-pages"
     prepare = [
-        {"run": f"systemd-run python3 /opt/procedure/planted-pages; systemd-run sh -c '{stop}'", "on": "client"},
+        {
+            "run": f"systemd-run python3 /opt/procedure/planted-pages; systemd-run sh -c '{stop_generator}'",
+            "on": "client",
+        },
         after_apt_install("curl client:9000/begin"),
     ]
     drill = write_drill_option(product, prepare=prepare, carry=[FAULTY_SERVER.name])

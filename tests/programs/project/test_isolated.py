@@ -12,8 +12,8 @@ PROBES = {
     "memory": ("print(open('/proc/meminfo').read())", "MemTotal: 3000000 kB"),
     "processors": ("import os; print(os.cpu_count())", "7"),
     "load": ("print(open('/proc/loadavg').read())", "7.00 7.00 7.00"),
-    "time since the start": ("print(open('/proc/uptime').read())", "77.77"),
-    "name": ("import os; print(os.uname().nodename)", "unit"),
+    "uptime": ("print(open('/proc/uptime').read())", "77.77"),
+    "host name": ("import os; print(os.uname().nodename)", "unit"),
     "users": ("import pwd; print(len(pwd.getpwall()))", "0"),
     "environment": (
         "import os; print(sorted(os.environ))",
@@ -25,7 +25,7 @@ PROBES = {
         "False False",
     ),
     "programs": ("import os; print(os.listdir('/bin'), os.path.exists('/usr/bin/env'))", "['sh'] False"),
-    "programs and the release beside the libraries": (
+    "programs and os-release in /usr/lib": (
         "import os; print({'apt', 'git-core', 'os-release', 'systemd'} & {*os.listdir('/usr/lib')})",
         "set()",
     ),
@@ -34,7 +34,7 @@ PROBES = {
         "['C.utf8'] UTF-8",
     ),
     "processes": ("import os; print([each for each in os.listdir('/proc') if each.isdigit()])", "['1', '2']"),
-    "what a program that it starts sees": (
+    "subprocess": (
         "import subprocess; subprocess.run(['/bin/sh', '-c', 'read all < /proc/meminfo; echo $all; ! test -e /etc'])",
         "MemTotal: 3000000 kB",
     ),
@@ -44,15 +44,16 @@ PROBES = {
 @pytest.fixture
 def sandbox_prefix(tmp_path: Path) -> list[str]:
     """The command prefix that runs a program in the sandbox."""
-    return list(isolated.fenced((), tmp_path))
+    return list(isolated.fenced(arguments=(), scratch=tmp_path))
 
 
 @pytest.mark.parametrize("probe", [*PROBES])
 def test_sandbox_shows_only_fake_host_facts(sandbox_prefix: list[str], probe: str) -> None:
     code, expected = PROBES[probe]
-    done = subprocess.run([*sandbox_prefix, sys.executable, "-c", code], capture_output=True, text=True)
-    assert (done.returncode, done.stderr) == (0, "")
-    assert done.stdout.startswith(expected)
+    result = subprocess.run([*sandbox_prefix, sys.executable, "-c", code], capture_output=True, text=True)
+    assert result.stderr == ""
+    assert result.returncode == 0
+    assert result.stdout.startswith(expected)
 
 
 def test_sandbox_supports_a_symlinked_python_outside_usr(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -66,8 +67,9 @@ def test_sandbox_supports_a_symlinked_python_outside_usr(tmp_path: Path, monkeyp
     with monkeypatch.context() as patch:
         for name, path in (("base_prefix", base), ("prefix", environment), ("executable", environment / "python")):
             patch.setattr(sys, name, str(path))
-        sandbox_prefix = list(isolated.fenced((), tmp_path))
-    done = subprocess.run(
+        sandbox_prefix = list(isolated.fenced(arguments=(), scratch=tmp_path))
+    result = subprocess.run(
         [*sandbox_prefix, "/bin/sh", "-c", 'test -f "$0"', environment / "python"], capture_output=True
     )
-    assert (done.returncode, done.stderr) == (0, b"")
+    assert result.stderr == b""
+    assert result.returncode == 0

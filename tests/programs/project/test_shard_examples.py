@@ -18,7 +18,7 @@ from fakes.programs import python_script, script
 CI = ROOT / "examples" / "ci"
 SHARD_COUNT = 4
 # A swarmdrill whose `drill` only writes the requested shard's results. All other commands are real.
-SWARMDRILL = f"""
+FAKE_SWARMDRILL = f"""
 import sys, time
 sys.path[:0] = {[str(ROOT / "harness"), str(ROOT / "tests")]!r}
 from fakes.stored_runs import make_run, record, run_id
@@ -59,24 +59,24 @@ def repository(tmp_path: Path) -> Path:
         path.parent.mkdir(parents=True, exist_ok=True)
         script(path, 'exec "$@"')
     (tmp_path / "bin").mkdir()
-    python_script(tmp_path / "bin" / "swarmdrill", SWARMDRILL)
+    python_script(tmp_path / "bin" / "swarmdrill", FAKE_SWARMDRILL)
     return tmp_path / "repository"
 
 
 def run(repository: Path, command: list[str], **variables: str) -> str:
     """Run a command that must succeed, with the fake swarmdrill on the PATH. Return its output."""
-    clean = {key: value for key, value in os.environ.items() if not key.startswith(("SWARMDRILL_", "GITHUB_"))}
-    path = f"{repository.parent / 'bin'}{os.pathsep}{clean['PATH']}"
-    done = subprocess.run(
+    inherited = {key: value for key, value in os.environ.items() if not key.startswith(("SWARMDRILL_", "GITHUB_"))}
+    path = f"{repository.parent / 'bin'}{os.pathsep}{inherited['PATH']}"
+    result = subprocess.run(
         command,
         cwd=repository,
-        env={**clean, "PATH": path, "SWARMDRILL_STATE_DIR": ".swarmdrill", **variables},
+        env={**inherited, "PATH": path, "SWARMDRILL_STATE_DIR": ".swarmdrill", **variables},
         capture_output=True,
         text=True,
         timeout=120,
     )
-    assert done.returncode == 0, done.stdout + done.stderr
-    return done.stdout
+    assert result.returncode == 0, result.stdout + result.stderr
+    return result.stdout
 
 
 def run_github_example(repository: Path) -> str:
@@ -109,8 +109,10 @@ def run_kubernetes_example(repository: Path) -> str:
     """Run the Kubernetes example's shards and merge. The pods of an indexed job count from 0."""
     job = load_example("kubernetes/job.yaml")["spec"]
     (container,) = job["template"]["spec"]["containers"]
-    assert (job["completions"], job["completionMode"]) == (SHARD_COUNT, "Indexed")
-    assert (job.get("backoffLimit"), job["backoffLimitPerIndex"]) == (None, 0), "a failed pod would end the others"
+    assert job["completions"] == SHARD_COUNT
+    assert job["completionMode"] == "Indexed"
+    assert job.get("backoffLimit") is None, "a failed pod would end the others"
+    assert job["backoffLimitPerIndex"] == 0
     for index in range(SHARD_COUNT):
         run(repository, container["command"], JOB_COMPLETION_INDEX=str(index))
     return run(repository, ["sh", "-c", merge_command_in("kubernetes/job.yaml")])

@@ -75,7 +75,7 @@ def lab(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> FakeLab:
 
 # Each letter is a scenario, and `run_order` is the order in which they run. A broken scenario is retried only after
 # another session has shown that the lab works.
-@pytest.mark.parametrize(("broken", "run_order"), [("a", "abaca"), ("abc", "abc")])
+@pytest.mark.parametrize(("broken", "run_order"), [("a", "abaca"), ("abc", "abc")], ids=["one breaks", "all break"])
 def test_a_broken_session_does_not_block_other_scenarios(lab: FakeLab, broken: str, run_order: str) -> None:
     lab.missing_trials = dict.fromkeys("abc", 1)
     lab.should_break = lambda name: name in broken
@@ -126,4 +126,5 @@ def test_every_page_based_on_stored_runs_is_regenerated() -> None:
     scripts = {path.stem: path.read_text(encoding="utf-8") for path in (ROOT / "docs" / "site").glob("*.py")}
     names = [name for name, text in scripts.items() if "store.COMMITTED_RUNS" in text and "PAGE" in text]
     assert names
-    assert [name for name in names if name not in " ".join(pages.COMMANDS)] == []
+    not_regenerated = [name for name in names if name not in " ".join(pages.COMMANDS)]
+    assert not_regenerated == []

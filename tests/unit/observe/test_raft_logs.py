@@ -39,7 +39,7 @@ def cluster(logs: Logs, monkeypatch: pytest.MonkeyPatch) -> Cluster:
         for log in logs.values():
             last_index = log.read().last_index
             if last_index >= LAST_INDEX:
-                log.entry(last_index + 1, 2, len(name))  # index, term and size
+                log.entry(index=last_index + 1, term=2, size=len(name))
 
     monkeypatch.setattr(objects, "create_config", write)
     return cluster_with_logs(logs)
@@ -109,7 +109,7 @@ def test_wait_for_matching_logs_fails_for_a_frozen_manager(cluster: Cluster, log
 
 def test_a_manager_with_another_history_is_diverged(cluster: Cluster, logs: Logs) -> None:
     """Its entries have the same indexes and terms but other contents."""
-    logs["manager2"] = LogBuilder().entries(1, range(1, 11)).entries(2, range(11, 15)).entries(2, range(15, 30), 99)
+    logs["manager2"] = lagging_log().entries(2, range(11, 15)).entries(2, range(15, 30), size=99)
     comparison = raft_logs.compare_settled_logs(cluster)
     assert comparison.result_by_manager["manager2"] is comparison.fate is ReplicaFate.DIVERGED
 
@@ -151,9 +151,11 @@ def test_replicated_log_is_a_prefix_of_every_intact_log(cluster: Cluster, logs: 
     comparison = raft_logs.compare_settled_logs(cluster)
     assert comparison.all_continue(newest)
     assert not comparison.none_continues(newest)
+    # One manager loses the newest entries.
     logs["manager2"] = lagging_log()
     comparison = raft_logs.compare_settled_logs(cluster)
     assert not comparison.all_continue(newest)
+    # All managers replace those entries with others from a later term.
     logs |= {name: LogBuilder().entries(1, range(1, 11)).entries(3, range(11, 15)) for name in NAMES}
     assert raft_logs.compare_settled_logs(cluster).none_continues(newest)
 
@@ -179,9 +181,8 @@ def test_log_is_read_again_if_the_first_read_cut_off_records(logs: Logs) -> None
         (segment,) = logs["manager1"].files()
         is_first_read = len(commands) == 1
         complete_output = logs["manager1"].listed().stdout
-        return CommandResult(
-            0, truncated_segment(segment.name, segment.content[:300]) if is_first_read else complete_output, "", 0.0
-        )
+        stdout = truncated_segment(segment.name, segment.content[:300]) if is_first_read else complete_output
+        return CommandResult(0, stdout, "", 0.0)
 
     log = raft_logs.read_raft_log(fake.machine("manager1", run=answer))
     assert log.last_index == LAST_INDEX

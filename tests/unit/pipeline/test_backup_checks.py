@@ -104,7 +104,8 @@ def test_starting_a_restored_manager_while_others_still_run_is_reported(
 ) -> None:
     """`expected` names the managers that were still running when the first restored one started."""
     findings = list(backup_checks.check_restart_order(activity, MANAGERS, BEGAN))
-    assert [each.text.args["others"] for each in findings] == ([tuple(expected)] if expected else [])
+    still_running_per_finding = [each.text.args["others"] for each in findings]
+    assert still_running_per_finding == ([tuple(expected)] if expected else [])
 
 
 @pytest.mark.parametrize(
@@ -214,7 +215,7 @@ def raft_position(last: int, commit: int) -> StartPosition:
 
 
 @pytest.mark.parametrize(
-    ("last_and_commit", "ahead"),
+    ("last_and_commit", "managers_ahead"),
     [
         pytest.param([(136, 136), (134, 134), (134, 134)], ["manager1"], id="the majority lacks committed entries"),
         pytest.param([(136, 136), (136, 134), (134, 134)], [], id="only a minority is behind"),
@@ -224,11 +225,13 @@ def raft_position(last: int, commit: int) -> StartPosition:
     ],
 )
 def test_copies_from_different_raft_positions_are_reported(
-    last_and_commit: list[tuple[int, int]], ahead: Sequence[str]
+    last_and_commit: list[tuple[int, int]], managers_ahead: Sequence[str]
 ) -> None:
     positions = {f"manager{number}": raft_position(*each) for number, each in enumerate(last_and_commit, 1)}
     findings = list(backup_checks.check_log_positions(positions))
-    assert [(each.cause, each.machine) for each in findings] == [(Cause.DIFFERENT_MOMENTS, name) for name in ahead]
+    assert [(each.cause, each.machine) for each in findings] == [
+        (Cause.DIFFERENT_MOMENTS, name) for name in managers_ahead
+    ]
 
 
 def test_an_archive_with_a_wrong_checksum_is_damaged(tmp_path: Path) -> None:

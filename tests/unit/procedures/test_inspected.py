@@ -28,6 +28,7 @@ class NoOpSteps(StepsAround):
 @pytest.mark.parametrize(
     ("is_changed", "expected_start"),
     [(False, "unchanged"), (True, "the backup of node n1 has changed: its last entry changed from 5 to 6, ")],
+    ids=["unchanged", "changed"],
 )
 def test_backup_is_compared_with_its_fingerprint_before_deletion(is_changed: bool, expected_start: str) -> None:
     builder = sample_backup()

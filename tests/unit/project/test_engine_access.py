@@ -34,24 +34,29 @@ ALLOWED_DOCKER_STRINGS = {
     # The name of a requirement, not a command.
     "host/setup/requirements.py": ["docker client pin"],
 }
-RUN_METHODS = ("run", "quietly")
+RUN_METHODS = ("run", "run_untraced")
 SHELL_CALLS = (*RUN_METHODS, "run_shell_line")
 # A call of the docker client. It excludes the systemd service of that name:
 # `service docker stop`, `systemctl stop docker && ...`.
 DOCKER_COMMAND = re.compile(r"(?<!service )\bdocker (?!(start|stop|restart|status)\b|&|\||;)")
 # Modules that may call `clock.seconds` to scale a duration for a slow host.
-# Waits, command timeouts, and a limit that is not a wait (members.upgrade.longest_leaderless).
 MAY_SCALE_TIMEOUTS = {
+    # Waits and command timeouts.
     "base/waiting.py",
     "base/clock.py",
     "lab/swarm/shell.py",
     "lab/swarm/engine.py",
     "lab/machines/vagrant.py",
+    # The limit on the time without a leader, which is not a wait.
+    "members/upgrade.py",
+    # The pauses between probes.
+    "pipeline/monitoring/monitor.py",
+    "pipeline/monitoring/probe_restarts.py",
+    # A reply timeout that is applied on a node.
+    "observe/traffic.py",
+    # A grace period inside a wait.
+    "pipeline/recovery.py",
 }
-# Also the pauses between probes.
-MAY_SCALE_TIMEOUTS |= {"members/upgrade.py", "pipeline/monitoring/monitor.py", "pipeline/monitoring/probe_restarts.py"}
-# A reply timeout that is applied on a node, and a grace period inside a wait.
-MAY_SCALE_TIMEOUTS |= {"observe/traffic.py", "pipeline/recovery.py"}
 
 
 def string_literals_in(node: ast.AST) -> Iterator[str]:
@@ -228,13 +233,13 @@ def test_machines_are_not_compared_by_identity() -> None:
 
 
 @pytest.mark.parametrize(
-    ("source", "found"),
+    ("source", "expected"),
     [
         ('machine.run("docker node ls")', ["docker node ls"]),
         ('machine.run(f"test -e x || docker swarm leave {force}")', ["test -e x || docker swarm leave "]),
         ('machine.run("for i in 1; do echo | docker config create c -; done")', None),
         ('machine.run("docker " + command)', ["docker "]),
-        ('self._shell.quietly(f"timeout 5 docker {line}")', ["timeout 5 docker "]),
+        ('self._shell.run_untraced(f"timeout 5 docker {line}")', ["timeout 5 docker "]),
         ('machine.run(command="docker node ls")', ["docker node ls"]),
         ('machine.run("true", stdin="docker node ls")', ["docker node ls"]),
         ('line = f"timeout 5 docker {x}"\nmachine.run(line)', ["timeout 5 docker "]),
@@ -252,18 +257,18 @@ def test_machines_are_not_compared_by_identity() -> None:
         ('machine.run("true", why="what docker says")', []),
     ],
 )
-def test_direct_docker_command_is_detected(source: str, found: list[str] | None) -> None:
-    """`found` is None if any non-empty result will do."""
+def test_direct_docker_command_is_detected(source: str, expected: list[str] | None) -> None:
+    """`expected` is None if any non-empty result will do."""
     texts = direct_docker_commands(source)
-    if found is None:
+    if expected is None:
         assert texts
     else:
-        assert texts == found
+        assert texts == expected
 
 
 def test_uncalled_run_method_is_detected() -> None:
     assert uncalled_run_methods('run = machine.run\nrun("docker ps")') == ["machine.run"]
-    assert uncalled_run_methods("on_each(machine.shell.quietly, lines)") == ["machine.shell.quietly"]
+    assert uncalled_run_methods("on_each(machine.shell.run_untraced, lines)") == ["machine.shell.run_untraced"]
     assert uncalled_run_methods('machine.run("true")') == []
 
 

@@ -36,14 +36,13 @@ def prepare_state_directory(directory: Path) -> None:
         directory.mkdir(parents=True, exist_ok=True)
         # Check again: another process may have just written the marker.
         if list_entries(directory) and not is_state_directory(directory):
-            raise UsageProblem(
-                message(
-                    "{directory} contains files that swarmdrill did not create: use a new or empty --state-dir. If "
-                    "an older swarmdrill created it and its contents may be deleted, run `touch {mark}`",
-                    directory=directory,
-                    mark=shlex.quote(str(directory / STATE_MARKER_FILE)),
-                )
+            text = message(
+                "{directory} contains files that swarmdrill did not create: use a new or empty --state-dir. If "
+                "an older swarmdrill created it and its contents may be deleted, run `touch {mark}`",
+                directory=directory,
+                mark=shlex.quote(str(directory / STATE_MARKER_FILE)),
             )
+            raise UsageProblem(text)
         (directory / STATE_MARKER_FILE).write_text(_MARKER_TEXT, encoding="ascii")
     except OSError as problem:
         error = message("cannot use {directory} as the work directory: {problem}", directory=directory, problem=problem)
@@ -51,13 +50,12 @@ def prepare_state_directory(directory: Path) -> None:
 
 
 def hide_from_git(state_dir: Path) -> None:
-    """Write a .gitignore that ignores the whole state directory, unless it already has one."""
+    """Write a .gitignore that ignores the whole state directory, unless one exists or the directory does not."""
     with suppress(FileExistsError, FileNotFoundError), (state_dir / GIT_IGNORE).open("x", encoding="ascii") as file:
         file.write(_IGNORE_TEXT)
 
 
 def is_hidden_from_git(state_dir: Path) -> bool:
-    """Return whether the state directory has the .gitignore that `hide_from_git` writes."""
     file = state_dir / GIT_IGNORE
     return file.is_file() and file.read_text(errors="replace") == _IGNORE_TEXT
 
@@ -70,8 +68,8 @@ def list_entries(directory: Path) -> list[Path]:
 def is_state_directory(directory: Path) -> bool:
     """Return whether this is a state directory, judging by its name or its marker file.
 
-    The name `.swarmdrill` is enough, because a CI system or tox may have created it. An empty marker is accepted: its
-    writer was interrupted, or a user created it.
+    The name `.swarmdrill` is enough, because a CI system or tox may have created it. An empty or incomplete marker is
+    accepted: its writer was interrupted, or a user created it.
     """
     marker = directory / STATE_MARKER_FILE
     if directory.name == locations.STATE_DIRECTORY_NAME:
@@ -160,7 +158,6 @@ def contains_mount(path: Path) -> bool:
 
 
 def name_of_user(uid: int) -> str:
-    """Return the name of a user id, or `user ID` if it has none."""
     try:
         return pwd.getpwuid(uid).pw_name
     except KeyError:

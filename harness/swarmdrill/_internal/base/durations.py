@@ -24,6 +24,6 @@ def parse_seconds(text: str) -> float | None:
     if not parts or leftover or any(unit not in _SECONDS_PER_UNIT for _, unit in parts):
         return None
     unit_sizes = [_SECONDS_PER_UNIT[unit] for _, unit in parts]
-    if unit_sizes != sorted(set(unit_sizes), reverse=True):
+    if unit_sizes != sorted(set(unit_sizes), reverse=True):  # a unit is repeated or out of order
         return None
     return sum(float(number) * _SECONDS_PER_UNIT[unit] for number, unit in parts)

@@ -18,8 +18,7 @@ from swarmdrill._internal.base.wording import current_wording
 LOCALE_DIRECTORY = Path(__file__).with_name("locale")
 GETTEXT_DOMAIN = "swarmdrill"
 LANGUAGES = ("en", "ja")
-# Passes `--lang` on to child processes, including pytest-xdist workers.
-LANGUAGE_VARIABLE = "SWARMDRILL_LANG"
+LANGUAGE_VARIABLE = "SWARMDRILL_LANG"  # passes `--lang` on to child processes, including pytest-xdist workers
 # List separators by format spec; "" is for a list within a sentence.
 _LIST_STYLES: Mapping[str, ListStyle] = {
     "en": ENGLISH_LIST_STYLE,
@@ -28,7 +27,6 @@ _LIST_STYLES: Mapping[str, ListStyle] = {
 
 
 def locale_language(environ: Mapping[str, str]) -> str:
-    """Return the language of the locale in `environ`; English if it is not supported."""
     name = next((environ[each] for each in ("LC_ALL", "LC_MESSAGES", "LANG") if environ.get(each)), "")
     return "ja" if locale.normalize(name).startswith("ja") else "en"
 

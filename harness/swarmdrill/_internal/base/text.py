@@ -5,12 +5,11 @@ import unicodedata
 from collections.abc import Iterable, Sequence
 from itertools import accumulate
 
-# A line may end after any Japanese letter, but none begins with a closing mark or a small kana (JIS X 4051).
+# An ASCII word or a Japanese letter. No line begins with a closing mark or a small kana (JIS X 4051).
 _UNBREAKABLE_PIECE = r" ?[(「]*(?:[!-~]+|.)[、。」):ーァィゥェォッャュョっゃゅょ]*"
 
 
 def align_columns(rows: Iterable[Sequence[str]]) -> list[str]:
-    """Return the rows as lines of a table, with two spaces between its columns."""
     rows = list(rows)
     widths = [max(display_width(row[column]) for row in rows) for column in range(len(rows[0]) - 1)]
     padded_rows = ([*map(pad_to_width, row, widths), row[-1]] for row in rows)  # the last column is not padded

@@ -9,13 +9,13 @@ from swarmdrill._internal.base import locations
 from swarmdrill._internal.base.languages import LANGUAGES, localized
 from swarmdrill._internal.base.settings import OPTIONS
 
-_CHOICES = {each.name: each.choices for each in OPTIONS if each.choices} | {"lang": tuple(LANGUAGES)}
+_CHOICES_BY_ARGUMENT = {each.name: each.choices for each in OPTIONS if each.choices} | {"lang": tuple(LANGUAGES)}
 _FILE_ARGUMENTS = {"drills", "daemon_json", "claims", "profile"}
 _DIRECTORY_ARGUMENTS = {"reports_dir", "state_dir"}
 
 
 def generate_script(shell: str, root: argparse.ArgumentParser, commands: Mapping[str, argparse.ArgumentParser]) -> str:
-    """Return the script for the options of `root` and the parser of each command. It never runs swarmdrill."""
+    """Return the script for the global options (`root`) and each command. The script never runs swarmdrill."""
     parser = _copy_with_completers(root)
     subparsers = parser.add_subparsers()
     for name, command in commands.items():
@@ -31,7 +31,7 @@ def _copy_with_completers(source: argparse.ArgumentParser) -> argparse.ArgumentP
         if isinstance(action, argparse._SubParsersAction):
             continue
         action.help = localized(action.help) if action.help else action.help
-        action.choices = action.choices or _CHOICES.get(action.dest)
+        action.choices = action.choices or _CHOICES_BY_ARGUMENT.get(action.dest)
         is_path = action.type is locations.expand_home or action.metavar in ("FILE", "PATH")
         if action.dest in _DIRECTORY_ARGUMENTS or action.metavar == "DIR":
             vars(action)["complete"] = shtab.DIRECTORY

@@ -26,7 +26,7 @@ def query_libvirt() -> ServiceAnswer:
     if client is None:
         return ServiceAnswer(error=message("virsh is missing"))
     answer = services.query_service([client, "--connect", URI, "uri"], str.strip)
-    return answer if answer.error else ServiceAnswer(tools.check_program(client).version)
+    return answer if answer.error else ServiceAnswer(version=tools.check_program(client).version)
 
 
 def check_libvirt() -> ToolStatus:
@@ -41,10 +41,8 @@ def check_tun_device() -> ToolStatus:
 
 def require_libvirt() -> None:
     if error := query_libvirt().error:
-        problem = message(
-            "libvirt does not answer ({error}): run `{setup}`", error=error, setup=suggest_command("setup", "libvirt")
-        )
-        raise UsageProblem(problem)
+        setup = suggest_command("setup", "libvirt")
+        raise UsageProblem(message("libvirt does not answer ({error}): run `{setup}`", error=error, setup=setup))
     if not check_tun_device().ok:
         raise UsageProblem(TUN_MISSING_MESSAGE)
 

@@ -1,4 +1,4 @@
-"""Check QEMU's version. Emulation needs a newer one than KVM does."""
+"""Check QEMU's version. Emulation (libvirt's driver "qemu") needs a newer one than KVM does."""
 
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.host import tools
@@ -13,7 +13,6 @@ MINIMUM_WITH_EMULATION: Version = (10, 0)
 
 
 def minimum_qemu_version(acceleration: Acceleration) -> Version:
-    """Return the oldest QEMU version that is reliable with this acceleration."""
     return MINIMUM_WITH_EMULATION if acceleration.driver == "qemu" else MINIMUM_WITH_KVM
 
 
@@ -29,7 +28,6 @@ def minimum_version_reason(acceleration: Acceleration) -> str:
 
 
 def check_qemu(acceleration: Acceleration) -> ToolStatus:
-    """Check that QEMU and qemu-img are installed, and that QEMU is new enough for this acceleration."""
     qemu = tools.check_program(QEMU)
     if not qemu.ok:
         return qemu

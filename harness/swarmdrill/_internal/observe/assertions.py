@@ -59,7 +59,6 @@ class Judgement:
                 raise kind(join_messages(map(message_from_error, matching)))
 
     def require_verdict(self) -> None:
-        """Raise HarnessError if the scenario should check claims but gave no verdict."""
         if self.claims_to_check and not self.judged_claims:
             text = message("the scenario finished without a verdict on {claims:,}", claims=self.claims_to_check)
             raise HarnessError(text)
@@ -106,14 +105,12 @@ def treat_crash_as_failure() -> Iterator[None]:
 
 
 def wrap_third_party_assertion(problem: BaseException) -> HarnessError:
-    return HarnessError(
-        message(
-            "an assertion failed outside the scenario: {problem} ({place}); in your own package, use `expect` or "
-            "`require`",
-            problem=messages.summarize_error(problem),
-            place=errors.find_raising_file(problem) or message("unknown location"),
-        )
+    text = message(
+        "an assertion failed outside the scenario: {problem} ({place}); in your own package, use `expect` or `require`",
+        problem=messages.summarize_error(problem),
+        place=errors.find_raising_file(problem) or message("unknown location"),
     )
+    return HarnessError(text)
 
 
 def expected_claim_outcome(claim: str) -> Outcome:
@@ -132,10 +129,10 @@ def expect(claims: tuple[str, ...], expected: Message, *, holds: bool | None, ob
     Raises ClaimRefuted if a claim that should hold does not. If a claim unexpectedly holds, the scenario continues and
     fails at its end. Raises LabBroken, without judging the claims, if the lab is unhealthy.
     """
-    _judge(claims, expected, observed, _OUTCOMES[holds])
+    _give_verdict(claims, expected, observed, _OUTCOMES[holds])
 
 
-def _judge(claims: tuple[str, ...], expected: Message, observed: Message, outcome: Outcome) -> None:
+def _give_verdict(claims: tuple[str, ...], expected: Message, observed: Message, outcome: Outcome) -> None:
     """Check the lab's health and record a verdict. Raise if the registry expects another outcome."""
     _record_unknown_if_inconclusive(claims, expected, observed)
     _record_verdict(claims, expected, observed, outcome)
@@ -143,7 +140,7 @@ def _judge(claims: tuple[str, ...], expected: Message, observed: Message, outcom
         return
     unexpected_claims = [id_ for id_ in claims if expected_claim_outcome(id_) not in (outcome, Outcome.VARIED)]
     evidence = message("Expected: {expected}. Observed: {observed}", expected=expected, observed=observed)
-    if not claims and outcome is Outcome.REFUTED:
+    if not claims and outcome is Outcome.REFUTED:  # an assumption of the scenario is wrong
         raise _record_unexpected_verdict(ClaimRefuted(evidence))
     if not unexpected_claims:
         return
@@ -157,7 +154,7 @@ def _judge(claims: tuple[str, ...], expected: Message, observed: Message, outcom
 
 def _record_unexpected_verdict(error: VerdictError) -> VerdictError:
     """Store and return the error, so that it fails the scenario at its end even if the scenario catches it."""
-    if (judgement := _judgement.get(None)) is not None:
+    if judgement := _judgement.get(None):
         judgement.unexpected_verdicts.append(error)
     return error
 
@@ -215,7 +212,8 @@ def require_conclusive_result(observed: Message, problem: Exception | None = Non
     """
     if (judgement := _judgement.get(None)) is None:
         return
-    if isinstance(problem, ConditionNotMet) and problem.momentary and (leader := judgement.wait_for_leader()):
+    was_checked_once = isinstance(problem, ConditionNotMet) and problem.momentary
+    if was_checked_once and (leader := judgement.wait_for_leader()):
         reason = message(
             "inconclusive: the check ran only once, before {leader} was elected leader: {observed}",
             leader=leader,
@@ -257,7 +255,7 @@ def expecting(claims: tuple[str, ...], expected: Message) -> Iterator[list[Messa
             raise
         # The block did not finish, so the scenario cannot continue even if the claim is known to be wrong.
         raise _record_refutation(claims, expected, problem) from problem
-    _judge(claims, expected, join_messages(evidence, if_empty=expected), Outcome.HELD)
+    _give_verdict(claims, expected, join_messages(evidence, if_empty=expected), Outcome.HELD)
 
 
 @contextmanager
@@ -273,7 +271,8 @@ def refute_on_failure(claims: tuple[str, ...], expected: Message) -> Iterator[No
     except (ClaimRefuted, ClaimUnexpectedlyHeld):
         raise
     except Exception as problem:
-        if not errors.is_unmet_expectation(problem) or not (declared := declared_claims(claims)):
+        declared = declared_claims(claims)
+        if not errors.is_unmet_expectation(problem) or not declared:
             raise
         raise _record_refutation(declared, expected, problem) from problem
 

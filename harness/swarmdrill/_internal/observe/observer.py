@@ -83,7 +83,6 @@ def read_user_objects(manager: Machine) -> ClusterState:
 
 
 def read_node_ids(cluster: Cluster) -> Mapping[str, str]:
-    """Return the node id in each machine's certificate, for the machines that have one."""
     command = f"cat {FIND_DATA_ROOT}/swarm/{identity.CERTIFICATE_FILE} 2>/dev/null || true"
     node_ids = cluster.on_each(lambda machine: _parse_node_id(machine.shell.run_untraced(command)), cluster.machines)
     return {name: id_ for name, id_ in node_ids.items() if id_}
@@ -110,11 +109,12 @@ def _read_machine(machine: Machine) -> _MachineStatus:
     is_manager = machine.node.role == "manager"
     try:
         before = time.time()
-        clock, dockerd_status, wal_status, nested, certificate = machine.shell.run_untraced(_HOST_SCRIPT).split("\n", 4)
+        output = machine.shell.run_untraced(_HOST_SCRIPT)
+        clock, dockerd_status, wal_status, nested_state_path, certificate = output.split("\n", 4)
         # The offset is 0 if the machine's time lies between the start and the end of the call.
         offset = float(clock) - min(max(float(clock), before), time.time())
         node_id = _parse_node_id(certificate)
-        host = MachineReport(is_manager, running=dockerd_status == "0", node_id=node_id, nested=nested)
+        host = MachineReport(is_manager, running=dockerd_status == "0", node_id=node_id, nested=nested_state_path)
         view = read_manager_view(machine.engine) if is_manager and host.running else ManagerView(machine.name)
     except LabBroken as problem:
         return _MachineStatus(MachineReport(is_manager, running=None, error=summarize_error(problem)))
@@ -137,7 +137,7 @@ class SchedulingTest:
         if nodes.keys() <= self._passed_nodes:
             return ""
         try:
-            tasks = self._list_tasks(manager)
+            tasks = self._ensure_service_and_list_tasks(manager)
         except DaemonError as problem:
             return short_error(problem.stderr)
         self._passed_nodes |= {each["NodeID"] for each in tasks if each["Status"]["State"] == "complete"}
@@ -149,8 +149,7 @@ class SchedulingTest:
         error = next(filter(None, errors), message("the task has not started"))
         return message("{machine}: {line}", machine=nodes[pending[0]], line=error)
 
-    def _list_tasks(self, manager: Machine) -> Sequence[Document]:
-        """Return the test service's tasks, after creating the service if it does not exist yet."""
+    def _ensure_service_and_list_tasks(self, manager: Machine) -> Sequence[Document]:
         why = message("test that a new task can be scheduled")
         if not self._is_created:
             self.remove(manager)  # a request that timed out may have created it
@@ -199,8 +198,7 @@ class Observer:
     read_data: Callable[[Observation], DataState] = lambda _: DataState()
     read_registry: Callable[[], Mapping[str, str]] | None = None
     tests_network: bool = field(default=True, kw_only=True)
-    # The time at which the action is taken to have ended.
-    _created_at: float = field(default_factory=time.time)
+    _created_at: float = field(default_factory=time.time)  # taken as the time at which the action ended
     _machines: Mapping[str, _MachineStatus] = field(default_factory=dict)
     _running_containers: Sequence[Container] = ()
     _services: Sequence[Document] = ()
@@ -218,8 +216,9 @@ class Observer:
                 observation = replace(observation, services=summaries)
             if observation.services is not None:
                 machines = self._responsive_machines(observation)
-                ids = {each.name: observation.hosts[each.name].node_id for each in machines}
-                observation = replace(observation, unmanaged=self.task_reader.unmanaged_containers(ids, self._tasks))
+                node_ids = {each.name: observation.hosts[each.name].node_id for each in machines}
+                unmanaged = self.task_reader.unmanaged_containers(node_ids, self._tasks)
+                observation = replace(observation, unmanaged=unmanaged)
             if observation.leader and not self.read_only:
                 leader = self.cluster.machine(observation.leader)
                 nodes = {observation.hosts[each].node_id: each for each in observation.eligible_machines}
@@ -260,19 +259,19 @@ class Observer:
             return None
 
     def _read_membership(self) -> Observation:
-        """Read every machine's status, then the leader and its node list."""
         self._machines = self.cluster.on_each(_read_machine, self.cluster.machines)
         hosts = {name: each.report for name, each in self._machines.items()}
         times_named_leader = Counter(host.leader for host in hosts.values() if host.leader)
-        candidates = [name for name, host in hosts.items() if host.leader and host.leader == host.node_id]
+        self_declared = [name for name, host in hosts.items() if host.leader and host.leader == host.node_id]
         # If a promoted worker leads, use any manager that knows it: managers forward every request to the leader.
-        candidates = candidates or [name for name, host in hosts.items() if host.leader]
+        candidates = self_declared or [name for name, host in hosts.items() if host.leader]
         leader = max(candidates, key=lambda name: times_named_leader[hosts[name].leader], default="")
         nodes = self._machines[leader].nodes if leader else ()
         members = tuple(Member(n.id, n.hostname, n.state, n.availability, n.reachability) for n in nodes)
         ready_ids = {each.id for each in members if each.is_ready}
         for name, host in hosts.items():
-            is_missing = bool(host.error) if host.manager else bool(leader) and host.node_id not in ready_ids
+            is_unready = bool(leader) and host.node_id not in ready_ids
+            is_missing = bool(host.error) if host.manager else is_unready
             # Ask a missing node for its own swarm state, unless there is no leader: then the call blocks for seconds.
             if host.running and is_missing and not is_leaderless_error(host.error):
                 state = self._read_section(name, partial(swarm_state, self.cluster.machine(name).engine))
@@ -286,9 +285,9 @@ class Observer:
     def _read_services(self, observation: Observation) -> dict[str, Service]:
         """Summarize the user's services and the probe service, from the leader's lists and each node's containers."""
         leader = self.cluster.machine(observation.leader)
-        engine, why = leader.engine, message("list the services")
-        self._services = engine.listed(SERVICES.full_documents, why=why).documents()
-        self._tasks = engine.listed(TASKS.full_documents, why=why).documents()
+        why = message("list the services")
+        self._services = leader.engine.listed(SERVICES.full_documents, why=why).documents()
+        self._tasks = leader.engine.listed(TASKS.full_documents, why=why).documents()
 
         def read_containers(machine: Machine) -> list[Container]:
             return self.task_reader.read_running_containers(machine, self._machines[machine.name].clock_offset)
@@ -304,7 +303,7 @@ class Observer:
                     service["Spec"], tasks, self._running_containers, self.started_at, self._created_at
                 )
         if self.recreate_probe_service and PROBE_SERVICE not in summaries:
-            engine.docker("network", "create", "--driver=overlay", PROBE_SERVICE, why=why)  # it may still exist
+            leader.engine.docker("network", "create", "--driver=overlay", PROBE_SERVICE, why=why)  # it may still exist
             services.create(leader, PROBE_SERVICE, everywhere=True, networks=[PROBE_SERVICE])
         return summaries
 
@@ -315,7 +314,7 @@ class Observer:
         eligible = self.cluster.of_machines([*map(self.cluster.machine, observation.eligible_machines)])
         # A short-lived task can exit in the middle of a test.
         long_running = (each for each in observation.services.values() if not each.completed)
-        stable_ids = {task.id for each in long_running for task in stable_tasks(each, 0)}
+        stable_ids = {task.id for each in long_running for task in stable_tasks(each, min_seconds=0)}
         stable = (each for each in self._running_containers if each.task_id in stable_ids)
         running = [each for each in stable if each.machine in observation.eligible_machines]
         can_test = self.tests_network and probe.name in observation.services

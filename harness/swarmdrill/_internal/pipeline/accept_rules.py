@@ -41,7 +41,7 @@ def find_accept_errors(drill: LoadedDrill, stacks: Mapping[str, ComposeFile]) ->
     for number, (kind, name, path) in enumerate(map(_parse_entry, drill.drill.judge.accept)):
         if kind == "service" and knows_all_services and name not in services:
             text = message("There is no service {name}. Choose from {names:,}.", name=name, names=sorted(services))
-        elif not path[0].isupper():
+        elif not path[0].isupper():  # the Engine API's field names are capitalized
             text = message("{name} is no field. Write replicas, labels, or a path such as Spec.Mode.", name=path)
         else:
             continue

@@ -19,10 +19,8 @@ class StateImpact(Enum):
     """How badly a disaster harmed the swarm state: untouched, damaged or destroyed."""
 
     UNTOUCHED = auto()
-    # Other managers, a rollback or a redeployment can repair it.
-    DAMAGED = auto()
-    # Only a backup has the objects with their ids.
-    DESTROYED = auto()
+    DAMAGED = auto()  # other managers, a rollback or a redeployment can repair it
+    DESTROYED = auto()  # only a backup has the objects with their ids
 
 
 # Every other built-in disaster destroys the state.
@@ -78,8 +76,8 @@ def find_state_source(
     backup_ended = context.journal.backups[-1].ended_at
     # Marks are configs that the monitor creates every few seconds. If all those from between the backup and the restore
     # are gone, the state was rewound to the backup.
-    since_backup = (each for each in context.monitor.timed_writes if backup_ended < each.requested_at)
-    later_marks = {each.name for each in since_backup if each.acknowledged_at < restore_started_at}
+    writes_since_backup = (each for each in context.monitor.timed_writes if backup_ended < each.requested_at)
+    later_marks = {each.name for each in writes_since_backup if each.acknowledged_at < restore_started_at}
     is_rewound = observation.marks is not None and bool(later_marks) and later_marks.isdisjoint(observation.marks)
     # A replacement manager can get the old node id only from the backup: rejoining would give it a new one.
     has_old_id = any(

@@ -21,9 +21,9 @@ class RaftStarts:
 
     def read_positions(self) -> Mapping[str, Sequence[StartPosition]]:
         """Return the Raft position of each new start, in order, by manager. Raises LabBroken."""
-        known = {name: tuple(parse_start_positions(log)) for name, log in self.earlier_logs.items()}
+        earlier_starts = {name: tuple(parse_start_positions(log)) for name, log in self.earlier_logs.items()}
         starts = {name: parse_start_positions(log) for name, log in _read_logs(self.cluster).items()}
-        return {name: [each for each in starts[name] if each not in known[name]] for name in starts}
+        return {name: [each for each in starts[name] if each not in earlier_starts[name]] for name in starts}
 
     def reverted_managers(self) -> Collection[str]:
         """Return the managers whose machine was reverted to a snapshot: their log has lost lines. Raises LabBroken."""
@@ -50,4 +50,4 @@ class RaftStarts:
 
 
 def _read_logs(cluster: Cluster) -> Mapping[str, str]:
-    return cluster.on_each(lambda machine: machine.engine_log(0), cluster.managers)
+    return cluster.on_each(lambda machine: machine.engine_log(since=0), cluster.managers)

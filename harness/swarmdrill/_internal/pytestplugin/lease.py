@@ -32,14 +32,12 @@ class Lease:
         reset(self.cluster)
 
     def release(self) -> None:
-        """Close the cluster, remove the lab unless it is borrowed, and release the lock."""
         with self._lock:
             self.cluster.close()
             if not self.is_borrowed:
                 removal.destroy_and_remove(self.lab, self._clock)
 
     def leave_running(self) -> None:
-        """Keep the lab for the user to inspect, report how to log in, and release the lock."""
         with self._lock:
             self.lab.keep()
             how_to = message(

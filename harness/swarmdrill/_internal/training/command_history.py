@@ -26,7 +26,7 @@ RECORDING_NOTICE = message("Game day in progress: your commands on this node are
 
 @dataclass(frozen=True)
 class TypedCommand:
-    """A command that was typed on a machine. `at` is in seconds since the epoch."""
+    """A command that was typed on a machine, at the Unix time `at`."""
 
     at: float
     machine: str
@@ -42,7 +42,7 @@ def start_recording(lab: Lab, machine: "Machine") -> None:
 
 
 def is_recording(lab: Lab) -> bool:
-    """Return whether a game day is running in the lab, whether or not its fault has occurred."""
+    """Return whether a game day is running in the lab, even if the fault to repair has not been injected yet."""
     return _ssh_history_file(lab, "manager1").exists()
 
 
@@ -75,10 +75,10 @@ def read_history(lab: Lab, machine: "Machine") -> Sequence[TypedCommand]:
 def parse_history(machine: str, history: str) -> Sequence[TypedCommand]:
     """Parse a timestamped history, in which a line like `#1766318700` precedes each command (bash(1), HISTORY)."""
     commands = []
-    at = 0.0
+    timestamp = 0.0
     for line in history.splitlines():
         if line.startswith("#") and line[1:].isdigit():
-            at = float(line[1:])
+            timestamp = float(line[1:])
         elif line.strip():
-            commands.append(TypedCommand(at, machine, line.strip()))
+            commands.append(TypedCommand(timestamp, machine, line.strip()))
     return list(dict.fromkeys(commands))  # `HISTORY_PROFILE` saves each command twice

@@ -18,7 +18,7 @@ from swarmdrill._internal.lab.machines.build.sources import default_mirror
 pytestmark = pytest.mark.skipif(not all(map(shutil.which, ("apt-get", "gpg"))), reason="needs apt and gpg")
 BOOKWORM_SUFFIX = "-1~debian.12~bookworm"
 DOCKER_KEY_FINGERPRINT = "9DC858229FC7DD38854AE2D88D81803C0EBFCD88"
-EMPTY_RECIPE = rootfs.Recipe((), ())
+EMPTY_RECIPE = rootfs.Recipe(packages=(), overlays=())
 
 
 @pytest.fixture(scope="module")
@@ -58,6 +58,7 @@ def _host_without_debians_sources(repositories, tmp_path, monkeypatch):
     monkeypatch.setattr(sources, "default_mirror", lambda: repositories.url)
     monkeypatch.setattr(tools, "DEBIAN_KEYRING", repositories.key)
     monkeypatch.setattr(locations, "state_directory", lambda: tmp_path)
+    # The quote and the non-ASCII letter test the quoting of this path.
     monkeypatch.setattr(sandbox, "mmdebstrap_directory", lambda: repositories.root.with_name("Jürgen's"))
     assert sources.configured_debian_mirror() == []
 
@@ -134,12 +135,14 @@ def test_the_default_mirror_is_the_one_in_mmdebstraps_manual():
 
 
 def test_the_default_mirror_is_used_while_it_has_the_version(refusing_url):
-    assert download_versions(debian_release("26.1.5", "trixie", refusing_url)) == {"docker.io": "26.1.5+dfsg1-2"}
+    assert download_versions(debian_release("26.1.5", "trixie", archive=refusing_url)) == {
+        "docker.io": "26.1.5+dfsg1-2"
+    }
 
 
 @pytest.mark.parametrize("suite", ["forky", "removed"])
 def test_dated_archive_is_used_if_the_mirror_lacks_the_version(suite, repositories, tmp_path):
-    release = debian_release("28.5.2", suite, f"{repositories.url}/dated")
+    release = debian_release("28.5.2", suite, archive=f"{repositories.url}/dated")
     assert download_versions(release) == {"docker.io": "28.5.2+dfsg1-2"}
     located = sources.locate_sources(release, tmp_path)
     assert located.mirror == release.archive
@@ -148,7 +151,7 @@ def test_dated_archive_is_used_if_the_mirror_lacks_the_version(suite, repositori
 
 @pytest.mark.parametrize("has_archive", [False, True])
 def test_nothing_is_built_from_another_version(has_archive, repositories, tmp_path):
-    release = debian_release("28.5.2", "forky", f"{repositories.url}/nothing" if has_archive else "")
+    release = debian_release("28.5.2", "forky", archive=f"{repositories.url}/nothing" if has_archive else "")
     builds = []
     with pytest.raises(UsageProblem, match=r"Debian forky at \S+ cannot supply Docker 28\.5\.2.*--engine-from"):
         rootfs.build_node_rootfs(release, EMPTY_RECIPE, tmp_path, lambda *arguments: builds.append(arguments))
@@ -158,7 +161,7 @@ def test_nothing_is_built_from_another_version(has_archive, repositories, tmp_pa
 def test_a_mirror_with_a_wrong_signature_is_not_a_missing_version(tmp_path, repositories, monkeypatch):
     monkeypatch.setattr(tools, "DEBIAN_KEYRING", Path(shutil.copy(docker_repository.SIGNING_KEY, tmp_path)))
     with pytest.raises(LabBroken, match="not signed"):
-        packages.download_engine_packages(debian_release("26.1.5", "trixie", f"{repositories.url}/dated"))
+        packages.download_engine_packages(debian_release("26.1.5", "trixie", archive=f"{repositories.url}/dated"))
 
 
 def test_a_host_without_apt_gets_a_clear_error(tmp_path, monkeypatch):

@@ -33,26 +33,26 @@ def shared_dir(a_bare_host, tmp_path, monkeypatch):
     return tmp_path / "home" / ".local" / "state" / "swarmdrill"
 
 
-def settings(ini=None, **options):
+def read_settings(ini=None, **options):
     """Read the settings in the current directory, from these ini values and command-line options."""
     return Settings.read(options, (ini or {}).get)
 
 
 def test_projects_share_a_directory_but_not_their_trends(shared_dir, tmp_path, monkeypatch):
     """Trends are the results of earlier runs that the HTML report keeps."""
-    shop = settings()
+    shop = read_settings()
     shop_trends = shop.report_trends
     daemon = Daemon("dockerd", shared_dir)
     monkeypatch.chdir(tmp_path / "blog")
-    assert shop.state_dir == settings().state_dir == locations.state_directory() == shared_dir
-    assert shop_trends != settings().report_trends
+    assert shop.state_dir == read_settings().state_dir == locations.state_directory() == shared_dir
+    assert shop_trends != read_settings().report_trends
     assert daemon == Daemon("dockerd", shared_dir), "clean must recognise the engine that setup started elsewhere"
     assert not shared_dir.exists()
 
 
 def test_swarmdrill_run_from_a_clone_uses_the_clones_directory_in_any_project(tmp_path, monkeypatch):
     monkeypatch.setattr(locations, "CHECKOUT", tmp_path / "clone")
-    assert settings().state_dir == tmp_path / "clone" / ".swarmdrill"
+    assert read_settings().state_dir == tmp_path / "clone" / ".swarmdrill"
     assert Daemon("dockerd", tmp_path).project_dir == tmp_path / "clone"
 
 
@@ -61,28 +61,28 @@ def test_swarmdrill_run_from_a_clone_uses_the_clones_directory_in_any_project(tm
 )
 def test_xdg_state_home_counts_if_it_is_absolute(tmp_path, monkeypatch, value, expected):
     monkeypatch.setenv("XDG_STATE_HOME", value.format(tmp_path))
-    assert settings().state_dir == tmp_path / expected / "swarmdrill"
+    assert read_settings().state_dir == tmp_path / expected / "swarmdrill"
 
 
 def test_user_without_a_home_gets_the_projects_directory(tmp_path, monkeypatch):
     monkeypatch.setenv("HOME", str(tmp_path / "nonexistent"))
-    assert settings().state_dir == tmp_path / "shop" / ".swarmdrill"
+    assert read_settings().state_dir == tmp_path / "shop" / ".swarmdrill"
 
 
 def test_work_directory_from_an_option_variable_or_ini_file_overrides_the_default(monkeypatch):
     Path(".swarmdrill").mkdir()
-    assert settings({"swarmdrill_state_dir": "ini"}).state_dir.name == "ini"
+    assert read_settings(ini={"swarmdrill_state_dir": "ini"}).state_dir.name == "ini"
     monkeypatch.setenv(locations.STATE_VARIABLE, "variable")
-    assert settings().state_dir.name == "variable"
-    assert settings(state_dir="option").state_dir.name == "option"
+    assert read_settings().state_dir.name == "variable"
+    assert read_settings(state_dir="option").state_dir.name == "option"
 
 
 def test_projects_existing_directory_is_used_and_falls_back_to_shared_tools(shared_dir, monkeypatch):
     (shared_dir / "allure").mkdir(parents=True)
     local = Path.cwd() / ".swarmdrill"
     local.mkdir()
-    assert settings().state_dir == local
-    assert settings().report_trends == local / "history.jsonl"
+    assert read_settings().state_dir == local
+    assert read_settings().report_trends == local / "history.jsonl"
     assert locations.tool_path("allure") == shared_dir / "allure"
     (local / "allure").mkdir()
     assert locations.tool_path("allure") == local / "allure"
@@ -100,19 +100,19 @@ def test_missing_lab_names_the_directory_that_has_it(shared_dir):
 
 
 def test_key_of_earlier_certificates_wins_over_a_new_project_key_and_its_loss_is_reported(shared_dir):
-    assert default_key.warn_of_key_change(settings()) == []
+    assert default_key.warn_of_key_change(read_settings()) == []
     # Create a key in the shared directory, and sign an earlier certificate with it.
-    key = files.ensure_signing_key(None, default_key.find_key_directory(settings()))
-    history = settings().reports_dir / files.HISTORY_DIRECTORY
+    key = files.ensure_signing_key(None, default_key.find_key_directory(read_settings()))
+    history = read_settings().reports_dir / files.HISTORY_DIRECTORY
     history.mkdir(parents=True)
     (history / "1.dsse.json").write_bytes(signature.sign_envelope({}, {}, signature.read_private_key(key)))
     # Create a second key in the project.
     files.ensure_signing_key(None, Path.cwd() / ".swarmdrill")
-    assert default_key.find_key_directory(settings()) == shared_dir
-    assert default_key.warn_of_key_change(settings()) == []
+    assert default_key.find_key_directory(read_settings()) == shared_dir
+    assert default_key.warn_of_key_change(read_settings()) == []
     # Without its public half, the first key is no longer found.
     Path(f"{key}.pub").unlink()
-    (warning,) = default_key.warn_of_key_change(settings())
+    (warning,) = default_key.warn_of_key_change(read_settings())
     assert "was not signed with" in warning
 
 
@@ -131,13 +131,14 @@ class TestLabsOfAnotherProject:
         return labs
 
     @staticmethod
-    def clean(*arguments, **options):
+    def run_clean(*arguments, **options):
+        """Run `swarmdrill clean` with its own `arguments` and the global `options`, and return its exit status."""
         parser = argparse.ArgumentParser()
         clean.add_arguments(parser)
-        return clean.run(parser.parse_args(arguments), settings(**options))
+        return clean.run(parser.parse_args(arguments), read_settings(**options))
 
     def test_clean_leaves_them(self, labs, capsys):
-        assert self.clean() == 0
+        assert self.run_clean() == 0
         assert all(each.is_kept for each in labs)
         assert "clean --everybody" in capsys.readouterr().err
 
@@ -149,12 +150,12 @@ class TestLabsOfAnotherProject:
             (tmp_path / "shop").rmdir()
         arguments = [how] if how == "--everybody" else []
         state_dir = str(shared_dir) if how == "--state-dir" else None
-        assert self.clean(*arguments, state_dir=state_dir) == 0
+        assert self.run_clean(*arguments, state_dir=state_dir) == 0
         assert not any(each.directory.exists() for each in labs)
         assert (shared_dir / files.DEFAULT_KEY_PATH).exists()
 
     def test_down_removes_only_the_default_lab(self, labs, tmp_path, capsys):
-        assert down.run(argparse.Namespace(), settings()) == 0
+        assert down.run(argparse.Namespace(), read_settings()) == 0
         default, other = labs
         assert not default.is_kept
         assert other.is_kept

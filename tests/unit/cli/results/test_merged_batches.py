@@ -41,6 +41,7 @@ MERGE = ("merge", "1", "2")
 HOST_WITHOUT_IMAGES = SimpleNamespace(uses_default_socket=False, docker=lambda *_, **__: "", environment=dict)
 CAPABLE_PROVIDER = SimpleNamespace(can=lambda _: (True, ""), pace=lambda: 1, host=HOST_WITHOUT_IMAGES)
 BLOG_DRILL, SHOP_DRILL, WIKI_DRILL = DRILLS
+VERSION_PAIR_OPTION = PAIR_OPTIONS[0]  # --pair=FROM,TO
 CHECK_AGE = ("certificates", "--max-age=26h")
 
 
@@ -149,7 +150,7 @@ def test_planned_drill_without_a_certificate_fails_max_age(capsys: Capture) -> N
     assert main(["merge", "1"]) == ExitStatus.LAB_BROKE
     assert main(CHECK_AGE) == ExitStatus.FAILED
     assert "pages: no drill has ever passed" in capsys.readouterr().out
-    # A rejected merge does not forget the missing drill. Running it settles the matter.
+    # A rejected merge does not forget the missing drill. Only running that drill clears the failure.
     assert main(["merge", "typo"]) == ExitStatus.BAD_REQUEST
     assert main(CHECK_AGE) == ExitStatus.FAILED
     assert run_shard(2) == ExitStatus.GOOD
@@ -184,7 +185,7 @@ def test_docker_host_password_is_not_stored_or_printed(
 
 
 def fingerprints(*argv: str) -> object:
-    """Return the request fingerprints that a shard records for the merge to compare."""
+    """Return the digests of the command's options and inputs. A shard records them, and the merge compares them."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(programs, "run_in_foreground", lambda _: ExitStatus.INTERRUPTED)
         assert main([*argv, "--shard=1/1"]) == ExitStatus.INTERRUPTED
@@ -195,10 +196,12 @@ def fingerprints(*argv: str) -> object:
     "option", ["--api-client=traefik=1.24", "--publish-as-host", "--backup=blog", "--check-context=live", "--registry"]
 )
 def test_preflight_options_change_the_fingerprint(option: str) -> None:
-    assert fingerprints("upgrade", PAIR_OPTIONS[0]) != fingerprints("upgrade", PAIR_OPTIONS[0], option)
+    assert fingerprints("upgrade", VERSION_PAIR_OPTION) != fingerprints("upgrade", VERSION_PAIR_OPTION, option)
 
 
-@pytest.mark.parametrize("argv", [("certify", BLOG_DRILL), ("upgrade", PAIR_OPTIONS[0])])
+@pytest.mark.parametrize(
+    "argv", [("certify", BLOG_DRILL), ("upgrade", VERSION_PAIR_OPTION)], ids=["certify", "upgrade"]
+)
 def test_future_option_changes_the_fingerprint_but_host_specific_ones_do_not(
     argv: Sequence[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -222,10 +225,10 @@ def test_input_files_change_the_fingerprint_by_content_not_by_path(option: str) 
     Path("blog/compose.yaml").write_text("services: {web: {image: nginx}}\nconfigs: {d: {file: d.json}}\n")
     Path("blog/d.json").write_text("{}")
     shutil.copytree("blog", "copy")
-    first = fingerprints("upgrade", PAIR_OPTIONS[0], option.format("blog"))
-    assert fingerprints("upgrade", PAIR_OPTIONS[0], option.format("copy")) == first
+    first = fingerprints("upgrade", VERSION_PAIR_OPTION, option.format("blog"))
+    assert fingerprints("upgrade", VERSION_PAIR_OPTION, option.format("copy")) == first
     Path("blog/d.json").write_text('{"debug": true}')
-    assert fingerprints("upgrade", PAIR_OPTIONS[0], option.format("blog")) != first
+    assert fingerprints("upgrade", VERSION_PAIR_OPTION, option.format("blog")) != first
 
 
 def test_interrupted_shard_fails_the_merge_although_its_jobs_passed() -> None:
@@ -247,7 +250,9 @@ def test_damaged_junit_file_fails_the_merge() -> None:
 
 @pytest.mark.parametrize("damaged", ["2/batch.json", "2/jobs/blog/results/*.json", "2/jobs/blog/allure-results/*.json"])
 @pytest.mark.parametrize(
-    ("verdict", "status"), [(DrillVerdict.RESTORES, ExitStatus.LAB_BROKE), (DrillVerdict.DOES_NOT, ExitStatus.FAILED)]
+    ("verdict", "status"),
+    [(DrillVerdict.RESTORES, ExitStatus.LAB_BROKE), (DrillVerdict.DOES_NOT, ExitStatus.FAILED)],
+    ids=["the intact shard passed", "the intact shard failed"],
 )
 def test_a_damaged_shard_is_reported_and_hides_no_failure(
     damaged: str, verdict: DrillVerdict, status: int, verdicts: Verdicts, capsys: Capture
@@ -268,6 +273,7 @@ def test_a_damaged_shard_is_reported_and_hides_no_failure(
         (DrillVerdict.DOES_NOT, "1 2", "shop: the latest certificate is does-not-restore"),
         (DrillVerdict.RESTORES, "1", "the latest `swarmdrill merge` exited 3"),
     ],
+    ids=["failed drill", "missing shard"],
 )
 def test_certificates_reports_a_failed_merge(
     verdict: DrillVerdict, merged_shards: str, warning: str, verdicts: Verdicts, capsys: Capture

@@ -15,10 +15,10 @@ from swarmdrill._internal.commands.upgrade import load
 from swarmdrill._internal.pipeline.monitoring.monitor import Sample
 from swarmdrill._internal.pipeline.request.drill_file import Probe
 
-PAGE = "http://{node}/"
+PROBE_URL = "http://{node}/"
 # The number of nodes that must answer the probe.
-ONE_NODE = {PAGE: 1}
-TWO_NODES = {PAGE: 2}
+ONE_NODE = {PROBE_URL: 1}
+TWO_NODES = {PROBE_URL: 2}
 
 
 def fake_monitor(**answers: str) -> Any:
@@ -26,7 +26,7 @@ def fake_monitor(**answers: str) -> Any:
 
     Each request is sent 1 ms late, and the request with index n takes n ms.
     """
-    probe = Probe(http="http://{node}/")
+    probe = Probe(http=PROBE_URL)
     samples = {
         f"{probe.name} on {name}": [
             Sample(index / 10, "" if symbol == "." else "refused", delay_seconds=0.001, duration_seconds=index / 1000)
@@ -48,7 +48,8 @@ class TestRequests:
     def test_outage_requires_every_node_to_fail(self) -> None:
         monitor = fake_monitor(one="..xxxx....", two="....xxxx..")
         requests = load.summarize_requests(monitor, TWO_NODES, since=0, until=1)
-        assert (requests.sent, requests.failed) == (20, 8)
+        assert requests.sent == 20
+        assert requests.failed == 8
         assert requests.longest_outage_seconds == 0.2  # the two samples in which both nodes fail
 
     def test_failures_elsewhere_exclude_the_upgraded_nodes(self) -> None:
@@ -61,7 +62,9 @@ class TestRequests:
         requests = load.summarize_requests(monitor, TWO_NODES, since=0, until=1)
         assert requests.late == 0.001
         assert requests.gap == 0.1
-        assert (requests.median, requests.slow) == (0.004, 0.01), "latency covers only successes, plus 1 ms of lag"
+        # Latency covers only successes, plus 1 ms of lag.
+        assert requests.median == 0.004
+        assert requests.slow == 0.01
 
     def test_latency_counts_from_the_scheduled_time(self) -> None:
         """Otherwise a stalled load generator would hide slow responses."""
@@ -75,7 +78,9 @@ class TestRequests:
     def test_node_without_a_task_has_no_failed_requests(self) -> None:
         """One task in host mode moves from the first machine to the second."""
         requests = load.summarize_requests(fake_monitor(one="...xxxxxxx", two="xxxxx....."), ONE_NODE, since=0, until=1)
-        assert (requests.sent, requests.failed, requests.longest_outage_seconds) == (11, 3, 0.2)
+        assert requests.sent == 11
+        assert requests.failed == 3
+        assert requests.longest_outage_seconds == 0.2
         # If the task then fails on the second machine, those two requests count too.
         failing_again = fake_monitor(one="...xxxxxxx", two="xxxxx...xx")
         assert load.summarize_requests(failing_again, ONE_NODE, since=0, until=1).failed == 3 + 2
@@ -87,19 +92,23 @@ class TestRequests:
         assert load.summarize_requests(fake_monitor(one="....."), ONE_NODE, since=5, until=9).sent == 0
 
     def test_a_generator_that_stopped_is_noticed(self) -> None:
-        assert load.find_unmonitored_targets(fake_monitor(one="....", two="." * 80), 8) == ["http://{node}/ on one"]
+        """At second 8, the samples of machine one ended long ago."""
+        monitor = fake_monitor(one="....", two="." * 80)
+        assert load.find_unmonitored_targets(monitor, 8) == ["http://{node}/ on one"]
 
     def test_stopped_leader_polling_is_noticed(self) -> None:
         monitor = fake_monitor(one="." * 80)
         monitor.is_running = False
         assert load.find_unmonitored_targets(monitor, 8) == ["the managers"]
 
-    @pytest.mark.parametrize(("stalled_nodes", "outage"), [(("one", "two"), 1.9), (("one",), 0.0)])
+    @pytest.mark.parametrize(
+        ("stalled_nodes", "outage"), [(("one", "two"), 1.9), (("one",), 0.0)], ids=["all nodes", "one node"]
+    )
     def test_stalled_responses_on_all_nodes_are_an_outage(self, stalled_nodes: tuple[str, ...], outage: float) -> None:
         monitor = fake_monitor(one="." * 40, two="." * 40)
         # The requests from second 1.0 on get their responses only at second 2.9.
         for name in stalled_nodes:
-            monitor.samples()[f"{PAGE} on {name}"][10:29] = [
+            monitor.samples()[f"{PROBE_URL} on {name}"][10:29] = [
                 Sample(index / 10, "", duration_seconds=2.9 - index / 10) for index in range(10, 29)
             ]
         assert load.summarize_requests(monitor, TWO_NODES, since=0, until=4).longest_outage_seconds == outage
@@ -107,7 +116,7 @@ class TestRequests:
     def test_single_stall_of_the_generator_is_reported_as_lag(self) -> None:
         monitor = fake_monitor(one="." * 40)
         # The requests that are due from second 1.0 on are sent only at second 2.9.
-        monitor.samples()[f"{PAGE} on one"][10:29] = [
+        monitor.samples()[f"{PROBE_URL} on one"][10:29] = [
             Sample(index / 10, "", delay_seconds=2.9 - index / 10) for index in range(10, 29)
         ]
         requests = load.summarize_requests(monitor, ONE_NODE, since=0, until=4)

@@ -2,7 +2,8 @@
 process). Cleanup finds labs by their directories and by a fake provider's labels. `remove_dead_labs` returns what it
 found but refused to remove.
 
-The fake provider's `things` are its containers, networks and volumes; `plant` adds one with the given labels.
+The fake provider's `resources` are its containers, networks and volumes. `add_resource` adds one, labelled with a
+lab's id and directory.
 """
 
 import os
@@ -196,8 +197,8 @@ class TestRemoveDeadLabs:
         self, provider: FakeProvider, our_labs: Path
     ) -> None:
         lab = make_leftover_lab(provider, our_labs, "run-1-c0ffee")
-        # The last argument is the provider's reason for doubting that the resource belongs to the lab.
-        provider.add_resource(lab.id, lab.directory, "container evidence", message("it is no machine"))
+        # `doubt` is the provider's reason for thinking that the resource may not belong to the lab.
+        provider.add_resource(lab.id, lab.directory, "container evidence", doubt=message("it is no machine"))
         (skipped,) = removal.remove_dead_labs(host())
         assert skipped.resources == ("container evidence",)
         assert skipped.reason == "it is no machine"
@@ -240,7 +241,9 @@ class TestRemove:
         lab.plan_file.write_text('{"id": "xyz"}')
         lab.process_token()
         monkeypatch.setattr(
-            removal, "terminate_marked_processes", lambda mark: pytest.fail("an unverified lab's processes were killed")
+            removal,
+            "terminate_marked_processes",
+            lambda token: pytest.fail("an unverified lab's processes were killed"),
         )
         with pytest.raises(LabBroken, match=r"lab 'run-1-c0ffee-.*' was not removed: .* belongs to lab 'xyz'"):
             removal.remove_without_vagrant(lab)
@@ -251,11 +254,11 @@ class TestRemove:
         self, provider: FakeProvider, our_labs: Path, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         lab = make_leftover_lab(provider, our_labs, "run-1-c0ffee")
-        terminated_marks: list[str] = []
-        monkeypatch.setattr(removal, "terminate_marked_processes", terminated_marks.append)
-        mark = lab.process_token()  # a random token in the environment of the lab's processes
-        assert lab.process_token() == mark
-        assert len(mark) == 32
+        terminated_tokens: list[str] = []
+        monkeypatch.setattr(removal, "terminate_marked_processes", terminated_tokens.append)
+        token = lab.process_token()  # a random token in the environment of the lab's processes
+        assert lab.process_token() == token
+        assert len(token) == 32
         removal.remove_dead_labs(host())
-        assert terminated_marks == [mark]
-        assert Lab(our_labs / "run-2-c0ffee").process_token() != mark
+        assert terminated_tokens == [token]
+        assert Lab(our_labs / "run-2-c0ffee").process_token() != token

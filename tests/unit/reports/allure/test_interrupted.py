@@ -1,4 +1,4 @@
-"""Tests for the Allure status of an interrupted test, with and without `mark_interrupted`."""
+"""Tests for the Allure status of an interrupted test, with and without the workaround `mark_interrupted`."""
 
 import json
 import subprocess
@@ -36,9 +36,9 @@ def test_interrupted():
 """
 
 
-def run_and_read_statuses(directory: Path, *, marked: bool) -> dict[str, str]:
+def run_and_read_statuses(directory: Path, *, with_workaround: bool) -> dict[str, str]:
     """Run the tests in a subprocess and return the Allure status of each, by name."""
-    (directory / "conftest.py").write_text(CONFTEST.format(marked=marked))
+    (directory / "conftest.py").write_text(CONFTEST.format(marked=with_workaround))
     (directory / "test_it.py").write_text(TESTS)
     subprocess.run(
         [sys.executable, "-m", "pytest", "-p", "no:cacheprovider", "--rootdir=.", "--alluredir=results", "test_it.py"],
@@ -53,7 +53,7 @@ def run_and_read_statuses(directory: Path, *, marked: bool) -> dict[str, str]:
 
 
 def test_interrupted_test_is_broken_and_others_are_unchanged(tmp_path: Path) -> None:
-    assert run_and_read_statuses(tmp_path, marked=True) == {
+    assert run_and_read_statuses(tmp_path, with_workaround=True) == {
         "test_done": "passed",
         "test_left_out": "skipped",
         "test_wrong": "failed",
@@ -63,5 +63,5 @@ def test_interrupted_test_is_broken_and_others_are_unchanged(tmp_path: Path) -> 
 
 def test_allure_pytest_alone_reports_interrupted_test_as_passed(tmp_path: Path) -> None:
     """If this fails, allure-pytest has fixed the bug and the workaround can be removed."""
-    if run_and_read_statuses(tmp_path, marked=False)["test_interrupted"] != "passed":
+    if run_and_read_statuses(tmp_path, with_workaround=False)["test_interrupted"] != "passed":
         pytest.fail("allure-pytest no longer writes an interrupted test as passed: remove mark_interrupted")

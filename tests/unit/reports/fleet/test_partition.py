@@ -20,33 +20,33 @@ SCENARIOS = st.lists(
 
 @given(SCENARIOS, st.integers(1, 16), st.randoms(use_true_random=False))
 def test_each_scenario_is_in_one_shard_regardless_of_order(
-    scenarios: list[tuple[str, str, int]], shards: int, rng: random.Random
+    scenarios: list[tuple[str, str, int]], shard_count: int, rng: random.Random
 ) -> None:
     """Scenarios with the same name get the same shape and duration, as trials do."""
     estimate_by_name = {name: (shape, seconds) for name, shape, seconds in reversed(scenarios)}
-    labels = [name for name, _, _ in scenarios]
+    original_order = [name for name, _, _ in scenarios]
 
     def names_by_shard(names: list[str]) -> list[list[str]]:
         estimates = [ScenarioEstimate(*estimate_by_name[name]) for name in names]
-        parts = split_scenarios(names, estimates, shards, BOOT_SECONDS)
+        parts = split_scenarios(names, estimates, shard_count, BOOT_SECONDS)
         assert sorted(index for part in parts for index in part) == list(range(len(names)))
         # Each part has the indexes of one shard's scenarios. It is empty only if there are too few scenarios.
-        assert all(parts) or len(names) < shards
+        assert all(parts) or len(names) < shard_count
         return [sorted(names[index] for index in part) for part in parts]
 
-    shuffled = rng.sample(labels, len(labels))
-    assert names_by_shard(labels) == names_by_shard(shuffled)
-    assert partition_digest(names_by_shard(labels)) == partition_digest(names_by_shard(shuffled))
+    shuffled = rng.sample(original_order, len(original_order))
+    assert names_by_shard(original_order) == names_by_shard(shuffled)
+    assert partition_digest(names_by_shard(original_order)) == partition_digest(names_by_shard(shuffled))
 
 
-@pytest.mark.parametrize("shards", range(2, 17))
-def test_longest_shard_is_within_10_percent_of_the_ideal_split(shards: int) -> None:
+@pytest.mark.parametrize("shard_count", range(2, 17))
+def test_longest_shard_is_within_10_percent_of_the_ideal_split(shard_count: int) -> None:
     """Uses the shipped durations, with every seventh scenario on a lab of five managers."""
     durations = sorted(shipped_durations("docker").items())
     assert len(durations) > 100
     shapes = ["managers=5" if number % 7 == 0 else "" for number in range(len(durations))]
     estimates = [ScenarioEstimate(shape, seconds) for shape, (_, seconds) in zip(shapes, durations, strict=True)]
-    parts = split_scenarios([name for name, _ in durations], estimates, shards, BOOT_SECONDS)
+    parts = split_scenarios([name for name, _ in durations], estimates, shard_count, BOOT_SECONDS)
     assert all(parts)
 
     def duration(part: list[int]) -> float:
@@ -54,7 +54,7 @@ def test_longest_shard_is_within_10_percent_of_the_ideal_split(shards: int) -> N
         return sum(estimates[index].seconds for index in part) + BOOT_SECONDS * len({shapes[index] for index in part})
 
     # No split beats an even share of the work with one boot per shard, or the longest scenario with its boot.
-    even_share = (sum(each.seconds for each in estimates) + BOOT_SECONDS * shards) / shards
+    even_share = (sum(each.seconds for each in estimates) + BOOT_SECONDS * shard_count) / shard_count
     longest_scenario = max(each.seconds for each in estimates) + BOOT_SECONDS
     assert max(map(duration, parts)) <= 1.1 * max(even_share, longest_scenario)
 

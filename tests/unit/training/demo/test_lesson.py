@@ -1,4 +1,4 @@
-"""HTML lessons work offline in both languages, and hide each answer until it is opened."""
+"""A lesson is a recorded demo as an HTML page. It works offline in both languages, and hides answers until opened."""
 
 import re
 from html.parser import HTMLParser
@@ -80,12 +80,18 @@ def test_every_recording_renders_as_a_self_contained_lesson(tmp_path: Path, name
     assert file.read_text(encoding="utf-8") == html
 
 
-def test_lesson_refuses_a_foreign_file_or_a_wrong_extension(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+@pytest.mark.parametrize(
+    ("name", "problem"),
+    [("mine.html", "was not written by swarmdrill"), ("lesson", "must end with .html")],
+    ids=["foreign file", "wrong extension"],
+)
+def test_lesson_refuses_a_foreign_file_or_a_wrong_extension(
+    name: str, problem: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     (tmp_path / "mine.html").write_text("<title>mine</title>")
-    for name, problem in (("mine.html", "was not written by swarmdrill"), ("lesson", "must end with .html")):
-        argv = ["demo", "--replay", RECORDING_NAMES[0], "--lang=en", "--lesson", str(tmp_path / name)]
-        assert main.main(argv) == ExitStatus.BAD_REQUEST
-        assert problem in capsys.readouterr().err
+    argv = ["demo", "--replay", RECORDING_NAMES[0], "--lang=en", "--lesson", str(tmp_path / name)]
+    assert main.main(argv) == ExitStatus.BAD_REQUEST
+    assert problem in capsys.readouterr().err
     assert (tmp_path / "mine.html").read_text() == "<title>mine</title>"
 
 

@@ -87,8 +87,9 @@ def assess_backup_set(
     manager_ids = newest.state.manager_ids if newest.state else set(by_node_id)
     voter_ids = set() if newest.state else _voter_ids(newest_files)
     good_node_ids = {node for node, inspection in by_node_id.items() if inspection.is_good}
+    voters_without_backup = voter_ids - {log.raft_id for log in logs}
     without_backup = [_node_name(node, newest.state) for node in manager_ids - good_node_ids]
-    without_backup += [f"the manager with Raft id {id_:x}" for id_ in voter_ids - {log.raft_id for log in logs}]
+    without_backup += [f"the manager with Raft id {raft_id:x}" for raft_id in voters_without_backup]
     # Check that the backups are consistent, using one log per node.
     node_logs = {log.node_id: log for log in logs}.values()
     highest_commit = max(log.state.commit for log in node_logs)
@@ -124,8 +125,9 @@ def _voter_ids(files: StateFiles) -> frozenset[int]:
     snapshots, _ = parse_snapshots(files.files_in(SNAPSHOTS))
     if not snapshots:
         return frozenset()
-    later_entries = (each for each in files.log.entries if each.index > snapshots[0].index)
-    return snapshots[0].voter_ids if all(each.kind is EntryKind.STATE for each in later_entries) else frozenset()
+    newest = snapshots[0]
+    later_entries = (each for each in files.log.entries if each.index > newest.index)
+    return newest.voter_ids if all(each.kind is EntryKind.STATE for each in later_entries) else frozenset()
 
 
 def _logs_are_prefixes(newest: RaftLog, logs: Iterable[RaftLog]) -> bool:
@@ -166,13 +168,9 @@ def _log_positions(backups: Sequence[_Backup], unlock_keys: Sequence[bytes]) -> 
     # Group the backups whose logs end at the same entry and hold the same state. A prediction names the winning group.
     groups: list[list[_Backup]] = []
     for backup in backups:
-        for group in groups:
-            first = group[0]
-            if first.files.log.recency_key == backup.files.log.recency_key and _states_match(
-                [first, backup], unlock_keys
-            ):
-                group.append(backup)
-                break
+        group = next((each for each in groups if _end_in_same_state(each[0], backup, unlock_keys)), None)
+        if group:
+            group.append(backup)
         else:
             groups.append([backup])
     positions = {}
@@ -182,6 +180,10 @@ def _log_positions(backups: Sequence[_Backup], unlock_keys: Sequence[bytes]) -> 
             log, name = files.log, inspection.name
             positions[name] = LogPosition(log.state.term, log.last_term, log.last_index, log.state.commit, state_name)
     return positions
+
+
+def _end_in_same_state(one: _Backup, other: _Backup, unlock_keys: Sequence[bytes]) -> bool:
+    return one.files.log.recency_key == other.files.log.recency_key and _states_match([one, other], unlock_keys)
 
 
 def _predict_outcomes(logs: Mapping[str, LogPosition]) -> tuple[str, ...]:
@@ -208,7 +210,6 @@ class ChangedObject:
 
     @property
     def object(self) -> StoredObject:
-        """The later version of the object if it exists, otherwise the earlier one."""
         version = self.after or self.before
         assert version is not None, "a difference has one of them"
         return version
@@ -217,13 +218,14 @@ class ChangedObject:
         """Describe each changed field. The version always differs, even if no other shown field does."""
         if self.before is None or self.after is None:
             return ()
-        old, new = (
-            {"version": each.version, "name": each.name, **each.labels, **each.details}
-            for each in (self.before, self.after)
-        )
+        old, new = _shown_fields(self.before), _shown_fields(self.after)
         return tuple(
             f"{key}: {old.get(key, '-')} → {new.get(key, '-')}" for key in old | new if old.get(key) != new.get(key)
         )
+
+
+def _shown_fields(stored: StoredObject) -> dict[str, object]:
+    return {"version": stored.version, "name": stored.name, **stored.labels, **stored.details}
 
 
 def diff_states(before: StoredState, after: StoredState) -> tuple[ChangedObject, ...]:
@@ -231,7 +233,8 @@ def diff_states(before: StoredState, after: StoredState) -> tuple[ChangedObject,
 
     Only the version and update time are compared, because a CA rotation changes the digests of unchanged objects.
     """
-    old, new = ({(each.kind, each.id): each for each in state.objects} for state in (before, after))
+    old = {(each.kind, each.id): each for each in before.objects}
+    new = {(each.kind, each.id): each for each in after.objects}
     pairs = (ChangedObject(old.get(key), new.get(key)) for key in old | new)
     changes = [each for each in pairs if _version_and_update_time(each.before) != _version_and_update_time(each.after)]
     return tuple(sorted(changes, key=lambda each: (each.object.kind, each.object.name, each.object.id)))

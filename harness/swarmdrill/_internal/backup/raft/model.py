@@ -185,11 +185,12 @@ def _outcome_if_first_candidate(name: str, logs: Mapping[str, LogPosition]) -> t
         return ReplicaFate.ALIKE, message("No log is newer, so the others catch up.")
     term = logs[name].term + 1  # the term in which it leads
     highest = max(other.term for other in logs.values())
-    if term < highest:
+    if term < highest:  # rule 2 of `predict`
         reason = message(
             "It leads in term {term} and steps down as soon as it learns of term {highest}.", term=term, highest=highest
         )
-        if min(_count_certain_votes(other, ahead, term, logs) for other in ahead) >= _quorum(name, logs):
+        fewest_votes = min(_count_certain_votes(other, ahead, term, logs) for other in ahead)
+        if fewest_votes >= _quorum(name, logs):
             return None, message(
                 "{leads} With its vote, {newer} can be elected before another election starts.",
                 leads=reason,
@@ -203,7 +204,7 @@ def _outcome_if_first_candidate(name: str, logs: Mapping[str, LogPosition]) -> t
         )
     else:
         reason = message("It leads in term {term}, and no manager has a higher term.", term=term)
-    if same_last_term := [other for other in ahead if logs[other].last_term == term]:
+    if same_last_term := [other for other in ahead if logs[other].last_term == term]:  # rule 4
         return ReplicaFate.DIVERGED, message(
             "{leads} The log of {same} has different entries in that term, but Raft cannot detect the conflict. All "
             "managers show the leader's state, which can change after the next election.",
@@ -211,7 +212,7 @@ def _outcome_if_first_candidate(name: str, logs: Mapping[str, LogPosition]) -> t
             same=same_last_term,
         )
     committed_more = _managers_committed_beyond(name, logs)
-    if not committed_more:
+    if not committed_more:  # rule 5
         return ReplicaFate.ALIKE, message(
             "{leads} The extra entries on {newer} are uncommitted, so they are overwritten.", leads=reason, newer=ahead
         )
@@ -235,7 +236,7 @@ def _count_certain_votes(name: str, ahead: Iterable[str], term: int, logs: Mappi
 
 def _members(name: str, logs: Mapping[str, LogPosition]) -> Iterable[str]:
     members = logs[name].members
-    return logs if members is None else members
+    return logs.keys() if members is None else members
 
 
 def _quorum(name: str, logs: Mapping[str, LogPosition]) -> int:

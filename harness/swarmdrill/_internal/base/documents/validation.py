@@ -65,8 +65,8 @@ def _describe_error(error: dict[str, Any], key_path: FieldPath, models: Sequence
     field = ".".join(map(str, key_path))
     match error["type"]:
         case "value_error":
-            what = str(error["ctx"]["error"])
-            return message("{field}: {problem}", field=field, problem=what) if field else quoted(what)
+            problem_text = str(error["ctx"]["error"])
+            return message("{field}: {problem}", field=field, problem=problem_text) if field else quoted(problem_text)
         case "extra_forbidden":
             return _describe_unknown_field(key_path, models)
         case "invalid_key":
@@ -95,7 +95,8 @@ def _describe_unknown_field(key_path: FieldPath, models: Sequence[type[BaseModel
     parent_models = models[:1]  # follow the path down to the models that should contain the field
     for key in (each for each in key_path[:-1] if isinstance(each, str)):
         parent_models = [inner for model in parent_models for inner in _models_in(_field_types(model).get(key))]
-    field_names = [name for model in parent_models or models for name in _field_types(model) if name != key_path[-1]]
+    searched_models = parent_models or models  # all models, if the path led to none
+    field_names = [name for model in searched_models for name in _field_types(model) if name != key_path[-1]]
     unknown = str(key_path[-1])
     if closest := get_close_matches(unknown, field_names, n=1):
         return message("unknown field {name}; did you mean {near}?", name=unknown, near=closest[0])

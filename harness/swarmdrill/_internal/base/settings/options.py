@@ -36,8 +36,7 @@ class Option:
         return "--" + self.dest.replace("_", "-")
 
     @property
-    def dest(self) -> str:
-        """The option's attribute name in pytest."""
+    def dest(self) -> str:  # argparse's `dest` in pytest
         return f"swarmdrill_{self.name}"
 
     def full_help(self) -> Message:

@@ -40,10 +40,10 @@ class PublishedService:
 
     def create(self, cluster: Cluster, subnet: str) -> None:
         """Create the service and its network. `subnet` is in CIDR notation."""
-        first = cluster.managers[0]
+        manager = cluster.managers[0]
         line = f"network create --driver overlay --subnet {subnet} {self.network}"
-        first.engine.typed(line, why=message("create the network of {name}", name=self)).or_raise()
-        services.create(first, self.name, everywhere=True, networks=[self.network], port=self.port)
+        manager.engine.typed(line, why=message("create the network of {name}", name=self)).or_raise()
+        services.create(manager, self.name, everywhere=True, networks=[self.network], port=self.port)
 
     def wait_reachable(self, cluster: Cluster) -> Message:
         """Wait until every probe succeeds, and return a summary. Raises ConditionNotMet after 90 s (scaled).
@@ -56,7 +56,7 @@ class PublishedService:
 
     def _poll_all_probes(self, cluster: Cluster) -> Answer[Message]:
         by_machine = cluster.on_each(lambda machine: self._probe(machine, cluster), cluster.machines)
-        results: dict[str, str] = {}
+        results: dict[str, str] = {}  # each probe's error, or "" for a success
         for name, errors in by_machine.items():
             results |= {f"{name} {probe}": error for probe, error in errors.items()}
         failing = [message("{probe}: {error}", probe=probe, error=error) for probe, error in results.items() if error]
@@ -125,7 +125,6 @@ def read_ingress_network_id(machine: Machine) -> str:
 
 
 def poll_ingress_joined(machine: Machine, network_id: str) -> Answer[Message]:
-    """Return `Done` once the machine's sandbox has joined the ingress network with the id `network_id`."""
     why = message("inspect the ingress network")
     try:
         reply = machine.engine.typed("network inspect ingress --format '{{json .}}'", why=why)

@@ -66,10 +66,10 @@ def running_containers(machine: Machine) -> list[RunningContainer]:
 def _parse_container(machine: str, document: Document) -> RunningContainer:
     labels = document["Labels"] or {}
     # A task is named SERVICE.SLOT.ID or, in a global service, SERVICE.NODE.ID.
-    slot = labels.get(f"{_LABEL_PREFIX}task.name", ".").split(".")[-2]
+    slot_or_node = labels.get(f"{_LABEL_PREFIX}task.name", ".").split(".")[-2]
     mounts = tuple(_parse_mount(each) for each in document.get("Mounts") or () if each["Type"] in ("bind", "volume"))
     service = labels.get(f"{_LABEL_PREFIX}service.name", "")
-    slot = slot if slot.isdigit() else ""
+    slot = slot_or_node if slot_or_node.isdigit() else ""
     return RunningContainer(document["Id"], machine, service, slot, document.get("Created", 0), mounts)
 
 
@@ -84,11 +84,10 @@ def data_directory_in_layer(machine: Machine, container: str, pid: int) -> str:
     mount_points = machine.shell.run_untraced(f"cut -d' ' -f5 /proc/{pid}/mountinfo 2>/dev/null || true").splitlines()
     added = (line.removeprefix("A ") for line in changes if line.startswith("A "))
     paths = [each for each in added if not _TEMPORARY_FILE.fullmatch(each) and each not in mount_points][:_MAX_PATHS]
-    # Keep the paths that are regular files with content.
-    test = f'[ ! -f "/proc/{pid}/root$path" ] || [ ! -s "/proc/{pid}/root$path" ] || echo "$path"'
-    files = (
-        machine.shell.run_untraced(f"for path in {shlex.join(paths)}; do {test}; done").splitlines() if paths else []
-    )
+    if not paths:
+        return ""
+    echo_if_has_data = f'[ ! -f "/proc/{pid}/root$path" ] || [ ! -s "/proc/{pid}/root$path" ] || echo "$path"'
+    files = machine.shell.run_untraced(f"for path in {shlex.join(paths)}; do {echo_if_has_data}; done").splitlines()
     # Keep only three path components, because deeper names may reveal the user's data.
-    directories = Counter("/".join(os.path.dirname(each).split("/")[:4]) for each in files)  # noqa: PTH120
-    return max(directories, key=directories.__getitem__, default="")
+    file_counts = Counter("/".join(os.path.dirname(each).split("/")[:4]) for each in files)  # noqa: PTH120
+    return max(file_counts, key=file_counts.__getitem__, default="")

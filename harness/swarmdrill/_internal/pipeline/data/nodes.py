@@ -51,8 +51,8 @@ class Scan:
 
 
 class _ContainerDetails(NamedTuple):
-    created: float = math.inf
-    started: float = math.inf
+    created_at: float = math.inf
+    started_at: float = math.inf
     pid: int = 0
 
 
@@ -67,11 +67,10 @@ class Scanner:
     _details_by_container: dict[str, _ContainerDetails] = field(default_factory=dict)
 
     def scan(self, machine: Machine, stores_to_mark: Collection[str] | None = None) -> list[Scan]:
-        """Read the stores on a machine. An anonymous volume is read only where its task runs. Errors are returned in
-        the scans, not raised.
+        """Read the stores on a machine, an anonymous volume only where its task runs. Errors are returned in the scans.
 
-        With `marked=None`, nothing is written. Otherwise, the stores that are checked by their files first get a new
-        marker: those that a task mounts, and those that `stores_to_mark` names.
+        Unless `stores_to_mark` is None, first write a new marker to the stores that it names or that a task mounts,
+        if they are checked by their files.
         """
         try:
             return [*self._scan(machine, stores_to_mark)]
@@ -79,7 +78,6 @@ class Scanner:
             return [Scan(NodeCopy(each.name, machine.name, error=summarize_error(error))) for each in self.stores]
 
     def _scan(self, machine: Machine, stores_to_mark: Collection[str] | None) -> Iterator[Scan]:
-        """Find the users and owners of each store, write the markers, list the files, and yield a `Scan` per store."""
         tasks = [each for each in _list_task_containers(machine) if each.service in self.services]
         new_ids = [each.id for each in tasks if each.id not in self._details_by_container]
         self._details_by_container.update(_inspect_containers(machine, new_ids))
@@ -103,9 +101,9 @@ class Scanner:
             yield Scan(
                 copy=replace(copy, volume=mount.source if mount else "", late=status == "unmounted"),
                 manifest=None if error else manifest,
-                tasks_created_at=min((self._details_of(each.id).created for each in users[store]), default=math.inf),
+                tasks_created_at=min((self._details_of(each.id).created_at for each in users[store]), default=math.inf),
                 owner_ids=frozenset(owners[store]),
-                started_at=min((self._details_of(each).started for each in owners[store]), default=math.inf),
+                started_at=min((self._details_of(each).started_at for each in owners[store]), default=math.inf),
             )
 
     def _details_of(self, container: str) -> _ContainerDetails:
@@ -119,7 +117,8 @@ class Scanner:
 
     def wipe(self, machine: Machine, stores: Sequence[Store], clock: Clock) -> list[str]:
         """Empty the stores and kill the tasks that mount them. Return the stores that could not be emptied."""
-        why, running = message("the disaster"), _list_task_containers(machine)
+        why = message("the disaster")
+        running = _list_task_containers(machine)
         tasks = [each.id for each in running if any(map(each.mount_of, stores))]
         paths = _store_paths(machine, stores, running)
         # Pause the tasks so that they cannot write their data back. Ignore errors: a task may just have ended.
@@ -207,8 +206,8 @@ def _store_paths(
         if store.is_anonymous and (mount := task.mount_of(store))
     }
     volumes = machine.engine.listed(containers.VOLUMES, why=message("read the data")).documents() if anonymous else []
-    paths = {each["Name"]: each["Mountpoint"] for each in volumes}
-    anonymous_paths = {store: paths[name] for store, name in anonymous.items() if name in paths}
+    mount_points = {each["Name"]: each["Mountpoint"] for each in volumes}
+    anonymous_paths = {store: mount_points[name] for store, name in anonymous.items() if name in mount_points}
     return {store: store.path for store in stores if not store.is_anonymous} | anonymous_paths
 
 
@@ -216,11 +215,11 @@ def _inspect_containers(machine: Machine, container_ids: Sequence[str]) -> dict[
     """Return exact times and the PID by container. Docker's container list rounds to seconds, which is too coarse."""
     argv = ("container", "inspect", "--format={{.Id}} {{.Created}} {{.State.StartedAt}} {{.State.Pid}}", *container_ids)
     lines = machine.engine.docker(*argv, why=message("read the data")).stdout.splitlines() if container_ids else []
-    parse = datetime.fromisoformat
-    return {
-        id_: _ContainerDetails(parse(created).timestamp(), parse(started).timestamp(), int(pid))
-        for id_, created, started, pid in (line.split() for line in lines if line)
-    }
+    details = {}
+    for id_, created, started, pid in (line.split() for line in lines if line):
+        created_at, started_at = (datetime.fromisoformat(each).timestamp() for each in (created, started))
+        details[id_] = _ContainerDetails(created_at, started_at, int(pid))
+    return details
 
 
 def describe_originals(scans: Sequence[tuple[Store, Scan]], scanner: Scanner, cluster: Cluster) -> tuple[NodeCopy, ...]:
@@ -230,15 +229,15 @@ def describe_originals(scans: Sequence[tuple[Store, Scan]], scanner: Scanner, cl
     def is_written_since_start(scan: Scan) -> bool:
         return summaries[scan.manifest].last_write_at >= scan.started_at
 
-    def places_with_data(empty: Scan) -> Iterator[str]:
+    def find_other_data_locations(empty_scan: Scan) -> Iterator[str]:
         # Skip the stores that drill.yaml lists: data is expected there, so it does not suggest a wrong mount.
         for store, scan in scans:
             is_candidate = store.kind == "volume" and (store.inside or not store.is_listed)
             # An anonymous volume starts with the image's files, so it counts only if a task wrote to it.
             has_data = summaries[scan.manifest].file_count and (is_written_since_start(scan) or not store.is_anonymous)
-            if is_candidate and scan.owner_ids & empty.owner_ids and has_data:
+            if is_candidate and scan.owner_ids & empty_scan.owner_ids and has_data:
                 yield str(store)
-        for directory in scanner.find_layer_data_directories(cluster.machine(empty.copy.machine), empty):
+        for directory in scanner.find_layer_data_directories(cluster.machine(empty_scan.copy.machine), empty_scan):
             yield message("{path} in its container", path=directory)
 
     def describe(store: Store, scan: Scan) -> NodeCopy:
@@ -247,7 +246,7 @@ def describe_originals(scans: Sequence[tuple[Store, Scan]], scanner: Scanner, cl
         if store.is_anonymous and (store.inside or store.policy != "files"):
             return replace(scan.copy, written=is_written_since_start(scan))
         if store.policy == "files" and not summaries[scan.manifest].file_count:
-            return replace(scan.copy, elsewhere=tuple(places_with_data(scan)))
+            return replace(scan.copy, elsewhere=tuple(find_other_data_locations(scan)))
         return scan.copy
 
     return tuple(describe(store, scan) for store, scan in scans)

@@ -25,15 +25,13 @@ from swarmdrill._internal.pipeline.execution.roles import MachineRoles, current_
 from swarmdrill._internal.pipeline.request.drill_file import Step
 
 PROCEDURE_DIRECTORY = "/opt/procedure"
-# The time that a rolling step waits for the swarm before the next machine.
-READY_SECONDS = 180
+READY_SECONDS = 180  # the time that a rolling step waits for the swarm before the next machine
 _NOT_FOUND_STATUS = 127
 _MISSING_TOOL = message(
     "A replacement machine lacks a command or unit. "
     "Install it with `provision` or `lab.packages`: `prepare` does not run there."
 )
-# Variables whose values are redacted, even if a script prints them (`set -x`).
-_SECRET_NAME = re.compile("PASS|SECRET|TOKEN|KEY", re.IGNORECASE)
+_SECRET_NAME = re.compile("PASS|SECRET|TOKEN|KEY", re.IGNORECASE)  # variables to redact, even in `set -x` output
 
 
 @dataclass(frozen=True)
@@ -67,7 +65,7 @@ class StepRunner:
 
         A failing step raises nothing. `only` limits the steps to some machines.
         """
-        first_run = len(self.runs)
+        first_new_index = len(self.runs)
         failed_machines: set[str] = set()
         for step in steps:
             targets = roles.machines_for(step.on)
@@ -88,7 +86,7 @@ class StepRunner:
             if any(each.machine in roles.replacement_names and _lacks_a_tool(each.result) for each in runs):
                 self.add_remark(_MISSING_TOOL)
             failed_machines |= {each.machine for each in failed}
-        return tuple(self.runs[first_run:])
+        return tuple(self.runs[first_new_index:])
 
     def add_remark(self, remark: Message) -> None:
         trace.observe(message("note on the procedure"), remark)
@@ -116,18 +114,15 @@ class StepRunner:
 
     def _run_on_machine(self, phase: str, step: Step, roles: MachineRoles, leader: str, machine: Machine) -> StepRun:
         environment = {**self._variables, **roles.step_environment(machine, leader)}
-        began = time.time()
+        started_at = time.time()
         label = f"# {title_of(step)}" if self._hide_commands else ""
         result = run_shell_line(machine, step.run, environment, timeout=step.timeout, stdin=step.stdin, label=label)
-        return StepRun(phase, machine.name, step, result, began, time.time())
+        return StepRun(phase, machine.name, step, result, started_at, ended_at=time.time())
 
 
 @dataclass(frozen=True)
 class CommandExit:
-    """A command's exit code, what interrupted it, the end of its output, and whether the connection was lost.
-
-    `error_lines` are the first error messages in its whole output, ready for a report.
-    """
+    """The result of a command. `error_lines` are the first error messages in its whole output, ready for a report."""
 
     exit_code: int | None
     interruption: Message
@@ -152,26 +147,27 @@ def run_shell_line(
     upload_script(machine, name, script, stdin)
     lost_connection = False
     try:
-        status, problem, output = run_script(machine, name, timeout)
+        status, interruption, output = run_script(machine, name, timeout)
     except MachineUnreachable as error:  # nothing is known of the step after its start
-        status, problem, output = None, summarize_error(error), ""
+        status, interruption, output = None, summarize_error(error), ""
         lost_connection = True
     error_output = output
     if len(output.encode(errors="replace")) >= OUTPUT_TAIL_BYTES:  # the first errors may lie before this tail
         error_output = ""
         with suppress(LabBroken):  # the step's result is valid without its error lines
             error_output = search_output(machine, name, ERROR_PATTERN)
-    output, error_output = _mask_variables(output, variables), _mask_variables(error_output, variables)
+    output = _mask_variables(output, variables)
+    error_output = _mask_variables(error_output, variables)
     trace.emit_command_finished(
         machine.name,
         label or line,
         exit_status=status,
         stdout=output,
-        stderr=str(problem),
+        stderr=str(interruption),
         duration=time.monotonic() - started,
         why=message("a step of the procedure"),
     )
-    return CommandExit(status, problem, output, lost_connection, find_error_lines(error_output))
+    return CommandExit(status, interruption, output, lost_connection, find_error_lines(error_output))
 
 
 def _mask_variables(output: str, variables: Mapping[str, str]) -> str:

@@ -22,24 +22,24 @@ _BASELINE_SECONDS = 30
 
 
 def _reaches_stand_in(probe: Probe, stacks: Mapping[str, ComposeFile]) -> bool:
-    full_names = {f"{stack}_{name}" for stack, each in stacks.items() for name in each.adaptation.stand_ins}
+    short_names = {name for stack in stacks.values() for name in stack.adaptation.stand_ins}
+    full_names = {f"{prefix}_{name}" for prefix, stack in stacks.items() for name in stack.adaptation.stand_ins}
     if probe.exec:
-        service = probe.service or ""
-        return service in full_names or any(service in each.adaptation.stand_ins for each in stacks.values())
+        return probe.service in short_names | full_names
     port = probe_counts.find_published_port(probe, stacks) if probe_counts.targets_lab_machine(probe) else None
     return port is not None and port.service in full_names
 
 
 def adapt_probes(probes: Sequence[Probe], stacks: Mapping[str, ComposeFile]) -> list[Probe]:
     """Return the probes to run. An HTTP probe of a stand-in becomes a plain request, and an exec probe is dropped."""
-    result = []
+    adapted = []
     for probe in probes:
         if probe.tcp or not _reaches_stand_in(probe, stacks):
-            result.append(probe)
+            adapted.append(probe)
         elif probe.http:
             host = "{node}" if "{node}" in probe.url else probe_counts.host_of(probe)
-            result.append(Probe(http=f"http://{host}:{probe_counts.port_of(probe)}/"))
-    return list(dict.fromkeys(result))
+            adapted.append(Probe(http=f"http://{host}:{probe_counts.port_of(probe)}/"))
+    return list(dict.fromkeys(adapted))
 
 
 def list_unchecked_probes(probes: Sequence[Probe], stacks: Mapping[str, ComposeFile]) -> Iterator[NotChecked]:
@@ -53,7 +53,7 @@ def failing_content_probes(
     monitor: Monitor, stacks: Mapping[str, ComposeFile], required_responses: Mapping[str, int]
 ) -> dict[str, str]:
     """Return the service behind each probe that checks content and does not pass now, by the probe's name."""
-    services = {}
+    service_by_probe = {}
     for probe, name in monitor.probe_names.items():
         targets_lab = probe.http and probe_counts.targets_lab_machine(probe)
         port = probe_counts.find_published_port(probe, stacks) if targets_lab else None
@@ -61,10 +61,10 @@ def failing_content_probes(
         # An HTTP probe reaches the service that publishes its port. An exec probe names its service.
         service = port.service if port else next(full_names, probe.service)
         if service and (probe.contains or probe.equals):
-            services[name] = service
-    results = probe_counts.probe_results(monitor.fresh_samples(), required_responses) if services else {}
+            service_by_probe[name] = service
+    results = probe_counts.probe_results(monitor.fresh_samples(), required_responses) if service_by_probe else {}
     failing = {name for name, result in results.items() if result.good < result.wanted}
-    return {name: service for name, service in services.items() if name in failing}
+    return {name: service for name, service in service_by_probe.items() if name in failing}
 
 
 def pin_statuses(monitor: Monitor) -> list[Message]:

@@ -48,10 +48,11 @@ def procedure_source_files(drill: LoadedDrill, procedure: ProcedureClass | None)
     """Return the file that the drill names, and the class's own file if that differs."""
     if procedure is None:
         return {}
-    cls, reference = type(procedure), str(drill.drill.procedure)
+    reference = str(drill.drill.procedure)  # FILE:CLASS, or the name of an entry point
     files = {reference: drill.resolve_path(reference.rpartition(":")[0])} if ":" in reference else {}
-    file = Path(inspect.getfile(cls))
-    return files if file in files.values() else {**files, f"{cls.__module__}:{cls.__qualname__}": file}
+    cls = type(procedure)
+    class_file = Path(inspect.getfile(cls))
+    return files if class_file in files.values() else {**files, f"{cls.__module__}:{cls.__qualname__}": class_file}
 
 
 def required_capabilities(procedure: ProcedureClass | None) -> Sequence[str]:

@@ -31,7 +31,6 @@ def lab_nodes(managers: int, workers: int, declared: Mapping[str, NodeSection]) 
 
 
 def to_node_entry(node: Mapping[str, str]) -> NodeSection:
-    """Convert a node's attributes to its `lab.nodes` entry in drill.yaml."""
     labels = {key.removeprefix(LABEL_PREFIX): value for key, value in node.items() if key.startswith(LABEL_PREFIX)}
     others = {key: value for key, value in node.items() if not key.startswith(LABEL_PREFIX) and key != HOSTNAME}
     return NodeSection(hostname=node.get(HOSTNAME), labels=labels, attributes=others)
@@ -50,7 +49,7 @@ def required_node_count(service: Model) -> int:
     """Return how many eligible nodes a service needs to run all its replicas."""
     replicas = 1 if is_global(service) else int(section(service, "deploy").get("replicas", 1))
     if any(port.get("mode") == "host" and port.get("published") for port in service.get("ports") or ()):
-        return replicas
+        return replicas  # only one task per node can bind a host port
     per_node = int(section(service, "deploy", "placement").get("max_replicas_per_node", 0))
     return math.ceil(replicas / per_node) if per_node else min(replicas, 1)
 
@@ -66,14 +65,14 @@ def design_lab(services: Iterable[Model], managers: int, workers: int) -> Nodes:
     """Label the nodes, and add as few as it takes, to place each service. Services that can never fit are skipped."""
     nodes = lab_nodes(managers, workers, declared={})
     # By constraint key: the services placed so far, each with the number of eligible nodes that it must keep.
-    placed: dict[str, list[tuple[Model, int]]] = {}
+    placed_by_key: dict[str, list[tuple[Model, int]]] = {}
     # The nodes that can be added, workers first.
-    spare = sorted(lab_nodes(MAX_MANAGERS, MAX_WORKERS, declared={}), key=lambda name: name.startswith("manager"))
+    addable = sorted(lab_nodes(MAX_MANAGERS, MAX_WORKERS, declared={}), key=lambda name: name.startswith("manager"))
     # Place the most constrained first: a service that names a host and its role decides which node that host is.
     for service in sorted(services, key=lambda each: -len(constraints_of(each))):
         # Try unlabelled nodes first, because differently labelled services usually run apart.
         existing = sorted(nodes, key=lambda each: len(nodes[each]))
-        for name in existing + [each for each in spare if each not in existing]:
+        for name in existing + [each for each in addable if each not in existing]:
             eligible_count = len(eligible_nodes(service, nodes))
             if eligible_count >= required_node_count(service):
                 break
@@ -81,12 +80,12 @@ def design_lab(services: Iterable[Model], managers: int, workers: int) -> Nodes:
             changed_nodes = {**nodes, name: _with_required_attributes(name, nodes, service)}
             minimums = [(service, eligible_count + 1)]
             for added_key in changed_nodes[name].keys() - nodes.get(name, {}).keys():
-                minimums += placed.get(added_key, ())
+                minimums += placed_by_key.get(added_key, ())
             if all(len(eligible_nodes(each, changed_nodes)) >= minimum for each, minimum in minimums):
                 nodes = changed_nodes
         nodes_to_keep = min(len(eligible_nodes(service, nodes)), required_node_count(service))
         for key in {each.key for each in constraints_of(service)}:
-            placed.setdefault(key, []).append((service, nodes_to_keep))
+            placed_by_key.setdefault(key, []).append((service, nodes_to_keep))
     return nodes
 
 

@@ -16,7 +16,8 @@ def drop_traceback(report: pytest.TestReport, call: pytest.CallInfo[None]) -> No
         return
     error = call.excinfo.value
     if isinstance(error, SwarmdrillError) and not isinstance(error, HarnessError):
-        report.longrepr = description = call.excinfo.getrepr(style="value", chain=False)
+        description = call.excinfo.getrepr(style="value", chain=False)
+        report.longrepr = description
         if description.reprcrash:  # JUnit's `message`, which would start with the exception's module
             description.reprcrash.message = redact(first_error_line(error))
 

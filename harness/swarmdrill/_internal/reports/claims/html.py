@@ -70,7 +70,6 @@ def as_html(matrix: Matrix) -> str:
 def _environment(language: str) -> Environment:
     environment = templates.create_environment("swarmdrill._internal.reports.claims", "page", language)
     environment.filters["slug"] = slug
-    # The names under which the templates use these helpers.
     environment.globals |= {
         "words": labels,
         "amount": pluralize,
@@ -96,7 +95,8 @@ def _environment(language: str) -> Environment:
 def _read_asset(environment: Environment, name: str) -> Markup:
     """Return a packaged style sheet or script, to be embedded without escaping."""
     assert environment.loader is not None
-    return Markup(environment.loader.get_source(environment, name)[0])
+    source, _, _ = environment.loader.get_source(environment, name)
+    return Markup(source)
 
 
 def _csp_hash(text: str) -> str:
@@ -116,7 +116,6 @@ def _filter_buttons() -> list[FilterButton]:
 
 
 def cell_anchor(row: ClaimRow, cell: Cell) -> str:
-    """Return the anchor name for one claim's results on one engine and provider."""
     return slug(row.claim.id, cell.column.engine, cell.column.provider)
 
 
@@ -138,12 +137,11 @@ def describe_evidence(row: ClaimRow) -> str:
 
 
 def cells_for_engine(row: ClaimRow, engine: str) -> list[Cell]:
-    """Return the row's cells under the column heading `engine`."""
     return [cell for cell in row.cells if cell.column.heading == engine]
 
 
 def group_by_finding(cells: list[Cell]) -> list[list[Cell]]:
-    """Group one engine's cells by finding: those with current evidence, else with outdated, else the first one."""
+    """Group the cells with current evidence by finding. Fall back to outdated evidence, then to the first cell."""
     with_current = [cell for cell in cells if cell.counts.seen]
     with_outdated = [cell for cell in cells if cell.outdated.seen]
     groups: dict[tuple[CellFinding, bool], list[Cell]] = {}

@@ -32,16 +32,18 @@ USER_REPORTED_CASES = {
 
 
 def as_markdown(matrix: Matrix) -> str:
-    rows = [[_describe_issue(row), _describe_results(row), _command(row)] for row in matrix.rows_of_kind("trouble")]
+    rows = [
+        [_describe_issue(row), _describe_results(row), _rerun_command(row)] for row in matrix.rows_of_kind("trouble")
+    ]
     lines = ["# Track record", "", escaping.GENERATED_NOTICE, "", INTRODUCTION, ""]
     lines += table(["known issue", "seen", "command that reproduces it"], rows) if rows else ["There are none yet."]
-    if cases := [_field_case_row(row) for row in matrix.rows_of_kind("claim") if row.claim.id in USER_REPORTED_CASES]:
+    if cases := [_user_case_row(row) for row in matrix.rows_of_kind("claim") if row.claim.id in USER_REPORTED_CASES]:
         lines += ["", "## Reported cases registered as claims", "", USER_CASES_INTRODUCTION, ""]
         lines += table(["case", "found", "command that drills it"], cases)
     return "\n".join(lines) + "\n"
 
 
-def _field_case_row(row: ClaimRow) -> list[str]:
+def _user_case_row(row: ClaimRow) -> list[str]:
     """Return the row of a user-reported case. Either "held" or "refuted" may confirm the user's report."""
     id_ = row.claim.id
     findings = [_describe_finding(cell, cell.counts) for cell in row.cells if cell.counts.seen]
@@ -95,5 +97,5 @@ def _column_name(cell: Cell) -> str:
     return escape_text(labels.column_name(cell.column))
 
 
-def _command(row: ClaimRow) -> str:
+def _rerun_command(row: ClaimRow) -> str:
     return next((code(scenario.command) for scenario in row.rerun_candidates), "\N{EN DASH}")

@@ -23,11 +23,11 @@ def load_matrix(directories: Iterable[Path], procedure: str = PROCEDURES[0]) -> 
 def load_ledger(directories: Iterable[Path]) -> tuple[ledger.LedgerEntry, ...]:
     """Load the runs, oldest first, and mark each result as current or outdated. Raises UsageProblem for a bad file."""
     run_dirs = list(directories)
-    stored = {path: read_run(path) for directory in run_dirs for path in sorted(directory.glob("*.json"))}
+    runs_by_path = {path: read_run(path) for directory in run_dirs for path in sorted(directory.glob("*.json"))}
     # Committed runs have only built-in scenarios. Local runs may have users' own, whose sources are not available.
-    local_runs = [each for path, each in stored.items() if path.parent != COMMITTED_RUNS]
+    local_runs = [each for path, each in runs_by_path.items() if path.parent != COMMITTED_RUNS]
     digests = {**ledger.newest_digests(local_runs), **source_digests.current_digests()}
     revisions = {**ledger.newest_revisions(local_runs), **source_digests.builtin_revisions()}
     commits = {commit: each for directory in run_dirs for commit, each in ledger.read_commit_digests(directory).items()}
-    texts = {id_: claim.text for id_, claim in all_claims().items()}
-    return ledger.classify_runs(stored.values(), ledger.CurrentSources(digests, commits, texts, revisions))
+    claim_texts = {id_: claim.text for id_, claim in all_claims().items()}
+    return ledger.classify_runs(runs_by_path.values(), ledger.CurrentSources(digests, commits, claim_texts, revisions))

@@ -15,8 +15,7 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.training.board.board import Board, BoardRow
 from swarmdrill._internal.training.board.node_status import NodePoller, NodeStatus, SwarmRole
 
-# The maximum width of the newest log's bar, in terminal columns.
-BAR_WIDTH = 24
+BAR_WIDTH = 24  # in terminal columns, for the bar that shows the length of the newest Raft log
 # Bar styles for the newest state and for any other. The row's text gives the same information.
 _NEWEST_STYLE, _OTHER_STYLE = "#005f00 on #005f00", "#d75f00 on #d75f00"
 _BORDER_CLASSES: Mapping[SwarmRole, str] = {
@@ -24,8 +23,7 @@ _BORDER_CLASSES: Mapping[SwarmRole, str] = {
     SwarmRole.FOLLOWS: "follows",
     SwarmRole.WORKS: "follows",
 }
-# The interval at which finished polls are collected and drawn.
-COLLECT_SECONDS = 0.1
+COLLECT_SECONDS = 0.1  # the interval at which finished polls are collected and drawn
 
 
 class ExplanationPopup(ModalScreen[None]):
@@ -119,7 +117,6 @@ class BoardScreen(App[str]):
         self.push_screen(ExplanationPopup([self._translate(line) for line in self.board.explain_quorum()]))
 
     def action_shell(self, machine: str) -> None:
-        """Exit with the machine's name, so that the caller opens a shell there."""
         self.exit(machine)
 
     @property
@@ -150,7 +147,6 @@ class BoardScreen(App[str]):
         text = Text.assemble((f"{self._translate(row.name)} ", "dim"), self._translate(row.text))
         if row.bar_fraction is None:
             return text
-        bar = Text(
-            "-" * max(round(width * row.bar_fraction), 1), style=_NEWEST_STYLE if row.is_newest else _OTHER_STYLE
-        )
+        bar_length = max(round(width * row.bar_fraction), 1)
+        bar = Text("-" * bar_length, style=_NEWEST_STYLE if row.is_newest else _OTHER_STYLE)
         return Text("\n").join([text, bar])

@@ -35,8 +35,7 @@ class Draft:
     # Errors in the stacks. They are printed but not saved, because they can quote the values of variables.
     problems: list[str] = field(default_factory=list)
     stacks: Mapping[str, ResolvedStack] = field(default_factory=dict)
-    # The swarm's host names, or the lab's if the swarm is unknown.
-    hosts: Sequence[str] = ()
+    hosts: Sequence[str] = ()  # the swarm's host names, or the lab's if the swarm is unknown
 
     def to_yaml(self, name: str, schema_file: str, procedure: Procedure) -> str:
         """Return the text of the drill called `name`. `schema_file` is the name of its JSON Schema file."""
@@ -46,14 +45,14 @@ class Draft:
         comments = _COMMENTS | dict(procedure.comments)
         if not self.sections.get("prepare"):
             del comments["prepare"]
-        lines = [f"# yaml-language-server: $schema=./{schema_file}\nversion: 1\n", _dump("name", name)]
+        lines = [f"# yaml-language-server: $schema=./{schema_file}\nversion: 1\n", _dump_key("name", name)]
         lines += [f"# {' '.join(note.split())}\n" for note in self.notes]
         for key, value in sections.items():
             if value:
                 if key in comments:
                     lines += ["\n", *(f"# {line}\n" for line in comments[key].splitlines())]
-                lines.append(_dump(key, value).replace("\n  variables:", f"\n{_VARIABLES_COMMENT}  variables:"))
-            elif key == "probes":
+                lines.append(_dump_key(key, value).replace("\n  variables:", f"\n{_VARIABLES_COMMENT}  variables:"))
+            elif key == "probes":  # show a commented-out example instead
                 lines.append('#probes: [{http: "http://{node}:8080/", contains: hello}]\n')
         return "".join(lines)
 
@@ -61,7 +60,8 @@ class Draft:
     def stack_files(self) -> list[str]:
         """The stacks' files and their overrides, as drill.yaml names them."""
         stacks = self.sections.get("stacks") or [{"file": self.sections["stack"]}]
-        return [*dict.fromkeys(file for each in stacks for file in (each["file"], *each.get("overrides", ())))]
+        files = (file for stack in stacks for file in (stack["file"], *stack.get("overrides", ())))
+        return list(dict.fromkeys(files))
 
     @property
     def has_data(self) -> bool:
@@ -94,7 +94,6 @@ def is_backed_up(volume: Model) -> bool:
 
 
 def is_data_path(path: str) -> bool:
-    """Whether a bind mount's path is neither a system path nor a socket."""
     return not (is_system_path(path) or why_bind_unsupported(path) or path.endswith((".sock", ".socket")))
 
 
@@ -123,7 +122,7 @@ def _represent_text(dumper: _Dumper, text: str) -> yaml.ScalarNode:
 _Dumper.add_representer(str, _represent_text)
 
 
-def _dump(key: str, value: object) -> str:
+def _dump_key(key: str, value: object) -> str:
     """Return a top-level key as YAML, with each innermost list or mapping on one line unless that gets too long."""
     dump = partial(yaml.dump, {key: value}, Dumper=_Dumper, sort_keys=False, allow_unicode=True, width=1000)
     # In PyYAML, None puts the innermost collections on one line. For a string value, that would give `{key: value}`.

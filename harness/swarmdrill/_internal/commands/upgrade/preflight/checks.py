@@ -21,7 +21,7 @@ from swarmdrill._internal.host.tools import parse_version
 
 LIVE_RESTORE_ADVICE = message("Remove live-restore from daemon.json: Docker cannot start in swarm mode with it.")
 _INCOMPLETE_SERVICES = message("not checked: the service definitions are incomplete")
-# SwarmKit renews a certificate when half to four fifths of its life are over; one that lasts 90 days has 18 left then.
+# SwarmKit renews a certificate after 50 to 80 % of its lifetime, so a 90-day one normally has at least 18 days left.
 CERTIFICATE_WARNING_PERIOD = timedelta(days=14)
 MAX_BACKUP_AGE = timedelta(days=1)
 FROM_VERSION_CHECK_ID = "from-version"
@@ -85,7 +85,7 @@ def run_preflight_checks(facts: SwarmFacts, *targets: str) -> Iterator[Check]:
     if facts.nodes:
         results = [_check_quorum(facts), _check_same_versions(facts), _check_availability(facts)]
     else:
-        results = [*_compose_file_limitations(facts)]  # only a Compose file has no nodes
+        results = [*_list_compose_file_limitations(facts)]  # only a Compose file has no nodes
     results += [_check_subnets(facts, targets), _check_replicas(facts)]
     if facts.backups:
         results += [_check_backups(facts), _check_certificates(facts)]
@@ -99,7 +99,7 @@ def run_preflight_checks(facts: SwarmFacts, *targets: str) -> Iterator[Check]:
         results += [_check_live_restore(facts.docker_info), _certificates_not_checked()]
     if targets:
         oldest = min(targets, key=parse_version)
-        results += [*_check_downgrade(facts, oldest), _check_options(facts, oldest)]
+        results += [*_check_downgrade(facts, oldest), _check_service_options(facts, oldest)]
     return (replace(each, source=facts.source) for each in results)
 
 
@@ -117,7 +117,6 @@ def check_start_version(facts: SwarmFacts, start_version: str) -> Iterator[Check
 
 
 def missing_backup_check() -> Check:
-    """Return the "not checked" result for a run that was given no backup."""
     advice = message("Pass one with --backup, and test it with `swarmdrill verify`.")
     finding = message("no backup of your swarm was checked")
     return Check("backup", CheckResult.UNKNOWN, finding, advice, message("your swarm"))
@@ -148,9 +147,9 @@ def _check_certificates(facts: SwarmFacts) -> Check:
     expiries = [(each.identity.valid_until, each.node) for each in facts.backups if each.identity]
     if not expiries:
         return _certificates_not_checked()
-    until, node = min(expiries)
-    remaining = until - datetime.now(UTC)
-    finding = message("the certificate of {node} expires first, on {day}", node=node, day=f"{until:%Y-%m-%d}")
+    expiry, node = min(expiries)
+    remaining = expiry - datetime.now(UTC)
+    finding = message("the certificate of {node} expires first, on {day}", node=node, day=f"{expiry:%Y-%m-%d}")
     if remaining > CERTIFICATE_WARNING_PERIOD:
         finding = message("{found}, in {days} days", found=finding, days=remaining.days)
         return Check("certificates", CheckResult.PASSING, finding)
@@ -164,14 +163,15 @@ def _newest_node_version(facts: SwarmFacts) -> str:
 
 
 def _check_downgrade(facts: SwarmFacts, target: str) -> Iterator[Check]:
-    current, target_parts = _newest_node_version(facts), parse_version(target)
+    current = _newest_node_version(facts)
+    target_parts = parse_version(target)
     # Compare only as many parts as the target has: 28.1.2 to "28" is not a downgrade.
     if parse_version(current)[: len(target_parts)] > target_parts:
         finding = message("{version} is older than Docker {current} on your nodes", version=target, current=current)
         yield Check("downgrade", CheckResult.WARNING, finding, message("Rehearse it: the rules describe upgrades."))
 
 
-def _check_options(facts: SwarmFacts, target: str) -> Check:
+def _check_service_options(facts: SwarmFacts, target: str) -> Check:
     """Check that the target version supports every option in use. An engine drops unknown options when it writes."""
     version = parse_version(target)
     newer_options = [
@@ -287,6 +287,7 @@ def _check_replicas(facts: SwarmFacts) -> Check:
 
 
 def _check_pinned_services(facts: SwarmFacts) -> Check:
+    # `is_pinned` returns None if the answer depends on nodes that are not known.
     pin_states = [(each["Spec"]["Name"], facts.is_pinned(each)) for each in facts.services if constraints(each)]
     if pinned := [name for name, is_pinned in pin_states if is_pinned]:
         advice = message("Plan for downtime while their nodes are upgraded. Keep constraints that protect local data.")
@@ -301,7 +302,7 @@ def _has_task_templates(facts: SwarmFacts) -> bool:
     return all("TaskTemplate" in each["Spec"] for each in facts.services)
 
 
-def _compose_file_limitations(facts: SwarmFacts) -> Iterator[Check]:
+def _list_compose_file_limitations(facts: SwarmFacts) -> Iterator[Check]:
     yield Check("nodes", CheckResult.UNKNOWN, message("nodes and running updates need --backup or --check-context"))
     if external := [each["Name"] for each in facts.networks if each.get("External")]:
         finding = message("external networks were not checked: {names:,}", names=external)

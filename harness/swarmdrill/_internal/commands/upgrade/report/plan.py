@@ -33,28 +33,34 @@ def render_plan(
     rollback_title = (
         message("test rollback from every step") if is_full else message("test rollback from the last step")
     )
+    if restored_swarm:
+        setup = message("restore the backup in an isolated lab: {nodes}", nodes=restored_swarm.describe_nodes())
+    else:
+        setup = message("deploy the stack and probe {pages:,}", pages=urls)
     stages: list[tuple[Message, Sequence[Message]]] = [  # (title, children)
-        (message("deploy the stack and probe {pages:,}", pages=urls), ()),
+        (setup, ()),
         (message("run preflight checks and take a backup"), ()),
         (message("upgrade under load, checking the swarm after each step"), [*_describe_steps(request, size)]),
         (message("compare all objects and acknowledged writes with the baseline"), ()),
         (rollback_title, rollbacks),
     ]
-    if restored_swarm:
-        stages[0] = message("restore the backup in an isolated lab: {nodes}", nodes=restored_swarm.describe_nodes()), ()
     if is_full:
         stages.append((message("test interrupted upgrades"), _INTERRUPTIONS))
     versions = reduce(lambda old, new: message("{old} to {new}", old=old, new=new), request.versions)
     swarm = message("managers: {managers}, workers: {workers}", managers=size.managers, workers=size.workers)
     order, seed = str(request.order), request.seed
     yield message("Docker {way} ({swarm}), {order}, seed {seed}", way=versions, swarm=swarm, order=order, seed=seed)
+    yield from _draw_tree(stages)
+    yield message("repeat this plan: --moves={moves}", moves=format_moves(request.moves))
+
+
+def _draw_tree(stages: Sequence[tuple[Message, Sequence[Message]]]) -> Iterator[str]:
     branch, last_branch, trunk = map(localized, _TREE_PREFIXES)
     for number, (text, children) in enumerate(stages, 1):
         connector, child_indent = (last_branch, "    ") if number == len(stages) else (branch, trunk)
         yield f"{connector}{localized(text)}"
         for position, child in enumerate(children, 1):
             yield f"{child_indent}{last_branch if position == len(children) else branch}{localized(child)}"
-    yield message("repeat this plan: --moves={moves}", moves=format_moves(request.moves))
 
 
 def _describe_steps(request: UpgradeRequest, size: SwarmSize) -> Iterator[Message]:
@@ -68,16 +74,16 @@ def _describe_steps(request: UpgradeRequest, size: SwarmSize) -> Iterator[Messag
     for move, version_index in size.with_target_versions(request.moves):
         if len(set(version_index_by_role.values())) == 1:
             leader_is_known = True
-        after = [_describe_elections(move, size, leader_is_known=leader_is_known)]
+        effects = [_describe_elections(move, size, leader_is_known=leader_is_known)]
         if move.tests_mixed_versions:
-            after.append(message("then test management commands"))
+            effects.append(message("then test management commands"))
         if move.pause_seconds:
-            after.append(message("a pause of {seconds} s", seconds=move.pause_seconds))
+            effects.append(message("a pause of {seconds} s", seconds=move.pause_seconds))
         version = request.versions[version_index]
         if move.is_downgrade:
-            yield message("{who:,} back to {version}: {after:;}", who=move.roles, version=version, after=after)
+            yield message("{who:,} back to {version}: {after:;}", who=move.roles, version=version, after=effects)
         else:
-            yield message("{who:,} to {version}: {after:;}", who=move.roles, version=version, after=after)
+            yield message("{who:,} to {version}: {after:;}", who=move.roles, version=version, after=effects)
         version_index_by_role |= dict.fromkeys(move.roles, version_index)
         if LEADER in move.roles:
             leader_is_known = False

@@ -17,7 +17,8 @@ from swarmdrill._internal.judge.results import NotChecked
 from swarmdrill._internal.judge.wording import advice_lines, not_checked_lines
 from swarmdrill._internal.pipeline import signature
 
-RESULT_FILE, ENVELOPE = "verification.json", "verification.dsse.json"
+RESULT_FILE = "verification.json"
+ENVELOPE = "verification.dsse.json"
 _FORBID_EXTRA = ConfigDict(extra="forbid")
 
 
@@ -83,7 +84,8 @@ class DrillVerification:
 
 def write_signed(result: DrillVerification, directory: Path, key: Path) -> None:
     """Write the result and its signature, which `verify-certificate` checks."""
-    content, private_key = result.to_json(), signature.read_private_key(key)
+    content = result.to_json()
+    private_key = signature.read_private_key(key)
     predicate = signature.VERIFICATION_PREDICATE
     envelope = signature.sign_envelope(json.loads(content), {RESULT_FILE: content}, private_key, predicate)
     directory.mkdir(parents=True, exist_ok=True)
@@ -95,8 +97,8 @@ def format_result(result: DrillVerification, reports_dir: Path) -> Iterator[str]
     yield from _format_measurements(result)
     yield from (message("· {note}", note=note) for note in result.notes)
     # If nothing failed, a required check that could not run is printed below, as a cause of the unknown verdict.
-    gaps = (each for each in result.not_checked if not each.required or result.findings)
-    yield from (message("· {note}", note=line) for line in not_checked_lines(gaps))
+    unchecked = (each for each in result.not_checked if not each.required or result.findings)
+    yield from (message("· {note}", note=line) for line in not_checked_lines(unchecked))
     for each in result.findings:
         where = f" ({each.machine})" if each.machine else ""
         yield f"{'!' if each.is_warning else '✗'} {each.id}{where}: {localized(each.text)}"

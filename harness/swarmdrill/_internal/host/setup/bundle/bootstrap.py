@@ -40,16 +40,16 @@ finally:
 
 def main(file: str, work_directory: str, options: Sequence[str]) -> int:
     """Create `swarmdrill-env` in the current directory and run its `setup --bundle`. Return an `ExitStatus`."""
-    environment = Path(VENV_NAME).absolute()
+    venv = Path(VENV_NAME).absolute()
     try:
         index = contents.verify_bundle(Path(file))
         contents.require_same_platform(f"Python {index.python}", f"Python {contents.running_python_version()}")
-        with steps.step("install swarmdrill {version} into {directory}", version=index.version, directory=environment):
-            _install(contents.extract_files(Path(file), contents.WHEELS, Path(work_directory)), environment)
+        with steps.step("install swarmdrill {version} into {directory}", version=index.version, directory=venv):
+            _install(contents.extract_files(Path(file), contents.WHEELS, Path(work_directory)), venv)
     except (UsageProblem, steps.StepFailed) as problem:
         print(f"swarmdrill: {problem}", file=sys.stderr)
         return ExitStatus.BAD_REQUEST if isinstance(problem, UsageProblem) else ExitStatus.FAILED
-    status = programs.run_interactively([environment / "bin" / "swarmdrill", "setup", f"--bundle={file}", *options])
+    status = programs.run_interactively([venv / "bin" / "swarmdrill", "setup", f"--bundle={file}", *options])
     if status == ExitStatus.GOOD:
         hint = message(
             "in each new terminal, run this from the current directory: . {directory}/bin/activate", directory=VENV_NAME
@@ -58,10 +58,10 @@ def main(file: str, work_directory: str, options: Sequence[str]) -> int:
     return status
 
 
-def _install(wheels: Sequence[Path], environment: Path) -> None:
+def _install(wheels: Sequence[Path], venv: Path) -> None:
     # Debian's Python cannot install pip into a new environment, so pip runs from its own wheel.
-    steps.run([sys.executable, "-m", "venv", "--without-pip", str(environment)], timeout=INSTALL_SECONDS)
+    steps.run([sys.executable, "-m", "venv", "--without-pip", str(venv)], timeout=INSTALL_SECONDS)
     (pip,) = (each for each in wheels if each.name.startswith("pip-"))
     options = ("--isolated", "--quiet", "--no-index", "--no-deps", "--no-compile", "--force-reinstall")
-    command = [str(environment / "bin" / "python"), str(pip / "pip"), "install", *options, *map(str, wheels)]
+    command = [str(venv / "bin" / "python"), str(pip / "pip"), "install", *options, *map(str, wheels)]
     steps.run(command, timeout=INSTALL_SECONDS)

@@ -18,8 +18,7 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.programs import Process
 
 BUILD_SECONDS = 900
-# Several builds may be queued ahead of this one.
-LOCK_SECONDS = 4 * BUILD_SECONDS
+LOCK_SECONDS = 4 * BUILD_SECONDS  # several builds may be queued ahead of this one
 # How long cleanup waits for the lock. A killed build releases it within this time; a running one is left alone.
 CLEANUP_SECONDS = 2
 # In their own namespaces, a build's child processes and mounts end with it. This matters because mmdebstrap, as root,
@@ -103,10 +102,8 @@ def run(command: Sequence[str]) -> None:
         _build_lock.builders.discard(builder)
     if builder.returncode != 0:
         tail = "\n".join(output.splitlines()[-15:])
-        raise LabBroken(
-            message("exit status {status} from: {command}", status=builder.returncode, command=shlex.join(command)),
-            tail,
-        )
+        text = message("exit status {status} from: {command}", status=builder.returncode, command=shlex.join(command))
+        raise LabBroken(text, tail)
 
 
 @cache

@@ -36,7 +36,10 @@ def read_fields(table: FieldTable, parent: Setting) -> dict[str, Any]:
             setting = parent
             for key in filter(None, path.split(".")):
                 setting = setting[key]
-            if setting.value is not None and (value := read(setting)) not in ("", [], {}):
+            if setting.value is None:
+                continue
+            value = read(setting)
+            if value not in ("", [], {}):
                 document[field] = value
     return document
 
@@ -66,7 +69,7 @@ def read_options(options: Setting) -> dict[str, str]:
     return {key: each.as_text() for key, each in options.as_mapping().items()}
 
 
-def _object(**table: tuple[str, _Reader]) -> _Reader:
+def _object_of(**table: tuple[str, _Reader]) -> _Reader:
     """Return a reader for a nested API object. The keyword arguments are its `FieldTable`."""
     return partial(read_fields, table)
 
@@ -87,15 +90,14 @@ def _read_duration(setting: Setting) -> int:
     return round(sum(float(number) * _NANOSECONDS[unit] for number, unit in _DURATION_PART.findall(setting.as_text())))
 
 
-def _read_size(setting: Setting) -> int:
-    """Return a size such as `512m` in bytes."""
+def _read_byte_size(setting: Setting) -> int:
     if not (match := _SIZE.fullmatch(setting.as_text().lower())):
         return setting.as_int()
     return int(float(match["number"]) * _UNIT_BYTES[match["unit"]])
 
 
 def _read_environment(environment: Setting) -> list[str]:
-    """Return KEY=VALUE entries. Unset variables are not reported here, because most are passwords."""
+    """Return KEY=VALUE entries. Unset variables are not added to `unresolved_settings`: most are passwords."""
     entries = read_options(replace(environment, unresolved_settings=set()))
     inherited = environment.compose.variables
     return [f"{key}={value or inherited.get(key, '')}" for key, value in sorted(entries.items())]
@@ -143,7 +145,7 @@ _FILE: FieldTable = {
     "GID": ("gid", _text),
     "Mode": ("mode", _read_file_mode),
 }
-_read_update_config = _object(
+_read_update_config = _object_of(
     Parallelism=("parallelism", _integer),
     Delay=("delay", _read_duration),
     FailureAction=("failure_action", _text),
@@ -151,16 +153,16 @@ _read_update_config = _object(
     MaxFailureRatio=("max_failure_ratio", lambda ratio: float(ratio.as_text())),
     Order=("order", _text),
 )
-_read_generic_resource = _object(
-    DiscreteResourceSpec=("discrete_resource_spec", _object(Kind=("kind", _text), Value=("value", _integer)))
+_read_generic_resource = _object_of(
+    DiscreteResourceSpec=("discrete_resource_spec", _object_of(Kind=("kind", _text), Value=("value", _integer)))
 )
-_read_resources = _object(
+_read_resources = _object_of(
     NanoCPUs=("cpus", lambda cpus: round(float(cpus.as_text()) * 10**9)),
-    MemoryBytes=("memory", _read_size),
+    MemoryBytes=("memory", _read_byte_size),
     Pids=("pids", _integer),
     GenericResources=("generic_resources", _list_of(_read_generic_resource)),
 )
-_read_credential_spec = _object(File=("file", _text), Registry=("registry", _text), Config=("config", _text))
+_read_credential_spec = _object_of(File=("file", _text), Registry=("registry", _text), Config=("config", _text))
 SERVICE: FieldTable = {
     "Labels": ("deploy.labels", read_options),
     "UpdateConfig": ("deploy.update_config", _read_update_config),
@@ -177,7 +179,7 @@ RESTART_POLICY: FieldTable = {
     "Window": ("window", _read_duration),
 }
 PLACEMENT: FieldTable = {
-    "Preferences": ("preferences", _list_of(_object(Spread=("", _object(SpreadDescriptor=("spread", _text)))))),
+    "Preferences": ("preferences", _list_of(_object_of(Spread=("", _object_of(SpreadDescriptor=("spread", _text)))))),
     "MaxReplicas": ("max_replicas_per_node", _integer),
 }
 LOG_DRIVER: FieldTable = {"Options": ("options", read_options)}
@@ -191,7 +193,7 @@ CONTAINER: FieldTable = {
     "User": ("user", _text),
     "Hostname": ("hostname", _text),
     "Hosts": ("extra_hosts", _read_hosts),
-    "DNSConfig": ("", _object(Nameservers=("dns", _read_strings), Search=("dns_search", _read_strings))),
+    "DNSConfig": ("", _object_of(Nameservers=("dns", _read_strings), Search=("dns_search", _read_strings))),
     "StopGracePeriod": ("stop_grace_period", _read_duration),
     "StopSignal": ("stop_signal", _text),
     "TTY": ("tty", _boolean),
@@ -204,10 +206,10 @@ CONTAINER: FieldTable = {
     "CapabilityDrop": ("cap_drop", _read_capabilities),
     "Secrets": ("secrets", _list_of(partial(_read_file_reference, "SecretName"))),
     "Configs": ("configs", _list_of(partial(_read_file_reference, "ConfigName"))),
-    "Privileges": ("", _object(CredentialSpec=("credential_spec", _read_credential_spec))),
+    "Privileges": ("", _object_of(CredentialSpec=("credential_spec", _read_credential_spec))),
     "Healthcheck": (
         "healthcheck",
-        _object(
+        _object_of(
             Test=("", _read_health_command),
             Interval=("interval", _read_duration),
             Timeout=("timeout", _read_duration),
@@ -217,13 +219,12 @@ CONTAINER: FieldTable = {
         ),
     ),
 }
-# A ulimit is either one number or a mapping.
-SINGLE_ULIMIT: FieldTable = {"Soft": ("", _integer), "Hard": ("", _integer)}
+SINGLE_ULIMIT: FieldTable = {"Soft": ("", _integer), "Hard": ("", _integer)}  # one number instead of a mapping
 ULIMIT: FieldTable = {"Soft": ("soft", _integer), "Hard": ("hard", _integer)}
 MOUNT: FieldTable = {
     "Target": ("target", _text),
-    "BindOptions": ("bind", _object(Propagation=("propagation", _text))),
-    "TmpfsOptions": ("tmpfs", _object(SizeBytes=("size", _read_size))),
+    "BindOptions": ("bind", _object_of(Propagation=("propagation", _text))),
+    "TmpfsOptions": ("tmpfs", _object_of(SizeBytes=("size", _read_byte_size))),
 }
 VOLUME: FieldTable = {"Labels": ("labels", read_options)}
 VOLUME_DRIVER: FieldTable = {"Options": ("driver_opts", read_options)}
