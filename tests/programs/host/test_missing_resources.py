@@ -22,9 +22,11 @@ needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="a mount namespace nee
 
 
 def run_script(script: str, tmp_path: Path, *, private_mounts: bool = True, **variables: str) -> tuple[int, list[str]]:
-    """Run a shell script with this checkout's `swarmdrill`, and return its exit status and error lines."""
+    """Run a shell script with this checkout's `swarmdrill`, and return its exit status and unprefixed error lines."""
     environment = {
-        k: v for k, v in os.environ.items() if k != "TMPDIR" and not k.startswith(("SWARMDRILL_", "PYTEST_"))
+        name: value
+        for name, value in os.environ.items()
+        if name != "TMPDIR" and not name.startswith(("SWARMDRILL_", "PYTEST_"))
     }
     environment |= {"PATH": f"{VENV_BIN}{os.pathsep}{os.environ['PATH']}", "SWARMDRILL_STATE_DIR": str(tmp_path / "s")}
     unshare = ["unshare", "--mount"] if private_mounts else []

@@ -13,7 +13,7 @@ from swarmdrill._internal.backup.raft.model import ReplicaFate
 
 
 def log_with_terms(*terms: int, sizes: dict[int, int] | None = None) -> RaftLog:
-    """Return a log with one entry per term given. `sizes` overrides entry sizes by index."""
+    """Return a log with one entry per term given. `sizes` gives entries, by index, other content than the default."""
     builder = LogBuilder()
     for index, term in enumerate(terms, 1):
         builder.entry(index, term, (sizes or {}).get(index, 40))
@@ -35,9 +35,8 @@ LEADER_LOG = log_with_terms(1, 1, 3, 3)
             log_with_terms(1, 1, 3, 3, sizes={4: 41}), ReplicaFate.DIVERGED, id="other entry in the same term"
         ),
         pytest.param(log_with_terms(1, 1, 3, 3, 3, sizes={4: 41}), ReplicaFate.DIVERGED, id="other entry and longer"),
-        pytest.param(
-            log_with_terms(1, 1, 3, 3, 3), ReplicaFate.DIVERGED, id="extra entry in the leader's term"
-        ),  # only a second leader of term 3 can have written the last entry
+        # Only a second leader of term 3 can have written the last entry.
+        pytest.param(log_with_terms(1, 1, 3, 3, 3), ReplicaFate.DIVERGED, id="extra entry in the leader's term"),
         pytest.param(log_with_terms(1, 1, 3, 3, 4), ReplicaFate.FROZEN, id="extra entry in a later term"),
     ],
 )

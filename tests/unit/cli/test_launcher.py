@@ -70,14 +70,15 @@ def broken_lab(job, *_, **__):
     return ExitStatus.LAB_BROKE
 
 
-@pytest.mark.parametrize("options", [["1"], ["0", "-v"]], ids=["worker", "verbose"])
-def test_results_and_errors_return_and_only_verbose_shows_pytest(options):
+@pytest.mark.parametrize(("workers", "is_verbose"), [("1", False), ("0", True)], ids=["worker", "verbose"])
+def test_results_and_errors_return_and_only_verbose_shows_pytest(workers, is_verbose):
+    options = [workers, "-v"] if is_verbose else [workers]
     Path("lab.py").write_text(SCENARIO)
     result = subprocess.run([sys.executable, "-c", COMMAND, *options], capture_output=True, text=True, check=False)
     # `tar` is the name of the drill that `write_drill` writes.
     assert result.stdout.endswith("['tar'] ['OSError: disk full']\n"), result.stdout + result.stderr
     for noise in ("test session starts", "raise OSError", "lab.py"):
-        assert (noise in result.stdout + result.stderr) == ("-v" in options)
+        assert (noise in result.stdout + result.stderr) == is_verbose
 
 
 def test_ctrl_c_is_an_interruption_without_a_traceback():
@@ -106,16 +107,16 @@ def test_an_upgrade_whose_files_change_signs_nothing(monkeypatch, capsys):
 
 
 def test_commands_that_start_together_share_one_key(tmp_path):
-    start = Barrier(6)
+    barrier = Barrier(6)
 
     def first_use(_):
         """Get the default key at the same moment as the other threads, and return its id."""
-        start.wait()
+        barrier.wait()
         key_file = files.ensure_signing_key(key_path=None, state_dir=tmp_path / "work")
         return signature.key_id(signature.read_private_key(key_file).public_key())
 
-    with ThreadPoolExecutor(start.parties) as pool:
-        ids = set(pool.map(first_use, range(start.parties)))
+    with ThreadPoolExecutor(barrier.parties) as pool:
+        ids = set(pool.map(first_use, range(barrier.parties)))
     assert ids == {signature.key_id(signature.read_public_key(tmp_path / "work" / f"{files.DEFAULT_KEY_PATH}.pub"))}
 
 

@@ -15,11 +15,11 @@ from fresh.runner import Result
 from fresh.steps import Step
 from swarmdrill._internal.base.errors import UsageProblem
 
-# After this fault is planted, a step must fail and print its `words`.
+# Planting replaces the text `good` with `bad` in the file. A step must then fail and print the fault's `words`.
 FAULT = PlantedFault("a fault", path="file", good="good", bad="bad", phases=(), words="the fault's words")
 
 
-def result(problem: str, *, tried: bool = True) -> Result:
+def step_result(problem: str, *, tried: bool = True) -> Result:
     """Return the result of a `make drill` step. It was skipped if `tried` is false."""
     return Result(Step(ROOT, "make drill", "drill"), problem, said="", seconds=0.0, log=Path("log"), tried=tried)
 
@@ -37,12 +37,12 @@ def result(problem: str, *, tried: bool = True) -> Result:
     ],
 )
 def test_fault_is_detected_only_if_the_single_failed_step_reports_it(problems: list[str], is_detected: bool) -> None:
-    assert FAULT.seen_in([result(problem) for problem in problems]) is is_detected
+    assert FAULT.seen_in([step_result(problem) for problem in problems]) is is_detected
 
 
 def test_skipped_steps_after_the_failure_are_ignored() -> None:
-    failed = result("exit status 2\n    the fault's words")
-    assert FAULT.seen_in([failed, result("not tried, since `make drill` failed", tried=False)])
+    failed = step_result("exit status 2\n    the fault's words")
+    assert FAULT.seen_in([failed, step_result("not tried, since `make drill` failed", tried=False)])
 
 
 @pytest.mark.parametrize("fault", planted.FAULTS, ids=lambda fault: fault.name)
@@ -55,7 +55,7 @@ def test_every_fault_can_be_planted_in_this_checkout(fault: PlantedFault, tmp_pa
     assert file.read_text(encoding="utf-8") != (REPOSITORY / fault.path).read_text(encoding="utf-8")
 
 
-@pytest.mark.parametrize("text", ["neither", "good and good"])
+@pytest.mark.parametrize("text", ["neither", "good and good"], ids=["text to replace is missing", "text occurs twice"])
 def test_outdated_fault_is_a_usage_problem(tmp_path: Path, text: str) -> None:
     (tmp_path / "file").write_text(text)
     with pytest.raises(UsageProblem, match="plant a fault anew"):

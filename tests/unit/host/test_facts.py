@@ -60,12 +60,19 @@ def test_versions_list_only_runtime_dependencies(shim: Shim) -> None:
     shim("vagrant", "echo Vagrant 2.3.4")
     shim("qemu-system-x86_64", "echo QEMU emulator version 10.0.2")
     versions = facts.software_versions()
-    assert (versions["python"], versions["vagrant"]) == (platform.python_version(), "2.3.4")
+    assert versions["python"] == platform.python_version()
+    assert versions["vagrant"] == "2.3.4"
     for package in ("pytest", "python-on-whales", "pytest-xdist", "pydantic"):
         assert versions[package] == importlib.metadata.version(package)
     assert not {"ruff", "mypy", "qemu", "libvirt"} & versions.keys()
-    provider_versions = Libvirt(host()).versions()
-    assert (provider_versions["qemu"], provider_versions["libvirt"]) == ("10.0.2", "")
+
+
+def test_libvirt_provider_reports_its_own_programs(shim: Shim) -> None:
+    shim("vagrant", "echo Vagrant 2.3.4")
+    shim("qemu-system-x86_64", "echo QEMU emulator version 10.0.2")
+    versions = Libvirt(host()).versions()
+    assert versions["qemu"] == "10.0.2"
+    assert versions["libvirt"] == ""  # not installed
 
 
 def test_missing_program_has_an_empty_version(shim: Shim) -> None:

@@ -10,10 +10,17 @@ from fakes.engine import FakeEngine
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken
 from swarmdrill._internal.base.waiting import Clock
 from swarmdrill._internal.lab.machines.ssh import CommandResult
+from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.shell import CommandFailed
 from swarmdrill._internal.members import autolock
 
+# An unlock key: the prefix, then 32 bytes in base64 without padding.
 KEY = autolock.KEY_PREFIX + b64encode(bytes(range(100, 132))).decode().rstrip("=")
+
+
+def manager_answering(status: int, stdout: str = "", stderr: str = "") -> Machine:
+    """Return a machine on which every shell command has this result."""
+    return machine("manager1", run=lambda _: CommandResult(status, stdout, stderr, 0.0))
 
 
 def test_every_management_command_is_tried_and_refusals_are_returned() -> None:
@@ -71,19 +78,19 @@ def test_plain_key_matches_only_its_own_encodings() -> None:
 def test_key_search_lists_files_without_putting_the_key_on_the_command_line(
     status: int, stdout: str, files: tuple[str, ...]
 ) -> None:
-    manager = machine("manager1", run=lambda _: CommandResult(status, stdout, "", 0.0))
+    manager = manager_answering(status, stdout)
     assert autolock.files_containing_key(manager, "/b", KEY) == files
     assert isinstance(manager.remote, FakeRemote)
     assert not any(encoding in manager.remote.commands[0] for encoding in autolock.key_encodings(KEY))
 
 
 def test_failed_key_search_is_a_lab_failure() -> None:
-    manager = machine("manager1", run=lambda _: CommandResult(2, "", "grep: /b: No such file or directory", 0.0))
+    manager = manager_answering(status=2, stderr="grep: /b: No such file or directory")
     with pytest.raises(LabBroken, match="manager1 cannot search /b"):
         autolock.files_containing_key(manager, "/b", KEY)
 
 
 def test_log_key_digest_is_returned_or_the_failure_raised() -> None:
-    assert autolock.raft_key_digest(machine("manager1", run=lambda _: CommandResult(0, "4711  -\n", "", 0.0))) == "4711"
+    assert autolock.raft_key_digest(manager_answering(status=0, stdout="4711  -\n")) == "4711"
     with pytest.raises(CommandFailed):
-        autolock.raft_key_digest(machine("manager1", run=lambda _: CommandResult(1, "", "", 0.0)))
+        autolock.raft_key_digest(manager_answering(status=1))

@@ -22,11 +22,11 @@ def mark_with_logs(logs: dict[str, str]) -> LogMark:
 
 class TestLeaderless:
     @staticmethod
-    def watch(*logs: str, ahead: float = 0) -> LeaderWatch:
-        """Return a watch on these logs that began at second 1. The last manager's clock is `ahead` seconds fast."""
+    def watch(*logs: str, clock_offset: float = 0) -> LeaderWatch:
+        """Return a watch on these logs that began at second 1. The last manager's clock is `clock_offset` s fast."""
         mark = mark_with_logs({f"manager{number}": text for number, text in enumerate(logs, 1)})
         start_times = {f"manager{number}": NOON + 1 for number in range(1, len(logs))}
-        start_times[f"manager{len(logs)}"] = NOON + 1 + ahead
+        start_times[f"manager{len(logs)}"] = NOON + 1 + clock_offset
         return LeaderWatch(mark, start_times)
 
     def test_lasts_until_the_last_manager_has_a_leader(self) -> None:
@@ -35,15 +35,15 @@ class TestLeaderless:
             line(f"raft.node: {B} elected leader {B} at term 4", second=15.25),
         ]
         first_log = line(f"raft.node: {A} elected leader {B} at term 4", second=14.5)
-        assert self.watch(first_log, "\n".join(second_log)).leaderless_seconds() == 14.25
+        assert self.watch(first_log, "\n".join(second_log)).leaderless_seconds() == 15.25 - 1
 
     def test_uses_each_machines_own_clock(self) -> None:
         elected = line(f"raft.node: {A} elected leader {B} at term 4", second=41)
-        assert self.watch("", elected, ahead=30).leaderless_seconds() == 10
+        assert self.watch("", elected, clock_offset=30).leaderless_seconds() == 41 - 30 - 1
 
     def test_leadership_transfer_counts_as_a_change(self) -> None:
         changed = line(f"raft.node: {A} changed leader from {A} to {B} at term 5", second=3)
-        assert self.watch(changed, "").leaderless_seconds() == 2
+        assert self.watch(changed, "").leaderless_seconds() == 3 - 1
 
     def test_is_none_without_a_leader_change(self) -> None:
         assert self.watch(line(f"{A} became follower at term 4"), "").leaderless_seconds() is None

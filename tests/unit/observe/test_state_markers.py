@@ -21,16 +21,17 @@ from swarmdrill._internal.observe.state_markers import (
     ReferenceLogs,
 )
 
+# `entries` takes a term and the indexes of its entries.
 OLD_LOG = LogBuilder().entries(1, range(1, 5)).read()
 NEWEST_LOG = LogBuilder().entries(1, range(1, 5)).entries(2, range(5, 9)).read()
-STATES = ReferenceLogs(OLD_LOG, NEWEST_LOG)
+REFERENCE_LOGS = ReferenceLogs(OLD_LOG, NEWEST_LOG)
 
 
 def test_state_is_identified_from_each_log() -> None:
     # Each log is classified by the reference log that it continues: `diverged` the old one, `truncated` neither.
     diverged = LogBuilder().entries(1, range(1, 5)).entries(3, range(5, 20)).read()
     truncated = LogBuilder().entries(1, [1]).read()
-    assert STATES.states_by_manager({"a": NEWEST_LOG, "b": OLD_LOG, "c": diverged, "d": truncated}) == {
+    assert REFERENCE_LOGS.states_by_manager({"a": NEWEST_LOG, "b": OLD_LOG, "c": diverged, "d": truncated}) == {
         "a": ManagerState.NEWEST,
         "b": ManagerState.OLD,
         "c": ManagerState.OLD,
@@ -52,11 +53,11 @@ def engine_with_configs(*names: str) -> FakeEngine:
         ((BACKED_UP_MARKER, NEWEST_MARKER), ManagerState.BOTH),
         ((), ManagerState.NEITHER),
     ],
+    ids=["backed-up marker", "newest marker and another config", "both markers", "no marker"],
 )
 def test_shown_state_follows_the_marker_configs(configs: tuple[str, ...], state: ManagerState) -> None:
-    assert state_markers.read_shown_states(fake.managers({"manager1": engine_with_configs(*configs)})) == {
-        "manager1": state
-    }
+    cluster = fake.managers({"manager1": engine_with_configs(*configs)})
+    assert state_markers.read_shown_states(cluster) == {"manager1": state}
 
 
 def test_manager_without_a_leader_is_reported_as_giving_no_answer() -> None:
@@ -99,7 +100,8 @@ def test_new_leader_is_returned_even_if_some_nodes_are_not_ready(monkeypatch: py
     cluster = fake.managers({"manager1": engine})
     fake_leader_change(cluster, monkeypatch, fails=True)
     next_leader = state_markers.force_leader_change(cluster)
-    assert (next_leader.name, next_leader.reported_state) == ("manager2", str(ManagerState.NEWEST))
+    assert next_leader.name == "manager2"
+    assert next_leader.reported_state == str(ManagerState.NEWEST)
     assert next_leader.describe_outcome(next_leader.reported_state).endswith("not all are ready")
 
 
@@ -110,4 +112,5 @@ def test_forced_leader_change_reports_the_new_leaders_name_and_state(monkeypatch
     cluster = fake.managers({"manager1": engine})
     fake_leader_change(cluster, monkeypatch, fails=False)
     next_leader = state_markers.force_leader_change(cluster)
-    assert (next_leader.name, next_leader.reported_state) == ("manager1", str(ManagerState.OLD))
+    assert next_leader.name == "manager1"
+    assert next_leader.reported_state == str(ManagerState.OLD)

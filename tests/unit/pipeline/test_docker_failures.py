@@ -26,7 +26,7 @@ from swarmdrill._internal.pipeline.execution.steps import CommandExit, StepRun
 from swarmdrill._internal.pipeline.outcome import Costs, Outage
 from swarmdrill._internal.pipeline.request.drill_file import Step, Targets
 
-# Errors logged after time 1000 are recent when the log is read.
+# Errors logged after time 1000 are recent when the log is read. Times beyond READ_AT mean that the clock went back.
 READ_AT = 1000 + NETWORK_RECOVERY_SECONDS
 
 

@@ -60,8 +60,8 @@ def test_every_restore_trial_with_an_outcome_counts() -> None:
     odds = import_site_script("restore_odds")
     outcomes = [Trial("the newest state", {}), Trial("the old state", {}), None]
     cases = ("restore-some[2 of 3, not the leader]", "restore-some[3 of 5]", "restore-one[leader]")
-    runs = [make_run(*(record(name=name, trial_outcome=trial) for name in cases for trial in outcomes))]
-    trials = odds.collect_trials(runs)
+    records = [record(name=name, trial_outcome=trial) for name in cases for trial in outcomes]
+    trials = odds.collect_trials([make_run(*records)])
     assert odds.plot_points(trials) == [
         {"managers": 3, "restored": 2, "newest": 1, "trials": 2},
         {"managers": 5, "restored": 3, "newest": 1, "trials": 2},
@@ -100,7 +100,8 @@ def test_outdated_times_are_not_pooled_with_current_ones() -> None:
     trials = [
         record(name=times.SCENARIO, times=(Timing(times.TITLE, {"served": seconds}),)) for seconds in (10.0, 50.0, 70.0)
     ]
-    restores = times.page([LedgerEntry(make_run(*trials), ONE_OF_EACH_STATUS)]).partition("## After a backup")[0]
+    page = times.page([LedgerEntry(make_run(*trials), ONE_OF_EACH_STATUS)])
+    restores, _, _backups = page.partition("## After a backup")
     # `TODAY` and `OLDER` head the current and the outdated results, each followed by its number of trials.
     current_section, outdated_section = restores.split(f"{OLDER}: 2.")
     for part in (f"{TODAY}: 1.", "10 s (10 to 10)", "Fewer trials"):
@@ -146,7 +147,8 @@ def test_partial_run_is_labelled() -> None:
     """
     runs = import_site_script("catalogue_runs")
     stored = [make_run(*[record()] * scenario_count) for scenario_count in (60, 100, 68, 95, 49)]
-    assert [" (a part) " in row for row in runs.rows(stored)] == [False, False, True, False]
+    is_partial_by_row = [" (a part) " in row for row in runs.rows(stored)]
+    assert is_partial_by_row == [False, False, True, False]
 
 
 def test_each_restart_order_has_its_own_row() -> None:
@@ -168,6 +170,7 @@ def test_restarts_of_all_machines_are_counted_with_their_runs() -> None:
 def test_timeline_picture_matches_the_linked_run() -> None:
     times = import_site_script("recovery_times")
     markdown = (store.DOCS / "recovery.md").read_text(encoding="utf-8")
+    # The page has one picture, followed by a link to the stored run that it shows.
     ((picture, run),) = re.findall(r"\((images/\S+\.svg)\).*?\((results/\S+\.json)\)", markdown, re.DOTALL)
     (trial,) = (each for each in read_run(SITE.parent / run).scenarios if each.name == times.SCENARIO)
     assert f"{times.TITLE}: {trial.times[-1].seconds:.1f} s" in (SITE.parent / picture).read_text(encoding="utf-8")

@@ -45,7 +45,7 @@ def spans_by_name(exporter: InMemorySpanExporter) -> dict[str, ReadableSpan]:
 
 
 def parent_span_id(span: ReadableSpan) -> int | None:
-    return span.parent and span.parent.span_id
+    return span.parent.span_id if span.parent else None
 
 
 def test_steps_and_commands_are_spans_below_their_scenario(exporter: InMemorySpanExporter) -> None:
@@ -57,7 +57,7 @@ def test_steps_and_commands_are_spans_below_their_scenario(exporter: InMemorySpa
         "look": spans["back up"].context.span_id,
         "look again": spans["back up"].context.span_id,
     }
-    command = spans["look"]
+    command = spans["look"]  # a command's span is named after its `why`, and its times are in nanoseconds
     assert command.end_time - command.start_time == pytest.approx(1.5e9, rel=1e-6)
     assert dict(command.attributes) == {
         "host.name": "manager1",
@@ -70,7 +70,8 @@ def test_steps_and_commands_are_spans_below_their_scenario(exporter: InMemorySpa
 def test_a_verdict_is_an_event_of_the_scenario(exporter: InMemorySpanExporter) -> None:
     emit_scenario()
     (event,) = spans_by_name(exporter)["Full flow"].events
-    assert (event.name, event.attributes["swarmdrill.claims"]) == ("verdict", ("D1",))
+    assert event.name == "verdict"
+    assert event.attributes["swarmdrill.claims"] == ("D1",)
     assert event.attributes["swarmdrill.outcome"] == "held"
 
 

@@ -16,7 +16,9 @@ from swarmdrill._internal.lab.workload.objects import configs
 from swarmdrill._internal.observe.assertions import expecting
 
 # The text of the panic that ends an engine. A killed engine logs none.
-PANIC, NO_MEMORY, KILLED = "tocommit(9) is out of range", "out of memory", ""
+PANIC = "tocommit(9) is out of range"
+NO_MEMORY = "out of memory"
+KILLED = ""
 
 
 def expect_every_manager_to_answer(cluster: Cluster) -> None:
@@ -55,7 +57,8 @@ def test_only_an_engine_panic_refutes_the_claim(
                 daemon.kill(fake_time.now)
 
     monkeypatch.setattr(ScenarioCase, "scenario", staticmethod(expect_every_manager_to_answer))
-    record = ScenarioCase(file="unused", name="unused", managers=5).run(fake_time, tmp_path, setup=end_engines).record
+    case = ScenarioCase(file="unused", name="unused", managers=5)
+    record = case.run(fake_time, tmp_path, setup=end_engines).record
     assert record.status == status
     assert [each.outcome for each in record.verdicts] == [outcome]
     assert (PANIC in record.reason) is (outcome is Outcome.REFUTED)

@@ -66,11 +66,13 @@ def test_healing_timer_restarts_when_the_findings_change() -> None:
     """`after_check` takes a time and the transient findings. `passing_since` is when those first appeared."""
     started = ChallengeState.create("missing-manager", 100.0, ClusterState(()))
     down, isolated = ("manager3 is down",), ("manager1 cannot see manager3",)
-    assert started.after_check(110, down).after_check(120, down).passing_since == 110
-    assert started.after_check(110, down).after_check(120, ()).after_check(130, down).passing_since == 130
-    assert started.after_check(110, down).after_check(120, isolated).passing_since == 120, (
-        "new findings restart the timer"
-    )
+    first_seen = started.after_check(110, down)
+    unchanged = first_seen.after_check(120, down)
+    assert unchanged.passing_since == 110
+    reappeared = first_seen.after_check(120, ()).after_check(130, down)
+    assert reappeared.passing_since == 130
+    changed = first_seen.after_check(120, isolated)
+    assert changed.passing_since == 120
 
 
 def test_invalid_state_file_is_named_in_the_error(tmp_path: Path) -> None:
@@ -80,6 +82,7 @@ def test_invalid_state_file_is_named_in_the_error(tmp_path: Path) -> None:
 
 
 def test_state_file_is_replaced_atomically(tmp_path: Path) -> None:
+    """The two states differ only in their name. `at` is the start time, and `held` the healthy swarm's objects."""
     ChallengeState("old", at=1, held=()).save(Lab(tmp_path))
     with (tmp_path / "challenge.json").open("rb") as reader:
         ChallengeState("new", at=1, held=()).save(Lab(tmp_path))

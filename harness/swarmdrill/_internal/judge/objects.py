@@ -28,16 +28,16 @@ def compare_states(before: ClusterState, after: ClusterState, *, same_ids: bool)
     for name, old_fields in old_objects.items():
         if name not in new_objects:
             text = message("{object} is lost", object=name)
-            yield Reason(Cause.OBJECTS_LOST, text, evidence=_list_same_kind(name, old_objects, new_objects))
+            yield Reason(Cause.OBJECTS_LOST, text, evidence=_describe_same_kind(name, old_objects, new_objects))
         elif changes := _describe_changes(name, old_fields, new_objects[name]):
             evidence = tuple(each.describe_briefly() for each in find_differences(name, old_fields, new_objects[name]))
             yield Reason(Cause.OBJECTS_CHANGED, changes, evidence=evidence)
     for name in sorted(new_objects.keys() - old_objects.keys()):
         text = message("{object} did not exist at backup time", object=name)
-        yield Reason(Cause.OBJECTS_EXTRA, text, evidence=_list_same_kind(name, old_objects, new_objects))
+        yield Reason(Cause.OBJECTS_EXTRA, text, evidence=_describe_same_kind(name, old_objects, new_objects))
 
 
-def _list_same_kind(name: str, before: Collection[str], now: Collection[str]) -> tuple[str, ...]:
+def _describe_same_kind(name: str, before: Collection[str], now: Collection[str]) -> tuple[str, ...]:
     """Return two lines of evidence: the objects of the same kind as `name` at the backup, and now."""
     kind = name.partition("/")[0] + "/"
     names_before = sorted(each for each in before if each.startswith(kind)) or [message("none")]
@@ -82,9 +82,9 @@ def _describe_changes(name: str, before: Mapping[str, Any], now: Mapping[str, An
 
 def find_backup_side_effects(before: ClusterState, after: ClusterState, backup_number: int) -> Iterator[Reason]:
     """Report each change to the swarm's objects, node settings or members that taking a backup caused."""
-    members = _find_member_changes(before, after)
-    node_settings = _compare_node_specs(before, after, former_names={})
-    for reason in (*compare_states(before, after, same_ids=True), *node_settings, *members):
+    member_changes = _find_member_changes(before, after)
+    node_changes = _compare_node_specs(before, after, former_names={})
+    for reason in (*compare_states(before, after, same_ids=True), *node_changes, *member_changes):
         text = message("backup {number}: {change}", number=backup_number, change=reason.text)
         yield Reason(Cause.CHANGED_THE_SWARM, text, reason.machine, evidence=reason.evidence)
 
@@ -100,13 +100,12 @@ def find_new_members(
 
 
 def _find_member_changes(before: ClusterState, after: ClusterState) -> Iterator[Reason]:
-    was = Counter(node.name for node in before.objects_with_prefix("node/"))
-    now = Counter(node.name for node in after.objects_with_prefix("node/"))
-    for name in sorted(was.keys() | now.keys()):
-        if was[name] != now[name]:
-            text = message(
-                "{machine} is listed {now} times instead of {was}", machine=name, was=was[name], now=now[name]
-            )
+    counts_before = Counter(node.name for node in before.objects_with_prefix("node/"))
+    counts_after = Counter(node.name for node in after.objects_with_prefix("node/"))
+    for name in sorted(counts_before.keys() | counts_after.keys()):
+        was, now = counts_before[name], counts_after[name]
+        if was != now:
+            text = message("{machine} is listed {now} times instead of {was}", machine=name, was=was, now=now)
             yield Reason(Cause.NODES_LOST, text, name)
 
 

@@ -13,6 +13,7 @@ from swarmdrill._internal.lab.swarm.machine import FIND_DATA_ROOT, Machine
 from swarmdrill._internal.lab.swarm.replies import DockerCallFailed
 
 DIAGNOSTICS_SECONDS = 20
+_REASON = message("collect diagnostics")
 # Names, sizes and hashes only: the raft files and keys never leave the machine.
 _LIST_STATE_FILES = (
     f"find {FIND_DATA_ROOT}/swarm {SWARM_DIR}-* -type f -printf '%s\\t%M\\t%TT\\t' -exec sha256sum {{}} \\; 2>&1"
@@ -29,14 +30,11 @@ def collect_diagnostics(cluster: Cluster, log_mark: LogMark) -> None:
     def collect_from(machine: Machine) -> None:
         record = partial(trace.observe, machine=machine.name)
         try:
-            record(
-                message("{machine}: engine log since the scenario began", machine=machine), log_mark.read_on(machine)
-            )
+            engine_log = log_mark.read_on(machine)
+            record(message("{machine}: engine log since the scenario began", machine=machine), engine_log)
             for line in _DOCKER_COMMANDS:
                 record(message("{machine}: docker {line}", machine=machine, line=line), _docker_output(machine, line))
-            listing = machine.run(
-                _LIST_STATE_FILES, check=False, timeout=DIAGNOSTICS_SECONDS, why=message("collect diagnostics")
-            )
+            listing = machine.run(_LIST_STATE_FILES, check=False, timeout=DIAGNOSTICS_SECONDS, why=_REASON)
             record(message("{machine}: state directory: size, mode, time, sha256", machine=machine), listing.stdout)
         except LabBroken as problem:
             record(message("{machine} does not answer", machine=machine), message_from_error(problem))
@@ -48,7 +46,7 @@ def collect_diagnostics(cluster: Cluster, log_mark: LogMark) -> None:
 def _docker_output(machine: Machine, line: str) -> str:
     """Return a docker command's output, or its error, so that the remaining diagnostics are still collected."""
     try:
-        reply = machine.engine.typed(line, timeout=DIAGNOSTICS_SECONDS, why=message("collect diagnostics"))
+        reply = machine.engine.typed(line, timeout=DIAGNOSTICS_SECONDS, why=_REASON)
     except DockerCallFailed as problem:
         return problem.stderr
     return reply.stdout + reply.stderr

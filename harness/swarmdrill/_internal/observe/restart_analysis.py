@@ -26,8 +26,7 @@ from swarmdrill._internal.lab.swarm.logs import LogMark
 from swarmdrill._internal.observe.state_markers import ManagerState
 
 START_SECONDS = 60
-# The name of the state in each manager's log, by manager name.
-StateNames = Mapping[str, str]
+StateNames = Mapping[str, str]  # by manager: a label for the swarm state in its Raft log, such as "the old state"
 
 
 @dataclass(frozen=True)
@@ -52,7 +51,7 @@ class Restart:
         }
 
     def predict(self, state_names: StateNames) -> Prediction:
-        """Return the outcomes that the Raft model allows. `state_names` names the state in each manager's log."""
+        """Return the outcomes that the Raft model allows."""
         return predict({name: position.to_log_position(state_names[name]) for name, position in self.positions.items()})
 
     def predict_single_restore(self, leader: str, restored_manager: str) -> Prediction:
@@ -86,7 +85,7 @@ class Restart:
 
 
 def _describe_head_start(positions: Collection[StartPosition]) -> Message:
-    """Describe, to 0.5 s, how much earlier the first manager with the newest Raft log started than the first without.
+    """Compare, to 0.5 s, the first start of a manager with the newest Raft log to the first start of any other.
 
     A manager that starts earlier also campaigns that much earlier, because all pick their timeouts the same way.
     """
@@ -132,7 +131,6 @@ def parse_all_starts(name: str, log: str) -> tuple[StartPosition, ...]:
 
 
 def parse_last_start_position(name: str, log: str) -> StartPosition:
-    """Return the Raft log position at the last start in an engine log. Raises LabBroken if it shows no start."""
     return parse_all_starts(name, log)[-1]
 
 

@@ -1,6 +1,4 @@
-"""Manage the lab of one test process: boot it on first use, hand out a clean cluster, and replace a broken lab. A lab's
-shape is the settings that it was booted with, such as the number of managers.
-"""
+"""Manage the lab of one test process: boot it on first use, hand out a clean cluster, and replace a broken lab."""
 
 import os
 from secrets import token_hex
@@ -38,7 +36,7 @@ class LabManager:
     def cluster(self, shape: Settings | None = None) -> Cluster:
         """Return a cluster with an empty swarm, booting a lab if there is none with the settings `shape`.
 
-        `shape` defaults to the run's settings. A lab of another shape is removed first, so that a worker never has two.
+        `shape` defaults to the run's settings. A lab that differs is removed first, so that a worker never has two.
         Raises UsageProblem or LabBroken.
         """
         lab_settings = shape or self._settings
@@ -60,15 +58,12 @@ class LabManager:
     def take_back(self, *, failed: bool, last: bool, since: LogMark, following: Settings | None = None) -> None:
         """Reset the cluster to an empty swarm after a scenario, or remove the lab so that a new one is booted.
 
-        A lab is replaced at once if its Docker version was changed, or if the next scenario needs another shape. A lab
+        A lab is replaced at once if its Docker version was changed, or if the next scenario needs other settings. A lab
         that no further scenario can use is not reset; its machines are only checked. If the reset or check fails, the
         lab is removed and LabBroken is raised, so that the scenario that broke the lab is the one reported.
 
-        Args:
-            failed: whether the scenario failed.
-            last: whether it was this process's last scenario.
-            since: the position in the logs from which diagnostics are collected.
-            following: the shape that the next scenario needs, if it is known.
+        `last` is true after this process's last scenario. Diagnostics are collected from the log position `since`.
+        `following` has the lab settings that the next scenario needs, if they are known.
         """
         current_lease = self._lease
         if current_lease is None:
@@ -85,19 +80,18 @@ class LabManager:
             trace.observe(message("replacing the lab because its Docker version was changed"), machines)
             self.close(force_removal=True)
             return
-        needs_other_shape = following is not None and following != current_lease.lab_settings
+        needs_other_settings = following is not None and following != current_lease.lab_settings
         try:
-            if last or needs_other_shape:
+            if last or needs_other_settings:
                 current_lease.cluster.on_each(_check_reachable, current_lease.cluster.machines)
             else:
                 current_lease.reset()
         except Exception as problem:
             diagnostics.collect_diagnostics(current_lease.cluster, since)
             self.close(force_removal=True)
-            raise LabBroken(
-                message("the lab could not be reset and was replaced: {problem}", problem=problem)
-            ) from problem
-        if needs_other_shape and not last:
+            text = message("the lab could not be reset and was replaced: {problem}", problem=problem)
+            raise LabBroken(text) from problem
+        if needs_other_settings and not last:
             self.close(force_removal=True)
 
     def close(self, *, force_removal: bool = False) -> None:

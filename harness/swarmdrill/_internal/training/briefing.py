@@ -35,7 +35,8 @@ def current_brief(lab: Lab, language: str) -> str:
 
 
 def game_day_brief(language: str) -> str:
-    return "\n\n".join("\n".join(wrap_to_width(translated(each, language), _WIDTH)) for each in _GAME_DAY_BRIEF)
+    paragraphs = ["\n".join(wrap_to_width(translated(each, language), _WIDTH)) for each in _GAME_DAY_BRIEF]
+    return "\n\n".join(paragraphs)
 
 
 def challenge_brief(state: ChallengeState, language: str) -> str:

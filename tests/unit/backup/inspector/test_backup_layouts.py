@@ -41,7 +41,8 @@ def test_backups_are_found_at_any_depth_and_under_rotated_names(state_directory:
         "manager3.tgz~",
         "manager4.tar",
     ]
-    assert {frozenset(each.contents) for each in states} == {frozenset(states[0].contents)}
+    for state in states:
+        assert set(state.contents) == set(states[0].contents)
 
 
 def to_v7_format(archive: bytes) -> bytes:
@@ -56,6 +57,7 @@ def to_v7_format(archive: bytes) -> bytes:
 
 
 def test_a_link_to_a_backup_elsewhere_is_followed(state_directory: Path, tmp_path: Path) -> None:
+    """A link to a parent directory and a dangling link add no backup."""
     links = tmp_path / "links"
     links.mkdir()
     (links / "current").symlink_to(state_directory)
@@ -72,9 +74,10 @@ def test_unreadable_archive_does_not_hide_the_others(state_directory: Path) -> N
     truncated.write_bytes(truncated.read_bytes()[:-200])
     with pytest.raises(UsageProblem, match=r"manager2.tar.gz is neither"):
         read_backup(state_directory.parent)
-    unread: list[UsageProblem] = []
-    assert [Path(each.name).name for each in read_backup(state_directory.parent, unread)] == ["manager1.tar.gz"]
-    assert "manager2.tar.gz is neither" in str(unread[0])
+    # Given a list, `read_backup` collects its errors there instead of raising them.
+    read_errors: list[UsageProblem] = []
+    assert [Path(each.name).name for each in read_backup(state_directory.parent, read_errors)] == ["manager1.tar.gz"]
+    assert "manager2.tar.gz is neither" in str(read_errors[0])
 
 
 def test_path_can_continue_inside_an_archive(state_directory: Path) -> None:
@@ -83,7 +86,8 @@ def test_path_can_continue_inside_an_archive(state_directory: Path) -> None:
     archive = pack_state(state_directory.parent / "all", name=".")
     states = read_backup(archive)
     assert [each.name for each in states] == [f"{archive}/manager1/swarm", f"{archive}/manager2/swarm"]
-    assert [read_backup(Path(each.name))[0].name for each in states] == [each.name for each in states]
+    for state in states:  # each name can be read as a path
+        assert read_backup(Path(state.name))[0].name == state.name
     assert len(read_backup(archive / "manager2")) == 1
     with pytest.raises(UsageProblem, match="contains no swarm state"):
         read_backup(archive / "manager3")

@@ -90,7 +90,8 @@ def corrupt_log(files: dict[str, bytes]) -> None:
 def zero_record_length(files: dict[str, bytes]) -> None:
     """Zero the length of a record in the middle of the log, so that an engine stops reading there."""
     (path,) = (each for each in files if each.startswith(WAL) and each.endswith(".wal"))
-    offset = [*frames(files[path])][3].offset
+    fourth_record = list(frames(files[path]))[3]
+    offset = fourth_record.offset  # of its 8-byte length field
     files[path] = files[path][:offset] + bytes(8) + files[path][offset + 8 :]
 
 
@@ -106,7 +107,7 @@ def replace_log(files: dict[str, bytes]) -> None:
 
 def replace_log_key(files: dict[str, bytes]) -> None:
     """Replace the key that encrypts the Raft log (the DEK), which is stored in a header of the node's private key."""
-    _, private_key = node_certificate("n1", "manager", 60)
+    _, private_key = node_certificate("n1", "manager", days=60)
     unrelated_dek = encode_message({2: b"x" * 32})  # field 2 holds the key
     files[NODE_KEY] = with_headers(private_key, raft_dek=b64encode(unrelated_dek))
 
@@ -118,12 +119,12 @@ def overwrite_file(path: str, content: bytes = b"") -> Damage:
     return damage
 
 
-def truncate_log(end: int) -> Damage:
-    """Truncate the log at the end of its last record or, if `end` is negative, that many bytes earlier."""
+def truncate_log(missing_bytes: int) -> Damage:
+    """Truncate the log `missing_bytes` before the end of its last record."""
 
     def damage(files: dict[str, bytes]) -> None:
         (path,) = (each for each in files if each.startswith(WAL))
-        files[path] = files[path][: end_of_records(files[path]) + end]
+        files[path] = files[path][: end_of_records(files[path]) - missing_bytes]
 
     return damage
 
@@ -132,10 +133,14 @@ def truncate_log(end: int) -> Damage:
     ("damage", "expected"),
     [
         pytest.param(
-            truncate_log(0), "0000000000000000-0000000000000000.wal is truncated", id="log without end marker"
+            truncate_log(missing_bytes=0),
+            "0000000000000000-0000000000000000.wal is truncated",
+            id="log without end marker",
         ),
         pytest.param(
-            truncate_log(-20), "0000000000000000-0000000000000000.wal is truncated", id="log cut within a record"
+            truncate_log(missing_bytes=20),
+            "0000000000000000-0000000000000000.wal is truncated",
+            id="log cut within a record",
         ),
         pytest.param(delete_file(ROOT_CA), "swarm-root-ca.crt is missing", id="no root CA"),
         pytest.param(
@@ -284,7 +289,7 @@ def test_locked_private_key_is_checked_with_the_unlock_key() -> None:
 def test_private_key_locked_in_openssl_format_is_accepted() -> None:
     """Old engines encrypt the key as OpenSSL does, with Proc-Type and DEK-Info headers."""
     files = BackupBuilder(locked=True).build_files()
-    _, private_key = node_certificate("n1", "manager", 60)
+    _, private_key = node_certificate("n1", "manager", days=60)
     key = load_pem_private_key(private_key, password=None)
     openssl_pem = key.private_bytes(
         Encoding.PEM, PrivateFormat.TraditionalOpenSSL, BestAvailableEncryption(UNLOCK_KEY_BYTES)
@@ -355,8 +360,14 @@ def test_hot_copy_is_a_warning() -> None:
     assert [finding.weight for finding in inspection.findings] == [Weight.TROUBLE]
 
 
-@pytest.mark.parametrize("segment", [0, 1], ids=["before the snapshot", "after the snapshot"])
-def test_damaged_segment_is_fatal_only_after_the_snapshot(segment: int) -> None:
+@pytest.mark.parametrize(
+    ("segment", "is_good", "finding_start"),
+    [
+        pytest.param(0, True, "an old part of its log", id="before the snapshot"),
+        pytest.param(1, False, "its log", id="after the snapshot"),
+    ],
+)
+def test_damaged_segment_is_fatal_only_after_the_snapshot(segment: int, is_good: bool, finding_start: str) -> None:
     builder = BackupBuilder()
     builder.log.cut()
     builder.change(SERVICE, encode_object("s1", "web", 3))
@@ -365,9 +376,9 @@ def test_damaged_segment_is_fatal_only_after_the_snapshot(segment: int) -> None:
     path = sorted(each for each in files if each.startswith(WAL))[segment]
     files[path] = flip_bit(files[path], offset=60)
     inspection = inspect_files(files)
-    assert inspection.is_good is (segment == 0)
+    assert inspection.is_good is is_good
     (damaged,) = (each.what for each in inspection.findings if "is damaged" in each.what)
-    assert damaged.startswith("an old part of its log" if segment == 0 else "its log")
+    assert damaged.startswith(finding_start)
 
 
 def test_missing_segment_before_the_snapshot_is_a_warning() -> None:

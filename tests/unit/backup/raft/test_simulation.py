@@ -1,7 +1,9 @@
 """The Raft simulation of a restore produces only outcomes that the Raft model's rules allow, and every outcome that the
 model calls usual. An outcome says whose state wins, and whether the managers' logs converge.
 
-By default, a `RestoreCase` has one election between backup and restore.
+By default, a `RestoreCase` has one election between backup and restore. `backup_length_step` is the number of entries
+by which the restored managers' backups differ. A `ReplicaFate` says how the followers' logs end up: ALIKE (the same as
+the leader's), DIVERGED (other content at the same index and term) or FROZEN (behind, or in another term).
 """
 
 import random
@@ -60,7 +62,9 @@ def clusters(draw: st.DrawFn) -> tuple[list[Entry], dict[str, LogPosition]]:
         last_term = entries[length - 1].term
         commit = max(0, length - draw(st.sampled_from([0, 0, 0, 1, 3])))
         term = last_term + draw(st.sampled_from([0, 0, 0, 1, 2]))
-        logs[f"manager{number}"] = LogPosition(term, last_term, length, commit, f"{length} entries")
+        logs[f"manager{number}"] = LogPosition(
+            term=term, last_term=last_term, last_index=length, commit=commit, state_name=f"{length} entries"
+        )
     return entries, logs
 
 
@@ -102,9 +106,8 @@ class TestAgainstTheModel:
         assert run.outcome == StartOutcome(BACKED_UP, ReplicaFate.ALIKE)
         assert predict(logs).allows(run.outcome)
         # With a real entry committed too, they cannot.
-        assert not predict(
-            logs | {"manager0": LogPosition(term=3, last_term=3, last_index=18, commit=17, state_name=NEWEST)}
-        ).allows(run.outcome)
+        committed_further = LogPosition(term=3, last_term=3, last_index=18, commit=17, state_name=NEWEST)
+        assert not predict(logs | {"manager0": committed_further}).allows(run.outcome)
 
     @pytest.mark.parametrize("backup_length_step", [0, 1])
     @pytest.mark.parametrize("elections", [0, 1, 2])
@@ -127,10 +130,8 @@ class TestOdds:
     def test_first_candidate_wins_after_one_election(self) -> None:
         runs = simulate_restarts(RestoreCase(managers=3, restored=2), trials=100, timing=IDEAL_TIMING)
         # manager3 is the one that was not restored.
-        assert {(run.first_candidate == "manager3", run.outcome.state_name) for run in runs} == {
-            (True, NEWEST),
-            (False, BACKED_UP),
-        }
+        assert {run.outcome.state_name for run in runs if run.first_candidate == "manager3"} == {NEWEST}
+        assert {run.outcome.state_name for run in runs if run.first_candidate != "manager3"} == {BACKED_UP}
 
     def test_newest_state_wins_a_third_of_trials_with_two_of_three_restored(self) -> None:
         counts = count_outcomes(RestoreCase(managers=3, restored=2), trials=600)
@@ -138,9 +139,8 @@ class TestOdds:
         assert counts[StartOutcome(NEWEST, ReplicaFate.ALIKE)] == pytest.approx(200, abs=40)
 
     def test_newest_state_always_wins_after_two_elections(self) -> None:
-        assert count_outcomes(
-            RestoreCase(managers=3, restored=2, elections=2), trials=100, timing=IDEAL_TIMING
-        ) == Counter({StartOutcome(NEWEST, ReplicaFate.ALIKE): 100})
+        counts = count_outcomes(RestoreCase(managers=3, restored=2, elections=2), trials=100, timing=IDEAL_TIMING)
+        assert counts == Counter({StartOutcome(NEWEST, ReplicaFate.ALIKE): 100})
 
     @pytest.mark.nightly
     def test_newest_state_wins_two_thirds_of_trials_with_uneven_backups(self) -> None:
@@ -149,18 +149,17 @@ class TestOdds:
 
     def test_the_same_seed_gives_the_same_counts(self) -> None:
         case = RestoreCase(managers=5, restored=3)
-        assert (
-            count_outcomes(case, trials=20)
-            == count_outcomes(case, trials=20)
-            != count_outcomes(case, trials=20, seed=2)
-        )
+        counts = count_outcomes(case, trials=20, seed=1)
+        assert count_outcomes(case, trials=20, seed=1) == counts
+        assert count_outcomes(case, trials=20, seed=2) != counts
 
     def test_an_election_takes_ten_to_twenty_seconds(self) -> None:
         seconds = [
             run.seconds_to_leader
             for run in simulate_restarts(RestoreCase(managers=3, restored=0), trials=50, timing=IDEAL_TIMING)
         ]
-        assert 10 <= min(seconds) < 12 < max(seconds) < 21
+        assert 10 <= min(seconds) < 12
+        assert 12 < max(seconds) < 21
 
     @pytest.mark.parametrize(
         "arguments",
@@ -196,17 +195,14 @@ class TestTime:
         assert [name for name, each in cluster.replicas.items() if each.term > 2] == [cluster.first_candidate]
 
     def test_simulation_ends_leaderless_at_its_time_limit(self) -> None:
-        run = simulate_restart(*single_manager(), random.Random(1), SimulationTiming(timeout_seconds=5))
+        case = RestoreCase(managers=1, restored=0)
+        too_short = SimulationTiming(timeout_seconds=5)  # an election takes at least 10 s
+        run = simulate_restart(case.newest_entries(), case.log_positions(), random.Random(1), too_short)
         assert run.outcome == StartOutcome("", ReplicaFate.LEADERLESS)
 
 
-def single_manager() -> tuple[tuple[Entry, ...], dict[str, LogPosition]]:
-    case = RestoreCase(managers=1, restored=0)
-    return case.newest_entries(), case.log_positions()
-
-
 class TestFate:
-    LEADER_LOG = ReplicatedLog([Entry(1, "a"), Entry(3), Entry(3, "b")], 3)
+    LEADER_LOG = ReplicatedLog([Entry(1, "a"), Entry(3), Entry(3, "b")], commit_index=3)
 
     @pytest.mark.parametrize(
         ("entries", "expected"),
@@ -220,7 +216,7 @@ class TestFate:
         ],
     )
     def test_follower_log_is_classified_against_the_leaders(self, entries: list[Entry], expected: ReplicaFate) -> None:
-        assert classify_log(self.LEADER_LOG, ReplicatedLog(entries, 1)) is expected
+        assert classify_log(self.LEADER_LOG, ReplicatedLog(entries, commit_index=1)) is expected
 
 
 class TestWhileTheOthersRun:
@@ -243,7 +239,7 @@ class TestWhileTheOthersRun:
         until = cluster.now + 3
         cluster.run(lambda: cluster.now > until)
         del cluster.panic_messages[name]
-        restored_log = ReplicatedLog(cluster.replicas[name].log.entries_from()[:length], length)
+        restored_log = ReplicatedLog(cluster.replicas[name].log.entries_from()[:length], commit_index=length)
         cluster.replicas[name] = Replica(
             name, tuple(cluster.replicas), restored_log, restored_log.last_term, random.Random(1)
         )

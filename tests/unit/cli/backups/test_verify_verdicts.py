@@ -27,7 +27,7 @@ from swarmdrill._internal.pytestplugin.jobs import verify
 SetLabResult = Callable[..., list[VerifyJob]]
 CENTURY_DAYS = 36500  # a certificate lifetime that outlasts these tests
 FREE_SUBNET = "--subnet=10.213.7.0/24"  # the backed-up manager, 10.0.0.1, is outside it
-ESCAPED_PACKET = OutboundTraffic({}, {"manager1": ["192.0.2.1"]})  # it got past the lab's isolation
+ESCAPED_PACKET = OutboundTraffic(attempted={}, leaked={"manager1": ["192.0.2.1"]})
 
 
 @pytest.fixture
@@ -36,7 +36,7 @@ def backup(tmp_path: Path) -> str:
 
 
 @pytest.fixture
-def lab(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> SetLabResult:
+def fake_lab(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> SetLabResult:
     """A function that replaces the lab's pytest session with one that has this exit status and these result fields.
 
     It returns the list that receives the session's requests. The session's last pytest plugin is the job, which
@@ -48,7 +48,7 @@ def lab(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> SetLabResult:
 
     def set_result(status: pytest.ExitCode = pytest.ExitCode.OK, **fields: Any) -> list[VerifyJob]:
         requests: list[VerifyJob] = []
-        defaults = {"problems": [], "notes": [], "objects": [], "traffic": OutboundTraffic({}, {})}
+        defaults = {"problems": [], "notes": [], "objects": [], "traffic": OutboundTraffic(attempted={}, leaked={})}
         defaults |= {"not_checked": [], "services": (), "nodes": (), "advice": {}, "recording": ""}
         defaults["findings"] = [Reason(Cause.OBJECTS_LOST, each) for each in fields.get("problems", ())]
 
@@ -97,11 +97,11 @@ def test_status_json_and_metrics_agree(
     lab_result: dict[str, Any],
     status: ExitStatus,
     verdict: str,
-    lab: SetLabResult,
+    fake_lab: SetLabResult,
     backup: str,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    lab(**lab_result)
+    fake_lab(**lab_result)
     metrics = Path(backup).with_name("verify.prom")
     assert main(["verify", "--json", FREE_SUBNET, f"--metrics={metrics}", backup]) == status
     document = json.loads(capsys.readouterr().out)
@@ -112,7 +112,11 @@ def test_status_json_and_metrics_agree(
 
 
 def test_findings_survive_a_later_lab_failure(
-    lab: SetLabResult, backup: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+    fake_lab: SetLabResult,
+    backup: str,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
 ) -> None:
     def lose_a_secret_then_fail(self: RestoredBackup) -> None:
         self.findings.append(Reason(Cause.OBJECTS_LOST, "secret tls was not restored"))
@@ -138,7 +142,7 @@ def test_findings_survive_a_later_lab_failure(
 
 
 def test_a_host_failure_before_the_boot_still_prints_json(
-    lab: SetLabResult, backup: str, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+    fake_lab: SetLabResult, backup: str, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     def fail(*_: object) -> None:
         raise LabBroken(message("Docker does not answer"))
@@ -148,32 +152,32 @@ def test_a_host_failure_before_the_boot_still_prints_json(
     assert json.loads(capsys.readouterr().out)["unknown_causes"] == ["the lab broke: Docker does not answer"]
 
 
-def test_escaped_packet_is_reported(lab: SetLabResult, backup: str, capsys: pytest.CaptureFixture[str]) -> None:
-    lab(traffic=ESCAPED_PACKET)
+def test_escaped_packet_is_reported(fake_lab: SetLabResult, backup: str, capsys: pytest.CaptureFixture[str]) -> None:
+    fake_lab(traffic=ESCAPED_PACKET)
     main(["verify", FREE_SUBNET, backup])
     assert capsys.readouterr().out.splitlines()[-1] == "? the lab broke: packets escaped from manager1 to 192.0.2.1"
 
 
 def test_service_that_cannot_run_in_the_lab_is_not_a_failure(
-    lab: SetLabResult, backup: str, capsys: pytest.CaptureFixture[str]
+    fake_lab: SetLabResult, backup: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    lacks = [UnmetRequirement(RequirementKind.STAND_IN, "it ended")]
-    lab(objects=[RestoredObject("service", "web", "s1", RestoredAs.SAME, runs=False, lacks=lacks)])
+    unmet = [UnmetRequirement(RequirementKind.STAND_IN, "it ended")]
+    fake_lab(objects=[RestoredObject("service", "web", "s1", RestoredAs.SAME, runs=False, lacks=unmet)])
     assert main(["verify", FREE_SUBNET, backup]) == ExitStatus.GOOD
     assert "restored, but cannot run in this lab:\n  web: stand-in: it ended\n" in capsys.readouterr().out
 
 
 def test_subnet_that_contains_a_managers_address_is_rejected(
-    lab: SetLabResult, backup: str, capsys: pytest.CaptureFixture[str]
+    fake_lab: SetLabResult, backup: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    requests = lab()
+    requests = fake_lab()
     assert main(["verify", "--subnet=10.0.0.0/24", backup]) == ExitStatus.BAD_REQUEST
     assert requests == []
     assert "a backed-up manager has an address in 10.0.0.0/24" in capsys.readouterr().err
 
 
-def test_a_key_from_a_pipe_reaches_the_lab(lab: SetLabResult, tmp_path: Path) -> None:
-    requests = lab()
+def test_a_key_from_a_pipe_reaches_the_lab(fake_lab: SetLabResult, tmp_path: Path) -> None:
+    requests = fake_lab()
     read_fd, write_fd = os.pipe()
     os.write(write_fd, UNLOCK_KEY.encode())
     os.close(write_fd)
@@ -186,7 +190,7 @@ def test_a_key_from_a_pipe_reaches_the_lab(lab: SetLabResult, tmp_path: Path) ->
 
 def test_metrics_have_the_times_of_the_run_the_backup_and_the_certificate_expiry(backup: str, tmp_path: Path) -> None:
     for file in Path(backup).rglob("*"):
-        os.utime(file, (1_700_000_000,) * 2)
+        os.utime(file, (1_700_000_000, 1_700_000_000))
     started = time.time()
     metrics = tmp_path / "verify.prom"
     main(["verify", "--offline", f"--metrics={metrics}", backup])
@@ -205,8 +209,10 @@ def test_metrics_change_from_good_to_unknown_if_the_backup_is_missing(backup: st
     assert active_verdicts(tmp_path / "verify.prom") == ["unknown"]
 
 
-def test_json_report_identifies_its_observations(lab: SetLabResult, backup: str, tmp_path: Path, capsys: Any) -> None:
-    lab(recording='{"recorded": true}')
+def test_json_report_identifies_its_observations(
+    fake_lab: SetLabResult, backup: str, tmp_path: Path, capsys: Any
+) -> None:
+    fake_lab(recording='{"recorded": true}')
     assert main(["verify", "--json", FREE_SUBNET, backup]) == ExitStatus.GOOD
     digest = hashlib.sha256((tmp_path / "reports/observations.json").read_bytes()).hexdigest()
     assert json.loads(capsys.readouterr().out)["observations"] == digest

@@ -32,6 +32,7 @@ VOLUMES = {
     "plugin": {"driver": "rexray"},
     "logs": {"driver_opts": {"type": "none", "o": "bind", "device": "/var/log"}},
 }
+# Mounts that hold no application data, and so get no warning from `certify --check`.
 SYSTEM_MOUNTS = [
     "/var/run/docker.sock:/s",
     "/srv/app.sock:/t",
@@ -62,11 +63,12 @@ def project(tmp_path, monkeypatch):
 
 
 def save_stack(mounts, image):
+    """Write a stack with one service, `db`. The drill deploys it as `app`, so its names get the prefix `app_`."""
     service = {"image": image, "volumes": mounts}
     Path("stack.yml").write_text(json.dumps({"services": {"db": service}, "volumes": VOLUMES}))
 
 
-def check_warnings(capsys, mounts, data, *, image="other", extra_drill_lines=""):
+def run_check(capsys, mounts, data, *, image="other", extra_drill_lines=""):
     """Run `certify --check` on a service with `mounts` and a drill with these `data:` keys. Return the warnings."""
     save_stack(mounts, image)
     lines = f"data: {{{data}}}\ndisasters: [everything-lost]\nexternal: {{binds: [./conf/, /mnt/up/, /srv/app.sock]}}\n"
@@ -76,7 +78,7 @@ def check_warnings(capsys, mounts, data, *, image="other", extra_drill_lines="")
 
 
 def test_check_prints_one_warning_per_kind_of_uncovered_mount(capsys):
-    anonymous, volumes, binds = check_warnings(capsys, ALL_MOUNT_KINDS, data="")
+    anonymous, volumes, binds = run_check(capsys, ALL_MOUNT_KINDS, data="")
     assert ": app_db:/cache. " in anonymous
     # With --stand-in, the lab replaces the images, and uses local volumes in place of remote ones.
     assert ": app_nas, app_plugin, app_rows, slot-{{.Task.Slot}}. " in volumes
@@ -99,7 +101,7 @@ def test_remote_volumes_need_a_query(capsys):
     ids=["listed or excluded", "query without a volume"],
 )
 def test_covered_and_excluded_data_is_not_reported_as_uncovered(capsys, data, warnings):
-    assert check_warnings(capsys, ALL_MOUNT_KINDS, data) == warnings
+    assert run_check(capsys, ALL_MOUNT_KINDS, data) == warnings
 
 
 @pytest.mark.parametrize(
@@ -109,7 +111,7 @@ def test_covered_and_excluded_data_is_not_reported_as_uncovered(capsys, data, wa
 )
 @pytest.mark.parametrize("data", ["volumes: [rows]", "queries: [{service: db, exec: ls}]"])
 def test_warning_says_how_to_fix_an_anonymous_volume_inside_a_listed_one(capsys, image, mounts, data):
-    (line,) = [each for each in check_warnings(capsys, mounts, data, image=image) if each != AMBIGUOUS_QUERY_WARNING]
+    (line,) = [each for each in run_check(capsys, mounts, data, image=image) if each != AMBIGUOUS_QUERY_WARNING]
     assert f"Mount app_rows at {DATA_PATH} instead of /var/lib/postgresql," in line
 
 
@@ -123,12 +125,12 @@ def test_warning_says_how_to_fix_an_anonymous_volume_inside_a_listed_one(capsys,
     ids=["named volume", "tmpfs", "excluded"],
 )
 def test_an_images_volume_can_be_mounted_or_excluded(capsys, mounts, data):
-    assert check_warnings(capsys, mounts, data, image="pg:1") == []
+    assert run_check(capsys, mounts, data, image="pg:1") == []
 
 
 @pytest.mark.parametrize("mount", ["rows:/var/lib/postgres", f"rows:{DATA_PATH}/base"])
 def test_an_images_volume_outside_a_listed_one_gets_a_warning(capsys, mount):
-    (line,) = check_warnings(capsys, [mount], "volumes: [rows]", image="pg:1")
+    (line,) = run_check(capsys, [mount], "volumes: [rows]", image="pg:1")
     assert f"start empty in every new task: app_db:{DATA_PATH}. " in line
 
 
@@ -143,7 +145,7 @@ def test_an_archived_image_is_read(capsys, config, mode):
             member = tarfile.TarInfo(name)
             member.size = len(text)
             archive.addfile(member, io.BytesIO(text))
-    (line,) = check_warnings(
+    (line,) = run_check(
         capsys,
         [PARENT_MOUNT],
         "volumes: [rows]",
@@ -156,10 +158,11 @@ def test_an_archived_image_is_read(capsys, config, mode):
 def test_init_names_everything_that_its_steps_leave_out(capsys):
     save_stack([PARENT_MOUNT, *ALL_MOUNT_KINDS], "pg:1")
     assert main(["init"]) == 0
-    hidden, anonymous, refusal, volumes = capsys.readouterr().err.splitlines()
-    assert f"Mount app_rows at {DATA_PATH}" in hidden
+    misplaced_mount, anonymous, refusal, skipped_volumes = capsys.readouterr().err.splitlines()
+    assert f"Mount app_rows at {DATA_PATH}" in misplaced_mount
     assert ": app_db:/cache. " in anonymous
     assert "DISPOSABLE_VOLUMES in swarm-backup/backup.conf" in refusal
-    assert "The backup skips these mounts" in volumes
-    assert ": app_logs, app_nas, app_plugin. " in volumes
-    assert "binds: [./conf, /mnt/up]" in Path("drill.yaml").read_text().partition("\ndata:")[2]
+    assert "The backup skips these mounts" in skipped_volumes
+    assert ": app_logs, app_nas, app_plugin. " in skipped_volumes
+    _, _, data_section = Path("drill.yaml").read_text().partition("\ndata:")
+    assert "binds: [./conf, /mnt/up]" in data_section

@@ -21,8 +21,10 @@ def run_with_failing_update(status, stderr):
     """Run the commands on a fake manager whose service update ends with `status` and `stderr`. Return the calls."""
 
     def docker(*argv, **_):
-        status_and_output = (status, "", stderr) if "--env-add=MIXED=yes" in argv else (0, "", "")
-        return classify_reply("manager1", " ".join(argv), *status_and_output, 1, timeout_seconds=60)
+        is_service_update = "--env-add=MIXED=yes" in argv
+        exit_status, error = (status, stderr) if is_service_update else (0, "")
+        stdout, seconds = "", 1
+        return classify_reply("manager1", " ".join(argv), exit_status, stdout, error, seconds, timeout_seconds=60)
 
     tasks = SimpleNamespace(documents=lambda: [{"Status": {"Err": KNOWN_RACE_ERROR}}, {"Status": {}}])
     manager = SimpleNamespace(name="manager1", engine=SimpleNamespace(docker=docker, listed=lambda *_, **__: tasks))

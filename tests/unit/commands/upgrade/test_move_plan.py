@@ -29,12 +29,17 @@ def test_each_order_upgrades_the_nodes_in_its_sequence(order: MemberOrder, expec
     assert all(each.tests_mixed_versions for each in SIZE.generate_moves(order))
 
 
-@pytest.mark.parametrize("size", [SIZE, SwarmSize(1, 0), SwarmSize(5, 2, upgrade_count=2)])
+@pytest.mark.parametrize(
+    "size",
+    [SIZE, SwarmSize(managers=1, workers=0), SwarmSize(managers=5, workers=2, upgrade_count=2)],
+    ids=["usual", "single node", "two upgrades"],
+)
 def test_random_plans_are_complete_and_reproducible(size: SwarmSize) -> None:
     for seed in range(100):
         moves = size.generate_moves(MemberOrder.RANDOM, seed)
         assert size.is_complete_plan(moves)
-        assert size.parse_moves(format_moves(moves)) == moves == size.generate_moves(MemberOrder.RANDOM, seed)
+        assert size.parse_moves(format_moves(moves)) == moves
+        assert size.generate_moves(MemberOrder.RANDOM, seed) == moves
 
 
 def test_most_random_plans_include_a_downgrade() -> None:
@@ -44,7 +49,16 @@ def test_most_random_plans_include_a_downgrade() -> None:
 
 
 @pytest.mark.parametrize(
-    "text", ["", "boss", "leader:back", "leader,leader", "leader+leader", "leader,leader+worker1:back", "leader:5"]
+    "text",
+    [
+        pytest.param("", id="empty"),
+        pytest.param("boss", id="unknown node"),
+        pytest.param("leader:back", id="downgrade before an upgrade"),
+        pytest.param("leader,leader", id="upgraded twice"),
+        pytest.param("leader+leader", id="twice in one step"),
+        pytest.param("leader,leader+worker1:back", id="downgrade of a node that was not upgraded"),
+        pytest.param("leader:5", id="pause without a unit"),
+    ],
 )
 def test_invalid_plans_are_refused(text: str) -> None:
     with pytest.raises(UsageProblem, match="each step must have the form WHO"):
@@ -69,7 +83,8 @@ def test_failing_plan_is_shrunk_without_repeating_a_candidate(needed: list[str],
 
     moves = SIZE.parse_moves("follower2:mixed:3s,follower1:7s,follower2:back:mixed,follower2,leader:mixed:2s,worker1")
     assert format_moves(SIZE.shrink_plan(moves, fails)) == shortest
-    assert len(candidates) == len(set(candidates)) < 30
+    assert len(candidates) == len(set(candidates))
+    assert len(candidates) < 30
     assert all(map(SIZE.is_valid_plan, candidates))
 
 

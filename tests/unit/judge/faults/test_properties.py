@@ -38,6 +38,7 @@ from swarmdrill._internal.judge.faults.runs import is_damage_unnoticed
 from swarmdrill._internal.judge.reasons import DrillVerdict
 from swarmdrill._internal.judge.recording import Recording, read_recordings
 
+# `EXIT_0` and `EXIT_1` are the results of a procedure's steps. `RUNNING` and `STOPPED` describe the swarm after them.
 # A backup that fails, but has written one file.
 PARTIAL_BACKUP = BackupObservation(EXIT_1, new_files=1, swarm=RUNNING)
 FAILED_RESTORE = RestoreObservation(EXIT_1, RUNNING)
@@ -195,10 +196,8 @@ def test_backup_that_restores_only_before_the_faults_violates_the_next_backup_pr
     ],
 )
 def test_first_backup_that_fails_is_the_procedures_failure_unless_the_lab_broke(doubts, verdict):
-    assert (
-        judge_faults(FaultRecording(checkpoints=(), first_backups=(HARMLESS_FAILED_BACKUP,), doubts=doubts)).verdict
-        == verdict
-    )
+    observed = FaultRecording(checkpoints=(), first_backups=(HARMLESS_FAILED_BACKUP,), doubts=doubts)
+    assert judge_faults(observed).verdict == verdict
 
 
 def test_data_that_the_disaster_spared_is_named():
@@ -210,7 +209,9 @@ def test_fault_recording_is_read_from_a_file_that_also_has_disaster_recordings()
     observed = recording(trial(backup=PARTIAL_BACKUP, restore=OLD_DATA_RESTORE))
     content = f"[{Recording((RUNNING,)).dump()},{observed.dump()}]".encode()
     assert read_fault_recordings(content) == [observed]
-    assert [len(each.checkpoints) for each in read_recordings(content)] == [1, 0]
+    disaster_recording, fault_recording = read_recordings(content)
+    assert len(disaster_recording.checkpoints) == 1
+    assert len(fault_recording.checkpoints) == 0
 
 
 @pytest.mark.parametrize(

@@ -33,6 +33,7 @@ def lab(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Lab:
 
 
 def store_plan(lab: Lab, docker_host: str) -> None:
+    """Store a plan in which only `docker_host` matters."""
     lab.store_plan(
         Plan(
             id="x",
@@ -88,9 +89,8 @@ def test_each_host_is_recorded_once_until_the_hosts_are_forgotten(lab: Lab) -> N
     assert engine_addresses(hosts.known_hosts(this_host(SOCKET_HOST))) == [SOCKET_HOST]
     for engine in (DEFAULT_SOCKET, SOCKET_HOST, DEFAULT_SOCKET):
         hosts.record_host(this_host(engine))
-    assert (locations.state_directory() / "docker-hosts").read_text(
-        encoding="utf-8"
-    ) == f"{DEFAULT_SOCKET}\n{SOCKET_HOST}\n"
+    hosts_file = locations.state_directory() / "docker-hosts"
+    assert hosts_file.read_text(encoding="utf-8") == f"{DEFAULT_SOCKET}\n{SOCKET_HOST}\n"
     assert engine_addresses(hosts.known_hosts(this_host(SOCKET_HOST))) == [SOCKET_HOST, DEFAULT_SOCKET]
     hosts.forget_hosts()
     hosts.forget_hosts()  # forgetting twice is harmless

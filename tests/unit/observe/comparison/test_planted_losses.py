@@ -1,6 +1,7 @@
 """`expect_detected` passes only if a deliberate change to the swarm (a planted loss) is detected and then undone."""
 
 from collections.abc import Callable
+from dataclasses import replace
 
 import pytest
 
@@ -45,13 +46,12 @@ def swarm(fake_engine: FakeEngine) -> SampleSwarm:
 def test_detected_and_undone_loss_passes(swarm: SampleSwarm, fake_engine: FakeEngine) -> None:
     description = expect_detected(machine("manager1", fake_engine), DRAIN)
     assert description == "node/manager2 Spec.Availability: was active, is drain"
-    assert fake_engine.shell_commands == ["node update drain", "node update active"] * 2, (
-        "a warm-up, then the real round"
-    )
+    # The loss is planted and undone twice: as a warm-up, and then for the comparison.
+    assert fake_engine.shell_commands == ["node update drain", "node update active"] * 2
 
 
 def test_undetected_loss_fails(swarm: SampleSwarm, fake_engine: FakeEngine) -> None:
-    undetectable = PlantedLoss(("node/manager2 Spec.Role",), DRAIN.plant_commands, DRAIN.undo_commands)
+    undetectable = replace(DRAIN, fields=("node/manager2 Spec.Role",))  # a drain does not change the role
     with pytest.raises(ConditionNotMet, match=r"not detected: node/manager2 Spec\.Role"):
         expect_detected(machine("manager1", fake_engine), undetectable)
 
@@ -69,11 +69,7 @@ def test_loss_that_is_not_undone_fails_unless_its_field_is_declared_unrestorable
     permanent = PlantedLoss(fields=("node/manager2 Spec.Labels",), plant_commands=("node label",))
     with pytest.raises(ConditionNotMet, match=r"same again; observed: node/manager2 Spec\.Labels\.count"):
         expect_detected(machine("manager1", fake_engine), permanent)
-    declared_unrestorable = PlantedLoss(
-        permanent.fields,
-        permanent.plant_commands,
-        unrestorable_fields=(IgnoredField("node", "Spec.Labels", "is counted"),),
-    )
+    declared_unrestorable = replace(permanent, unrestorable_fields=(IgnoredField("node", "Spec.Labels", "is counted"),))
     assert "Spec.Labels.count: was" in expect_detected(machine("manager1", fake_engine), declared_unrestorable)
 
 

@@ -45,7 +45,7 @@ def test_the_schema_describes_every_member() -> None:
 def object_schemas(part: Any) -> list[dict[str, Any]]:
     """Return every object schema in `part`, including `part` itself."""
     if isinstance(part, list):
-        return [schemas for item in part for schemas in object_schemas(item)]
+        return [inner for item in part for inner in object_schemas(item)]
     if not isinstance(part, dict):
         return []
     schemas = [part] if part.get("type") == "object" else []

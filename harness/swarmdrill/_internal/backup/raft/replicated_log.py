@@ -14,10 +14,8 @@ class Panic(Exception):
 
 @dataclass(frozen=True)
 class Entry:
-    """A log entry. `content` is empty for the first entry of each new leader."""
-
     term: int
-    content: str = ""
+    content: str = ""  # empty for the first entry of each new leader
 
 
 class ReplicatedLog:
@@ -67,11 +65,12 @@ class ReplicatedLog:
         """
         if self.term_at(index) != term:
             return False
-        for entry_index, entry in enumerate(entries, index + 1):
+        for offset, entry in enumerate(entries):
+            entry_index = index + 1 + offset
             if self.term_at(entry_index) != entry.term:
                 if entry_index <= self.commit_index:
                     raise Panic(f"entry {entry_index} conflict with committed entry [committed({self.commit_index})]")
-                self._entries[entry_index:] = entries[entry_index - index - 1 :]
+                self._entries[entry_index:] = entries[offset:]
                 break
         self.commit_to(min(commit, index + len(entries)))
         return True

@@ -52,6 +52,7 @@ from swarmdrill._internal.reports import owned_files
 SCENARIO = launcher.JOB_SCENARIOS_DIRECTORY / "verify_drill.py"
 # The options of `verify` that apply only without --drill, when just the swarm's state is checked.
 _STATE_ONLY_OPTIONS = ("offline", "latest", "exclude", "expect", "policy")
+_RestoreJob = Job[request.RealBackupRequest, RealBackupOutcome]
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
@@ -67,7 +68,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         key = ensure_signing_key(arguments.key, find_key_directory(settings))
         finished = replace(_verify(arguments, result), seconds=round(time.monotonic() - started, 1))
         report.write_signed(finished, settings.reports_dir, key)
-        result = finished
+        result = finished  # only now, so that the metrics never show a verdict that was not signed
     finally:
         # Write the metrics even after a bad request, or the verdict of an earlier run would stay.
         if arguments.metrics:
@@ -113,11 +114,11 @@ def _verify(arguments: argparse.Namespace, result: DrillVerification) -> DrillVe
     provider = request.require_isolating_provider(settings)
     stacks = request.load_checked_stacks(drill, settings, process_environment())
     inputs = InputDigests(original_drill, stacks, procedure={}, daemon_json=settings.daemon_json)
-    nodes = [*lab_nodes(settings.managers, settings.workers, {})]
+    node_names = [*lab_nodes(settings.managers, settings.workers, {})]
     declared_nodes = interpolated_nodes(drill.drill, stacks)
-    by_hostname = {each.hostname: name for name, each in declared_nodes.items() if each.hostname and name in nodes}
     # The backup may name a machine by its production host name or by its name in the lab.
-    lab_names = by_hostname | {name: name for name in (*nodes, layout.CLIENT)}
+    lab_names = {node.hostname: name for name, node in declared_nodes.items() if node.hostname and name in node_names}
+    lab_names |= {name: name for name in (*node_names, layout.CLIENT)}
     parts = layout.find_parts(arguments.backups[0], drill.drill, lab_names)
     size = layout.measure_backup(*(each.source for each in parts))
     result = replace(
@@ -129,13 +130,13 @@ def _verify(arguments: argparse.Namespace, result: DrillVerification) -> DrillVe
         backup_written=datetime.fromtimestamp(size.newest_mtime, UTC) if size.files else None,
         inputs={each.name: each.sha256 for each in inputs.signed_digests},
     )
-    if findings := [*_check_files(arguments, size)]:
+    if findings := [*_check_backup_size_and_age(arguments, size)]:
         return _with_judgement(result, Judgement(findings))
     backed_up_nodes = read_backed_up_nodes(parts, unlock.parse_keys(unlock.read_key_text(arguments)))
-    identities = assign_identities(nodes, declared_nodes, backed_up_nodes)
+    identities = assign_identities(node_names, declared_nodes, backed_up_nodes)
     warnings = [
-        *_list_warnings(original_drill, identities),
-        *_list_old_parts(arguments, parts),
+        *_warn_of_lab_differences(original_drill, identities),
+        *_warn_of_old_parts(arguments, parts),
         *warn_of_other_engines(backed_up_nodes, settings.engine),
         *(line for stack in stacks.values() for line in stack.adaptation.substitutions),
     ]
@@ -149,9 +150,8 @@ def _verify(arguments: argparse.Namespace, result: DrillVerification) -> DrillVe
         if shortage := describe_shortage(node_storage, size.bytes):
             return _with_judgement(result, Judgement(unknown_causes=[shortage]))
         log = PrivateLog(settings.state_dir, Concealer(request.list_public_names(drill, stacks, identities)))
-        job = Job[request.RealBackupRequest, RealBackupOutcome](
-            request.RealBackupRequest(drill_with_secrets, stacks, parts, size, identities, storage, log)
-        )
+        job_request = request.RealBackupRequest(drill_with_secrets, stacks, parts, size, identities, storage, log)
+        job = _RestoreJob(job_request)
         lab_settings = single_use_settings(settings, [each.address for each in identities.values()])
         result = _restore(job, replace(lab_settings, record_states=False, limit_disks=False), arguments, result)
         inputs.require_unchanged()
@@ -161,7 +161,7 @@ def _verify(arguments: argparse.Namespace, result: DrillVerification) -> DrillVe
     return result
 
 
-def _check_files(arguments: argparse.Namespace, size: layout.BackupSize) -> Iterator[Reason]:
+def _check_backup_size_and_age(arguments: argparse.Namespace, size: layout.BackupSize) -> Iterator[Reason]:
     """Report a backup that is empty or older than `--max-age`, so that no lab is booted for it."""
     max_age = parse_max_age(arguments.max_age, "26h or 7d") if arguments.max_age else None
     if not size.bytes:
@@ -170,7 +170,7 @@ def _check_files(arguments: argparse.Namespace, size: layout.BackupSize) -> Iter
         yield Reason(Cause.STALE_BACKUP, message("The backup's newest file is older than {age}", age=arguments.max_age))
 
 
-def _list_old_parts(arguments: argparse.Namespace, parts: Sequence[layout.BackupPart]) -> Iterator[Message]:
+def _warn_of_old_parts(arguments: argparse.Namespace, parts: Sequence[layout.BackupPart]) -> Iterator[Message]:
     """Warn of each part that is older than `--max-age`. That is no failure: some parts, like images, rarely change."""
     if not arguments.max_age or len(parts) < 2:
         return
@@ -181,7 +181,7 @@ def _list_old_parts(arguments: argparse.Namespace, parts: Sequence[layout.Backup
             yield message("Every file in {path} is older than {age}.", path=part.source, age=arguments.max_age)
 
 
-def _list_warnings(drill: LoadedDrill, identities: Mapping[str, Identity]) -> Iterator[Message]:
+def _warn_of_lab_differences(drill: LoadedDrill, identities: Mapping[str, Identity]) -> Iterator[Message]:
     if drill.drill.lab.allow or drill.drill.lab.network == "open":
         yield message("A real backup runs in a fully isolated lab, so lab.network and lab.allow are ignored.")
     if unknown := [name for name, each in identities.items() if not each.address]:
@@ -191,10 +191,7 @@ def _list_warnings(drill: LoadedDrill, identities: Mapping[str, Identity]) -> It
 
 
 def _restore(
-    job: Job[request.RealBackupRequest, RealBackupOutcome],
-    settings: Settings,
-    arguments: argparse.Namespace,
-    result: DrillVerification,
+    job: _RestoreJob, settings: Settings, arguments: argparse.Namespace, result: DrillVerification
 ) -> DrillVerification:
     """Run the job in a lab, and return `result` with its outcome. Raises UsageProblem or KeyboardInterrupt."""
     log = job.request.private_log

@@ -1,9 +1,9 @@
 """Restore a backup in a lab for `swarmdrill verify`. This module is separate because it takes over a second to load."""
 
 import argparse
-import dataclasses
 import secrets
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 
 from swarmdrill._internal.base.errors import ExitStatus, LabBroken, UsageProblem
@@ -30,28 +30,28 @@ def restore(
     reject_sharding(settings)
     images = find_image_archives(arguments)
     try:
-        lab = lab_settings(settings, plan, offline_result.engine)
+        run_settings = lab_settings(settings, plan, offline_result.engine)
     except LabBroken as problem:
         why = message("the lab broke: {problem}", problem=summarize_error(problem))
         return _with_unknown_verdict(offline_result, [why]), ExitStatus.LAB_BROKE
-    offline_result = dataclasses.replace(
-        offline_result, notes=(*offline_result.notes, *daemon_json.load_daemon_config(lab).dropped_keys_message)
-    )
+    config_notes = daemon_json.load_daemon_config(run_settings).dropped_keys_message
+    offline_result = replace(offline_result, notes=(*offline_result.notes, *config_notes))
     keys_by_address = {each.address: unlock.find_matching_key(key_text, each.files) for each in plan.members}
     request = VerifyJob(plan, images, keys_by_address, uncommitted_object_ids(plan, unlock.parse_keys(key_text)))
     job = Job[VerifyJob, RestoredBackup](request)
-    status = launcher.run_job(job, SCENARIO, lab, arguments)
-    if bad_request := next((each for each in job.errors if each.bad_request), None):
-        raise UsageProblem(bad_request.message)
+    status = launcher.run_job(job, SCENARIO, run_settings, arguments)
+    for error in job.errors:
+        if error.bad_request:
+            raise UsageProblem(error.message)
     result = offline_result
     if job.results:
         lab_result = job.results[0]
         observations = write_recordings(settings.reports_dir, [lab_result.recording])
-        result = _with_lab_results(dataclasses.replace(offline_result, observations=observations), lab_result)
+        result = _with_lab_results(replace(offline_result, observations=observations), lab_result)
     if not job.results or job.errors or status != ExitStatus.GOOD:
         # The scenario reports a bad backup in its result, not by failing. So pytest's failure is not a verdict.
         looks_like_verdict = status in (ExitStatus.GOOD, ExitStatus.FAILED)
-        result = _with_unknown_verdict(result, [launcher.why_no_result(job, lab)])
+        result = _with_unknown_verdict(result, [launcher.why_no_result(job, run_settings)])
         return result, ExitStatus.LAB_BROKE if looks_like_verdict else status
     return result, result.verdict.exit_status
 
@@ -69,14 +69,16 @@ def find_image_archives(arguments: argparse.Namespace) -> tuple[Path, ...]:
 
 
 def _with_unknown_verdict(result: Verification, reasons: Sequence[Message]) -> Verification:
-    problems, causes = (*result.problems, *reasons), (*result.unknown_causes, *reasons)
+    problems = (*result.problems, *reasons)
+    causes = (*result.unknown_causes, *reasons)
     verdict = BackupVerdict.from_findings((), unknown_causes=reasons)
-    return dataclasses.replace(result, verdict=verdict, problems=problems, unknown_causes=causes)
+    return replace(result, verdict=verdict, problems=problems, unknown_causes=causes)
 
 
 def _with_lab_results(offline_result: Verification, lab_result: RestoredBackup) -> Verification:
     """Add the lab's result to the offline one. A packet that escaped from the lab makes the verdict unknown."""
-    result = dataclasses.replace(
+    attempted_addresses = {address for addresses in lab_result.traffic.attempted.values() for address in addresses}
+    result = replace(
         offline_result,
         verdict=BackupVerdict.from_findings(lab_result.findings) if offline_result.good else offline_result.verdict,
         offline=False,
@@ -85,9 +87,8 @@ def _with_lab_results(offline_result: Verification, lab_result: RestoredBackup) 
         objects=tuple(lab_result.objects),
         not_checked=tuple(lab_result.not_checked),
         advice=lab_result.advice,
-        # `tried`: the outside addresses that the machines tried to reach. `passed`: how many of them were not blocked.
-        tried=tuple(sorted({address for each in lab_result.traffic.attempted.values() for address in each})),
-        passed=sum(map(len, lab_result.traffic.leaked.values())),
+        tried=tuple(sorted(attempted_addresses)),  # outside addresses that the machines tried to reach
+        passed=sum(map(len, lab_result.traffic.leaked.values())),  # how many of those were not blocked
     )
     leaks = [
         message("the lab broke: packets escaped from {machine} to {addresses:,}", machine=machine, addresses=addresses)
@@ -98,16 +99,15 @@ def _with_lab_results(offline_result: Verification, lab_result: RestoredBackup) 
 
 def lab_settings(settings: Settings, plan: RestorePlan, engine: str) -> Settings:
     """Return the settings of a single-use lab for the backed-up managers."""
-    lab = single_use_settings(settings, [*(member.address for member in plan.members), *plan.missing_addresses])
-    return dataclasses.replace(
-        lab, engine=engine, managers=len(plan.members), workers=0, client=None, even_managers=True
-    )
+    addresses = [*(member.address for member in plan.members), *plan.missing_addresses]
+    lab = single_use_settings(settings, addresses)
+    return replace(lab, engine=engine, managers=len(plan.members), workers=0, client=None, even_managers=True)
 
 
 def single_use_settings(settings: Settings, addresses: Sequence[str]) -> Settings:
     """Return the settings of a lab that holds production data at `addresses`. Such a lab is never kept or reused."""
     subnet = choose_subnet(settings, addresses)
-    return dataclasses.replace(settings, subnet=subnet, reuse=False, keep="never", pause=None, registry=False, repeat=1)
+    return replace(settings, subnet=subnet, reuse=False, keep="never", pause=None, registry=False, repeat=1)
 
 
 def choose_subnet(settings: Settings, addresses: Sequence[str]) -> str:

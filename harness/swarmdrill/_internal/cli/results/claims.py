@@ -1,5 +1,5 @@
 """Summarize each claim's evidence as HTML, JSON and Markdown (`swarmdrill claims`). A claim is a statement about Docker
-that scenarios test. The matrix has a row of results per claim, and its ledger lists all stored runs.
+that scenarios test. A `Matrix` has a row of results per claim, and `Matrix.ledger` lists all stored runs.
 """
 
 import argparse
@@ -37,9 +37,10 @@ def run(arguments: argparse.Namespace, settings: Settings) -> None:
     if missing := [directory for directory in arguments.results or () if not directory.is_dir()]:
         raise UsageProblem(message("--results {missing}: there is no such directory", missing=missing[0]))
     matrix = load_matrix(arguments.results or [store.COMMITTED_RUNS, settings.stored_runs], settings.procedure)
-    out = arguments.out or settings.reports_dir / "claims"
-    owned_files.require_own_claims(out)
-    paths = [_write(out / "index.html", html.as_html(matrix)), _write(out / "claims.json", json.as_json(matrix))]
+    output_dir = arguments.out or settings.reports_dir / "claims"
+    owned_files.require_own_claims(output_dir)
+    paths = [_write(output_dir / "index.html", html.as_html(matrix))]
+    paths.append(_write(output_dir / "claims.json", json.as_json(matrix)))
     if arguments.docs and settings.claims is not None:
         raise UsageProblem(message("--docs covers only the built-in claims: remove --claims"))
     if arguments.docs and locations.CHECKOUT is None:
@@ -76,7 +77,7 @@ def _print_summary(matrix: Matrix) -> None:
         rows = matrix.rows_of_kind(kind)
         print(f"{localized(heading).lower()}:", localized(labels.summarize_findings(rows, kind) or message("none")))
     for row in matrix.rows:
-        if columns := [labels.column_name(cell.column) for cell in row.cells if cell.unexpected]:
-            print_message(message("unexpected: {id} on {where:;}", id=row.claim.id, where=columns))
+        if unexpected_columns := [labels.column_name(cell.column) for cell in row.cells if cell.unexpected]:
+            print_message(message("unexpected: {id} on {where:;}", id=row.claim.id, where=unexpected_columns))
     if matrix.unregistered_claims:
         print_to_stderr(message("unregistered claims, left out: {strays:,}", strays=matrix.unregistered_claims))

@@ -25,11 +25,9 @@ _UNSUPPORTED_SETTINGS = ("claims", "reuse", "pause", "daemon_json")
 
 @dataclass(frozen=True)
 class WorkerOptions:
-    """The options that are sent to a remote worker."""
-
     settings: Mapping[str, str]  # the non-default settings as command-line text, by name
     user_argv: tuple[str, ...]  # the user's own pytest arguments
-    selection: Mapping[str, str]  # the options that select scenarios, as for `arguments.pytest_arguments`
+    selection: Mapping[str, str]  # the pytest options that select scenarios, as for `arguments.pytest_arguments`
 
     def to_plain_data(self) -> dict[str, Any]:
         return {
@@ -45,11 +43,10 @@ def build_worker_options(
 ) -> WorkerOptions:
     """Build the workers' options. Raises UsageProblem if they depend on something that only this host has."""
     if paths:
-        raise UsageProblem(
-            message("{path} is not on the remote hosts, which run only built-in scenarios", path=paths[0])
-        )
-    values = {option.name: text for option, text in arguments.non_default_settings(settings).items()}
-    unsupported = [settings.origin[name] for name in _UNSUPPORTED_SETTINGS if name in values]
+        error = message("{path} is not on the remote hosts, which run only built-in scenarios", path=paths[0])
+        raise UsageProblem(error)
+    non_default = {option.name: text for option, text in arguments.non_default_settings(settings).items()}
+    unsupported = [settings.origin[name] for name in _UNSUPPORTED_SETTINGS if name in non_default]
     unsupported += [argument for argument in user_argv if argument.startswith(("-n", "--numprocesses", "--alluredir"))]
     if unsupported:
         raise UsageProblem(message("{option} cannot be used with remote hosts", option=unsupported[0]))
@@ -58,11 +55,11 @@ def build_worker_options(
             message("--scenario cannot be combined with --profile on remote hosts: list the scenario in the profile")
         )
     if settings.profile:
-        # The hosts lack the profile file, so select by id. The controller checks that enough trials ran.
+        # The hosts lack the profile file, so select its scenarios by id. This host checks that enough trials ran.
         origin = settings.origin["profile"]
-        ids = read_profile(settings.profile).scenarios
-        selection = {**selection, **{f"--swarmdrill-scenario={id_}": f"swarmdrill_scenario={origin}" for id_ in ids}}
-    remote_settings = {name: text for name, text in values.items() if name not in _LOCAL_ONLY_SETTINGS}
+        scenario_ids = read_profile(settings.profile).scenarios
+        selection = {f"--swarmdrill-scenario={each}": f"swarmdrill_scenario={origin}" for each in scenario_ids}
+    remote_settings = {name: text for name, text in non_default.items() if name not in _LOCAL_ONLY_SETTINGS}
     return WorkerOptions(remote_settings, tuple(user_argv), selection)
 
 
@@ -71,9 +68,8 @@ def reject_fixture_overrides(pytest_argv: Sequence[str]) -> None:
     for argument in pytest_argv:
         name, _, file = argument.partition("=")
         if name == "swarmdrill_conftest":
-            raise UsageProblem(
-                message("{path} defines a procedure or a stack, which remote hosts cannot use", path=file)
-            )
+            error = message("{path} defines a procedure or a stack, which remote hosts cannot use", path=file)
+            raise UsageProblem(error)
 
 
 @dataclass(frozen=True)
@@ -113,7 +109,7 @@ def find_lost_hosts(hosts: Sequence[RemoteHost]) -> dict[str, str]:
 
 
 def _prepare_host(options: WorkerOptions, host: RemoteHost) -> ReadyHost:
-    # One connection checks that the login prints nothing, and gets the directory and the package's digest.
+    # Expect three lines: an empty one (so the login itself printed nothing), the directory and the package's digest.
     login = shell.run(host, f"echo && {shell.cd_command(host)} && pwd -P && {provisioning.DIGEST_COMMAND}")
     match login.stdout.splitlines():
         case ["", directory, digest] if digest == package.digest():

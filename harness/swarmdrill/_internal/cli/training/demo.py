@@ -61,9 +61,8 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         return ExitStatus.GOOD
     recorded_run = recordings.load_recording(arguments.replay, arguments.scenario) if arguments.replay else None
     if recorded_run is None and scenario_id_of(arguments.scenario) not in builtin_titles():
-        raise UsageProblem(
-            message("there is no scenario {name}; `swarmdrill demo` lists them", name=arguments.scenario)
-        )
+        error = message("there is no scenario {name}; `swarmdrill demo` lists them", name=arguments.scenario)
+        raise UsageProblem(error)
     if recorded_run and not 0 <= arguments.first <= recorded_run.step_count:
         raise UsageProblem(
             message("--from {step}: that run has {steps} steps", step=arguments.first, steps=recorded_run.step_count)
@@ -77,7 +76,8 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         screens.require_full_screen_support()
     if recorded_run is None:
         return _present_live(arguments, settings)
-    return _present(PageCursor(build_pages(recorded_run.events, all_claims(), current_language())), arguments, lab=None)
+    pages = build_pages(recorded_run.events, all_claims(), current_language())
+    return _present(PageCursor(pages), arguments, lab=None)
 
 
 def _output_files(arguments: argparse.Namespace) -> dict[str, Path]:
@@ -116,12 +116,12 @@ def _write_outputs(recorded_run: RecordedRun, files: dict[str, Path]) -> None:
     texts: dict[Path, str] = {}
     language = current_language()
     timeline = ScenarioTimeline(recorded_run.events)
-    pages = {each: list(build_pages(recorded_run.events, all_claims(), each)) for each in LANGUAGES}
+    pages_by_language = {each: list(build_pages(recorded_run.events, all_claims(), each)) for each in LANGUAGES}
     if file := files.get("record"):
-        texts[file] = asciicast.render_asciicast(localized(recorded_run.title), pages[language])
-        for caption_language, caption_pages in pages.items():
+        texts[file] = asciicast.render_asciicast(localized(recorded_run.title), pages_by_language[language])
+        for caption_language, caption_pages in pages_by_language.items():
             captions_file = file.with_suffix(f".{caption_language}.vtt")
-            texts[captions_file] = asciicast.render_captions(caption_pages, pages[language])
+            texts[captions_file] = asciicast.render_captions(caption_pages, pages_by_language[language])
     if file := files.get("timeline"):
         if not timeline.samples:
             raise UsageProblem(message("--timeline: that run recorded no node states"))
@@ -130,7 +130,7 @@ def _write_outputs(recorded_run: RecordedRun, files: dict[str, Path]) -> None:
         if file.exists() and file.read_bytes() != text.encode(errors="replace"):
             raise UsageProblem(message("{file} already exists with different contents", file=file))
     if file := files.get("lesson"):
-        texts[file] = lesson.render_lesson(recorded_run, pages[language], all_claims(), language)
+        texts[file] = lesson.render_lesson(recorded_run, pages_by_language[language], all_claims(), language)
         owned_files.remove_documents(file.parent, (file.name,), "--lesson")
     for file, text in texts.items():
         file.parent.mkdir(parents=True, exist_ok=True)
@@ -139,6 +139,7 @@ def _write_outputs(recorded_run: RecordedRun, files: dict[str, Path]) -> None:
 
 
 def _is_full_screen(arguments: argparse.Namespace) -> bool:
+    # `served` is set in the process that `--serve` starts for a browser.
     return bool(arguments.served or (arguments.view and screens.is_terminal()))
 
 
@@ -150,7 +151,7 @@ def _present(cursor: PageCursor, arguments: argparse.Namespace, lab: LiveLab | N
         screen.run()
         return ExitStatus.LAB_BROKE if screen.return_code else ExitStatus.GOOD
     is_interactive = arguments.auto is None and (arguments.pace or screens.is_terminal())
-    pause_seconds = None if is_interactive else arguments.auto or 0.0  # None waits for Enter
+    pause_seconds = None if is_interactive else (arguments.auto or 0.0)  # None waits for Enter
     player.play(cursor, pause_seconds, arguments.first)
     return ExitStatus.GOOD
 
@@ -166,9 +167,9 @@ def _present_live(arguments: argparse.Namespace, settings: Settings) -> ExitStat
     try:
         display_status = _present(cursor, arguments, lab)
     finally:
-        status, output = drill.close()
-    if status not in (ExitStatus.GOOD, ExitStatus.INTERRUPTED):
+        drill_status, output = drill.close()
+    if drill_status not in (ExitStatus.GOOD, ExitStatus.INTERRUPTED):
         print(output.strip(), file=sys.stderr)
     if cursor.pages:
         print_message(message("To replay it without a lab: swarmdrill demo --replay {reports}", reports=drill.reports))
-    return display_status or status
+    return display_status or drill_status

@@ -22,11 +22,12 @@ def collect_step_errors(runs: Sequence[StepRun], findings: Sequence[Reason]) -> 
             runs_by_errors.setdefault((run.phase, title_of(run.step), run.result.error_lines), []).append(run)
     affected_machines = {each.machine for each in without_warnings(findings)}
 
-    def irrelevance(key: _ErrorKey) -> tuple[bool, bool]:
-        all_succeeded = all(each.succeeded for each in runs_by_errors[key])
-        return all_succeeded, affected_machines.isdisjoint(each.machine for each in runs_by_errors[key])
+    def sort_key(key: _ErrorKey) -> tuple[bool, bool]:
+        all_succeeded = all(run.succeeded for run in runs_by_errors[key])
+        is_unrelated = affected_machines.isdisjoint(run.machine for run in runs_by_errors[key])
+        return all_succeeded, is_unrelated  # False sorts first
 
-    most_relevant = sorted(runs_by_errors, key=irrelevance)[:MAX_STEPS]
+    most_relevant = sorted(runs_by_errors, key=sort_key)[:MAX_STEPS]
     return tuple(
         StepErrors(phase, title, tuple(dict.fromkeys(each.machine for each in same_runs)), lines)
         for (phase, title, lines), same_runs in runs_by_errors.items()

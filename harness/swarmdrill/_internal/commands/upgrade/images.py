@@ -20,7 +20,7 @@ from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
 from swarmdrill._internal.pipeline.stacks.images import canonical_image, is_lab_registry, registry_of
 
 _API_GET = f"curl --silent --fail --max-time 30 --unix-socket {SOCKET} http://docker"
-# Prints one JSON array, or nothing if the engine does not answer. A request would start a stopped engine.
+# Prints [images, info, reloads, time], or nothing if the engine is silent or stopped (a request would start it).
 # swarmdrill-workload.service loads the built-in image at every boot and `systemctl restart docker`, so a listing never
 # shows its loss. Count the service's "Loaded image" lines instead: it logs one only if the image was missing.
 _LIST_IMAGES_SCRIPT = f"""systemctl is-active --quiet docker || exit 0
@@ -34,8 +34,6 @@ _LIST_SECONDS = 150
 
 @dataclass(frozen=True)
 class NodeImages:
-    """A listing of one running engine's images."""
-
     version: str
     image_store: str  # `containerd`, or the name of the storage driver
     data_root: str
@@ -65,14 +63,15 @@ def read_images(machine: Machine, since: str = "0") -> NodeImages | None:
     store = info["Driver"]
     if ["driver-type", "io.containerd.snapshotter.v1"] in (info.get("DriverStatus") or ()):
         store = "containerd" if store == "overlayfs" else f"containerd/{store}"
-    version, data_root = info["ServerVersion"].partition("+")[0], info["DockerRootDir"]
+    version, _, _build = info["ServerVersion"].partition("+")
+    data_root = info["DockerRootDir"]
     was_reloaded = reload_count > 0
     return NodeImages(version, store, data_root, frozenset(names), frozenset(all_digests), was_reloaded, read_at=now)
 
 
 @dataclass
 class ImageTracker:
-    """Compares each node's images with its previous listing."""
+    """Finds lost images by comparing each node's images with its previous listing."""
 
     context: DrillContext
     # Every image that a node would have to pull. An entry is `lost` unless the node is a replacement.
@@ -145,7 +144,7 @@ class ImageTracker:
         These are the built-in image if it had to be reloaded, the images that vanished in a change of engine or
         location, and the pullable images that the new location was not known to hold.
         """
-        lost = before.names & {WORKLOAD_IMAGE} if now.builtin_image_reloaded else frozenset()
+        lost = (before.names & {WORKLOAD_IMAGE}) if now.builtin_image_reloaded else frozenset()
         has_changed_location = now.location != before.location
         if has_changed_location or node_name in self._changed_nodes:
             lost |= before.names - now.names - now.digests
@@ -156,12 +155,13 @@ class ImageTracker:
         return lost
 
     def _can_pull(self, image: str) -> bool:
+        # The plan's `registry` flag means that the lab may pull from outside registries.
         return is_lab_registry(registry_of(image)) or self.context.cluster.lab.plan().registry
 
     def _record_missing(self, node_name: str, images: frozenset[str], cause: Message, *, lost: bool) -> None:
         originals = _original_image_names(self.context.request.stacks)
-        shown = sorted({each for image in images for each in originals.get(image, [image])})
-        entries = (MissingImage(node_name, image, lost, cause) for image in shown)
+        original_names = {name for image in images for name in originals.get(image, [image])}
+        entries = (MissingImage(node_name, name, lost, cause) for name in sorted(original_names))
         self.missing += [each for each in entries if each not in self.missing]
 
 

@@ -23,9 +23,8 @@ def validate_subnet(text: str, host: Host, option_name: str = "--subnet") -> ipa
         summary = message("{origin} {text}: {problem}", origin=option_name, text=text, problem=problem)
         raise UsageProblem(summary) from None
     if subnet.prefixlen != 24 or not subnet.is_private:
-        raise UsageProblem(
-            message("{origin} {text}: must be a private /24, such as 10.213.7.0/24", origin=option_name, text=text)
-        )
+        reason = message("{origin} {text}: must be a private /24, such as 10.213.7.0/24", origin=option_name, text=text)
+        raise UsageProblem(reason)
     if any(subnet.overlaps(route) for route in _routes(host)):
         reason = message(
             "{origin} {text}: this host already has a route to that subnet; choose another or auto",

@@ -71,9 +71,8 @@ class Engine:
         # Holds the tunnel's socket, and serves as the docker client's empty configuration directory. There is one per
         # process and machine, because several commands may use a lab at once.
         self._client_directory = sockets / str(os.getpid()) / shell.name
-        # A file descriptor of `_client_directory`, opened only if `_socket` needs a shorter path.
-        self._directory_fd: int | None = None
-        self._ended = False
+        self._directory_fd: int | None = None  # of `_client_directory`; opened only if `_socket` needs a shorter path
+        self._is_closed_permanently = False
         self._tunnel_lock = Lock()
 
     @property
@@ -287,7 +286,7 @@ class Engine:
     def end(self) -> None:
         """Remove the tunnel's files permanently, so that a thread still polling after Ctrl-C cannot recreate them."""
         with self._tunnel_lock:
-            self._ended = True
+            self._is_closed_permanently = True
         self.close()
 
     @property
@@ -304,7 +303,7 @@ class Engine:
     def _connect(self) -> None:
         """Open the tunnel, and create the directory for its socket and the client's empty configuration."""
         with self._tunnel_lock:
-            if self._ended:
+            if self._is_closed_permanently:
                 raise MachineUnreachable(message("{name}: the connection to its lab is already closed", name=self.name))
             ensure_owned_directory(self._sockets_directory, 0o700)
             self._client_directory.mkdir(mode=0o700, parents=True, exist_ok=True)

@@ -16,13 +16,11 @@ VIEW_REASON = message("read the manager's view of the swarm")
 
 @dataclass(frozen=True)
 class NodeView:
-    """A member of the swarm as a manager lists it. `reachability` is empty for workers."""
-
     id: str
     hostname: str
     state: str
     availability: str
-    reachability: str
+    reachability: str  # empty for workers
     leader: bool
 
     def describe(self) -> str:

@@ -19,9 +19,8 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.replies import DaemonError, DaemonSilent, EngineRefused, short_error
 from swarmdrill._internal.lab.workload.objects import describe_if_leaderless, try_with_leader
 
-# The time allowed for a task to start and for the program in it to answer.
-EXEC_TIMEOUT_SECONDS = 120
-WATCH_SECONDS = 30
+EXEC_TIMEOUT_SECONDS = 120  # for a task to start and for the program in it to answer
+WATCH_SECONDS = 30  # for the scheduler to move, stop or reject a task
 # The scheduler's error for a task that fits no node (swarmkit manager/scheduler).
 UNSCHEDULABLE_ERROR = "no suitable node"
 # Errors of `docker exec` for a container that has exited or is exiting (moby daemon/{exec,container}.go; runc).
@@ -161,9 +160,8 @@ def exec_in_service(
     otherwise or the service does not exist.
     """
     what = message("{program} works in {service}", program=command.split(maxsplit=1)[0], service=service)
-    return cluster.wait(
-        what, partial(_try_command, cluster, service, command, retry_statuses), seconds=EXEC_TIMEOUT_SECONDS
-    )
+    poll = partial(_try_command, cluster, service, command, retry_statuses)
+    return cluster.wait(what, poll, seconds=EXEC_TIMEOUT_SECONDS)
 
 
 def _try_command(cluster: Cluster, service: str, command: str, retry_statuses: frozenset[int]) -> Answer[str]:

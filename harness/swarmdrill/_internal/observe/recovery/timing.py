@@ -1,9 +1,7 @@
-"""Time each phase of a swarm's recovery from a manager restart, until swarmdrill's probe service answers again.
-Two Docker bugs can leave an engine unable to create overlay networks (libnetwork#1765, moby#34864). "The workaround"
-for both stops Docker, removes its leftover interfaces and starts it again.
+"""Time each phase of a swarm's recovery from a manager restart, until the probe service (a task per node) answers.
 
-The probe service has a task on every node. A span is the start and end time of one phase. `Machine.taken` holds the
-faults that are injected into a machine, such as a moved clock.
+Two Docker bugs can leave an engine unable to create overlay networks (libnetwork#1765, moby#34864). "The workaround"
+for both stops Docker, removes its leftover interfaces and starts it again. A span is a phase's start and end time.
 """
 
 import time
@@ -75,10 +73,10 @@ class UnfinishedPhase:
         )
         if not self.task_errors:
             return summary
-        machines: dict[str, list[str]] = {}
+        by_error: dict[str, list[str]] = {}
         for name, error in self.task_errors.items():
-            machines.setdefault(error, []).append(name)
-        errors = [message("{machines}: {error}", machines=names, error=error) for error, names in machines.items()]
+            by_error.setdefault(error, []).append(name)
+        errors = [message("{machines}: {error}", machines=names, error=error) for error, names in by_error.items()]
         return message("{seen}; {errors:;}", seen=summary, errors=errors)
 
 
@@ -162,7 +160,8 @@ class Recovery:
     def __init__(
         self, cluster: Cluster, service: ProbeService, action: Message, *, managers_unlocked: bool = False
     ) -> None:
-        self.action, self.managers_unlocked = action, managers_unlocked
+        self.action = action  # the cause of the restart, such as "the restore"
+        self.managers_unlocked = managers_unlocked
         self.unlock_again: UnlockCallback | None = None
         self.unfinished_phase: UnfinishedPhase | None = None
         self.initial_problems = NO_MESSAGE  # the tasks that each machine could not resolve at the first attempt
@@ -209,7 +208,8 @@ class Recovery:
         seconds = self._discovery_seconds
         if seconds is not None:
             return message("{seconds:.0f} s", seconds=seconds)
-        if (unfinished := self.unfinished_phase) is None:
+        unfinished = self.unfinished_phase
+        if unfinished is None:
             return message("not looked at")
         if unfinished.phase is RecoveryPhase.FOUND:
             return unfinished.duration_text
@@ -236,15 +236,16 @@ class Recovery:
         if self.unfinished_phase:
             details = self.unfinished_phase.describe()
             return message("after {what}: users are not served; {unended}", what=self.action, unended=details)
+        first_attempt = message("complete immediately")
+        if self.initial_problems:
+            first_attempt = message("at first {who}", who=self.initial_problems)
         return message(
             "after {what}: served after {seconds:.1f} s, including {find} for service discovery ({first}); the "
             "gossip cluster converged after {met}",
             what=self.action,
             seconds=self.seconds,
             find=self.discovery_time_text,
-            first=message("at first {who}", who=self.initial_problems)
-            if self.initial_problems
-            else message("complete immediately"),
+            first=first_attempt,
             met=self._gossip_time_text,
         )
 
@@ -254,13 +255,12 @@ class Recovery:
         A phase that times out ends the wait and is stored in `unfinished_phase`. That is an observation, not an error;
         the lab's health is checked before any verdict. Raises LabBroken if a machine is unreachable.
         """
-        cluster, service = self._cluster, self._service
         waits: Mapping[RecoveryPhase, Callable[[], object]] = {
-            RecoveryPhase.ELECT: cluster.leader,
-            RecoveryPhase.READY: cluster.wait_ready,
+            RecoveryPhase.ELECT: self._cluster.leader,
+            RecoveryPhase.READY: self._cluster.wait_ready,
             RecoveryPhase.RUN: self._wait_running,
-            RecoveryPhase.FOUND: partial(service.wait_dns_exact, cluster),
-            RecoveryPhase.SERVED: partial(service.wait_reachable, cluster),
+            RecoveryPhase.FOUND: partial(self._service.wait_dns_exact, self._cluster),
+            RecoveryPhase.SERVED: partial(self._service.wait_reachable, self._cluster),
         }
         try:
             # The restart itself ends once Raft runs on every manager that was started.
@@ -287,7 +287,7 @@ class Recovery:
         try:
             result = wait()
         except ConditionNotMet as problem:
-            # Round down, because this is a lower bound and not a measurement.
+            # Round down to 10 s, because this is a lower bound and not a measurement.
             seconds = int(time.time() - self._ended_at) // 10 * 10
             errors = read_probe_task_errors(self._cluster, self._service) if phase is RecoveryPhase.RUN else {}
             self.unfinished_phase = UnfinishedPhase(phase, seconds, message_from_error(problem), errors)
@@ -339,9 +339,10 @@ class Recovery:
     def _record_phase(self, phase: RecoveryPhase, success: ProbeSuccess | None = None) -> None:
         """Record a span from the end of the previous phase until now, and one for each machine in `success`.
 
-        The election's end comes from the logs instead, because the timed block may have continued after it.
+        The election's end comes from the logs instead, because the body of `time_recovery` may have outlasted it.
         """
-        began, what = self._ended_at, as_message(phase)
+        began = self._ended_at
+        what = as_message(phase)
         if success:
             self.spans += [Span(what, began, max(ended, began), name) for name, ended in success.passing_since.items()]
         ended = self._restart_timer.elected_at(time.time()) if phase is RecoveryPhase.ELECT else time.time()

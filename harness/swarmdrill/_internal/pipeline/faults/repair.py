@@ -20,7 +20,8 @@ class Operator:
     """Repairs a lab's swarm. Create it while the swarm is healthy, because the constructor reads the unlock key."""
 
     def __init__(self, deployment: Deployment) -> None:
-        self._deployment, self._context = deployment, deployment.context
+        self._deployment = deployment
+        self._context = deployment.context
         has_autolock = self._context.drill.lab.autolock
         self._unlock_key = autolock.read_unlock_key(wait_for_leader(self._context.cluster)) if has_autolock else ""
 
@@ -41,9 +42,10 @@ class Operator:
 
     def restart_abandoned(self, services: Collection[str]) -> None:
         """Restart those `services` whose restart policy may leave them down. Do nothing if there is no leader."""
-        baseline, cluster = self._deployment.baseline.services or {}, self._context.cluster
-        abandoned = [name for name, each in baseline.items() if name in services and not each.always_restarts]
-        abandoned = [name for name in abandoned if baseline[name].mode != "job" and not baseline[name].completed]
+        cluster = self._context.cluster
+        deployed = self._deployment.baseline.services or {}
+        long_running = {name: each for name, each in deployed.items() if each.mode != "job" and not each.completed}
+        abandoned = [name for name, each in long_running.items() if name in services and not each.always_restarts]
         if not abandoned:
             return
         with suppress(ConditionNotMet):
@@ -58,7 +60,9 @@ class Operator:
 
         Gives up if an engine stays down, so the caller must check the result.
         """
-        cluster, baseline, why = self._context.cluster, self._deployment.baseline, message("repair the swarm")
+        cluster = self._context.cluster
+        baseline = self._deployment.baseline
+        why = message("repair the swarm")
         with trace.phase("repair the swarm for the next test"), suppress(ConditionNotMet, DaemonError):
             self.start_damaged_engines()
             cluster.on_each(_unpause_containers, cluster.machines)
@@ -68,10 +72,9 @@ class Operator:
             for name, service in (baseline.services or {}).items():
                 if service.mode == "replicated":
                     engine.docker("service", "scale", "--detach", f"{name}={service.wanted}", why=why)
-            running = {
-                name for name, each in (observation.services or {}).items() if len(each.running) >= each.wanted > 0
-            }
-            self.restart_abandoned({*(baseline.services or {})} - running)
+            observed = observation.services or {}
+            fully_running = {name for name, each in observed.items() if len(each.running) >= each.wanted > 0}
+            self.restart_abandoned(set(baseline.services or {}) - fully_running)
 
 
 def _unpause_containers(machine: Machine) -> None:

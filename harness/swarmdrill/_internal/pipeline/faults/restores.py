@@ -104,31 +104,31 @@ class RestoreRunner:
         damaged_data = self._cause_disaster(generations["live"])
         with trace.phase("copy the backup back to the nodes"):
             # Pass the saved files as the journal's last backup. Its times are not used.
-            backup = TakenBackup(
-                generations["live"].restore_point.state, started_at=0, ended_at=0, machine_backups=files.keep
-            )
+            live_state = generations["live"].restore_point.state
+            backup = TakenBackup(live_state, started_at=0, ended_at=0, machine_backups=files.keep)
             restore_context = replace(context, journal=Journal(backups=[backup]), data_tracker=damaged_data)
             assumptions = prepare_machines_for_restore(restore_context)
         if self.assumptions is None:
             self.assumptions = assumptions
         wait_until_settled(context.cluster, self._deployment.baseline)
         expected = self._build_expectations(generations, damaged_data)
-        first_run, began = len(context.step_runner.runs), time.time()
+        first_step_index = len(context.step_runner.runs)
+        began = time.time()
         steps = self._run_steps()
         self._operator.restart_abandoned(stopped_services)  # those that Swarm may not restart by itself
-        return self._add_lab_failures(self._observe(steps, began, expected, accepted), accepted, first_run)
+        return self._add_lab_failures(self._observe(steps, began, expected, accepted), accepted, first_step_index)
 
     def restore_in_place(self, generations: _Generations) -> RestoreObservation:
         """Restore on the running swarm, whose contents are the `live` generation, and watch what is stopped."""
         expected = self._build_expectations(generations, generations["live"].data)
-        first_run, began = len(self._context.step_runner.runs), time.time()
+        first_step_index = len(self._context.step_runner.runs)
+        began = time.time()
         with watching(self._deployment, self._destinations) as activity:
             steps = self._run_steps()
-        accepted = (
-            LIVE_GENERATION_ONLY if steps.failures else ANY_BACKUP_GENERATIONS
-        )  # a failed restore must change nothing
+        # A failed restore must change nothing.
+        accepted = LIVE_GENERATION_ONLY if steps.failures else ANY_BACKUP_GENERATIONS
         restore = replace(self._observe(steps, began, expected, accepted), stopped=activity.describe_stops())
-        return self._add_lab_failures(restore, accepted, first_run)
+        return self._add_lab_failures(restore, accepted, first_step_index)
 
     def recover(self, files: SavedFiles, generations: _Generations) -> bool:
         """Restore a good backup on a swarm that a failed restore has left behind. Return whether that worked."""
@@ -138,20 +138,21 @@ class RestoreRunner:
             if self._disaster in (Disaster.EVERYTHING_LOST, Disaster.ALL_MANAGERS_LOST, Disaster.NEW_MACHINES):
                 restore = self.restore_after_disaster(files, generations, ANY_BACKUP_GENERATIONS)
             else:
-                expected, began = self._build_expectations(generations, generations["live"].data), time.time()
+                expected = self._build_expectations(generations, generations["live"].data)
+                began = time.time()
                 restore = self._observe(self._run_steps(), began, expected, ANY_BACKUP_GENERATIONS)
         return not assess_restore(replace(restore, steps=StepResults()), ANY_BACKUP_GENERATIONS).problems
 
     def _cause_disaster(self, live: SwarmContents) -> DataTracker:
         """Cause the disaster, and return a tracker that knows which data it destroyed."""
-        context, damaged_data = self._context, live.data.fork()
+        context = self._context
+        damaged_data = live.data.fork()
         earlier_renames = context.roles.predecessors
         if current_leader(context.cluster):  # replacing machines needs no leader
             context.refresh_roles()
         registry = servers.registry_of(context.drill, context.roles.client)
-        target = DisasterTarget(
-            context.roles, tuple(context.request.stacks), live.restore_point.state, damaged_data, registry
-        )
+        stack_names = tuple(context.request.stacks)
+        target = DisasterTarget(context.roles, stack_names, live.restore_point.state, damaged_data, registry)
         roles = cause_disaster(self._disaster, target)
         # Machines that were renamed by an earlier disaster keep their new names.
         context.assign_roles(replace(roles, predecessors=earlier_renames or roles.predecessors))
@@ -162,14 +163,13 @@ class RestoreRunner:
         context = self._context
         by_point: dict[int, tuple[Baseline, DataTracker]] = {}
         for contents in generations.values():
-            if id(contents.restore_point) not in by_point:
+            point = contents.restore_point
+            if id(point) not in by_point:
                 tracker = damaged_data.fork(expected_from=contents.data)
-                deployed, same_ids = self._deployment.baseline, context.requires_same_ids
-                baseline = build_restore_baseline(contents.restore_point, deployed, context.roles, same_ids=same_ids)
-                by_point[id(contents.restore_point)] = (
-                    replace(baseline, data=tracker.before_restore(context.roles)),
-                    tracker,
-                )
+                same_ids = context.requires_same_ids
+                baseline = build_restore_baseline(point, self._deployment.baseline, context.roles, same_ids=same_ids)
+                baseline = replace(baseline, data=tracker.before_restore(context.roles))
+                by_point[id(point)] = (baseline, tracker)
         return {name: by_point[id(contents.restore_point)] for name, contents in generations.items()}
 
     def _run_steps(self) -> StepResults:
@@ -192,13 +192,13 @@ class RestoreRunner:
             return RestoreObservation(steps, swarm, self._compare_contents(swarm.observation, expected, accepted))
 
     def _compare_contents(
-        self, seen: Observation, expected: _Expectations, accepted: Collection[Generation]
+        self, first_observation: Observation, expected: _Expectations, accepted: Collection[Generation]
     ) -> dict[Generation, Checkpoint]:
         """Compare objects and data with each generation. Retry until an accepted one matches: databases load slowly."""
         cluster = self._context.cluster
         contents: dict[Generation, Checkpoint] = {}
         observer = replace(create_quick_observer(self._deployment, time.time()), read_data=lambda _: DataState())
-        unused_observations = iter([seen])  # the first poll reuses `seen`
+        unused_observations = iter([first_observation])  # saves the first poll from observing again
         accepted_first = [name for name in dict.fromkeys([*accepted, *expected]) if name in expected]
 
         def poll() -> Answer[None]:
@@ -218,8 +218,8 @@ class RestoreRunner:
         return contents
 
     def _add_lab_failures(
-        self, restore: RestoreObservation, accepted: Collection[Generation], first_run: int
+        self, restore: RestoreObservation, accepted: Collection[Generation], first_step_index: int
     ) -> RestoreObservation:
-        """Return `restore` with its `doubts`: lab failures that could explain a bad result since step `first_run`."""
+        """Return `restore` with its `doubts`: the lab failures during its steps that could explain a bad result."""
         failures = assess_restore(restore, accepted).failures
-        return replace(restore, doubts=find_lab_failures(self._context, failures, first_run))
+        return replace(restore, doubts=find_lab_failures(self._context, failures, first_step_index))

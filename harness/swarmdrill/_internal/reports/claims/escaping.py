@@ -1,6 +1,7 @@
 """Build Markdown for the claims pages, escaping all text so that recorded output never becomes markup."""
 
 import re
+from itertools import cycle
 from urllib.parse import quote, urlsplit
 
 from swarmdrill._internal.reports.claims.labels import slug
@@ -23,11 +24,10 @@ def code(text: str) -> str:
 def escape_prose(text: str) -> str:
     """Escape a claim's text as one line, keeping its backtick code spans."""
     parts = text.split("`")
-    if len(parts) % 2 == 0:  # the backticks are unbalanced; otherwise, every second part is code
+    if len(parts) % 2 == 0:  # the backticks are unbalanced
         return escape_text(text)
-    return "".join(
-        code(part) if number % 2 else _escape_keeping_spaces(part) for number, part in enumerate(parts) if part
-    )
+    formatters = cycle((_escape_keeping_spaces, code))  # the parts alternate between prose and code
+    return "".join(format_part(part) for part, format_part in zip(parts, formatters, strict=False) if part)
 
 
 def link(title: str, url: str) -> str:

@@ -178,7 +178,7 @@ def _summarize_verdicts(claim: str, records: Sequence[ScenarioRecord]) -> str:
     counts = Counter(outcome for outcome, _ in judged)
     total = len(judged)  # the trials with a verdict; the translation keys call this number `spoke`
     if len(counts) == 1:
-        outcome, last = judged[-1]
+        outcome, last = judged[-1]  # the last trial with a verdict
         observed = next((each.observed for each in last.verdicts if (each.claim, each.outcome) == (claim, outcome)), "")
         why = observed or message("the scenario did not finish: {reason}", reason=last.reason)
         word = outcome_word(claim, outcome)

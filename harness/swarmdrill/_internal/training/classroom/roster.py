@@ -20,7 +20,8 @@ from swarmdrill._internal.lab.machines.lab import Lab, labs_dir
 MAX_SEATS = 80
 SWARMDRILL_COMMAND = (sys.executable, "-m", "swarmdrill")
 # Logins are typed from paper, so look-alike characters are left out. Fourteen characters give 69 bits.
-_SECRET_LETTERS, _SECRET_LENGTH = "abcdefghjkmnpqrstuvwxyz23456789", 14
+_SECRET_LETTERS = "abcdefghjkmnpqrstuvwxyz23456789"
+_SECRET_LENGTH = 14
 
 
 @dataclass(frozen=True, config=FORBID_UNKNOWN_FIELDS)
@@ -57,10 +58,8 @@ class ClassRoster:
 
     def with_seats(self, seat_count: int) -> "ClassRoster":
         """Return a roster with at least `seat_count` seats. Existing seats keep their logins."""
-        new_seats = (
-            Seat(f"trainee{each + 1:02}", "".join(secrets.choice(_SECRET_LETTERS) for _ in range(_SECRET_LENGTH)))
-            for each in range(len(self.seats), seat_count)
-        )
+        new_numbers = range(len(self.seats) + 1, seat_count + 1)
+        new_seats = [Seat(name=f"trainee{number:02}", secret=_generate_secret()) for number in new_numbers]
         return replace(self, seats=(*self.seats, *new_seats))
 
     def seat_for_login(self, login: str) -> Seat | None:
@@ -86,13 +85,16 @@ class ClassRoster:
 _ADAPTER = TypeAdapter(ClassRoster)
 
 
+def _generate_secret() -> str:
+    return "".join(secrets.choice(_SECRET_LETTERS) for _ in range(_SECRET_LENGTH))
+
+
 def roster_file() -> Path:
     """Return the roster's path. Without this file nobody can log in."""
     return locations.classroom_directory() / "roster.json"
 
 
 def new_roster() -> ClassRoster:
-    """Return an empty roster with a new random `mark`."""
     return ClassRoster(mark=secrets.token_hex(16), settings={}, seats=(), challenges={})
 
 

@@ -1,4 +1,4 @@
-"""Serve a class over SSH. Each login gets a restricted shell, the "desk". Host shells and tunnels are refused."""
+"""Serve a class over SSH. Each login gets a restricted shell. Host shells and tunnels are refused."""
 
 import asyncio
 import os
@@ -50,7 +50,7 @@ class _LoginServer(asyncssh.SSHServer):
 
 
 async def serve(address: str, port: int, prompt_command: Sequence[str], on_listening: Callable[[int], None]) -> None:
-    """Serve until the class is taken down. Each login runs the desk, `prompt_command`, with the SSH command appended.
+    """Serve until the class is taken down. Each login runs `prompt_command`, with the SSH command appended.
 
     `on_listening` is called with the port once the server listens. Raises UsageProblem if it cannot listen.
     """
@@ -69,14 +69,13 @@ async def serve(address: str, port: int, prompt_command: Sequence[str], on_liste
         )
     except OSError as problem:
         why = os.strerror(problem.errno) if problem.errno and problem.errno > 0 else str(problem)
-        raise UsageProblem(
-            message(
-                "cannot listen on {address}, port {port} ({why}): choose another --port or --listen",
-                address=address,
-                port=port,
-                why=why,
-            )
-        ) from None
+        text = message(
+            "cannot listen on {address}, port {port} ({why}): choose another --port or --listen",
+            address=address,
+            port=port,
+            why=why,
+        )
+        raise UsageProblem(text) from None
     try:
         on_listening(server.get_port())
         while roster.roster_file().exists():
@@ -90,15 +89,15 @@ async def _run_session(prompt_command: Sequence[str], client: "asyncssh.SSHServe
     if seat is None or client.subsystem:
         client.exit(1)
         return
-    server_fd, desk_fd = _open_channel(client)
+    server_fd, shell_fd = _open_channel(client)
     # TERM is the only client variable passed on. It must be a plain name, because it is looked up as a file.
     terminal = client.term_type if client.term_type and re.fullmatch(r"\w[\w.+-]*", client.term_type) else "dumb"
     try:
         try:
             variables = {**roster.load_roster().environment_for(seat), "TERM": terminal}
-            process = programs.start_session([*prompt_command, client.command or ""], desk_fd, extra_env=variables)
+            process = programs.start_session([*prompt_command, client.command or ""], shell_fd, extra_env=variables)
         finally:
-            os.close(desk_fd)
+            os.close(shell_fd)
         status = await _relay(client, server_fd, process)
     finally:
         os.close(server_fd)
@@ -107,20 +106,20 @@ async def _run_session(prompt_command: Sequence[str], client: "asyncssh.SSHServe
 
 
 def _open_channel(client: "asyncssh.SSHServerProcess[bytes]") -> tuple[int, int]:
-    """Return the server's and the desk's ends of a pty, or of a socket pair if the client has no terminal."""
+    """Return the server's and the shell's ends of a pty, or of a socket pair if the client has no terminal."""
     if client.term_type is None:
-        server_fd, desk_fd = (each.detach() for each in socket.socketpair())
+        server_fd, shell_fd = (each.detach() for each in socket.socketpair())
     else:
-        server_fd, desk_fd = os.openpty()
+        server_fd, shell_fd = os.openpty()
         width, height, *_ = client.term_size
         termios.tcsetwinsize(server_fd, (height, width))
     os.set_blocking(server_fd, False)
-    return server_fd, desk_fd
+    return server_fd, shell_fd
 
 
 async def _relay(client: "asyncssh.SSHServerProcess[bytes]", server_fd: int, process: programs.Process) -> int:
-    """Relay bytes both ways until the desk exits or the trainee disconnects; return the desk's exit status."""
-    input_task = asyncio.create_task(_relay_to_desk(client, server_fd))
+    """Relay bytes both ways until the shell exits or the trainee disconnects; return the shell's exit status."""
+    input_task = asyncio.create_task(_relay_to_shell(client, server_fd))
     output_task = asyncio.create_task(_relay_to_client(client, server_fd))
     closed_task = asyncio.create_task(client.wait_closed())
     try:
@@ -147,7 +146,7 @@ async def _relay_to_client(client: "asyncssh.SSHServerProcess[bytes]", server_fd
                 await client.stdout.drain()
 
 
-async def _relay_to_desk(client: "asyncssh.SSHServerProcess[bytes]", server_fd: int) -> None:
+async def _relay_to_shell(client: "asyncssh.SSHServerProcess[bytes]", server_fd: int) -> None:
     loop = asyncio.get_running_loop()
     while not client.stdin.at_eof():
         try:

@@ -15,8 +15,7 @@ if TYPE_CHECKING:
 
     from swarmdrill._internal.reports.results.records import ScenarioRecord
 
-# Written by `swarmdrill claims --docs`.
-FREQUENCIES_FILE = Path(__file__).with_name("shares.json")
+FREQUENCIES_FILE = Path(__file__).with_name("shares.json")  # written by `swarmdrill claims --docs`
 
 
 def frequency_of(scenario: str, expectation: str) -> list[int] | None:
@@ -26,7 +25,7 @@ def frequency_of(scenario: str, expectation: str) -> list[int] | None:
 
 def frequencies_as_json(records: "Iterable[ScenarioRecord]") -> str:
     """Compute the contents of `FREQUENCIES_FILE`. Each run counts once, and only if it used the default procedure."""
-    outcomes: dict[tuple[str, str], list[bool]] = defaultdict(list)
+    outcomes: dict[tuple[str, str], list[bool]] = defaultdict(list)  # by scenario and expectation; True if it held
     for record in records:
         decided = [each for each in record.verdicts if each.outcome in (Outcome.HELD, Outcome.REFUTED)]
         refuted = {current_wording(each.expected) for each in decided if each.outcome is Outcome.REFUTED}
@@ -36,7 +35,7 @@ def frequencies_as_json(records: "Iterable[ScenarioRecord]") -> str:
     frequencies: dict[str, dict[str, list[int]]] = defaultdict(dict)
     for (name, expected), held_by_run in sorted(outcomes.items()):
         if any(held_by_run) and not all(held_by_run):
-            frequencies[name][expected] = [sum(held_by_run), len(held_by_run)]
+            frequencies[name][expected] = [held_by_run.count(True), len(held_by_run)]
     lines = [f" {json.dumps(name)}: {json.dumps(each)}" for name, each in frequencies.items()]
     return "{\n" + ",\n".join(lines) + "\n}\n"
 

@@ -22,7 +22,7 @@ class SwarmFacts:
     networks: Documents
     docker_info: Document | None = None  # the `/info` response, if the source is a Docker context
     source: str = _LAB_SOURCE  # the source's name, for reports
-    cluster_volume_names: Sequence[str] = ()  # the names of the cluster volumes
+    cluster_volume_names: Sequence[str] = ()
     backups: Sequence[Inspection] = ()  # empty unless the source is a set of backups
     backups_agree: bool = True  # whether those backups can be restored together
     unresolved_settings: Sequence[str] = ()  # the Compose settings that depend on an unset variable
@@ -67,7 +67,6 @@ def engine_version(node: Document) -> str:
 
 
 def satisfies_constraints(node: Document, required: Sequence[str]) -> bool:
-    """Whether a node meets placement constraints."""
     return all(_satisfies_constraint(node, Constraint.parse(each)) for each in required)
 
 

@@ -5,6 +5,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, fields, replace
 from difflib import get_close_matches
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
@@ -26,14 +27,12 @@ from swarmdrill._internal.host.tools import parse_version
 
 BUILT_IN_RULES_FILE = Path(__file__).with_name("rules.toml")
 BUILT_IN_RULES_DIRECTORY = Path(__file__).with_name("builtin")
-# Alternatives, each of which maps attributes to patterns. `[{}]` always holds and `[]` never does.
+# Holds if any mapping does; a mapping, if all its attributes match their patterns. `[{}]` always holds, `[]` never.
 Condition = Sequence[Mapping[str, Sequence[str]]]
 
 
 @dataclass(frozen=True)
 class Rule:
-    """A known risk of some Docker versions."""
-
     id: str
     kind: str  # of the objects that it applies to, such as "service"
     versions: Sequence[str]  # the ranges of affected target versions
@@ -48,15 +47,13 @@ class Rule:
 
 @dataclass(frozen=True)
 class RuleSet:
-    """The contents of all loaded rule files."""
-
     rules: dict[str, Rule]  # by id
     covered_versions: list[str]  # the ranges of Docker versions for which the rules are complete
     min_api_by_version: dict[str, str]  # the oldest API that a Docker version and later ones accept by default
 
     def default_min_api(self, version: str) -> str:
-        earlier = (each for each in self.min_api_by_version if parse_version(each) <= parse_version(version))
-        return self.min_api_by_version[max(earlier, key=parse_version, default="0")]
+        not_newer = (each for each in self.min_api_by_version if parse_version(each) <= parse_version(version))
+        return self.min_api_by_version[max(not_newer, key=parse_version, default="0")]
 
     def newest_covered_version(self, before: str) -> str:
         """Return the newest version older than `before` that the rules cover completely; empty if there is none."""
@@ -75,7 +72,8 @@ def load_rules(files: Sequence[Path] = ()) -> RuleSet:
             if not content:
                 raise UsageProblem(message("{field} is missing", field="[[rule]]"))
             loaded.rules.update(_parse_rules(content.get("rule", []), loaded.rules))
-            loaded.covered_versions.extend(_parse_ranges("covers", content["covers"]) if "covers" in content else ())
+            if "covers" in content:
+                loaded.covered_versions.extend(_parse_ranges("covers", content["covers"]))
             loaded.min_api_by_version.update(_parse_min_api(content.get("min_api", {})))
     return loaded
 
@@ -86,7 +84,7 @@ def _parse_rules(tables: object, loaded_rules: Mapping[str, Rule]) -> dict[str, 
     rules = {}
     for number, table in enumerate(tables, 1):
         with _prefixing_errors(f"rule {table.get('id', number)}"):
-            is_disabling = table == {"id": table.get("id"), "when": False}
+            is_disabling = table == {"id": table.get("id"), "when": False}  # only an id and `when = false`
             rule = _disable_rule(_parse_text(table, "id"), loaded_rules) if is_disabling else _parse_rule(table)
             if rule.id in rules:
                 raise _wrong_value_error("id", message("a unique name"))
@@ -106,7 +104,8 @@ def _disable_rule(name: str, loaded_rules: Mapping[str, Rule]) -> Rule:
 def _parse_rule(table: Mapping[str, Any]) -> Rule:
     _require_known(table, [each.name for each in fields(Rule)])
     texts = {key: _parse_text(table, key) for key in ("id", "kind", "symptom", "remedy", "source")}
-    if (kind := texts["kind"]) not in ATTRIBUTES:
+    kind = texts["kind"]
+    if kind not in ATTRIBUTES:
         raise _wrong_value_error("kind", " | ".join(ATTRIBUTES))
     return Rule(
         versions=_parse_ranges("versions", table.get("versions")),
@@ -119,7 +118,8 @@ def _parse_rule(table: Mapping[str, Any]) -> Rule:
 
 
 def _parse_text(table: Mapping[str, object], key: str) -> str:
-    if (value := table.get(key, "")) == "":
+    value = table.get(key, "")
+    if value == "":
         raise UsageProblem(message("{field} is missing", field=key))
     if not isinstance(value, str):
         raise _wrong_value_error(key, message("a string"))
@@ -134,7 +134,7 @@ def _parse_condition(field: str, value: object, kind: str) -> Condition:
         raise _wrong_value_error(field, message("a mapping"))
     with _prefixing_errors(field):
         tables = [dict(_flatten(each)) for each in alternatives]
-        for name in (name for table in tables for name in table):
+        for name in chain.from_iterable(tables):
             _require_known_key(name, kind)
         return [{name: _parse_patterns(name, each) for name, each in table.items()} for table in tables]
 

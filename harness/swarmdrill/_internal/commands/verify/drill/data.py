@@ -28,8 +28,8 @@ _QUERY_FILE = "/run/swarmdrill-query"
 # The errors of PostgreSQL, MySQL and SQLite.
 _MISSING_TABLE = re.compile(r"relation \S+ does not exist|Table \S+ doesn't exist|no such table")
 _NUMBER = re.compile(r"-?\d+(\.\d+)?", re.ASCII)
-# An awk program that reads each file's birth and change time. It prints 0 if there are no files, 1 if all were created
-# within the `lifetimes` (pairs of start and end times), and 2 if one was not.
+# An awk program that reads each file's birth time, or else its change time. It prints an index into `_CONTENT_BY_CODE`:
+# 0 if there are no files, 1 if all were created within the `lifetimes` (pairs of start and end times), otherwise 2.
 _CLASSIFY_FILES = """
 BEGIN { count = split(lifetimes, limits) }
 { found = 2; born = $1 > 0 ? $1 : $2 }
@@ -38,8 +38,7 @@ found == 2 { exit }
 END { print found + 0 }
 """
 _CONTENT_BY_CODE = (VolumeContent.EMPTY, VolumeContent.OWN_FILES, VolumeContent.RESTORED_FILES)
-# File times come from a clock that can lag by a few milliseconds.
-_CLOCK_LAG_SECONDS = 0.02
+_CLOCK_LAG_SECONDS = 0.02  # file times come from a clock that can lag by a few milliseconds
 
 
 def judge_output(query: Query, output: str, restore_began: float) -> QueryOutcome:
@@ -99,7 +98,7 @@ def listed_mounts(declared: DeclaredData) -> list[Mount]:
 
 
 class DataReader:
-    """Reads the data that a drill lists. A result that has passed is remembered, because real data is slow to read.
+    """Reads the data that a drill lists. Good results are cached, because real data is slow to read.
 
     Mounts are found by their path in the container: production's bind paths differ from those of a checkout.
     `copy_began` is when the backup entered the lab. A file that is older was not restored from the backup, and
@@ -107,7 +106,10 @@ class DataReader:
     """
 
     def __init__(self, declared: DeclaredData, cluster: Cluster, log: PrivateLog, copy_began: float) -> None:
-        self._declared, self._cluster, self._log, self._copy_began = declared, cluster, log, copy_began
+        self._declared = declared
+        self._cluster = cluster
+        self._log = log
+        self._copy_began = copy_began
         self._contents: dict[tuple[str, str], VolumeContent] = {}  # by machine and path
         self._outcomes: dict[tuple[int, str], QueryOutcome] = {}  # by query number and container id
 
@@ -119,8 +121,8 @@ class DataReader:
         `stand_ins` are the services that run a placeholder image, whose tasks are skipped. Raises LabBroken or
         DaemonError.
         """
-        on_machines = (each for name in machines for each in running_containers(self._cluster.machine(name)))
-        tasks = [each for each in on_machines if each.service not in stand_ins]
+        containers = (each for name in machines for each in running_containers(self._cluster.machine(name)))
+        tasks = [each for each in containers if each.service not in stand_ins]
         mounts = listed_mounts(self._declared)
         volumes: list[RestoredVolume] = []
         for name in dict.fromkeys(each.name for each in mounts):
@@ -158,11 +160,12 @@ class DataReader:
         if not mounted_by:
             # A job has no running task, so any node may hold its volume.
             can_search = mounts[0].kind == "volume" and service not in stand_ins
-            holder = next((each for each in machines if can_search and self._holds_volume(each, name)), "")
+            candidates = machines if can_search else ()
+            holder = next((each for each in candidates if self._has_restored_volume(each, name)), "")
             content = VolumeContent.RESTORED_FILES if holder else VolumeContent.NO_TASK
             yield RestoredVolume(name, service, holder, content)
 
-    def _holds_volume(self, machine_name: str, volume: str) -> bool:
+    def _has_restored_volume(self, machine_name: str, volume: str) -> bool:
         machine = self._cluster.machine(machine_name)
         path = machine.shell.run_untraced(f"echo {FIND_DATA_ROOT}").strip() + f"/volumes/{volume}/_data"
         return self._classify(machine, path, _inspect_containers(machine)) is VolumeContent.RESTORED_FILES
@@ -184,14 +187,16 @@ class DataReader:
         declared = self._declared
         writable = {each.name for each in declared.mounts if each.service == mount.service and not each.read_only}
         queries = (each for each in declared.data.queries if each.min is not None or each.max_age is not None)
-        on_service = (each for each in queries if mount.service in declared.resolve_services(each.service))
+        service_queries = (each for each in queries if mount.service in declared.resolve_services(each.service))
         # A query that names no volume is taken to check all of its service's writable mounts.
-        return any((declared.stores_for_query(each) or writable) == {mount.name} for each in on_service)
+        return any((declared.stores_for_query(each) or writable) == {mount.name} for each in service_queries)
 
     def _run_query(self, number: int, tasks: Sequence[RunningContainer]) -> Iterator[RestoredQuery]:
-        query, name = self._declared.data.queries[number], f"data.queries.{number}"
+        query = self._declared.data.queries[number]
+        name = f"data.queries.{number}"
         service = min(self._declared.resolve_services(query.service))
-        if not (service_tasks := [each for each in tasks if each.service == service]):
+        service_tasks = [each for each in tasks if each.service == service]
+        if not service_tasks:
             yield RestoredQuery(name, service, "", QueryOutcome.NO_TASK)
         for task in service_tasks:
             status = 0
@@ -207,9 +212,8 @@ class DataReader:
         machine = self._cluster.machine(task.machine)
         keep_start = f"{{ head --bytes={_MAX_OUTPUT_BYTES} > {_QUERY_FILE}.out; cat > /dev/null; }}"
         line = f'exec {task.id} sh -c "$(cat)" 2>{_QUERY_FILE}.err | {keep_start}; echo "${{PIPESTATUS[0]}}"'
-        reply = machine.engine.typed(
-            line, why=message("read the data"), timeout=_QUERY_TIMEOUT_SECONDS, stdin=query.exec
-        )
+        why = message("read the data")
+        reply = machine.engine.typed(line, why=why, timeout=_QUERY_TIMEOUT_SECONDS, stdin=query.exec)
         output = machine.shell.run_untraced(f"cat {_QUERY_FILE}.out")
         error = machine.shell.run_untraced(f"head --bytes={_MAX_OUTPUT_BYTES} {_QUERY_FILE}.err")
         self._log.write(f"{name} on {task.machine} (exit {reply.stdout.strip()})", output + error)
@@ -237,7 +241,8 @@ def _removed_task_lifetimes(machine: Machine, path: str) -> Iterator[tuple[float
 
 def _lifetime(container: Document) -> tuple[float, float]:
     """Return from when to when a container could create files. Docker fills a new volume when it creates it."""
-    created, ended = datetime.fromisoformat(container["Created"]).timestamp(), math.inf
+    created = datetime.fromisoformat(container["Created"]).timestamp()
+    ended = math.inf
     with suppress(ValueError):
         if container["State"]["Status"] == "exited":
             ended = datetime.fromisoformat(container["State"]["FinishedAt"]).timestamp()

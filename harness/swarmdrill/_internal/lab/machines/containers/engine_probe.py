@@ -79,14 +79,15 @@ def try_daemon_json(image: str, host: Host, daemon_json: str, version: str = "")
     config = adapt_for_lab(daemon_json, version).applied_settings
     probe_config = {key: _DATA_ROOT if key in DATA_ROOT_KEYS else value for key, value in config.items()}
     error = _find_swarm_init_error(image, host, json.dumps(probe_config))
-    if error and (default_error := _find_swarm_init_error(image, host, "{}")):
+    default_error = _find_swarm_init_error(image, host, "{}") if error else ""
+    if default_error:
         raise LabBroken(message("{image} cannot run a swarm on this host: {error}", image=image, error=default_error))
     return error
 
 
 def _find_swarm_init_error(image: str, host: Host, daemon_json: str) -> str:
     options = (*privilege_probe.node_run_arguments(image, host), "--cgroupns=private", f"--volume={_DATA_ROOT}")
-    # The container ends by itself even if the client is killed. timeout from coreutils 9.10 fails as process 1.
+    # `timeout` ends the container if the client is killed. coreutils 9.10's `timeout` fails as PID 1, hence `sh`.
     with_timeout = ("sh", "-c", f'timeout {PROBE_SECONDS} "$@"; exit $?', "sh")
     arguments = _run_arguments(*options, image, *with_timeout, "sh", "-c", _SWARM_INIT_SCRIPT, "sh", daemon_json)
     answer = host.docker(*arguments, timeout=PROBE_SECONDS)
