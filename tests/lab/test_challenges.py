@@ -1,7 +1,6 @@
 """Training challenges and game days on real labs, including every challenge's self-test.
 
-`challenge check` exits with 0 if solved, 1 if not, 2 for a bad request, 3 if the lab broke, and 4 if the swarm may
-still heal by itself.
+A challenge is a broken swarm that a trainee repairs. A game day injects such a fault at a time chosen by its seed.
 """
 
 import json
@@ -20,6 +19,9 @@ from swarmdrill._internal.lab.workload.stuck_networks import CLEANUP_SCRIPT, STA
 from swarmdrill._internal.training.challenge import list_challenges
 from swarmdrill._internal.training.check_result import HEALING_SECONDS
 from swarmdrill._internal.training.gameday import choose_fault
+
+# The exit statuses of `challenge check`. STILL_HEALING means that the swarm may yet recover by itself.
+SOLVED, NOT_SOLVED, BAD_REQUEST, LAB_BROKE, STILL_HEALING = 0, 1, 2, 3, 4
 
 
 @pytest.mark.nightly
@@ -54,7 +56,7 @@ def test_game_day_reports_detection_and_repair_times(product: Product, tmp_path:
     assert re.search(r"\nall users were served again after \d+ s\n", day.text()), day.text()
     assert re.search(r"\nnoticed after \d+ s: docker ps\n", day.text()), day.text()
     assert not lab.exists()
-    assert product.swarmdrill("challenge", "check", f"--state-dir={state}").returncode == 0
+    assert product.swarmdrill("challenge", "check", f"--state-dir={state}").returncode == SOLVED
     # The stored game day gives the same debrief again.
     (stored,) = tmp_path.glob("days/gameday/*")
     debrief = product.swarmdrill("gameday", f"--debrief={stored}", "--lang=en")
@@ -92,15 +94,14 @@ def test_documented_challenge_workflow_works(product: Product, tmp_path: Path) -
         done = product.swarmdrill("challenge", *argv, f"--state-dir={tmp_path / 'state'}", "--lang=en")
         return done.returncode, done.stdout + done.stderr
 
-    assert challenge("check") == (
-        2,
-        "swarmdrill: no challenge has been started; see `swarmdrill challenge list`\n",
-    )
+    status, output = challenge("check")
+    assert status == BAD_REQUEST
+    assert output == "swarmdrill: no challenge has been started; see `swarmdrill challenge list`\n"
     status, output = challenge("start", "missing-manager")
     assert status == 0, output
     assert "manager3 was rebooted last night" in output, output
     status, output = challenge("check")
-    assert status == 1
+    assert status == NOT_SOLVED
     assert "manager1  healthy\n" in output
     assert "manager3  Docker is not running" in output
     assert output.endswith("not solved yet\n")
@@ -110,8 +111,8 @@ def test_documented_challenge_workflow_works(product: Product, tmp_path: Path) -
     assert status == 0, output
     deadline = time.monotonic() + HEALING_SECONDS
     status, output = challenge("check")
-    while status != 0:
-        assert status == 4, f"the swarm should be recovering, not failed: {output}"
+    while status != SOLVED:
+        assert status == STILL_HEALING, f"the swarm should be recovering, not failed: {output}"
         assert time.monotonic() < deadline, output
         status, output = challenge("check")
     assert product.swarmdrill("down", f"--state-dir={tmp_path / 'state'}").returncode == 0
@@ -147,16 +148,17 @@ def test_check_answers_within_five_seconds_and_changes_nothing(product: Product,
     try:
         assert product.swarmdrill("challenge", "start", "drained-nodes", state).returncode == 0
         assert product.swarmdrill("challenge", "solve", state).returncode == 0
-        measure("solved", 0, "solved in")
+        measure("solved", SOLVED, "solved in")
         for machine in ("manager1", "manager2", "manager3"):
             assert run_on(machine, "iptables -I INPUT ! -i lo -p tcp --dport 2377 -j DROP") == 0
-        measure("all run, nobody leads", 4, "no manager reports a leader: nothing can be changed")
+        measure("all run, nobody leads", STILL_HEALING, "no manager reports a leader: nothing can be changed")
         for machine in ("manager2", "manager3"):
             assert run_on(machine, "systemctl kill --signal=KILL docker.service") == 0
-        measure("quorum lost", 1, "1 of 3 managers are active")
+        measure("quorum lost", NOT_SOLVED, "1 of 3 managers are active")
         assert run_on("manager2", "pgrep -x dockerd") == 1, "the check must not start Docker through its socket"
         assert run_on("manager3", "iptables -I INPUT -p tcp --syn --dport 22 -j REJECT") == 0
-        assert check()[0] == 3
+        status, _ = check()
+        assert status == LAB_BROKE
     finally:
         product.swarmdrill("down", state)
     assert max(median_seconds.values()) < 5, median_seconds
@@ -172,7 +174,7 @@ def test_stale_interface_is_removed_during_setup_and_reported_by_check(product: 
         until ip link add left type vxlan id $id dstport 4789; do sleep 0.2; done
         systemctl start docker.socket docker
     """.replace("REMOVE_INTERFACES", CLEANUP_SCRIPT)
-    text = {"en": "x", "ja": "x"}
+    text = {"en": "x", "ja": "x"}  # a placeholder for every text of the challenge
     steps = [{"on": "manager3", "run": plant_stale_interface}]
     challenge = {
         "version": 1,

@@ -20,26 +20,18 @@ _PREFIX = "swarmdrill."
 
 
 class Moves(TypedDict):
-    """The current locations of old modules, names, keywords, class members and files, from `moves.json`.
+    """The content of `moves.json`. Module paths are relative to `swarmdrill`, and names are `module:name`."""
 
-    Module paths are relative to `swarmdrill`, and names are `module:name`.
-    """
-
-    # Old module -> the module that replaces it.
-    modules: dict[str, str]
+    modules: dict[str, str]  # old module -> the module that replaces it
     # Old module -> {old name: current name}, for names that the replacing module lacks or has changed.
     names: dict[str, dict[str, str]]
-    # Current function or method -> {old parameter: current parameter}.
-    keywords: dict[str, dict[str, str]]
-    # Current class -> {old member: current member}.
-    members: dict[str, dict[str, str]]
-    # Old path in the wheel -> current path. setup.py copies these files.
-    files: dict[str, str]
+    keywords: dict[str, dict[str, str]]  # current function or method -> {old parameter: current parameter}
+    members: dict[str, dict[str, str]]  # current class -> {old member: current member}
+    files: dict[str, str]  # old path in the wheel -> current path; setup.py copies these files
 
 
 @cache
 def moves() -> Moves:
-    """Read `moves.json`, which maps old names to their current locations."""
     table: Moves = json.loads(TABLE.read_bytes())
     return table
 
@@ -52,7 +44,8 @@ def _current_names_by_old_name() -> dict[str, list[str]]:
         for old, target in moved_names.items():
             current_names.setdefault(old, []).append(target.partition(":")[2])
     for old_path, new_path in moves()["modules"].items():
-        current_names.setdefault(old_path.rpartition(".")[2], []).append(new_path.rpartition(".")[2])
+        old_module, new_module = old_path.split(".")[-1], new_path.split(".")[-1]
+        current_names.setdefault(old_module, []).append(new_module)
     return current_names
 
 
@@ -129,7 +122,8 @@ def _list_names(released: ModuleType) -> list[str]:
 
 class _ReleasedLoader(InspectLoader):
     def __init__(self, path: str) -> None:
-        self._old_path, self._current_name = path, _PREFIX + moves()["modules"][path]
+        self._old_path = path
+        self._current_name = _PREFIX + moves()["modules"][path]
 
     def create_module(self, spec: ModuleSpec) -> ModuleType:
         return ReleasedModule(spec.name)

@@ -22,12 +22,12 @@ def of_backups(backups: Sequence[Inspection]) -> SwarmFacts:
     if not states:
         return facts_for_unreadable_backups(backups)
     state = max(states, key=lambda each: each.index)
-    nodes = [node_document(each, {}) for each in state.of_kind(ObjectKind.NODE)]
-    services = [service_document(each, {}) for each in state.of_kind(ObjectKind.SERVICE)]
-    networks = [
-        {"Name": each.name, "IPAM": {"Config": [{"Subnet": one} for one in str(each.details["subnets"]).split(", ")]}}
-        for each in state.of_kind(ObjectKind.NETWORK)
-    ]
+    nodes = [node_document(each, decoded={}) for each in state.of_kind(ObjectKind.NODE)]
+    services = [service_document(each, decoded={}) for each in state.of_kind(ObjectKind.SERVICE)]
+    networks = []
+    for network in state.of_kind(ObjectKind.NETWORK):
+        subnets = str(network.details["subnets"]).split(", ")
+        networks.append({"Name": network.name, "IPAM": {"Config": [{"Subnet": subnet} for subnet in subnets]}})
     volumes = [each.name for each in state.of_kind(ObjectKind.VOLUME)]
     return SwarmFacts(
         nodes, services, networks, source=message("backup"), cluster_volume_names=volumes, backups=backups

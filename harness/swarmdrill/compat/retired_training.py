@@ -24,11 +24,12 @@ class SimulatedSubject:
 
     def __init__(self, names: Sequence[str], rng: random.Random) -> None:
         self._names, self._rng = tuple(names), rng
-        # Both dicts are keyed by manager name. The next `start` uses `_state_on_disk`.
-        self._backups: dict[str, Replica] = {}
+        self._backups: dict[str, Replica] = {}  # by manager name
         self._marks: set[str] = set()
-        entries = [Entry(1)]  # every manager starts in term 1, with one committed entry
-        self._state_on_disk = {name: Replica(name, self._names, ReplicatedLog(entries, 1), 1, rng) for name in names}
+        self._state_on_disk = {  # by manager name; the next `start` uses it
+            name: Replica(name, self._names, ReplicatedLog([Entry(term=1)], commit_index=1), term=1, rng=rng)
+            for name in names
+        }
         self.start()
 
     @property
@@ -36,7 +37,7 @@ class SimulatedSubject:
         return self._names
 
     def observe_leader(self) -> LeaderState:
-        """Return the leader and the marks (named test writes) that are committed in its log."""
+        """Return the leader and the marks that are committed in its log."""
         self._run_until_elected()
         self._cluster.settle()
         self._run_until_elected()  # in case the leader was lost meanwhile
@@ -50,7 +51,6 @@ class SimulatedSubject:
         return LeaderState(leader, frozenset(entry.content for entry in log.entries_from()) & self._marks)
 
     def apply_change(self, step: Action) -> None:
-        """Write the mark of the action `step` to the Raft log."""
         self._marks.add(step.mark)
         self._cluster.write(step.mark)
 
@@ -71,15 +71,14 @@ class SimulatedSubject:
         self._state_on_disk = {name: self._copy_from_disk(each) for name, each in self._cluster.replicas.items()}
 
     def restore(self, names: Sequence[str]) -> None:
-        """Replace the named managers' state with their backups."""
         self._state_on_disk |= {name: self._copy_from_disk(self._backups[name]) for name in names}
 
     def start(self) -> Mapping[str, LogPosition]:
         """Start all managers from their state directories, and return their log positions."""
-        positions = {
-            name: LogPosition(replica.term, replica.log.last_term, replica.log.last_index, replica.log.commit_index, "")
-            for name, replica in self._state_on_disk.items()
-        }
+        positions = {}
+        for name, replica in self._state_on_disk.items():
+            log = replica.log
+            positions[name] = LogPosition(replica.term, log.last_term, log.last_index, log.commit_index, state_name="")
         self._cluster = SimulatedCluster(self._state_on_disk, self._rng, CONDITIONS)
         self._run_until_elected()
         return positions

@@ -34,21 +34,12 @@ def git(repository: Path, *arguments: str) -> str:
 def deleted_by_commit(repository: Path) -> dict[str, set[str]]:
     """Return the stored records that each commit deleted or renamed."""
     # Include every merged branch, and files that a merge commit itself drops.
-    log_arguments = (
-        "log",
-        "--full-history",
-        "-m",
-        "--no-renames",
-        "--diff-filter=D",
-        "--format=commit %H",
-        "--name-only",
-        "--",
-    )
+    search_options = ("--full-history", "-m", "--no-renames", "--diff-filter=D")
+    patterns = [f"{directory}/*.json" for directory in RECORD_DIRECTORIES]
+    log = git(repository, "log", *search_options, "--format=commit %H", "--name-only", "--", *patterns)
     deleted: dict[str, set[str]] = {}
     commit = ""
-    for line in git(
-        repository, *log_arguments, *(f"{directory}/*.json" for directory in RECORD_DIRECTORIES)
-    ).splitlines():
+    for line in log.splitlines():
         if line.startswith("commit "):
             commit = line.removeprefix("commit ")
         elif line:
@@ -89,7 +80,7 @@ def commit_record(repository: Path, directory: str) -> Path:
 
 
 @pytest.mark.parametrize("directory", RECORD_DIRECTORIES)
-@pytest.mark.parametrize("moved", [False, True])
+@pytest.mark.parametrize("moved", [False, True], ids=["deleted", "moved"])
 def test_deleted_or_moved_record_is_detected(tmp_path: Path, directory: str, moved: bool) -> None:
     init_repository(tmp_path)
     path = commit_record(tmp_path, directory)

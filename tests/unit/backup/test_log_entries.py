@@ -12,6 +12,8 @@ from swarmdrill._internal.backup import log_entries, wal
 from swarmdrill._internal.backup.log_entries import EntryKind, HardState, LogEntry, SnapshotPosition, read_log
 from swarmdrill._internal.backup.wal import LENGTH_BYTES, DamagedLog, Segment, frames, has_all_records
 
+SECTOR_BYTES = 512
+
 
 def three_segment_log() -> LogBuilder:
     """Return a log of three segments with three entries each."""
@@ -137,13 +139,10 @@ def test_half_written_record_is_a_torn_write_only_in_the_last_segment() -> None:
     def half_written(segment_number: int) -> list[Segment]:
         """Return the segments, with one of them zeroed from its fourth 512-byte sector on."""
         files = three_segment_log().files()
-        content = files[segment_number].content
-        return [
-            replace(each, content=content[:1536] + bytes(len(content) - 1536))
-            if each is files[segment_number]
-            else each
-            for each in files
-        ]
+        segment = files[segment_number]
+        written = segment.content[: 3 * SECTOR_BYTES]
+        files[segment_number] = replace(segment, content=written.ljust(len(segment.content), b"\0"))
+        return files
 
     parsed = read_log(half_written(segment_number=2))
     assert "checksum is wrong" in parsed.torn_write_location or "no record" in parsed.torn_write_location
@@ -161,8 +160,9 @@ def test_a_record_of_an_unknown_kind_is_damage() -> None:
 
 
 def test_prefix_is_complete_only_with_its_end_marker() -> None:
-    record = frame_record(encode_message({1: 2, 3: b"x" * 100}))
-    assert has_all_records(record + bytes(8))
+    record = frame_record(encode_message({1: 2, 3: b"x" * 100}))  # the protobuf fields type (an entry) and data
+    end_marker = bytes(8)  # a record length of zero
+    assert has_all_records(record + end_marker)
     assert has_all_records(PREALLOCATED_ZEROS)
     assert not has_all_records(record)
     assert not has_all_records(record + record[:50])
@@ -180,6 +180,7 @@ def test_no_changed_byte_silently_alters_the_log() -> None:
     before = builder.read()
     (segment,) = builder.files()
     *earlier_offsets, last_offset = [frame.offset for frame in frames(segment.content)]
+    # A record's type follows its length and a one-byte protobuf tag.
     type_offsets = {offset + LENGTH_BYTES + 1 for offset in earlier_offsets}
     unnoticed_changes = []
     for position in sorted({*range(last_offset)} - type_offsets):
@@ -200,7 +201,8 @@ def test_zeroed_sector_in_the_middle_reports_lost_records(sector: int) -> None:
     builder = LogBuilder()
     builder.entries(term=1, indexes=range(1, 20), size=90)
     (segment,) = builder.files()
-    content = segment.content[: 512 * sector] + bytes(512) + segment.content[512 * sector + 512 :]
+    start = sector * SECTOR_BYTES
+    content = segment.content[:start] + bytes(SECTOR_BYTES) + segment.content[start + SECTOR_BYTES :]
     log = read_log([Segment(segment.name, content)])
     assert log.last_index < 19
     assert log.lost_records_location.startswith(f"{segment.name}, byte ")

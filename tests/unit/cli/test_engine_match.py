@@ -30,7 +30,7 @@ def repository_with_29_1_3(tmp_path, monkeypatch):
     monkeypatch.setattr(sandbox, "build_lock", nullcontext)
 
 
-@pytest.mark.parametrize("version", ["26.1.5", "29.1.3"])
+@pytest.mark.parametrize("version", ["26.1.5", "29.1.3"], ids=["built in", "in Docker's repository"])
 def test_available_version_is_used_without_a_warning(version):
     assert match_engine(version, "20.10.24") == EngineMatch(version)
 
@@ -68,7 +68,8 @@ def test_substitute_is_explained(version, engine, reason):
     match = match_engine(version, "")
     assert match.name == engine
     assert match.warning.startswith(f"Docker {engine} is used instead of the swarm's {version}: ")
-    assert reason in match.warning.partition(": ")[2]
+    _, _, explanation = match.warning.partition(": ")
+    assert reason in explanation
 
 
 @pytest.mark.parametrize(

@@ -25,11 +25,11 @@ def test_start_command_shares_nothing_with_this_host() -> None:
     ]
 
 
-@pytest.mark.parametrize("account", [ROOT, USER])
+@pytest.mark.parametrize("account", [ROOT, USER], ids=["root", "user"])
 def test_command_runs_with_the_c_locale_and_the_proxy_variable(account: Account) -> None:
     """The proxy variable is passed by name only, so that its password is not in the command line."""
     container = FreshMachine("1a2b", {"https_proxy": "http://me:sesame@proxy.example"})
-    command = container.command(account, "make setup", "/here")
+    command = container.command(account, "make setup", directory="/here")
     assert command == [
         *("docker", "--host", DEFAULT_SOCKET, "exec", "--interactive", "--user", account.name, "--workdir", "/here"),
         *("--env", "LANG=C", "--env", f"HOME={account.home}", "--env", f"USER={account.name}"),
@@ -38,12 +38,12 @@ def test_command_runs_with_the_c_locale_and_the_proxy_variable(account: Account)
     ]
 
 
-@pytest.mark.parametrize("account", [ROOT, USER])
+@pytest.mark.parametrize("account", [ROOT, USER], ids=["root", "user"])
 def test_clone_path_has_a_space_and_a_non_ascii_letter(account: Account) -> None:
     assert " " in account.directory
     assert not account.directory.isascii()
 
 
 def test_machine_joins_the_network_under_its_name() -> None:
-    command = machine.start_command("image:1", "1a2b", "alpha")
+    command = machine.start_command("image:1", network="1a2b", name="alpha")
     assert command[-8:-3] == ["--network", "1a2b", "--network-alias", "alpha", "image:1"]

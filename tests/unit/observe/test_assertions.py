@@ -39,6 +39,11 @@ def verdicts(events: list[Event]) -> list[tuple[tuple[str, ...], str, str, Outco
     return [(e.claims, e.expected, e.observed, e.outcome) for e in events if isinstance(e, VerdictGiven)]
 
 
+def outcomes(events: list[Event]) -> list[Outcome]:
+    """Return the outcome of each recorded verdict."""
+    return [event.outcome for event in events if isinstance(event, VerdictGiven)]
+
+
 class TestExpect:
     def test_true_result_is_recorded_as_held(self, events: list[Event]) -> None:
         expect(("D1", "D2"), message("it is back"), holds=True, observed=message("all of it"))
@@ -97,18 +102,19 @@ class TestRefusalDuringAnElection:
     refusal = EngineRefused("manager1", "service ls", "Error response from daemon: The swarm does not have a leader.")
 
     def run_scenario(self, leader: Message, problem: Exception) -> None:
+        """Fail with `problem`. `leader` names the manager that is elected afterwards, and is empty if none is."""
         with use_judgement(Judgement(wait_for_leader=lambda: leader)), expecting(("D5",), message("the stack serves")):
             raise problem
 
     def test_outcome_is_unknown_if_a_leader_follows(self, events: list[Event]) -> None:
         with pytest.raises(LabBroken, match="the check ran only once, before manager2 was elected leader"):
             self.run_scenario(message("manager2"), self.refusal)
-        assert [outcome for *_, outcome in verdicts(events)] == [Outcome.UNKNOWN]
+        assert outcomes(events) == [Outcome.UNKNOWN]
 
     def test_refutes_if_no_leader_follows(self, events: list[Event]) -> None:
         with pytest.raises(ClaimRefuted, match="does not have a leader"):
             self.run_scenario(NO_MESSAGE, self.refusal)
-        assert [outcome for *_, outcome in verdicts(events)] == [Outcome.REFUTED]
+        assert outcomes(events) == [Outcome.REFUTED]
 
     @pytest.mark.parametrize(
         "problem",
@@ -121,7 +127,7 @@ class TestRefusalDuringAnElection:
     def test_other_failures_still_refute(self, events: list[Event], problem: Exception) -> None:
         with pytest.raises(ClaimRefuted):
             self.run_scenario(message("manager2"), problem)
-        assert [outcome for *_, outcome in verdicts(events)] == [Outcome.REFUTED]
+        assert outcomes(events) == [Outcome.REFUTED]
 
     def test_try_wait_raises_the_refusal_instead_of_reporting_a_timeout(self) -> None:
         def query() -> Message:
@@ -183,7 +189,7 @@ class TestRequire:
     def test_failure_inside_expecting_refutes_the_claim(self, events: list[Event]) -> None:
         with pytest.raises(ClaimRefuted), expecting(("D5",), message("the stack serves")):
             require(message("the page is shown"), holds=False, observed=message("404"))
-        assert verdicts(events)[0][3] is Outcome.REFUTED
+        assert outcomes(events)[0] is Outcome.REFUTED
 
 
 class TestExpectRefusal:
@@ -205,6 +211,7 @@ class TestExpectRefusal:
 
 
 def test_verdicts_share_a_health_check_only_inside_the_block(events: list[Event]) -> None:
+    # Only the first health check finds the lab healthy.
     answers = iter([NO_MESSAGE, message("manager1 cannot be reached")])
     give_verdict = partial(expect, ("D1",), message("it is back"), holds=True, observed=message("all of it"))
     with use_judgement(Judgement(find_lab_problems=partial(next, answers))):
@@ -213,4 +220,4 @@ def test_verdicts_share_a_health_check_only_inside_the_block(events: list[Event]
             give_verdict()
         with pytest.raises(LabBroken, match="manager1 cannot be reached"):
             give_verdict()
-    assert [outcome for *_, outcome in verdicts(events)] == [Outcome.HELD, Outcome.HELD, Outcome.UNKNOWN]
+    assert outcomes(events) == [Outcome.HELD, Outcome.HELD, Outcome.UNKNOWN]

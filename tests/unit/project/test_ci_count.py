@@ -4,6 +4,7 @@ import re
 import subprocess
 import sys
 from pathlib import Path
+from typing import NamedTuple
 
 import pytest
 
@@ -14,14 +15,21 @@ PASSED = '<testcase name="a"/>'
 FAILED = '<testcase name="b"><failure message="m">text</failure></testcase>'
 BROKEN = '<testcase name="c"><error message="m">text</error></testcase>'
 SKIPPED = '<testcase name="d"><skipped message="m">text</skipped></testcase>'
+# The script's exit statuses.
+SUCCESS, FAILURE, NO_TEST_RAN = 0, 1, 2
 
 
-def run_count_script(directory: Path, *required_suites: str) -> tuple[int, str, str]:
-    """Run the script. Return its exit status, last line and stderr."""
+class CountResult(NamedTuple):
+    status: int
+    last_line: str
+    stderr: str = ""
+
+
+def run_count_script(directory: Path, *required_suites: str) -> CountResult:
     done = subprocess.run(
         [sys.executable, ROOT / ".ci" / "count", directory, *required_suites], capture_output=True, text=True
     )
-    return done.returncode, done.stdout.splitlines()[-1], done.stderr
+    return CountResult(done.returncode, done.stdout.splitlines()[-1], done.stderr)
 
 
 def write_junit_file(directory: Path, name: str, *cases: str) -> None:
@@ -32,37 +40,41 @@ def write_junit_file(directory: Path, name: str, *cases: str) -> None:
 def test_several_files_are_summed(tmp_path: Path) -> None:
     write_junit_file(tmp_path, "unit.xml", PASSED, PASSED)
     write_junit_file(tmp_path, "lab.xml", PASSED)
-    assert run_count_script(tmp_path) == (0, "3 passed, 0 failed", "")
+    assert run_count_script(tmp_path) == CountResult(SUCCESS, "3 passed, 0 failed")
 
 
-@pytest.mark.parametrize("bad", [FAILED, BROKEN])
+@pytest.mark.parametrize("bad", [FAILED, BROKEN], ids=["failed", "broken"])
 def test_failed_and_broken_tests_count_as_failed(tmp_path: Path, bad: str) -> None:
     write_junit_file(tmp_path, "unit.xml", PASSED, bad, SKIPPED)
-    assert run_count_script(tmp_path) == (1, "1 passed, 1 failed, 1 skipped", "")
+    assert run_count_script(tmp_path) == CountResult(FAILURE, "1 passed, 1 failed, 1 skipped")
 
 
 def test_no_test_at_all_is_a_failure(tmp_path: Path) -> None:
     status, last_line, stderr = run_count_script(tmp_path / "reports")
-    assert (status, last_line) == (2, "0 passed, 0 failed")
+    assert status == NO_TEST_RAN
+    assert last_line == "0 passed, 0 failed"
     assert "no test ran" in stderr
 
 
 def test_nothing_but_skipped_tests_is_a_failure(tmp_path: Path) -> None:
     write_junit_file(tmp_path, "unit.xml", SKIPPED)
-    assert run_count_script(tmp_path)[:2] == (2, "0 passed, 0 failed, 1 skipped")
+    result = run_count_script(tmp_path)
+    assert result.status == NO_TEST_RAN
+    assert result.last_line == "0 passed, 0 failed, 1 skipped"
 
 
 def test_truncated_file_is_a_failure(tmp_path: Path) -> None:
     write_junit_file(tmp_path, "unit.xml", PASSED)
     (tmp_path / "lab.xml").write_text("<testsuites><testsuite><testcase", encoding="utf-8")
     status, last_line, stderr = run_count_script(tmp_path)
-    assert (status, last_line) == (1, "1 passed, 0 failed")
+    assert status == FAILURE
+    assert last_line == "1 passed, 0 failed"
     assert "lab.xml" in stderr
 
 
 def test_a_required_suite_needs_only_one_test_that_ran(tmp_path: Path) -> None:
     write_junit_file(tmp_path, "lab.xml", PASSED, SKIPPED, SKIPPED)
-    assert run_count_script(tmp_path, "lab") == (0, "1 passed, 0 failed, 2 skipped", "")
+    assert run_count_script(tmp_path, "lab") == CountResult(SUCCESS, "1 passed, 0 failed, 2 skipped")
 
 
 @pytest.mark.parametrize("cases", [None, (), (SKIPPED,)], ids=["no file", "empty", "all skipped"])
@@ -71,7 +83,8 @@ def test_a_required_suite_that_ran_nothing_is_a_failure(tmp_path: Path, cases: t
     if cases is not None:
         write_junit_file(tmp_path, "lab.xml", *cases)
     status, _, stderr = run_count_script(tmp_path, "unit", "lab")
-    assert (status, stderr) == (1, "suite lab ran no test\n")
+    assert status == FAILURE
+    assert stderr == "suite lab ran no test\n"
 
 
 def junit_suites_of_make_test() -> set[str]:

@@ -1,8 +1,8 @@
 """`LabManager` boots, resets, keeps and reuses labs. The fakes only record their calls.
 
-`create_lab_manager()` builds the manager, and `take_back` returns the lab to it after a scenario. `log.happened` lists
-the calls; `log.wrong[verb]` makes one raise. "check" tests that the machines are reachable. A lab's name holds the
-process id (42) and a random token (c0ffee).
+`take_back` returns the lab to the manager after a scenario. `log.calls` lists the calls, and `log.errors[verb]` makes
+one raise. "check" tests that the machines are reachable. A lab's name holds the process id (42) and a random token
+(c0ffee). Clusters are numbered in the order in which they are opened.
 """
 
 from pathlib import Path

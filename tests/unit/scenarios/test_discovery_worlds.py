@@ -3,8 +3,9 @@
 The scenarios give verdicts on claims, which are statements about Docker. A discovery claim says that tasks find each
 other by name as soon as all of them run. The restore claim says that a backup holds the swarm's state.
 
-`swarm.finds` decides which tasks resolve each other, and `swarm.reaches` which get answers. With `same_role`, managers
-and workers are cut off from each other. A trial's outcome is "whole at once" if every task found all others at once.
+`swarm.can_resolve` decides which tasks resolve each other, and `swarm.can_reach` which get answers. With `same_role`,
+managers and workers are cut off from each other. A trial is one run of a scenario. Its outcome is "whole at once" if
+every task found all others at once.
 """
 
 from collections.abc import Callable, Iterator

@@ -30,16 +30,16 @@ class TestUnknownCommands:
         "line", ["plugin ls", "node ls --tree", "inspect --type image x", "info --format '{{len .}}'"]
     )
     def test_unknown_docker_command_raises(self, simulation: tuple[Simulation, Cluster], line: str) -> None:
-        world, cluster = simulation
+        simulator, cluster = simulation
         with pytest.raises(NotSimulated):
             cluster.managers[0].engine.typed(line)
-        assert len(world.unknown_commands) == 1
+        assert len(simulator.unknown_commands) == 1
 
     def test_unknown_shell_command_raises(self, simulation: tuple[Simulation, Cluster]) -> None:
-        world, cluster = simulation
+        simulator, cluster = simulation
         with pytest.raises(NotSimulated, match="reboot now"):
             cluster.managers[0].run("reboot now")
-        assert world.unknown_commands == ["reboot now"]
+        assert simulator.unknown_commands == ["reboot now"]
 
     def test_drill_fails_even_if_the_scenario_catches_the_error(
         self, fake_time: FakeClock, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -94,9 +94,9 @@ def test_simulation_is_deterministic(fake_time: FakeClock, tmp_path: Path, monke
     first_record = drill.run(fake_time, tmp_path, setup=runner.no_setup).record
     start = Simulation.start
 
-    def start_slowly(world: Simulation, daemon: Daemon) -> None:
+    def start_slowly(simulator: Simulation, daemon: Daemon) -> None:
         Event().wait(0.1)
-        start(world, daemon)
+        start(simulator, daemon)
 
     monkeypatch.setattr(Simulation, "start", start_slowly)
     assert drill.run(fake_time, tmp_path, setup=runner.no_setup).record == first_record

@@ -1,9 +1,8 @@
-"""Define the events that a drill emits through `base.trace`, and that reporters subscribe to. A claim is a statement
-about Docker that a scenario tests, and a trial is one run of a repeated scenario. The timeline is the report's picture
-of each machine over time.
+"""Define the events that a drill emits through `base.trace`, and that reporters subscribe to.
 
+A claim is a statement about Docker that a scenario tests, and a trial is one run of a repeated scenario. The timeline,
+the report's picture of each machine over time, is drawn from periodic samples (`Looked`, `SeenLog`, `EngineMoment`).
 Every sentence in an event is a translatable Message. External text, such as a command and its output, is a plain str.
-`SeenLog`, `EngineMoment` and `Looked` are the timeline's samples.
 """
 
 from collections.abc import Callable, Mapping
@@ -41,7 +40,7 @@ class Event:
     def __post_init__(self) -> None:
         for field in fields(self):
             if field.type is Message:
-                as_message(getattr(self, field.name))
+                as_message(getattr(self, field.name))  # raises TypeError for a plain str
 
     @property
     def message(self) -> Message:

@@ -32,7 +32,9 @@ class ListStyle(NamedTuple):
     empty_text: str
 
 
-ENGLISH_LIST_STYLE = ListStyle({"": ", ", ",": ", ", ";": "; ", "or": "; or ", "lines": "\n"}, " and ", "none")
+ENGLISH_LIST_STYLE = ListStyle(
+    separators={"": ", ", ",": ", ", ";": "; ", "or": "; or ", "lines": "\n"}, last_separator=" and ", empty_text="none"
+)
 
 
 @runtime_checkable
@@ -143,7 +145,7 @@ def fill_template(template: str, args: Mapping[str, Value], list_style: ListStyl
 
 
 def placeholders(key: str) -> set[str]:
-    return {name for _, name, _, _ in _ENGLISH_FORMATTER.parse(key) if name is not None}
+    return {name for _text, name, _spec, _conversion in _ENGLISH_FORMATTER.parse(key) if name is not None}
 
 
 class _MessageFormatter(string.Formatter):

@@ -61,7 +61,7 @@ class TranslatingFormatter(argparse.HelpFormatter):
         return super()._format_usage(_localized(usage), actions, groups, placeholder).replace(placeholder, prefix, 1)
 
     def _split_lines(self, text: str, width: int) -> list[str]:
-        if display_width(text) == len(text):
+        if display_width(text) == len(text):  # no wide characters, so argparse wraps it correctly
             return super()._split_lines(text, width)
         return wrap_to_width(text, width)
 
@@ -79,8 +79,9 @@ class HelpParser(argparse.ArgumentParser):
     sections: Sequence[tuple[str, Sequence[tuple[str, str]]]] = ()
 
     def format_help(self) -> str:
-        indent = 4 + max((len(term) for _, rows in self.sections for term, text in rows if text), default=0)
-        width = max(shutil.get_terminal_size().columns - 2 - indent, 20)
+        term_widths = [len(term) for _, rows in self.sections for term, text in rows if text]
+        indent = max(term_widths, default=0) + 4  # of the descriptions: two spaces on each side of the widest term
+        width = max(shutil.get_terminal_size().columns - 2 - indent, 20)  # argparse also leaves two columns free
         lines = []
         for title, rows in self.sections:
             lines += ["", f"{localized(title)}:"]

@@ -7,9 +7,8 @@ from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 
 SYSTEM: str = sys.platform
-ARCHITECTURE = str(sysconfig.get_config_var("HOST_GNU_TYPE")).partition("-")[0]
-# These providers boot a Vagrant box with an amd64 kernel.
-_AMD64_ONLY = ("libvirt", "virtualbox")
+ARCHITECTURE = str(sysconfig.get_config_var("HOST_GNU_TYPE")).partition("-")[0]  # such as "x86_64"
+_AMD64_ONLY = ("libvirt", "virtualbox")  # these providers boot a Vagrant box with an amd64 kernel
 
 
 def require_supported_host(provider: str) -> None:

@@ -3,7 +3,8 @@ drill.yaml that prints an application's data. A store is a volume or bind mount.
 service, because each task may have its own copy of the store.
 
 A slot is a task's replica number. A result in the baseline is `trivial` if the query prints the same without the
-restored data, and has a `problem` if it cannot serve for comparison.
+restored data, and has a `problem` if it cannot serve for comparison. Its `candidates` are the stores that it may have
+read. `baseline.old_name` maps a replacement machine to the one that it replaced.
 """
 
 from collections.abc import Iterator, Mapping
@@ -76,8 +77,8 @@ def _check_query(key: str, store: Store | None, baseline: Baseline, now: Observa
         yield NotChecked(name, old.problem)
         return
     result = find_counterpart(key, now.data.queries if now.data else {}, baseline)
-    # The result at the previous backup. The new `Baseline` has no renamed machines, as none was replaced then.
-    earlier = find_counterpart(key, baseline.data.earlier, Baseline(now, data=baseline.data))
+    without_replacements = Baseline(now, data=baseline.data)  # no machine had been replaced at the previous backup
+    at_previous_backup = find_counterpart(key, baseline.data.earlier, without_replacements)
 
     def failure(cause: Cause, text: Message, machine: str) -> Reason:
         return Reason(cause, text, machine, evidence=(text,), subject=subject, final_after=QUERY_SETTLE_SECONDS)
@@ -92,10 +93,10 @@ def _check_query(key: str, store: Store | None, baseline: Baseline, now: Observa
             yield NotChecked(message("The volume behind {query}", query=old.query), text)
         if old.trivial and store is None:
             yield NotChecked(name, message("It gives the same output without the backup. Query what data.seed writes."))
-        elif matches_baseline(old, earlier) and (store is None or store.policy == "query"):
+        elif matches_baseline(old, at_previous_backup) and (store is None or store.policy == "query"):
             age = message("The age of the data behind {query}", query=name)
             yield NotChecked(age, message("An outdated dump would pass. Alter the query's output in data.change."))
-    elif earlier and earlier.digest and matches_baseline(earlier, result):
+    elif at_previous_backup and at_previous_backup.digest and matches_baseline(at_previous_backup, result):
         text = message("{query} returns the data of an earlier backup", query=name)
         yield failure(Cause.DATA_STALE, text, result.machine)
     elif store and _is_left_behind(store, old, baseline) and baseline.old_name(result.machine) != old.machine:
@@ -118,10 +119,10 @@ def _describe_query_run(key: str, baseline_result: QueryResult) -> str:
 
 def _is_left_behind(store: Store, baseline_result: QueryResult, baseline: Baseline) -> bool:
     """Whether the copy of the store that the query read in the baseline still exists on its original node."""
-    survived = baseline.data.survived
+    surviving_nodes = baseline.data.survived  # by store name; None if nothing was restored
     if store.unsupported or store.is_anonymous or baseline_result.slot == ANY_SLOT:
         return False
-    return survived is None or baseline_result.machine in survived.get(store.name, ())
+    return surviving_nodes is None or baseline_result.machine in surviving_nodes.get(store.name, ())
 
 
 def describe_task_move(store: Store, service: str, machine: str, data_nodes: list[str]) -> Message:

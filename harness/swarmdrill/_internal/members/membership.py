@@ -1,8 +1,7 @@
 """Change swarm membership (join, leave, promote, demote, remove), and wait for the changes to take effect.
 
 `via_manager` and `through` are the manager that is asked. The `wait_` functions raise ConditionNotMet after 90 s
-(scaled), unless they state another timeout. A "scaled" timeout is longer on a slow host. `engine.typed(LINE)` runs
-`docker LINE` in the machine's shell.
+(scaled), unless they state another timeout. A "scaled" timeout is longer on a slow host.
 """
 
 from dataclasses import dataclass, field
@@ -40,7 +39,6 @@ def rotate_tokens(machine: Machine) -> JoinTokens:
 
 
 def join_with_token(machine: Machine, token: str, via_manager: Machine, *, port: int = 2377) -> Reply:
-    """Run `docker swarm join` on the machine, with the address of `via_manager`."""
     line = f"swarm join --advertise-addr {machine.address} --token {token} {via_manager.address}:{port}"
     return machine.engine.typed(line, why=message("join through {through}", through=via_manager))
 

@@ -1,7 +1,4 @@
-"""Detect the loss and the return of quorum, and test what the remaining managers can still do.
-
-A "scaled" time is longer on a slow host. `engine.typed(LINE)` runs `docker LINE` in the machine's shell.
-"""
+"""Detect the loss and return of quorum, and test the remaining managers. A "scaled" time is longer on a slow host."""
 
 from collections.abc import Callable, Sequence
 from functools import partial
@@ -41,7 +38,7 @@ def verify_leaderless(cluster: Cluster, machines: Sequence[Machine]) -> Message:
     once, all are polled for 40 s (scaled), long enough for two elections to fail. Raises ConditionNotMet if one accepts
     a command or wins, and LabBroken if none started an election: a leader may be too slow to answer.
     """
-    log_mark = cluster.mark(machines)
+    log_mark = cluster.mark(machines)  # the current end of each engine's log
     cluster.on_each(partial(wait_leaderless, cluster), machines)
     what = message("{machines:,} have no leader", machines=machines)
     refusals = cluster.stays(what, partial(conditions.poll_leaderless, cluster, machines), seconds=LEADERLESS_SECONDS)

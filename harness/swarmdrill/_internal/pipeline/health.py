@@ -39,8 +39,8 @@ def find_overloaded_machines(cluster: Cluster) -> Sequence[str]:
             return False
         return time.monotonic() - began > OVERLOADED_SECONDS
 
-    by_machine = cluster.on_each(lambda machine: all(is_slow(machine) for _attempt in range(2)), cluster.machines)
-    return [name for name, slow in by_machine.items() if slow]
+    slow_twice = cluster.on_each(lambda machine: is_slow(machine) and is_slow(machine), cluster.machines)
+    return [name for name, is_overloaded in slow_twice.items() if is_overloaded]
 
 
 def find_crashed_machines(cluster: Cluster, earlier_logs: Mapping[str, Sequence[tuple[float, str]]]) -> Sequence[str]:
@@ -75,16 +75,17 @@ def read_drill_health(
         machines = read_health(cluster, intended).machines
         reachable = cluster.of_machines([cluster.machine(each.name) for each in machines if not each.unreachable])
         logs = docker_failures.read_engine_logs(reachable)
-        lost_power = find_crashed_machines(reachable, earlier_watcher_logs or {})
-        slow = find_overloaded_machines(reachable)
+        crashed_names = find_crashed_machines(reachable, earlier_watcher_logs or {})
+        overloaded_names = find_overloaded_machines(reachable)
         is_firewalled = any(each.cut_off_from for each in machines) and any(map(_has_firewall, reachable.machines))
         # A network fault that a step's own firewall rules explain is not the lab's failure.
         firewall_faults = {attribution.MachineFault.NETWORK} if is_firewalled else set()
 
-    def with_details(each: attribution.MachineHealth) -> attribution.MachineHealth:
-        exits = each.exits or (engine_exits(logs[each.name].text, running=True) if each.name in logs else ())
-        each = replace(each, exits=exits, intended=each.intended | firewall_faults)
-        return replace(each, lost_power=each.name in lost_power, overloaded=each.name in slow)
+    def with_details(health: attribution.MachineHealth) -> attribution.MachineHealth:
+        name = health.name
+        exits = health.exits or (engine_exits(logs[name].text, running=True) if name in logs else ())
+        health = replace(health, exits=exits, intended=health.intended | firewall_faults)
+        return replace(health, lost_power=name in crashed_names, overloaded=name in overloaded_names)
 
     docker_bugs = (
         *docker_failures.find_bugs_in_logs(logs, step_runs),
@@ -116,8 +117,7 @@ def require_healthy_lab(
     """
     health = read_drill_health(cluster, reasons, intended=intended)
     causes = {each.cause for each in reasons}
-    # Overload can explain only timeouts.
-    if not all(map(attribution.is_timeout, reasons)):
+    if not all(map(attribution.is_timeout, reasons)):  # overload can explain only timeouts
         health = replace(health, machines=tuple(replace(each, overloaded=False) for each in health.machines))
     blame = attribution.find_culprit(causes, health)
     is_known_bug = attribution.is_explained_by_docker(causes, health.docker)

@@ -8,8 +8,7 @@ from swarmdrill._internal.base.messages import Message
 Request = TypeVar("Request")
 Result = TypeVar("Result")
 
-# The name under which the job is registered with pytest's plugin manager.
-JOB_PLUGIN_NAME = "swarmdrill-job"
+JOB_PLUGIN_NAME = "swarmdrill-job"  # the job's name in pytest's plugin manager
 
 
 @dataclass(frozen=True)

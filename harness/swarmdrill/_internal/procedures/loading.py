@@ -24,11 +24,10 @@ def load_procedure(name: str) -> Procedure:
         return DocumentProcedure()
     procedure = cast(type[Procedure], plugins.load_entry_point(plugins.PROCEDURES, name))()
     if not all(callable(getattr(procedure, method, None)) for method in ("backup", "restore")):
-        raise UsageProblem(
-            message(
-                "{group}: {name} is not a procedure: it needs backup(cluster) and restore(cluster, backup, only=None)",
-                group=plugins.PROCEDURES,
-                name=name,
-            )
+        problem = message(
+            "{group}: {name} is not a procedure: it needs backup(cluster) and restore(cluster, backup, only=None)",
+            group=plugins.PROCEDURES,
+            name=name,
         )
+        raise UsageProblem(problem)
     return procedure

@@ -96,8 +96,7 @@ def prepare_host(config: pytest.Config) -> None:
 
     Raises pytest.UsageError, or ends the session if the host is broken. Either way, the last run's files stay.
     """
-    # Remote hosts were checked before the session started.
-    if session.remote_workers_of(config) is None:
+    if session.remote_workers_of(config) is None:  # remote hosts were checked before the session started
         with _rejecting_drill_on_error(config):
             check_host(session.settings_of(config), lab_count=session.worker_count(config) or 1)
         config.stash[session.HOST_CHECKED] = True

@@ -46,7 +46,8 @@ class RunFile:
         self._load_average = facts.load_average()
         self._last_write = time.monotonic()
         self._checkpoint_path: Path | None = None
-        self._has_saved_failure = self.is_saved = False
+        self._has_saved_failure = False
+        self.is_saved = False
         self._daemon_json = ""
         with suppress(UsageProblem):  # the session's preflight check reports it
             self._daemon_json = daemon_json.load_daemon_config(settings).text
@@ -63,7 +64,7 @@ class RunFile:
         try:
             stored = StoredRun(self._describe_run(), tuple(records))
             # Use a separate directory, so that no checkpoint is mistaken for a complete run with redacted reports.
-            self._checkpoint_path = _write(stored, self._settings.stored_runs / CHECKPOINTS_DIR)
+            self._checkpoint_path = _write_redacted(stored, self._settings.stored_runs / CHECKPOINTS_DIR)
         except OSError as problem:
             return message("cannot store the results: {problem}", problem=problem)
         return message("results so far: {checkpoint}", checkpoint=self._checkpoint_path)
@@ -76,13 +77,12 @@ class RunFile:
     def save_final(self, stored: StoredRun) -> str:
         """Store the complete run and delete its checkpoint. Return a line with the path or the error."""
         try:
-            path = _write(stored, self._settings.stored_runs)
+            path = _write_redacted(stored, self._settings.stored_runs)
         except OSError as problem:
             return message("cannot store the results: {problem}", problem=problem)
         self.is_saved = True
         if self._checkpoint_path:
-            # The directory stays if it has another session's checkpoint.
-            with suppress(OSError):
+            with suppress(OSError):  # the directory stays if it has another session's checkpoint
                 self._checkpoint_path.unlink()
                 self._checkpoint_path.parent.rmdir()
         return message("results: {path}", path=path)
@@ -131,7 +131,7 @@ def _any_failed(records: Iterable[ScenarioRecord]) -> bool:
     return any(record.status == "failed" for record in records)
 
 
-def _write(stored: StoredRun, directory: Path) -> Path:
+def _write_redacted(stored: StoredRun, directory: Path) -> Path:
     path = write_run(stored, directory)
     redaction.redact_file(path)
     return path

@@ -25,7 +25,8 @@ def verify(tmp_path, monkeypatch, capsys):
     Path("pytest.toml").write_text("[pytest]\n")
 
     def run(*paths):
-        return main(["verify", "--offline", "--latest", *(paths or ["b"])]), "".join(capsys.readouterr())
+        status = main(["verify", "--offline", "--latest", *(paths or ["b"])])
+        return status, "".join(capsys.readouterr())
 
     return run
 
@@ -74,6 +75,7 @@ def fail_last_ten_nights():
 
 
 def replace_the_manager_halfway():
+    """Make the first nine nights backups of another node, n0."""
     save_nights(range(9), BackupBuilder("n0", days=CENTURY_DAYS).build_files())
 
 
@@ -84,7 +86,9 @@ def add_an_encrypted_copy_of_an_old_night():
 def fail_an_old_night_while_a_manager_has_no_backup():
     """Make every backup list a second manager, n2, that has no backup of its own. Then empty an old archive."""
     backup = BackupBuilder(days=CENTURY_DAYS)
-    backup.write(encode_message({3: 8, 4: encode_member(8, "n2", "10.0.0.2:2377")}), kind=1)
+    member = encode_member(raft_id=8, node_id="n2", address="10.0.0.2:2377")
+    add_member = encode_message({3: 8, 4: member})  # a raftpb.ConfChange, with the fields NodeID and Context
+    backup.write(add_member, kind=1)  # the kind of a membership entry
     save_nights(range(NIGHTS), backup.build_files())
     save(archive_path(5), b"", day=5)
 

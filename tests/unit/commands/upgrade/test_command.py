@@ -1,4 +1,8 @@
-"""`swarmdrill upgrade` without a lab: bad requests, and the result of several trials."""
+"""`swarmdrill upgrade` without a lab: bad requests, and the result of several trials.
+
+A rehearsal performs the upgrade on a lab, and an offline check only reads files. A trial is one rehearsal in a random
+order, and its moves are the nodes that it upgrades, in that order.
+"""
 
 import json
 import re
@@ -61,7 +65,9 @@ def test_bad_request_gives_a_one_line_error(
     assert problem in capsys.readouterr().err
 
 
-@pytest.mark.parametrize(("options", "is_rehearsal"), [(["--from-backup=backup.tar"], True), ([], False)])
+@pytest.mark.parametrize(
+    ("options", "is_rehearsal"), [(["--from-backup=backup.tar"], True), ([], False)], ids=["rehearsal", "offline check"]
+)
 def test_attempt_is_recorded_for_a_rehearsal_but_not_for_an_offline_check(
     options: list[str], is_rehearsal: bool, tmp_path: Path
 ) -> None:
@@ -71,7 +77,11 @@ def test_attempt_is_recorded_for_a_rehearsal_but_not_for_an_offline_check(
     assert (attempts.read_last_attempt(tmp_path) is not None) == is_rehearsal
 
 
-@pytest.mark.parametrize(("options", "probed"), [((), ["8080", "5432"]), (("--http-port=8080",), ["8080"])])
+@pytest.mark.parametrize(
+    ("options", "probed"),
+    [((), ["8080", "5432"]), (("--http-port=8080",), ["8080"])],
+    ids=["all TCP ports", "only --http-port"],
+)
 def test_published_ports_of_a_stack_are_probed(
     options: Sequence[str], probed: list[str], tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -95,7 +105,9 @@ def test_packages_for_another_architecture_are_refused(
 
 
 @pytest.mark.parametrize(
-    ("result", "status"), [(CheckResult.ERROR, ExitStatus.FAILED), (CheckResult.WARNING, ExitStatus.BAD_REQUEST)]
+    ("result", "status"),
+    [(CheckResult.ERROR, ExitStatus.FAILED), (CheckResult.WARNING, ExitStatus.BAD_REQUEST)],
+    ids=["failed check", "only a warning"],
 )
 def test_failed_preflight_check_sets_the_exit_status_when_the_upgrade_cannot_start(
     result: CheckResult,
@@ -106,7 +118,8 @@ def test_failed_preflight_check_sets_the_exit_status_when_the_upgrade_cannot_sta
 ) -> None:
     def refuse(_: object, plugins: Sequence[Any]) -> int:
         """Stand in for the pytest session, and end it as if the upgrade could not start."""
-        upgrade_results = plugins[-1]._plugin.request.results
+        job = plugins[-1]._plugin  # the last plugin wraps the job that carries the request
+        upgrade_results = job.request.results
         upgrade_results.ending = Ending(refusal=message("docker does not start"))
         return pytest.ExitCode.USAGE_ERROR
 
@@ -160,6 +173,7 @@ def test_every_rehearsal_reports_the_known_risks(sysctl, expected, tmp_path, mon
         (["go", "unknown"], ExitStatus.LAB_BROKE),
         (["unknown", "no-go"], ExitStatus.FAILED),
     ],
+    ids=["all go", "one unknown", "one no-go"],
 )
 def test_trials_exit_with_the_worst_result_and_shrink_a_no_go(
     verdicts: list[str],

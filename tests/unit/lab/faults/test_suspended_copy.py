@@ -16,7 +16,7 @@ from swarmdrill._internal.lab.swarm.shell import CommandFailed
 
 def test_suspended_copy_records_and_checks_its_pid() -> None:
     # The script that suspends `cp` prints its process id.
-    victim = machine("manager2", run=lambda _: CommandResult(0, "4711\n", "", 0.0))
+    victim = machine("manager2", run=lambda _: CommandResult(exit_status=0, stdout="4711\n", stderr="", duration=0.0))
     copy = start_suspended_copy(victim, Backup("/backup", {}))
     copy.require_alive()
     assert copy.pid == 4711

@@ -132,6 +132,14 @@ def test_missing_client_is_reported(install_program: Shim, engine: Engine) -> No
         engine.docker("node", "ls")
 
 
+def success(stdout: str) -> CommandResult:
+    return CommandResult(exit_status=0, stdout=stdout, stderr="", duration=0.5)
+
+
+def failure(stderr: str) -> CommandResult:
+    return CommandResult(exit_status=1, stdout="", stderr=stderr, duration=0.5)
+
+
 class TestClientOnTheMachine:
     """`Engine.typed` runs the machine's own client in its shell."""
 
@@ -151,30 +159,32 @@ class TestClientOnTheMachine:
         return Engine(machine("manager1", run=run).shell, tmp_path, "docker")
 
     def test_success_returns_the_output(self, commands: list[str], tmp_path: Path) -> None:
-        reply = self.make_engine(commands, CommandResult(0, "done\n", "", 0.5), tmp_path).typed("service rm web")
+        reply = self.make_engine(commands, success("done\n"), tmp_path).typed("service rm web")
         assert reply.text == "done"
         assert reply.seconds == 0.5
         assert reply.command == "docker service rm web"
         assert commands == ["docker service rm web"]
 
     def test_refusal_is_returned_without_a_retry(self, commands: list[str], tmp_path: Path) -> None:
-        result = CommandResult(1, "", "Error response from daemon: no", 0.5)
+        result = failure("Error response from daemon: no")
         assert self.make_engine(commands, result, tmp_path).typed("service rm web").refused("no")
         assert len(commands) == 1
 
-    @pytest.mark.parametrize(("conflicts", "succeeds"), [(2, True), (MAX_CONFLICT_RETRIES, False)])
+    @pytest.mark.parametrize(
+        ("conflicts", "succeeds"), [(2, True), (MAX_CONFLICT_RETRIES, False)], ids=["below the limit", "at the limit"]
+    )
     def test_out_of_sequence_update_is_retried_up_to_the_limit(
         self, tmp_path: Path, conflicts: int, succeeds: bool
     ) -> None:
         error = "Error response from daemon: rpc error: code = Unknown desc = update out of sequence"
-        results = [CommandResult(1, "", error, 0.5)] * conflicts + [CommandResult(0, "promoted", "", 0.5)]
+        results = [failure(error)] * conflicts + [success("promoted")]
         engine = Engine(machine("manager1", run=lambda _: results.pop(0)).shell, tmp_path, "docker")
         assert engine.typed("node promote worker1").done is succeeds
         # At the limit, the engine gives up before it reaches the successful result.
         assert len(results) == (0 if succeeds else 1)
 
     def test_connection_error_counts_as_a_silent_daemon(self, commands: list[str], tmp_path: Path) -> None:
-        result = CommandResult(1, "", "Cannot connect to the Docker daemon at unix:///var/run/docker.sock.", 0.5)
+        result = failure("Cannot connect to the Docker daemon at unix:///var/run/docker.sock.")
         with pytest.raises(EngineSilent, match="Cannot connect"):
             self.make_engine(commands, result, tmp_path).typed("service rm web")
 

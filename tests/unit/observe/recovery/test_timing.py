@@ -1,7 +1,7 @@
 """Timing of the phases of a recovery, from the engines' stop until the service answers.
 
-In the fake swarm, `finds(asker, other)` says whether one machine resolves the task on another, and `reaches` whether
-it can connect to it. The phase "discovery whole" ends when all resolve all, and "served" when all reach all.
+The phase "discovery whole" ends when every machine resolves the task on every other, and "served" when all can also
+connect. The fake swarm's `can_resolve` and `can_reach` decide that; `same_role` separates managers from workers.
 """
 
 from collections.abc import Callable
@@ -132,7 +132,7 @@ def test_discovery_timeout_reports_the_cause_and_completed_phases(
     assert "discovery whole" not in phase_durations(timings[0])
 
 
-LEADERLESS = (1, "Error response from daemon: The swarm does not have a leader.")
+LEADERLESS = (1, "Error response from daemon: The swarm does not have a leader.")  # exit status and stderr
 LEADER_ROW = {"ID": "1", "Hostname": "manager1", "Status": "Ready", "Availability": "Active", "ManagerStatus": "Leader"}
 
 
@@ -222,7 +222,7 @@ def test_stale_interfaces_are_removed_and_reported(
     assert timings[0].title == "recovery after the restore, with networks to be freed"
 
 
-@pytest.mark.parametrize("unlocked", [True, False])
+@pytest.mark.parametrize("unlocked", [True, False], ids=["after an unlock", "without an unlock"])
 def test_engine_that_reports_an_inactive_swarm_is_restarted_only_after_an_unlock(
     swarm: DiscoverySwarm, fake_clock: FakeClock, *, unlocked: bool
 ) -> None:
@@ -256,9 +256,8 @@ def test_other_task_errors_trigger_no_cleanup(swarm: DiscoverySwarm, fake_clock:
 def test_managers_error_is_reported_if_it_cannot_list_tasks(swarm: DiscoverySwarm, fake_clock: FakeClock) -> None:
     swarm.rejects_tasks("worker1")
     swarm.engines["manager1"].set_reply("service ps", LEADERLESS)
-    assert (
-        time_simulated_recovery(swarm, fake_clock).describe().endswith("; manager1: The swarm does not have a leader.")
-    )
+    recovery = time_simulated_recovery(swarm, fake_clock)
+    assert recovery.describe().endswith("; manager1: The swarm does not have a leader.")
 
 
 def test_unreachable_machine_is_a_broken_lab(
@@ -299,7 +298,7 @@ def test_election_end_comes_from_the_logs_unless_the_clock_was_moved(
     elected = line(f"raft.node: {A} elected leader {A} at term 3", second=5.5)
     swarm.logs |= dict.fromkeys(MANAGERS, f"{RAFT_STARTED}\n{elected}\n")
     if is_clock_moved:
-        swarm.cluster.managers[0].taken.add(InjectedFault.CLOCK)  # `taken` holds the injected faults
+        swarm.cluster.managers[0].taken.add(InjectedFault.CLOCK)
     with time_recovery(swarm.cluster, ProbeService("web", "mesh"), message("the restore")):
         simulate_restart(fake_clock)
         for why in (STOP_REASON, START_REASON):

@@ -57,12 +57,16 @@ def run_fake_drill(name: str, status: str = "passed", exit_status: int = PASSED,
 @pytest.mark.parametrize(
     ("exit_status", "merge_status"),
     [(FAILED, FAILED), (REFUSED, REFUSED), (NO_VERDICT, NO_VERDICT), (INTERRUPTED, NO_VERDICT)],
+    ids=["failed", "refused", "no verdict", "interrupted"],
 )
 def test_merge_reflects_a_shards_exit_status(exit_status: int, merge_status: int) -> None:
     run_fake_drill("a", exit_status=exit_status)
     run_fake_drill("b")
     assert main(["merge", "a", "b"]) == merge_status
-    file, tag = (JUNIT, "failure") if merge_status == FAILED else ("junit/no-verdict.xml", "error")
+    if merge_status == FAILED:
+        file, tag = JUNIT, "failure"
+    else:
+        file, tag = "junit/no-verdict.xml", "error"
     assert f'<{tag} message="a: the last command exited with status {exit_status}' in Path("reports", file).read_text()
     # A successful rerun of the shard clears its status.
     run_fake_drill("a")
@@ -176,7 +180,7 @@ def test_failure_before_a_kill_appears_in_terminal_github_summary_and_export(
 ) -> None:
     monkeypatch.setenv("GITHUB_STEP_SUMMARY", "page.md")
     run_fake_drill("a")
-    attempts.record_start("drill", Path("a"))
+    attempts.record_start("drill", Path("a"))  # a second drill starts, saves a failure and is killed
     write_checkpoint("a", "failed", minutes_ago=0)
     run_fake_drill("b")
     assert main(["merge", "a", "b"]) == FAILED

@@ -82,6 +82,7 @@ def test_run_fails_if_profile_count_is_not_met(tmp_path: Path) -> None:
         ("some = 0", "weekly.toml: scenarios.some: "),
         ("some", "weekly.toml: "),
     ],
+    ids=["unknown scenario", "zero count", "invalid TOML"],
 )
 def test_invalid_profile_is_rejected(tmp_path: Path, options: tuple[str, ...], text: str, error: str) -> None:
     session = drill(tmp_path, write_profile_and_get_option(tmp_path, text), *options)

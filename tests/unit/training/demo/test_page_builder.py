@@ -71,13 +71,13 @@ def test_election_question_marks_the_winning_state_as_correct(name: str, winning
 
 def test_a_claim_that_varies_is_not_presented_as_a_rule() -> None:
     (ending,) = pages_of_kind(RESTORE_ONE_EVENTS, PageKind.ENDING)
-    assert [line.split()[0] for line in ending.prose if "not true in general" in line] == ["R2"]
+    claims_with_caveat = [line.split()[0] for line in ending.prose if "not true in general" in line]
+    assert claims_with_caveat == ["R2"]
 
 
 def test_answer_is_unknown_after_a_broken_step() -> None:
-    answers = pages_of_kind(
-        recording_with_changed_events(StepFinished, status=StepStatus.BROKEN, error=quoted("no route")), PageKind.ANSWER
-    )
+    events = recording_with_changed_events(StepFinished, status=StepStatus.BROKEN, error=quoted("no route"))
+    answers = pages_of_kind(events, PageKind.ANSWER)
     (answer,) = (page for page in answers if any(line.startswith("[broken]") for line in page.lines))
     assert answer.heading == "The result is unknown."
     assert answer.feedback_for(1) is None
@@ -97,9 +97,8 @@ def test_claims_are_unknown_after_a_lab_failure() -> None:
 
 
 def test_claim_is_summarised_once_from_all_its_verdicts() -> None:
-    pages = pages_of_kind(
-        recordings.load_recording("restore-some-managers-2-of-3-not-the-second-follower").events, *PageKind
-    )
+    events = recordings.load_recording("restore-some-managers-2-of-3-not-the-second-follower").events
+    pages = pages_of_kind(events, *PageKind)
     text = [line for page in pages for line in (*page.prose, *page.lines)]
     assert [line.split(":")[0] for line in text if "R1" in line] == ["In this run, R1 refuted"]
     assert any(line.startswith("The log on manager3 was newer") for line in text)
@@ -122,7 +121,7 @@ def test_narration_is_not_chosen_by_an_incidental_word(key: str, purpose_start: 
 def test_each_final_status_has_its_own_ending() -> None:
     statuses = ("passed", "failed", "broken", "skipped")
     finished_runs = [recording_with_changed_events(ScenarioFinished, status=status) for status in statuses]
-    interrupted_run = RESTORE_ONE_EVENTS[:-9]
+    interrupted_run = RESTORE_ONE_EVENTS[:-9]  # ends before the scenario has finished
     runs = [*finished_runs, interrupted_run]
     headings = {page.heading for run in runs for page in pages_of_kind(run, PageKind.ENDING)}
     assert len(headings) == len(runs)

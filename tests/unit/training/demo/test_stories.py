@@ -1,7 +1,5 @@
 """Every recorded demo has a story: an introduction and multiple-choice questions. Each question is asked before the
 replay reveals its answer.
-
-A solution is the number of the right choice, or 0 if there is none.
 """
 
 from collections import Counter
@@ -30,6 +28,7 @@ def pages_of(events: Iterable[Event]) -> list[Page]:
 
 
 def answer_to(number: int, pages: list[Page]) -> Page:
+    """Return the page that answers the question with this number."""
     (answer,) = (page for page in pages if page.kind is PageKind.ANSWER and page.question_number == number)
     return answer
 
@@ -75,26 +74,27 @@ def test_right_answers_are_spread_over_the_choice_numbers() -> None:
 
 
 @pytest.mark.parametrize(
-    ("outcome", "heading", "solution"),
+    ("outcome", "heading", "correct_choice"),
     [
         (Outcome.HELD, "3) None of them.", 3),
         (Outcome.REFUTED, "The run did not go as this question expects.", 0),
-        (Outcome.UNKNOWN, "The result is unknown.", 0),
+        (Outcome.UNKNOWN, "The result is unknown.", 0),  # 0 means that no choice is correct
     ],
+    ids=["held", "refuted", "unknown"],
 )
-def test_answer_comes_from_the_runs_verdict(outcome: Outcome, heading: str, solution: int) -> None:
+def test_answer_comes_from_the_runs_verdict(outcome: Outcome, heading: str, correct_choice: int) -> None:
     events = [replace(each, outcome=outcome) if isinstance(each, VerdictGiven) else each for each in RESTORE_ONE_EVENTS]
     answer = answer_to(1, pages_of(events))
     assert answer.heading == heading
-    assert answer.correct_choice == solution
+    assert answer.correct_choice == correct_choice
     # The explanation is shown only with a right choice.
-    assert ("wins the election" in " ".join(answer.prose)) is bool(solution)
+    assert ("wins the election" in " ".join(answer.prose)) is bool(correct_choice)
 
 
-@pytest.mark.parametrize(("case", "solution"), [("leader", 1), ("second-follower", 2)])
-def test_varying_answer_follows_the_run_and_shows_its_frequency(case: str, solution: int) -> None:
+@pytest.mark.parametrize(("case", "correct_choice"), [("leader", 1), ("second-follower", 2)])
+def test_varying_answer_follows_the_run_and_shows_its_frequency(case: str, correct_choice: int) -> None:
     answer = answer_to(1, pages_of(recordings.load_recording(f"restore-some-managers-2-of-3-not-the-{case}").events))
-    assert answer.correct_choice == solution
+    assert answer.correct_choice == correct_choice
     assert answer.prose[-1].startswith("This varies: it was the answer in")
 
 

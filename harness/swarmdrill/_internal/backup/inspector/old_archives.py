@@ -18,15 +18,13 @@ from swarmdrill._internal.backup.inspector.archives import has_definite_archive_
 from swarmdrill._internal.backup.inspector.results import SAME_RUN_WINDOW, ScanResult, UnreadableBackup
 from swarmdrill._internal.backup.inspector.state_files import StateFiles
 
-# A job's newest archives are always read, so that a failure in the last week is still listed.
-_ALWAYS_READ = 7
+_ALWAYS_READ = 7  # a job's newest archives are always read, so that a failure in the last week is still listed
 # 2026-12-29, 20261229 or 29.12.2026, with an optional time of day; or Unix time.
 _DATE = re.compile(
     r"(?<!\d)(?:(?:20\d\d[-_./]?[01]\d[-_./]?[0-3]\d|[0-3]\d[-_.][0-3]\d[-_.]20\d\d)"
     r"(?:[-_T /]?[0-2]\d[-_:.h]?[0-5]\d(?:[-_:.m]?[0-5]\d)?)?|[12]\d{9})(?!\d)"
 )
-# The swarm id, node id and role of each state directory in an archive.
-_Nodes = frozenset[tuple[str, str, str]]
+_Nodes = frozenset[tuple[str, str, str]]  # the swarm id, node id and role of each state directory in an archive
 
 
 class OldArchives:
@@ -47,19 +45,19 @@ class OldArchives:
         read_nodes = cache(self._read_nodes)
         for mtimes in mtimes_by_job.values():
             oldest_first = sorted(mtimes, key=lambda path: (mtimes[path], path))
-            # The ends of `candidates` are never skipped, so it ends at the oldest of the `_ALWAYS_READ` newest ones.
+            # The last candidate is never skipped, so only the other `_ALWAYS_READ - 1` newest archives are left out.
             candidates = oldest_first[: -(_ALWAYS_READ - 1)]
             self.skipped_mtimes |= {path: mtimes[path] for path in _between_same_nodes(candidates, read_nodes)}
 
     def _read_nodes(self, archive: Path) -> _Nodes:
         """Return the nodes backed up in an archive; empty if it is damaged or its mtime is older than its contents."""
         nodes = set()
-        for each in self._scan_archive(archive):
-            if isinstance(each, UnreadableBackup):
+        for result in self._scan_archive(archive):
+            if isinstance(result, UnreadableBackup):
                 return frozenset()
-            if isinstance(each, StateFiles):
-                node = each.identity
-                if node is None or (each.modified_at - SAME_RUN_WINDOW).timestamp() > archive.stat().st_mtime:
+            if isinstance(result, StateFiles):
+                node = result.identity
+                if node is None or archive.stat().st_mtime < (result.modified_at - SAME_RUN_WINDOW).timestamp():
                     return frozenset()
                 nodes.add((node.cluster_id, node.node_id, node.role))
         return frozenset(nodes)

@@ -18,11 +18,9 @@ from swarmdrill._internal.backup.log_entries import EntryKind, LogEntry, RaftLog
 from swarmdrill._internal.backup.protobuf import InvalidProtobuf, parse
 
 _SNAPSHOT_NAME = re.compile(r"[0-9a-f]{16}-(?P<index>[0-9a-f]{16})\.snap")
-# The types of a Raft membership change (raftpb.ConfChangeType).
-_MEMBER_ADDED, _MEMBER_REMOVED, _MEMBER_UPDATED = 0, 1, 2
+_MEMBER_ADDED, _MEMBER_REMOVED, _MEMBER_UPDATED = 0, 1, 2  # raftpb.ConfChangeType
 _OBJECT_KINDS = {str(kind): kind for kind in ObjectKind}
-# Each object's protobuf message, by kind and id.
-_EncodedObjects = dict[tuple[ObjectKind, str], bytes]
+_EncodedObjects = dict[tuple[ObjectKind, str], bytes]  # each object's protobuf message, by kind and id
 
 
 class ChangeKind(StrEnum):
@@ -118,8 +116,8 @@ class Replay:
         """
         end = self._log.state.commit if log_index is None else log_index
         encoded, members = self._replay_to(end)
-        clusters = (each for (kind, _), each in encoded.items() if kind is ObjectKind.CLUSTER)
-        digest_key = next(map(derive_digest_key, clusters), b"")
+        cluster = _find_cluster_message(encoded)
+        digest_key = b"" if cluster is None else derive_digest_key(cluster)
         objects = tuple(read_object(kind, message, digest_key) for (kind, _), message in encoded.items())
         return StoredState(end, objects, tuple(members.values()))
 
@@ -130,24 +128,24 @@ class Replay:
 
     def ca_key(self) -> bytes:
         """Return the private key of the swarm's CA in PEM, or b"" with an external CA. Raises as `state` does."""
-        encoded = self.protobuf_messages()
-        clusters = (parse("Cluster", each) for (kind, _), each in encoded.items() if kind is ObjectKind.CLUSTER)
-        return next((bytes(each.root_ca.ca_key) for each in clusters), b"")
+        cluster = _find_cluster_message(self.protobuf_messages())
+        return b"" if cluster is None else bytes(parse("Cluster", cluster).root_ca.ca_key)
 
     def _replay_to(self, end: int) -> tuple[_EncodedObjects, dict[int, Member]]:
         """Return the objects, and the members by Raft id, at index `end`."""
         first_index = self._log.entries[0].index if self._log.entries else self._log.last_index + 1
-        # Start from the newest snapshot that is not past `end`, and that the log continues without a gap.
-        snapshot = next((each for each in self._snapshots if first_index - 1 <= each.index <= end), None)
-        if not 0 <= end <= self._log.last_index or (snapshot is None and first_index > 1):
-            usable_snapshots = [each.index for each in self._snapshots if each.index >= first_index - 1]
-            oldest = 0 if first_index <= 1 else min(usable_snapshots, default=first_index - 1)
+        # A snapshot is usable if the log continues it without a gap. Start from the newest that is not past `end`.
+        usable_snapshots = [each for each in self._snapshots if each.index >= first_index - 1]
+        snapshot = next((each for each in usable_snapshots if each.index <= end), None)
+        is_compacted = first_index > 1
+        if not 0 <= end <= self._log.last_index or (is_compacted and snapshot is None):
+            oldest = min((each.index for each in usable_snapshots), default=first_index - 1) if is_compacted else 0
             raise LookupError(f"its log covers only entries {oldest} to {self._log.last_index}")
         encoded, members = self._load_snapshot(snapshot)
         for entry in self._nonempty_entries(snapshot.index if snapshot else 0, end):
             content = self._keyring.decrypt(entry.ciphertext)
             if entry.kind is EntryKind.STATE:
-                for change, kind, message in _store_actions(content):
+                for change, kind, message in _decode_store_actions(content):
                     key = kind, _object_id(message)
                     if change is ChangeKind.REMOVED:
                         encoded.pop(key, None)
@@ -174,7 +172,7 @@ class Replay:
         """Return an entry's changes, and update `members`. Raises DecryptionFailed or InvalidProtobuf."""
         content = self._keyring.decrypt(entry.ciphertext)
         if entry.kind is EntryKind.STATE:
-            return [(change, read_object(kind, message)) for change, kind, message in _store_actions(content)]
+            return [(change, read_object(kind, message)) for change, kind, message in _decode_store_actions(content)]
         before = dict(members)
         _apply_membership_change(members, parse("raftpb.ConfChange", content))
         removed = [(ChangeKind.REMOVED, before[id_]) for id_ in before.keys() - members.keys()]
@@ -195,12 +193,16 @@ class Replay:
         return objects, {member.raft_id: _decode_member(member) for member in content.membership.members}
 
 
+def _find_cluster_message(encoded: Mapping[tuple[ObjectKind, str], bytes]) -> bytes | None:
+    return next((message for (kind, _), message in encoded.items() if kind is ObjectKind.CLUSTER), None)
+
+
 def _object_id(message: bytes) -> str:
     return str(parse("Identified", message).id)
 
 
-def _store_actions(request: bytes) -> Iterator[tuple[ChangeKind, ObjectKind, bytes]]:
-    """Yield the store actions of a Raft request. Raises InvalidProtobuf if it is malformed or of an unknown kind."""
+def _decode_store_actions(request: bytes) -> Iterator[tuple[ChangeKind, ObjectKind, bytes]]:
+    """Yield the object changes in a Raft request. Raises InvalidProtobuf if it is malformed or of an unknown kind."""
     for action in parse("InternalRaftRequest", request).action:
         change = _CHANGE_KINDS.get(action.action)
         target = action.WhichOneof("one")  # the name of the field that is set, such as "service"

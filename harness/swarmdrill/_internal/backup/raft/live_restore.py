@@ -43,6 +43,7 @@ def predict_live_restore(
     if without_match_index := sorted(set(restored) - set(match_indexes)):
         raise ValueError(f"what {', '.join(without_match_index)} had before is not known")
     state_name = logs[leader].state_name
+    # The index up to which the leader's heartbeat tells each follower to commit.
     heartbeat_commit = {name: min(match_indexes[name], logs[leader].commit) for name in restored}
     panicking = [name for name in restored if heartbeat_commit[name] > logs[name].last_index]
     converged = StartOutcome(state_name, ReplicaFate.ALIKE)
@@ -78,5 +79,5 @@ def predict_live_restore(
         leader=leader,
         after=after_election.reasoning,
     )
-    usual = after_election.usual_outcomes | {panic}
-    return Prediction(usual, after_election.possible_outcomes | {panic, converged}, reasoning)
+    usual_outcomes = after_election.usual_outcomes | {panic}
+    return Prediction(usual_outcomes, after_election.possible_outcomes | {panic, converged}, reasoning)

@@ -52,19 +52,20 @@ def run(arguments: argparse.Namespace, _: Settings) -> ExitStatus:
     backups = [inspect(directory, now, unlock_keys=keys) for directory in directories]
     backup_set = assess_backup_set(list(zip(directories, backups, strict=True)), keys)
     problems = [*find_violations(backups, backup_set, now), *(problem.message for problem in read_errors)]
-    are_compatible = backup_set is None or backup_set.is_restorable_together
-    is_good = all(backup.is_good for backup in backups) and are_compatible and not problems
-    displayed = backups if arguments.at is None else _with_state_at(arguments.at, directories, backups, keys)
+    are_restorable_together = backup_set is None or backup_set.is_restorable_together
+    is_good = all(backup.is_good for backup in backups) and are_restorable_together and not problems
+    displayed = backups if arguments.at is None else _rewind_to_entry(arguments.at, directories, backups, keys)
     if arguments.history:
         _show_history(directories, displayed, keys, as_json=arguments.json)
     elif arguments.json or arguments.status:
         from swarmdrill._internal.backup.inspector import json_format  # noqa: PLC0415  (it loads pydantic)
 
-        document = json_format.Inspected(is_good, tuple(map(str, problems)), tuple(displayed), backup_set)
+        document = json_format.Inspected(is_good, tuple(map(str, problems)), tuple(displayed), together=backup_set)
         print(json_format.statuses_as_json(backups) if arguments.status else json_format.inspection_as_json(document))
     else:
         for number, backup in enumerate(displayed):
-            formatting.print_lines(formatting.format_backup(backup, now, displayed[:number]))
+            already_printed = displayed[:number]
+            formatting.print_lines(formatting.format_backup(backup, now, already_printed))
         if backup_set:
             good_count = sum(each.is_good for each in backups)
             autolock = any(each.locked for each in backups)
@@ -80,7 +81,7 @@ def run(arguments: argparse.Namespace, _: Settings) -> ExitStatus:
     return ExitStatus.GOOD if is_good else ExitStatus.FAILED
 
 
-def _with_state_at(
+def _rewind_to_entry(
     log_index: int, directories: Sequence[StateFiles], backups: Sequence[Inspection], unlock_keys: Sequence[bytes]
 ) -> list[Inspection]:
     """Return the backups with their state as of a log entry. Raises UsageProblem if none of them has that entry."""

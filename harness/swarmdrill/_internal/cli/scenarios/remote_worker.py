@@ -47,7 +47,7 @@ CLEANUP_SCRIPT = 'read -r word; "$0" -m swarmdrill reap; rm -rf -- "$1"; rmdir -
 
 def run_worker(channel: Any) -> None:
     """Run as a worker until the controller has no more work, or is gone."""
-    worker_input, _, _, _ = channel.receive()
+    worker_input, _arguments, _overrides, _sys_path = channel.receive()
     options = worker_input[OPTIONS_KEY]
     clear_settings_from_environment()
     set_language(options["language"])
@@ -66,7 +66,7 @@ def run_worker(channel: Any) -> None:
     # It expects (worker input, pytest arguments, option overrides, sys.path) as its first message.
     first_message = (worker_input, [*load_this_plugin, *argv], {"basetemp": None}, sys.path)
     code = compile(xdist_main.read_text(encoding="utf-8"), xdist_main, "exec")
-    exec(code, {"__name__": "__channelexec__", "channel": _FirstMessageChannel(channel, first_message)})
+    exec(code, {"__name__": "__channelexec__", "channel": _FirstMessageReplacingChannel(channel, first_message)})
 
 
 def _read_worker_settings(worker_input: Mapping[str, Any]) -> Settings:
@@ -103,9 +103,7 @@ def _start_cleaner(settings: Settings) -> None:
     os.close(read_fd)
 
 
-class _FirstMessageChannel:
-    """Wraps an execnet channel, replacing its first message."""
-
+class _FirstMessageReplacingChannel:
     def __init__(self, channel: Any, first_message: object) -> None:
         self._channel = channel
         self._pending = [first_message]
@@ -120,10 +118,10 @@ class _FirstMessageChannel:
 def pytest_configure(config: pytest.Config) -> None:
     worker_input: Mapping[str, Any] = getattr(config, "workerinput", {})
     if RESULTS_KEY in worker_input:
-        config.pluginmanager.register(
-            ResultSender(worker_input[RESULTS_KEY], Path(worker_input[COLLECTED_FILE_KEY]).parent)
-        )
-        config.pluginmanager.register(UnfitHostGuard(worker_input[RESULTS_KEY], _read_worker_settings(worker_input)))
+        channel = worker_input[RESULTS_KEY]
+        reports_dir = Path(worker_input[COLLECTED_FILE_KEY]).parent
+        config.pluginmanager.register(ResultSender(channel, reports_dir))
+        config.pluginmanager.register(UnfitHostGuard(channel, _read_worker_settings(worker_input)))
 
 
 def pytest_collection_finish() -> None:
@@ -137,7 +135,7 @@ def why_host_is_unfit(settings: Settings) -> Message:
     try:
         resources.require_temp_space()
         resources.require_disk(settings.reports_dir, 1, resources.MIN_TEMP_BYTES)
-        # Skip the memory check for virtual machines: the running ones have already taken that memory.
+        # Check for room for one machine, but not with a hypervisor: its running machines have taken that memory.
         provider = registry.selected_provider(settings)
         if provider.hypervisor is None:
             provider.require_room(1)
@@ -180,11 +178,10 @@ class ResultSender:
     def __init__(self, channel: Any, directory: Path) -> None:
         self._channel = channel
         self._directory = directory
-        # The size, modification time and checksum of each file as last sent.
-        self._sent_file_states: dict[Path, tuple[int, int, int]] = {}
+        self._sent_file_states: dict[Path, tuple[int, int, int]] = {}  # the size, mtime and checksum as last sent
 
     def pytest_collection_finish(self) -> None:
-        """Send the collection first, because the controller schedules by it."""
+        """Send the list of collected tests first, because the controller schedules by it."""
         self._send()
 
     @pytest.hookimpl(wrapper=True, tryfirst=True)
@@ -210,7 +207,7 @@ class ResultSender:
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_logreport(self) -> None:
-        """Send the evidence before the outcome."""
+        """Send a test's report files before xdist sends its outcome."""
         self._send()
 
     def pytest_sessionfinish(self) -> None:

@@ -29,14 +29,18 @@ _STEP_CAUSES = {
 def step_reasons(step: UpgradeStep, failed_checks: Sequence[Reason]) -> list[Reason]:
     """Return the failed checks, followed by a `Reason` for each finding of the step that has a different cause."""
     reported_causes = {each.cause.value for each in failed_checks}
-    others = ((cause, text) for cause, text in step.findings.items() if cause not in reported_causes)
-    return [*failed_checks, *(Reason(_STEP_CAUSES.get(cause) or Cause(cause), quoted(text)) for cause, text in others)]
+    reasons = list(failed_checks)
+    for finding_id, text in step.findings.items():
+        if finding_id not in reported_causes:
+            reasons.append(Reason(_STEP_CAUSES.get(finding_id) or Cause(finding_id), quoted(text)))
+    return reasons
 
 
 def require_upgrade_at_fault(cluster: Cluster, step: UpgradeStep, results_so_far: UpgradeResults) -> None:
-    """Raise LabBroken if the step failed (a NO-GO), but the lab or a known Docker bug explains its failure."""
+    """Raise LabBroken if the upgrade step failed, but the lab or a known Docker bug explains its failure."""
     checkpoints = results_so_far.notes.checkpoints
-    max_outage, max_failed = results_so_far.plan.request.max_outage, results_so_far.plan.request.max_failed
+    request = results_so_far.plan.request
+    max_outage, max_failed = request.max_outage, request.max_failed  # the user's limits, in seconds and requests
     failed_checks = checkpoints[-1].assess().failures if step.failures and checkpoints else ()
     reasons = step_reasons(step, failed_checks)
     # Consider outages only if the step has no other finding: on their own, they may be due to overload.

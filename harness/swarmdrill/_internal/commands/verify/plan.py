@@ -14,8 +14,7 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.host.tools import parse_version
 from swarmdrill._internal.lab.machines.build import releases
 
-# The port between managers (Docker's documentation of swarm ports).
-MANAGEMENT_PORT = 2377
+MANAGEMENT_PORT = 2377  # between managers (Docker's documentation of swarm ports)
 
 
 class UnrestorableBackup(UsageProblem):
@@ -38,8 +37,6 @@ class BackedUpManager:
 
 @dataclass(frozen=True)
 class RestorePlan:
-    """The managers to restore, and how to restore them."""
-
     members: tuple[BackedUpManager, ...]
     forces_cluster: bool  # whether --force-new-cluster is used, because too few managers are backed up for a quorum
     missing_addresses: tuple[str, ...]  # the addresses of the managers without a backup
@@ -98,10 +95,10 @@ def plan_restore(
 def _require_restorable(inspections: Sequence[Inspection], backup_set: BackupSet | None) -> None:
     if backup_set and not backup_set.of_one_swarm:
         raise UsageProblem(message("these are backups of different swarms: verify each swarm separately"))
-    if backup_set and backup_set.twice:  # the managers that have more than one backup
-        names = backup_set.twice
+    if backup_set and backup_set.twice:
+        duplicated = backup_set.twice  # the managers that have more than one backup
         problem = message(
-            "there are several backups of {managers:,}: specify one per manager, or use --latest", managers=names
+            "there are several backups of {managers:,}: specify one per manager, or use --latest", managers=duplicated
         )
         raise UsageProblem(problem)
     if not any(each.is_good for each in inspections):
@@ -129,8 +126,9 @@ def _host_name(inspection: Inspection) -> str:
 def _manager_address(inspection: Inspection) -> str:
     """Return the manager's advertised address. Raises UsageProblem unless it is IPv4, the only kind that labs have."""
     members = inspection.state.members if inspection.state else ()
-    own = [each.address for each in members if inspection.identity and each.node_id == inspection.identity.node_id]
-    address = _without_port(own[0] if own else inspection.address)  # from its settings if the state is unreadable
+    identity = inspection.identity
+    own_addresses = (each.address for each in members if identity and each.node_id == identity.node_id)
+    address = _without_port(next(own_addresses, inspection.address))  # from its settings if the state is unreadable
     if not _is_ipv4(address):
         name = inspection.name
         text = message(
@@ -150,7 +148,7 @@ def manager_engine_version(inspection: Inspection) -> str:
 
 
 def is_older_release(engine: str, other: str) -> bool:
-    """Whether one engine is an older release than another. False if either version is unknown."""
+    """Return whether `engine` has a lower major and minor version than `other`; False if either is unknown."""
     release, other_release = parse_version(engine)[:2], parse_version(other)[:2]
     return bool(release) and release < other_release
 
@@ -172,7 +170,8 @@ def nearest_engine(version: str, default: str) -> str:
     listed = (name for name, each in releases.known_releases().items() if not each.base or name in catalogued)
     # Of several builds of one version, the one with the plain name comes first.
     names = sorted(listed, key=lambda name: (parse_version(name), "+" in name))
-    wanted = min(parse_version(version), parse_version(names[-1]))
+    newest = names[-1]
+    wanted = min(parse_version(version), parse_version(newest))
     return next(name for name in names if parse_version(name) >= wanted)
 
 
@@ -209,9 +208,10 @@ def uncommitted_object_ids(restore_plan: RestorePlan, unlock_keys: Sequence[byte
     """
     members = restore_plan.members
     commit_index = max((each.inspection.state.index for each in members if each.inspection.state), default=0)
-    with_longer_log = (
-        each for each in members if each.inspection.log and each.inspection.log.last_index > commit_index
-    )
-    changes = (change for each in with_longer_log for change in read_changes(each.files, unlock_keys=unlock_keys))
-    uncommitted = (change for change in changes if change.index > commit_index)
-    return frozenset(change.object.id for change in uncommitted if isinstance(change.object, StoredObject))
+    object_ids = set()
+    for member in members:
+        if member.inspection.log and member.inspection.log.last_index > commit_index:
+            for change in read_changes(member.files, unlock_keys=unlock_keys):
+                if change.index > commit_index and isinstance(change.object, StoredObject):
+                    object_ids.add(change.object.id)
+    return frozenset(object_ids)

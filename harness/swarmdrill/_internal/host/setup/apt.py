@@ -58,11 +58,15 @@ def index_targets(columns: str) -> list[str]:
 
 
 def resolve_alternatives(packages: Sequence[str]) -> tuple[list[str], list[str]]:
-    """Split `packages` (`a|b` for alternatives) into the names to install and the unavailable entries."""
-    first_available = {entry: next(filter(candidate_version, entry.split("|")), None) for entry in packages}
+    """Split `packages` (`a|b` for alternatives) into the unique names to install and the unavailable entries."""
+    first_available = {entry: _find_first_available(entry) for entry in packages}
     names = [name for name in first_available.values() if name]
     absent = [entry for entry in packages if first_available[entry] is None]
-    return list(dict.fromkeys(names)), absent  # without duplicates
+    return list(dict.fromkeys(names)), absent
+
+
+def _find_first_available(entry: str) -> str | None:
+    return next((name for name in entry.split("|") if candidate_version(name)), None)
 
 
 def install_command(packages: Sequence[str], sudo_prefix: Sequence[str] = (), options: Sequence[str] = ()) -> list[str]:
@@ -87,9 +91,8 @@ def require_root_prefix(packages: Sequence[str]) -> tuple[str, ...]:
 
 
 def _name_to_suggest(entry: str) -> str:
-    available, _ = resolve_alternatives([entry])
-    # Before the first update, apt knows no candidates. Then use the last alternative, which is the older name.
-    return available[0] if available else entry.rpartition("|")[2]
+    older_name = entry.rpartition("|")[2]  # the last alternative
+    return _find_first_available(entry) or older_name  # before the first update, apt knows no candidates
 
 
 def root_needed_error(command_line: str) -> steps.UserMustAct:
@@ -106,10 +109,7 @@ def update(sudo_prefix: Sequence[str], options: Sequence[str] = (), description:
 
 
 def install(packages: Sequence[str], sudo_prefix: Sequence[str]) -> None:
-    """Install `packages`, each a name or `a|b` for alternatives.
-
-    Raises UserMustAct when this system's archive has no such package, StepFailed when apt fails.
-    """
+    """Install `packages` (`a|b` for alternatives). Raises UserMustAct if one is unavailable, or StepFailed."""
     available, absent = resolve_alternatives(packages)
     if absent:
         problem = message(

@@ -37,9 +37,8 @@ def pin_client() -> None:
         raise steps.StepFailed(message("docker --version\n  no working Docker client of a supported version was found"))
     link = client.pin_path()
     if link.exists() and not link.is_symlink():
-        raise steps.UserMustAct(
-            message("{link} was not created by setup: move it, or use another --state-dir", link=link)
-        )
+        problem = message("{link} was not created by setup: move it, or use another --state-dir", link=link)
+        raise steps.UserMustAct(problem)
     path, version = clients[0].path, clients[0].version
     if others := [f"{each.path} {each.version}" for each in clients[1:]]:
         step = steps.step(
@@ -68,9 +67,8 @@ def start(host: Host, daemon: Daemon | None = None) -> None:
         raise steps.UserMustAct(_JOIN_GROUP_ADVICE)
     if not answer.error:
         if tools.parse_version(answer.version) < MINIMUM_VERSION:
-            raise steps.UserMustAct(
-                message("upgrade this host's Docker Engine: {problem}", problem=check_engine_version(host).problem)
-            )
+            too_old = check_engine_version(host).problem
+            raise steps.UserMustAct(message("upgrade this host's Docker Engine: {problem}", problem=too_old))
         return
     if not host.uses_default_socket:  # setup can start only the engine at the default socket
         problem = message(
@@ -113,7 +111,7 @@ def find_dockerd_pid() -> int | None:
         for path in PROC.glob("[0-9]*/comm"):
             with suppress(OSError):  # it ended meanwhile, or it is another user's
                 name = path.read_text(encoding="utf-8").strip()
-                if name == "dockerd" and path.with_name("ns").joinpath("pid").readlink() == own_namespace:
+                if name == "dockerd" and (path.parent / "ns" / "pid").readlink() == own_namespace:
                     return int(path.parent.name)
     return None
 

@@ -6,7 +6,6 @@ from typing import Final, Literal, Protocol, get_args
 
 from swarmdrill._internal.base.messages import message
 
-# The capability names that a scenario's marker can require.
 Need = Literal["snapshots", "service VIPs and ingress", "own kernel and clock", "disk of its own", "change of engine"]
 NEEDS: tuple[Need, ...] = get_args(Need)
 SNAPSHOTS: Final = "snapshots"
@@ -21,8 +20,7 @@ CAPABILITY_LABELS: Mapping[str, str] = {
     ENGINE_CHANGE: message("change of engine"),
     OWN_DISK: message("disk of its own"),
 }
-# A provider's answer for a capability that it does not know.
-UNSUPPORTED_REASON = message("this provider does not support it")
+UNSUPPORTED_REASON = message("this provider does not support it")  # for a capability unknown to a provider
 
 
 @dataclass(frozen=True)
@@ -40,8 +38,6 @@ class ProviderReport:
 
 
 class CapabilitySource(Protocol):
-    """The part of a provider that reports its capabilities."""
-
     def can(self, need: str) -> tuple[bool, str]:
         """Return whether the machines have the capability, and the reason."""
 

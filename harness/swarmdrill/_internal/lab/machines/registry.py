@@ -25,14 +25,12 @@ REQUIRED_ATTRIBUTES = tuple(name for name in (*Provider.__annotations__, *vars(P
 
 def provider_names() -> tuple[str, ...]:
     """Return the providers' names, built-in ones first. Raises UsageProblem if a name is defined twice."""
-    return (*PROVIDERS, *sorted(plugins.find_entry_points(plugins.PROVIDERS).keys() - set(PROVIDERS)))
+    third_party_names = plugins.find_entry_points(plugins.PROVIDERS).keys() - set(PROVIDERS)
+    return (*PROVIDERS, *sorted(third_party_names))
 
 
 def create_provider(name: str, host: Host) -> Provider:
-    """Return the named provider for the host.
-
-    Raises UsageProblem if the name is unknown or defined twice, or its class cannot be imported or is incomplete.
-    """
+    """Return the named provider. Raises UsageProblem if it is unknown, defined twice, unimportable or incomplete."""
     if name not in plugins.find_entry_points(plugins.PROVIDERS):
         summary = message("unknown provider '{name}'; available: {names:,}", name=name, names=provider_names())
         raise UsageProblem(summary)
@@ -54,7 +52,7 @@ def selected_provider(settings: Settings) -> Provider:
 
 
 def provider_for_run(lab: Lab, settings: Settings) -> Provider:
-    """Return the lab's provider if it has a plan, else the one that the settings select."""
+    """Return the provider in the lab's plan (its saved configuration), or without a plan the one in the settings."""
     return provider_of_lab(lab) if lab.plan_file.exists() else selected_provider(settings)
 
 

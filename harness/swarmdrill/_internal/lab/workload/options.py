@@ -17,8 +17,6 @@ class FileMount:
 
 @dataclass(frozen=True)
 class MountReplacement:
-    """The replacement of the secret or config named `old_name` with a `new` one."""
-
     old_name: str
     new: FileMount
 

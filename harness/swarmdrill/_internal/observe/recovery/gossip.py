@@ -19,10 +19,8 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.waiting import Done, require_stable
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 
-# libnetwork's `rejoinClusterInterval`. It is the same on a slow machine, so it is not scaled.
-REJOIN_SECONDS = 60
-# A delay is stored as a range of this width, so that reports can group trials with similar delays.
-RANGE_SECONDS = 10
+REJOIN_SECONDS = 60  # libnetwork's `rejoinClusterInterval`; the same on a slow machine, so it is not scaled
+RANGE_SECONDS = 10  # a delay is stored as a range of this width, so that reports can group similar trials
 RANDOM_SOURCE = random.SystemRandom()
 
 _JOINED = re.compile(
@@ -39,23 +37,22 @@ class GossipJoin:
     peer: str
 
     def describe(self, since: float) -> Message:
+        elapsed = self.time - since
         return message(
-            "{seconds:6.1f} s {machine} discovers {other}",
-            seconds=self.time - since,
-            machine=self.machine,
-            other=self.peer,
+            "{seconds:6.1f} s {machine} discovers {other}", seconds=elapsed, machine=self.machine, other=self.peer
         )
 
 
 def parse_gossip_joins(cluster: Cluster, logs: Mapping[str, str]) -> tuple[GossipJoin, ...]:
     """Return the gossip joins in the machines' engine logs, earliest first."""
-    names = {machine.address: machine.name for machine in cluster.machines}
-    joins = [
-        GossipJoin(datetime.fromisoformat(line["time"]).timestamp(), name, names.get(line["address"], line["address"]))
-        for name, text in logs.items()
-        for line in _JOINED.finditer(text)
-    ]
-    return tuple(sorted((each for each in joins if each.machine != each.peer), key=lambda each: each.time))
+    names_by_address = {machine.address: machine.name for machine in cluster.machines}
+    joins = []
+    for name, text in logs.items():
+        for line in _JOINED.finditer(text):
+            peer = names_by_address.get(line["address"], line["address"])
+            joins.append(GossipJoin(time=datetime.fromisoformat(line["time"]).timestamp(), machine=name, peer=peer))
+    joins_of_others = (each for each in joins if each.machine != each.peer)
+    return tuple(sorted(joins_of_others, key=lambda each: each.time))
 
 
 def wait_random_part_of_rejoin_interval(cluster: Cluster) -> Message:

@@ -49,13 +49,14 @@ class TrialResult:
     @classmethod
     def from_judgement(cls, judged: JudgedTrial) -> "TrialResult":
         trial, results = judged.trial, judged.results
-        skipped = [trial.skipped, *(each.detail for each in results.values() if each.status is CheckStatus.NOT_CHECKED)]
+        unchecked_details = [each.detail for each in results.values() if each.status is CheckStatus.NOT_CHECKED]
+        skip_reasons = [reason for reason in (trial.skipped, *unchecked_details) if reason]
         return cls(
             trial.fault,
             properties={name: each.status for name, each in results.items()},
             effect=trial.effect,
             findings=tuple(map(FaultFinding.from_reason, judged.violations)),
-            not_checked=tuple(dict.fromkeys(filter(None, skipped))),
+            not_checked=tuple(dict.fromkeys(skip_reasons)),
             unknown_causes=judged.doubts,
             backup_failed=bool(trial.backup.steps.failures) if trial.backup else None,
         )

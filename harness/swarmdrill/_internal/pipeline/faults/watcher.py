@@ -51,17 +51,18 @@ class Activity:
         """Return a trigger for each point that was reached. "write" targets the largest file, not a lock or a log."""
         points: tuple[TriggerPoint, ...] = ("service", "engine", "delete")
         triggers = {each: Trigger(each) for each in points if self.of_kind(each)}
-        if written := [each for each in self.of_kind("summary") if each["ordinal"]]:
-            largest = max(written, key=lambda each: each["size"])
+        # A machine's summary has the size and ordinal of its largest file, if it wrote any.
+        summaries_with_file = [each for each in self.of_kind("summary") if each["ordinal"]]
+        if summaries_with_file:
+            largest = max(summaries_with_file, key=lambda each: each["size"])
             triggers["write"] = Trigger("write", machine=largest["address"], ordinal=largest["ordinal"])
         return triggers
 
     def describe_stops(self) -> tuple[Message, ...]:
-        """Describe each engine and service that was stopped."""
-        return tuple(_describe(each["event"], each) for each in self.of_kind("engine", "service"))
+        return tuple(_describe_event(each["event"], each) for each in self.of_kind("engine", "service"))
 
 
-def _describe(point: TriggerPoint, event: Mapping[str, Any]) -> Message:
+def _describe_event(point: TriggerPoint, event: Mapping[str, Any]) -> Message:
     machine = event["machine"]
     match point:
         case "engine":
@@ -76,7 +77,7 @@ def _describe(point: TriggerPoint, event: Mapping[str, Any]) -> Message:
 @contextmanager
 def watching(deployment: Deployment, destinations: Destinations, trigger: Trigger | None = None) -> Iterator[Activity]:
     """Watch every machine within the block. The activity is filled in at its end. Raises ConditionNotMet."""
-    roles, activity = deployment.context.roles, Activity()
+    roles = deployment.context.roles
     services = deployment.baseline.services or {}
     long_running = {name for name, each in services.items() if each.mode != "job" and not each.completed}
 
@@ -102,17 +103,21 @@ def watching(deployment: Deployment, destinations: Destinations, trigger: Trigge
         stop_watcher(machine, _WATCHER)
         return [{**each, "machine": machine.name, "address": machine.address} for each in events]
 
-    def why_busy(machine: Machine) -> Message:
+    def describe_leftovers(machine: Machine) -> Message:
         text = message("the backup's processes still run on {machine}", machine=machine)
-        has_job = machine.shell.run_untraced("systemctl list-jobs --no-legend docker.service").strip()
-        return text if has_job or _events_with_summary(machine)[-1].get("survivors") else NO_MESSAGE
+        is_docker_changing_state = machine.shell.run_untraced("systemctl list-jobs --no-legend docker.service").strip()
+        is_busy = is_docker_changing_state or _events_with_summary(machine)[-1].get("survivors")
+        return text if is_busy else NO_MESSAGE
 
     roles.cluster.on_each(start, roles.all_machines)
+    activity = Activity()
     yield activity
     if trigger:
         with suppress(ConditionNotMet):
             what = message("the signalled backup has ended")
-            roles.cluster.wait_for_each(what, why_busy, seconds=_SURVIVOR_SECONDS, machines=roles.all_machines)
+            roles.cluster.wait_for_each(
+                what, describe_leftovers, seconds=_SURVIVOR_SECONDS, machines=roles.all_machines
+            )
     for events in roles.cluster.on_each(finish, roles.all_machines).values():
         activity.events += events
 
@@ -158,22 +163,22 @@ def _signal_at_point(
     destinations: Destinations,
     triggers: Mapping[TriggerPoint, Trigger],
     point: TriggerPoint,
-    number: signal.Signals,
+    signal_to_send: signal.Signals,
 ) -> Iterator[Injection]:
     injection = Injection()
-    with watching(deployment, destinations, replace(triggers[point], signal=number.value)) as activity:
+    with watching(deployment, destinations, replace(triggers[point], signal=signal_to_send.value)) as activity:
         yield injection
     triggered, signalled = activity.of_kind("triggered"), activity.of_kind("signalled")
     if triggered and signalled:
         injection.effect = message(
             "{signal} reached the backup on {machines:,}, {delay:.0f} ms after {event}",
-            signal=number.name,
+            signal=signal_to_send.name,
             machines=sorted(each["machine"] for each in signalled),
             delay=max(signalled[0]["at"] - triggered[0]["at"], 0) * 1000,
-            event=_describe(point, triggered[0]),
+            event=_describe_event(point, triggered[0]),
         )
     elif triggered:
-        event = _describe(point, triggered[0])
+        event = _describe_event(point, triggered[0])
         injection.miss_reason = message("The backup ended too soon after {event} to be signalled", event=event)
         injection.missed_a_write = point == "write" and not triggered[0]["is_complete"]
     else:

@@ -31,26 +31,22 @@ from swarmdrill._internal.pipeline.monitoring import exec_probe
 from swarmdrill._internal.pipeline.monitoring.probe_restarts import ProbeRestarter
 from swarmdrill._internal.pipeline.request.drill_file import Probe
 
-# The prefix of every object that swarmdrill creates. Comparisons ignore these objects.
-OWN_NAME_PREFIX = "swarmdrill-"
-MARK_PREFIX, DRILL_LABEL = f"{OWN_NAME_PREFIX}mark-", f"{OWN_NAME_PREFIX}drill"
-# The problem of a sample that the harness could not take, for example after losing its SSH connection.
-NOT_OBSERVED = "not observed"
-# Separates a probe's name from its target machine's.
-NODE_SEPARATOR = " on "
-# The intervals of leader polls, exec probes and marks.
-MANAGEMENT_SECONDS, EXEC_SECONDS, MARK_SECONDS = 0.5, 2.0, 3.0
-# The intervals at which the threads look for due exec probes, and list the running tasks.
-EXEC_POLL_SECONDS = 0.5
-TASK_SECONDS = 1.0
+OWN_NAME_PREFIX = "swarmdrill-"  # of every object that swarmdrill creates; comparisons ignore these objects
+MARK_PREFIX = f"{OWN_NAME_PREFIX}mark-"
+DRILL_LABEL = f"{OWN_NAME_PREFIX}drill"
+NOT_OBSERVED = "not observed"  # the error of a sample that the harness could not take, as after losing SSH
+NODE_SEPARATOR = " on "  # between a probe's name and its target machine's
+MANAGEMENT_SECONDS = 0.5  # between leader polls
+EXEC_SECONDS = 2.0  # between two runs of an exec probe, which is a command in a container
+EXEC_POLL_SECONDS = 0.5  # between checks for due exec probes
+MARK_SECONDS = 3.0  # between marks
+TASK_SECONDS = 1.0  # between listings of the running tasks
 _MARK_CONTENT = b"a mark of the drill\n"
 _TASK_FILTER = {"label": "com.docker.swarm.task.id"}
-# A response counts as an outage after LATE_SECONDS, and times out after ANSWER_SECONDS. A healthy manager answers
-# within hundredths of a second.
-LATE_SECONDS, ANSWER_SECONDS = 1.0, 2.0
-# The total rate of the network probes, and the most seconds between two requests to one target.
-REQUESTS_PER_SECOND = 20
-MAX_INTERVAL_SECONDS = 0.5
+LATE_SECONDS = 1.0  # a slower response is an outage; a healthy manager answers within hundredths of a second
+ANSWER_SECONDS = 2.0  # the timeout of a request
+REQUESTS_PER_SECOND = 20  # of all network probes together
+MAX_INTERVAL_SECONDS = 0.5  # between two requests to one target
 # Network probes count as stopped after this long without a sample. A response may take 2 s, or more on a busy client.
 SILENCE_SECONDS = 20
 # The same for exec probes, which try the machines in turn and can hang on one that is being replaced.
@@ -94,18 +90,21 @@ def find_outages(samples: Sequence[Sample], since: float, until: float) -> list[
     Time that was not observed counts only if the samples on both sides of it failed.
     """
     periods: list[tuple[float, float]] = []
-    began = gap_began = None  # the start of the current outage, and of the current run of unobserved samples
+    outage_began = None
+    unobserved_since = None  # the start of the current run of unobserved samples
     for sample in (each for each in samples if since <= each.at <= until):
         if not sample.was_observed:
-            gap_began = sample.at if gap_began is None else gap_began
+            unobserved_since = sample.at if unobserved_since is None else unobserved_since
             continue
-        if sample.passed and began is not None:
-            periods.append((began, sample.at if gap_began is None else gap_began))
-            began = None
-        elif not sample.passed and began is None:
-            began = sample.at
-        gap_began = None
-    return periods if began is None else [*periods, (began, until if gap_began is None else gap_began)]
+        if sample.passed and outage_began is not None:
+            periods.append((outage_began, sample.at if unobserved_since is None else unobserved_since))
+            outage_began = None
+        elif not sample.passed and outage_began is None:
+            outage_began = sample.at
+        unobserved_since = None
+    if outage_began is not None:
+        periods.append((outage_began, until if unobserved_since is None else unobserved_since))
+    return periods
 
 
 @dataclass
@@ -210,8 +209,7 @@ class Monitor:
     def start_network_probes(self) -> None:
         """Start the client's network probes against the machines' current addresses."""
         self._previous_samples = self.samples()
-        # One (series name, probe, URL) per target. The `ask-pages` script on the client requests them in a loop.
-        pages = []
+        pages = []  # (series name, probe, URL); the `ask-pages` script on the client requests them in a loop
         for probe in (each for each in self.probes if each.url):
             machines = self.cluster.machines if "{node}" in probe.url else self.cluster.machines[:1]
             for machine in machines:
@@ -256,7 +254,8 @@ class Monitor:
         if self._network_probe_names and last_activity_at < time.time() - SILENCE_SECONDS * self.interval_factor:
             raise LabBroken(message("{machine} has stopped sending HTTP probes", machine=self.client))
         cutoff = time.time() - COMMAND_SILENCE_SECONDS * self.interval_factor
-        if stale := [name for name, answers in self.exec_samples.items() if samples[name] and answers[-1].at < cutoff]:
+        stale = [name for name, answers in self.exec_samples.items() if samples[name] and answers[-1].at < cutoff]
+        if stale:
             raise LabBroken(message("{probes:,} can no longer be probed", probes=stale))
         return samples
 
@@ -313,7 +312,8 @@ class Monitor:
 
     def _find_manager(self) -> tuple[Machine | None, str, float]:
         """Return the first manager that reports a leader, the error if none does, and the time of the request."""
-        problem, began = "no manager is available", time.time()
+        problem = "no manager is available"
+        began = time.time()
         unreachable_count = 0
         for machine in self.cluster.managers:
             sent_at = time.time()
@@ -327,8 +327,8 @@ class Monitor:
                 unreachable_count += 1
                 continue
             if any(node["ManagerStatus"] == "Leader" for node in nodes):
-                ready = sum(node["Status"] == "Ready" for node in nodes) >= len(self.cluster.machines)
-                self.readiness_samples.append(Sample(time.time(), "" if ready else "some nodes are not ready"))
+                are_all_ready = sum(node["Status"] == "Ready" for node in nodes) >= len(self.cluster.machines)
+                self.readiness_samples.append(Sample(time.time(), "" if are_all_ready else "some nodes are not ready"))
                 return machine, "", sent_at
             problem = f"{machine.name} has no leader"
         if unreachable_count > len(self.cluster.managers) // 2:
@@ -349,7 +349,8 @@ class Monitor:
         scale = max(self.cluster.clock.seconds(1), self.interval_factor)  # longer pauses spare emulated machines
         while not self._stop_event.wait(EXEC_POLL_SECONDS * scale):
             for probe in (each for each in probes if due_at[each] <= time.monotonic()):
-                sent_at, has_run = time.time(), True
+                sent_at = time.time()
+                has_run = True  # false if the service has no container
                 with suppress(LabBroken):
                     problem, has_run = exec_probe.run(self.cluster, probe, self.resolve_service(str(probe.service)))
                     self.exec_samples.setdefault(self.probe_names[probe], []).append(Sample(sent_at, problem))

@@ -13,8 +13,7 @@ from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
 
 MAX_MEGABYTES, MAX_FILES = 20, 5000
 _IGNORED_NAMES = (".git", locations.STATE_DIRECTORY_NAME)
-# Names that suggest a file rather than a directory.
-_FILE_NAME = re.compile(r".+\.[A-Za-z]\w+|\.env|\.ht\w+|.*file|localtime|timezone|machine-id|os-release")
+_TYPICAL_FILE_NAME = re.compile(r".+\.[A-Za-z]\w+|\.env|\.ht\w+|.*file|localtime|timezone|machine-id|os-release")
 # The paths below /dev that are not devices.
 _DEVICE_DIRECTORY = re.compile(
     r"/dev/(bus(/usb)?|disk(/.*)?|dri|dvb|hugepages|input|mapper|mqueue|net|pts|shm(/.*)?|snd)"
@@ -45,11 +44,12 @@ def path_to_entry(path: str, project: Path) -> str:
 def bind_entry(path: str, target: str, project: Path) -> str:
     """Return the `external.binds` entry for a mount. The entry of a directory ends in `/`."""
     entry = path_to_entry(path, project)
-    if entry.startswith(".") and Path(path).exists():
+    is_in_project = entry.startswith(".")
+    if is_in_project and Path(path).exists():
         return f"{entry}/" if Path(path).is_dir() else entry
     if is_device(path):
         return entry
-    looks_like_file = all(_FILE_NAME.fullmatch(Path(each).name) for each in (path, target))
+    looks_like_file = all(_TYPICAL_FILE_NAME.fullmatch(Path(each).name) for each in (path, target))
     return entry if looks_like_file else f"{entry}/"
 
 
@@ -68,7 +68,8 @@ def read_bind(entry: str, project: Path) -> Bind:
     skipped: list[str] = []
     size = 0
     for each in _walk(path):
-        if not each.is_symlink() and not (os.access(each, os.R_OK) and (each.is_file() or each.is_dir())):
+        can_copy = each.is_symlink() or (os.access(each, os.R_OK) and (each.is_file() or each.is_dir()))
+        if not can_copy:
             skipped.append(each.name)
             continue
         content.append(each)

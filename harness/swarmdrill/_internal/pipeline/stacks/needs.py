@@ -9,8 +9,7 @@ from pathlib import Path
 from swarmdrill._internal.pipeline.stacks.resolved import OBJECT_KINDS, KeyPath, Model, ResolvedStack, section
 
 _BUILT_IN_NETWORKS = ("host", "bridge", "none", "ingress")
-# The bind sources that every lab node has.
-_ON_EVERY_NODE = re.compile(
+_PATHS_ON_EVERY_LAB_NODE = re.compile(
     r"/(|(proc|sys)(/.*)?|dev|etc(/(hostname|hosts|passwd|group))?|home|opt|root|srv|tmp|usr|"
     r"(var/)?run(/docker\.sock)?|var(/log|/lib(/docker(/(volumes|containers|swarm))?)?)?|usr/bin/docker)"
 )
@@ -23,7 +22,7 @@ class Need:
     kind: str
     name: str
     stack: ResolvedStack
-    key_path: KeyPath
+    key_path: KeyPath  # where the Compose file refers to it
     mount_target: str = ""
 
 
@@ -31,7 +30,7 @@ def referenced_keys(service: Model, kind: str) -> list[str]:
     """Return the keys of the top-level objects of one kind that a service uses."""
     if kind == "networks":
         return list(service.get(kind) or ["default"])
-    used = service.get(kind) or ()
+    used = service.get(kind) or ()  # only mounts have a "type", and only those of type "volume" name an object
     return [str(each["source"]) for each in used if each.get("source") and each.get("type", "volume") == "volume"]
 
 
@@ -41,7 +40,8 @@ def objects_created_by(stack_name: str, stack: ResolvedStack) -> set[tuple[str, 
     for kind in OBJECT_KINDS:
         objects = stack.objects(kind)
         # Docker creates every secret and config, but only the networks and volumes that a service uses.
-        for key in objects if kind in ("secrets", "configs") else _used_keys(stack, kind):
+        keys = objects if kind in ("secrets", "configs") else _used_keys(stack, kind)
+        for key in keys:
             definition = objects.get(key, {})
             if not definition.get("external"):
                 created.add((kind, str(definition.get("name") or f"{stack_name}_{key}")))
@@ -54,9 +54,10 @@ def _used_keys(stack: ResolvedStack, kind: str) -> set[str]:
 
 def find_needs(stacks: Mapping[str, ResolvedStack]) -> list[Need]:
     """Return each need once, leaving out what an earlier stack creates."""
-    needs, known = [], {("networks", name) for name in _BUILT_IN_NETWORKS}
+    needs = []
+    known = {("networks", name) for name in _BUILT_IN_NETWORKS}  # the kind and name of all that exists or is listed
     for name, stack in stacks.items():
-        for need in _find_needs(stack):
+        for need in _find_needs_of_stack(stack):
             if (need.kind, need.name) not in known:
                 known.add((need.kind, need.name))
                 needs.append(need)
@@ -64,7 +65,7 @@ def find_needs(stacks: Mapping[str, ResolvedStack]) -> list[Need]:
     return needs
 
 
-def _find_needs(stack: ResolvedStack) -> Iterator[Need]:
+def _find_needs_of_stack(stack: ResolvedStack) -> Iterator[Need]:
     for kind in OBJECT_KINDS:
         used_keys = _used_keys(stack, kind)
         for key, definition in stack.objects(kind).items():
@@ -80,7 +81,7 @@ def _find_needs(stack: ResolvedStack) -> Iterator[Need]:
             if not Path(file).is_file():
                 yield Need("files", os.path.normpath(file), stack, key_path=("services", name, "env_file"))
         for number, mount in enumerate(service.get("volumes") or ()):
-            if mount["type"] == "bind" and not _ON_EVERY_NODE.fullmatch(os.path.normpath(mount["source"])):
+            if mount["type"] == "bind" and not _PATHS_ON_EVERY_LAB_NODE.fullmatch(os.path.normpath(mount["source"])):
                 key_path = ("services", name, "volumes", number)
                 yield Need("binds", os.path.normpath(mount["source"]), stack, key_path, str(mount.get("target")))
 

@@ -20,9 +20,7 @@ _UNMET_CONDITION_KEY = "{claims:,} refuted. Expected: {expected}. {problem}"
 
 @contextmanager
 def reworded_failures() -> Iterator[None]:
-    """Reword any ClaimRefuted or ClaimUnexpectedlyHeld that is raised inside the `with` block, before a failing step
-    reports it. The exception keeps its type and traceback.
-    """
+    """Reword a ClaimRefuted or ClaimUnexpectedlyHeld from the block in place, before a failing step reports it."""
     try:
         with trace.rewording_errors(_reword_exception):
             yield

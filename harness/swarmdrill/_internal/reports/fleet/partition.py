@@ -30,15 +30,16 @@ def split_scenarios(
         new_shapes = {estimates[index].shape for index in unit} - shard_shapes[shard]
         return shard_seconds[shard] + sum(estimates[index].seconds for index in unit) + boot_seconds * len(new_shapes)
 
-    for unit in sorted(units, key=lambda unit: -sum(estimates[index].seconds for index in unit)):
+    longest_first = sorted(units, key=lambda unit: -sum(estimates[index].seconds for index in unit))
+    for unit in longest_first:
         shard = min(range(shard_count), key=lambda each: seconds_with_unit(each, unit))
         shard_seconds[shard] = seconds_with_unit(shard, unit)
         shard_shapes[shard] |= {estimates[index].shape for index in unit}
         shards[shard] += unit
     for part in shards:
-        # An empty shard takes a scenario from the fullest one, even if that splits a unit.
-        if not part and len(labels) >= shard_count:
-            part.append(max(shards, key=len).pop())
+        if not part and len(labels) >= shard_count:  # leave no shard empty, even if that splits a unit
+            fullest = max(shards, key=len)
+            part.append(fullest.pop())
     return [sorted(part) for part in shards]
 
 
@@ -80,6 +81,7 @@ def _swap_candidates(shard: Mapping[str, int]) -> dict[int, tuple[str, ...]]:
 
 def partition_digest(planned: Sequence[Sequence[str]]) -> str:
     """Return a digest of the assignment, 12 hexadecimal digits, so that shards can check that they agree."""
-    counts = (sorted(Counter(part).items()) for part in planned)
-    lines = (f"{number} {times} {name}" for number, part in enumerate(counts) for name, times in part)
+    lines: list[str] = []
+    for shard_number, names in enumerate(planned):
+        lines += [f"{shard_number} {times} {name}" for name, times in sorted(Counter(names).items())]
     return sha256("\n".join(lines).encode()).hexdigest()[:_DIGEST_DIGITS]

@@ -97,9 +97,9 @@ def locate_sources(release: EngineRelease, scratch: Path) -> EngineRelease:
 
     Raises UsageProblem if no source has the version, and LabBroken if Debian's mirror is unreachable.
     """
-    if release.repository:
+    if release.repository:  # the sources.list line of a repository other than Debian's
         release = open_repository_apt(release, scratch).release if has_apt() else _with_readable_key(release)
-    if not release.base:
+    if not release.base:  # the node image is built from scratch, not on a base image
         return open_debian_apt(release, scratch).release if has_apt() else release
     if not _uses_debian_engine(release):
         return release

@@ -79,21 +79,21 @@ def as_json(grid: Grid) -> str:
     rows = (HistoryRow(_kind(row.kind), row.name, row.title, tuple(map(_counts, row.cells))) for row in grid.rows)
     document = HistoryDocument(
         stored=grid.stored_run_count,
-        runs=tuple(map(_run, grid.columns)),
+        runs=tuple(map(_to_history_run, grid.columns)),
         rows=tuple(rows),
-        changes=tuple(map(_change, grid.changes)),
+        changes=tuple(map(_to_history_change, grid.changes)),
         broken=tuple(BrokenReason(each.example, each.occurrences, each.scenarios) for each in grid.lab_failures),
     )
     content = {"schema": SCHEMA, **sanitize_json(HISTORY_ADAPTER.dump_python(document))}
     return json.dumps(content, indent=1, ensure_ascii=False) + "\n"
 
 
-def _run(column: GridColumn) -> HistoryRun:
+def _to_history_run(column: GridColumn) -> HistoryRun:
     run = column.first
     return HistoryRun(run.id, run.started, run.provider, run.engine, run.commit, missing=column.missing_count)
 
 
-def _change(change: RowChange) -> HistoryChange:
+def _to_history_change(change: RowChange) -> HistoryChange:
     since = change.earlier_column.first.id
     return HistoryChange(_kind(change.row.kind), change.row.name, change.before.counts, change.after.counts, since)
 
