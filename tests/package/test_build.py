@@ -40,7 +40,7 @@ def version_of(wheel_metadata: str) -> str:
 
 
 def copy_clone(clone: Path, target: Path, *, git: bool) -> Path:
-    """Copy the clone without the output of earlier builds."""
+    """Copy the clone without the output of earlier builds. The copy has a .git directory only if `git` is true."""
     shutil.copytree(clone, target, ignore=None if git else shutil.ignore_patterns(".git"))
     for build_output in (target / "build", *(target / "harness").glob("*.egg-info")):
         shutil.rmtree(build_output, ignore_errors=True)
@@ -48,7 +48,8 @@ def copy_clone(clone: Path, target: Path, *, git: bool) -> Path:
 
 
 def test_wheel_contains_exactly_the_package_and_the_scenarios(clone: Path, wheel: Path) -> None:
-    assert {name: bool(mode & stat.S_IXUSR) for name, mode in wheel_files(wheel).items()} == expected_files(clone)
+    is_executable_by_path = {path: bool(mode & stat.S_IXUSR) for path, mode in wheel_files(wheel).items()}
+    assert is_executable_by_path == expected_files(clone)
 
 
 def test_wheel_has_each_schema_under_its_released_path_too(wheel: Path) -> None:

@@ -68,7 +68,7 @@ def import_every_module(wheel: Path, installed: Installed) -> "subprocess.Comple
 
 def find_failures(wheel: Path, installed: Installed) -> list[str]:
     """Run the basic commands and import every module in the installation. Return the failures."""
-    user_project = installed.python.parents[2] / "plain"
+    user_project = installed.python.parents[2] / "plain"  # beside the virtual environment
     user_project.mkdir(exist_ok=True)
     (user_project / "test_plain.py").write_text(PLAIN_TEST, encoding="utf-8")
     # Each entry has the highest acceptable exit status, and the finished process.
@@ -105,21 +105,23 @@ def imported_packages(wheel: Path) -> set[str]:
     with zipfile.ZipFile(wheel) as file:
         for each in file.namelist():
             if each.endswith(".py"):
-                names |= set(_top_level_imports(ast.parse(file.read(each))))
+                names |= set(_imported_root_packages(ast.parse(file.read(each))))
     return names - sys.stdlib_module_names - DEV_ONLY_PACKAGES - OPTIONAL_PACKAGES - {"swarmdrill", "scenarios"}
 
 
 @cache
 def imported_distributions(wheel: Path) -> set[str]:
-    """Return the names of the distributions that provide those packages."""
+    """Return the names of the distributions that provide the `imported_packages`."""
     providers = packages_distributions()
-    return {
-        PREFERRED_DISTRIBUTION.get(name) or providers.get(name, [name])[0].lower().replace("_", "-")
-        for name in imported_packages(wheel)
-    }
+
+    def distribution_of(package: str) -> str:
+        first_provider, *_ = providers.get(package, [package])
+        return PREFERRED_DISTRIBUTION.get(package) or first_provider.lower().replace("_", "-")
+
+    return {distribution_of(package) for package in imported_packages(wheel)}
 
 
-def _top_level_imports(tree: ast.Module) -> Iterator[str]:
+def _imported_root_packages(tree: ast.Module) -> Iterator[str]:
     for node in ast.walk(tree):
         match node:
             case ast.Import():
@@ -134,7 +136,7 @@ def declared_distributions(wheel: Path) -> set[str]:
 
 
 def test_wheel_works_with_only_its_declared_dependencies(wheel: Path, tmp_path: Path) -> None:
-    installed = install(wheel, tmp_path / "of somebody")
+    installed = install(wheel, tmp_path / "path with spaces")
     assert find_failures(wheel, installed) == []
 
     # Control: a missing dependency is detected.

@@ -45,6 +45,7 @@ def run_and_read_report(product: Product, drill: Any, report_file: str, *command
 
 @pytest.mark.parametrize(("disaster", "status"), [("everything-lost", "restored"), ("stack-removed", "not-exercised")])
 def test_init_writes_a_working_volume_backup(product: Product, disaster: str, status: str) -> None:
+    """`status` is that of each volume. Data that the disaster leaves intact is "not-exercised"."""
     (product.tmp_path / "compose.yaml").write_text(STACK, encoding="utf-8")
     subprocess.run([BIN / "swarmdrill", "init"], cwd=product.tmp_path, check=True)
     drill = read_yaml(product.tmp_path / "drill.yaml").data
@@ -52,8 +53,8 @@ def test_init_writes_a_working_volume_backup(product: Product, disaster: str, st
     drill["external"] = {"secrets": ["by-hand"]}
     certificate = run_and_read_report(product, drill, "certificate.json", "certify", f"--disaster={disaster}")
     (result,) = certificate["disasters"]
-    # `only_in_state` lists the objects that no Compose file describes.
     assert result["verdict"] == "restores"
+    # `only_in_state` lists the objects that no Compose file describes.
     assert result["only_in_state"] == ["secret/by-hand"]
     # The rows are the three volumes, and the image.
     assert [each["status"] for each in result["coverage"]] == [status, status, status, "not-exercised"]

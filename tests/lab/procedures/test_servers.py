@@ -5,6 +5,7 @@ import json
 import pytest
 
 from product.checkout import PROVIDER
+from swarmdrill._internal.base.errors import ExitStatus
 
 pytestmark = [pytest.mark.nightly, pytest.mark.skipif(PROVIDER != "docker", reason="too slow on virtual machines")]
 IMAGE = "registry.lab.test:5000/web:1"
@@ -28,8 +29,8 @@ getent hosts unlisted.lab.test || true
 """
 
 
-def certify(product, **keys):
-    """Certify a drill that restores a lost registry over SSH. `keys` override the drill's top-level keys.
+def certify(product, **overrides):
+    """Certify a drill that restores a lost registry over SSH. `overrides` replace the drill's top-level keys.
 
     Return the exit status, and the disaster's result from the certificate.
     """
@@ -42,7 +43,7 @@ def certify(product, **keys):
         "backup": [{"run": "rsync -a /var/lib/registry 'vault.lab.test:/srv/off site/'", "on": "client"}],
         "restore": [{"run": "scp -r 'vault.lab.test:/srv/off site/registry' /var/lib/", "on": "client"}],
         "disasters": ["registry-lost"],
-        **keys,
+        **overrides,
     }
     (product.tmp_path / "stack.yml").write_text(json.dumps({"services": {"web": {"image": IMAGE}}}))
     file = product.tmp_path / "drill.yaml"
@@ -56,7 +57,7 @@ def certify(product, **keys):
 def test_a_lost_registry_is_restored_over_ssh(product):
     restart = {"run": "systemctl restart swarmdrill-registry", "on": "client"}
     status, result = certify(product, prepare=[restart, {"run": USE_THE_SERVERS}])
-    assert status == 0
+    assert status == ExitStatus.GOOD
     assert [(row["name"], row["status"]) for row in result["coverage"]] == [(IMAGE, "restored")]
     assert [each for each in result["remarks"] if "blocked" in each] == [
         "blocked: unlisted.lab.test (dns) from manager1"
@@ -64,10 +65,11 @@ def test_a_lost_registry_is_restored_over_ssh(product):
 
 
 def test_servers_that_crash_or_hang_make_the_verdict_unknown(product):
+    # SIGKILL crashes the SFTP server, and SIGSTOP makes the S3 server hang. The servers run on the client machine.
     faults = "systemctl kill -s KILL swarmdrill-sftp; systemctl kill -s STOP swarmdrill-s3"
     steps = [{"run": faults, "on": "client"}, {"run": "ssh vault.lab.test true"}]
     status, result = certify(product, prepare=steps)
-    assert status == 3
+    assert status == ExitStatus.LAB_BROKE
     causes = set(result["unknown_causes"])
     assert "The lab's sftp server crashed (signal KILL)" in causes
     assert "The lab's s3 server does not answer" in causes

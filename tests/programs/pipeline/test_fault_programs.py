@@ -2,6 +2,8 @@
 
 `watch-backup` (the watcher) signals a running backup step when the step deletes an old backup (`point="delete"`) or
 writes its Nth file (`point="write"`, `ordinal=N`). `backup-files` lists or truncates backups.
+
+A step that ends with `sleep 60; true` waits for the signal. `true` keeps bash from replacing itself with `sleep`.
 """
 
 import json
@@ -39,9 +41,9 @@ class Machine:
         (self.backups / "old").write_text("a backup")
 
     @contextmanager
-    def watching(self, keep="", **trigger):
-        """Watch the directory of backups, or only the file `keep` in it. `trigger` sets the signal and its moment."""
-        destination = str(self.backups / keep)
+    def watching(self, only_file="", **trigger):
+        """Watch the directory of backups, or `only_file` in it. `trigger` sets the signal and when it is sent."""
+        destination = str(self.backups / only_file)
         config = {"directories": [destination], "containers": {}, "data_root": "/nowhere", "trigger": trigger}
         config |= {"address": "127.0.0.1", "peers": ["127.0.0.1"], "port": 0}
         command = [sys.executable, "-ISc", LAUNCHER, str(PROGRAMS / "watch-backup"), self.script, json.dumps(config)]
@@ -81,6 +83,7 @@ def machine(tmp_path):
 @pytest.mark.parametrize(
     ("signal_number", "status", "is_trapped"),
     [(signal.SIGTERM, TERMINATED_STATUS, True), (signal.SIGKILL, KILLED_STATUS, False)],
+    ids=["SIGTERM runs the trap", "SIGKILL does not"],
 )
 def test_signal_follows_the_deletion_of_an_old_backup(machine, signal_number, status, is_trapped):
     with machine.watching(point="delete", signal=signal_number):
@@ -102,10 +105,12 @@ def test_signal_is_sent_at_the_second_file_written(machine):
 
 
 @pytest.mark.parametrize(
-    ("write", "is_complete"), [("echo new > old", False), ("echo new > partial; mv partial old", True)]
+    ("write", "is_complete"),
+    [("echo new > old", False), ("echo new > partial; mv partial old", True)],
+    ids=["overwritten in place", "replaced by a rename"],
 )
 def test_keep_path_that_is_a_single_file_is_watched_and_its_neighbours_are_not(machine, write, is_complete):
-    with machine.watching(keep="old", point="write", ordinal=1, signal=signal.SIGKILL):
+    with machine.watching(only_file="old", point="write", ordinal=1, signal=signal.SIGKILL):
         assert machine.run_step(f"echo started > older; {write}; sleep 60; true") == KILLED_STATUS
         event = machine.next_event("triggered")
     assert (event["path"], event["is_complete"]) == (str(machine.backups / "old"), is_complete)

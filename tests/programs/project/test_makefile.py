@@ -53,12 +53,12 @@ class Result(NamedTuple):
 
 
 def run(checkout: Path, *command: str, **variables: str) -> Result:
-    """Run a command in the checkout, with these environment variables."""
-    clean = {key: value for key, value in os.environ.items() if not key.startswith(("SWARMDRILL_", "MAKE", "CI_"))}
-    done = subprocess.run(
+    """Run a command in the checkout, with these environment variables. `FAIL` names the fake calls that must fail."""
+    inherited = {key: value for key, value in os.environ.items() if not key.startswith(("SWARMDRILL_", "MAKE", "CI_"))}
+    process = subprocess.run(
         command,
         cwd=checkout,
-        env={**clean, "PYTHON": ".venv/bin/python", "CALLS": str(checkout / "calls"), **variables},
+        env={**inherited, "PYTHON": ".venv/bin/python", "CALLS": str(checkout / "calls"), **variables},
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
@@ -66,7 +66,7 @@ def run(checkout: Path, *command: str, **variables: str) -> Result:
     )
     calls = checkout / "calls"
     lines = calls.read_text().splitlines() if calls.exists() else []
-    return Result(done.returncode, [line.rstrip() for line in lines], done.stdout)
+    return Result(process.returncode, [line.rstrip() for line in lines], process.stdout)
 
 
 def test_make_alone_lists_every_target(checkout: Path) -> None:
@@ -194,15 +194,16 @@ def test_make_clean_leaves_state_directory_removal_to_swarmdrill(checkout: Path)
     assert (checkout / ".venv").exists()
 
 
-@pytest.mark.parametrize("where", ["usual", "environment", "tox.ini"])
-def test_clean_without_a_venv_deletes_nothing_and_explains_why(checkout: Path, where: str) -> None:
-    """`where` says what sets the state directory: the usual default, an environment variable or tox.ini."""
+@pytest.mark.parametrize("state_dir_source", ["usual", "environment", "tox.ini"])
+def test_clean_without_a_venv_deletes_nothing_and_explains_why(checkout: Path, state_dir_source: str) -> None:
+    """The state directory is the usual one, or is set by an environment variable or by tox.ini."""
     shutil.rmtree(checkout / ".venv")
     shutil.rmtree(checkout / ".swarmdrill")
-    (checkout / "tox.ini").write_text("[pytest]\nswarmdrill_state_dir = kept here\n" if where == "tox.ini" else "")
-    variables = {"SWARMDRILL_STATE_DIR": "kept here"} if where == "environment" else {}
-    assert run(checkout, "make", "clean", **variables) == (0, [], ""), "there is nothing that could be cleaned"
-    name = ".swarmdrill" if where == "usual" else "kept here"
+    tox_ini = "[pytest]\nswarmdrill_state_dir = kept here\n" if state_dir_source == "tox.ini" else ""
+    (checkout / "tox.ini").write_text(tox_ini)
+    variables = {"SWARMDRILL_STATE_DIR": "kept here"} if state_dir_source == "environment" else {}
+    assert run(checkout, "make", "clean", **variables) == Result(status=0, calls=[], output=""), "nothing to clean yet"
+    name = ".swarmdrill" if state_dir_source == "usual" else "kept here"
     users_file = checkout / name / "labs" / "default" / "thesis.txt"
     users_file.parent.mkdir(parents=True)
     users_file.touch()
@@ -224,11 +225,11 @@ REQUIRED_SUITES = re.search(r"^suites=\((.*)\)$", CI_SCRIPT, re.MULTILINE)[1].sp
 PASSING_JUNIT = '<testsuite time="9000"><testcase name="a"/></testsuite>'
 
 
-def run_ci(checkout: Path, then: str = "", **variables: str) -> Result:
-    """Run .ci/run with a fake tox that passes one test in every suite, and afterwards runs the shell command `then`."""
+def run_ci(checkout: Path, after_tox: str = "", **variables: str) -> Result:
+    """Run .ci/run with a fake tox that passes one test in every suite, and then runs the shell command `after_tox`."""
     suites = " ".join(REQUIRED_SUITES)
     results = f"mkdir -p reports/junit; for s in {suites}; do echo '{PASSING_JUNIT}' > reports/junit/$s.xml; done"
-    (checkout / ".venv" / "bin" / "tox").write_text(f"{TOX}{results}\n{then}\n")
+    (checkout / ".venv" / "bin" / "tox").write_text(f"{TOX}{results}\n{after_tox}\n")
     run_checked("git", "init", "--quiet", cwd=checkout)
     commit(checkout, "Add the scripts")
     (checkout / "reports" / "junit").mkdir(parents=True)
@@ -240,7 +241,8 @@ def run_ci(checkout: Path, then: str = "", **variables: str) -> Result:
 @pytest.mark.parametrize("fail", ["", ALL_SUITES, "fresh", "setup", "remove", "clean"])
 def test_ci_always_cleans_up_and_ends_with_the_number_of_passed_tests(checkout: Path, fail: str) -> None:
     status, calls, output = run_ci(checkout, FAIL=fail)
-    assert (status == 0) is (fail == ""), output
+    should_pass = fail == ""
+    assert (status == 0) is should_pass, output
     assert calls[-2:] == CLEANUP_CALLS
     tox_environments = [call.split()[1] for call in calls if call.startswith("tox ")]
     if fail == "setup":
@@ -255,7 +257,7 @@ def test_ci_always_cleans_up_and_ends_with_the_number_of_passed_tests(checkout: 
 
 
 def test_ci_runs_in_a_path_with_a_space_and_reports_durations(checkout: Path) -> None:
-    status, _, output = run_ci(checkout, then="pwd -P > reports/where")
+    status, _, output = run_ci(checkout, after_tox="pwd -P > reports/where")
     assert status == 0
     assert " " in Path((checkout / "reports" / "where").read_text(encoding="utf-8")).name
     assert re.findall(r"^make (\w+): \d+ s, ok$", output, re.MULTILINE) == ["setup", "test", "fresh", "clean"]
@@ -263,20 +265,20 @@ def test_ci_runs_in_a_path_with_a_space_and_reports_durations(checkout: Path) ->
 
 
 def test_ci_fails_when_a_suite_ran_nothing(checkout: Path) -> None:
-    status, _, output = run_ci(checkout, then="rm reports/junit/lab.xml")
+    status, _, output = run_ci(checkout, after_tox="rm reports/junit/lab.xml")
     assert status == 1
     assert output.splitlines()[-2:] == ["suite lab ran no test", f"{len(REQUIRED_SUITES) - 1} passed, 0 failed"]
 
 
 def test_ci_ends_a_stage_that_hangs(checkout: Path) -> None:
-    status, calls, output = run_ci(checkout, then='[ "$env" != fresh ] || exec sleep 600', CI_STAGE_TIMEOUT="5s")
+    status, calls, output = run_ci(checkout, after_tox='[ "$env" != fresh ] || exec sleep 600', CI_STAGE_TIMEOUT="5s")
     assert status == 124  # the exit status of `timeout`
     assert calls[-2:] == CLEANUP_CALLS
     assert re.search(r"^make fresh: \d+ s, FAILED: timed out after 5s", output, re.MULTILINE)
 
 
 def test_cancelled_ci_ends_its_stage_and_cleans(checkout: Path) -> None:
-    status, calls, output = run_ci(checkout, then='kill -TERM "$CI_PID"; exec sleep 600')
+    status, calls, output = run_ci(checkout, after_tox='kill -TERM "$CI_PID"; exec sleep 600')
     assert status == 143  # ended by SIGTERM
     assert calls[-2:] == CLEANUP_CALLS
     assert "== make fresh" not in output

@@ -9,7 +9,8 @@ from fakes.stored_runs import make_run, record
 from swarmdrill._internal.reports.results.ledger import EvidenceStatus, LedgerEntry
 
 RUN = make_run(record(name="x[a]"), record(name="x[a]", status="broken"), record(name="x[a]"), parallel=4)
-# Only the first trial counts: the second broke, and the third is outdated.
+# Three trials of case `a` of scenario `x`. Only the first counts: the second broke, and the third is outdated.
+# `TODAY` means that a trial ran the scenario's current code.
 STORED = [LedgerEntry(RUN, (EvidenceStatus.TODAY, EvidenceStatus.TODAY, EvidenceStatus.OUTDATED))]
 
 

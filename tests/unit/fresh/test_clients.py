@@ -90,17 +90,17 @@ def host(tmp_path: Path) -> SourceHost:
     for name in ("usr/share/keyrings/debian.gpg", "usr/share/keyrings/other.gpg", "opt/key.gpg", "home/me/.npmrc"):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text("registry=https://mine.example/\n")
-    answers = {
+    output_by_command = {
         ("apt-config", "dump"): APT_DUMP,
         (sys.executable, "-m", "pip", "config", "list"): PIP_LIST,
         ("npm", "config", "get", "globalconfig"): "/etc/npmrc\n",
         ("npm", "config", "get", "userconfig"): "/home/me/.npmrc\n",
     }
 
-    def ask(command: Sequence[str]) -> str:
-        return answers[tuple(command)]
+    def read_output(command: Sequence[str]) -> str:
+        return output_by_command[tuple(command)]
 
-    return SourceHost(ENVIRONMENT, tmp_path, ask)
+    return SourceHost(ENVIRONMENT, tmp_path, read_output)
 
 
 @pytest.fixture
@@ -147,7 +147,7 @@ def test_apt_reaches_its_sources_and_runs_no_program_of_the_host(configuration: 
 
 
 def test_pip_reaches_its_indexes_and_no_directory_of_the_host(configuration: Configuration) -> None:
-    """Environment variables override the files."""
+    """The certificate is root.pem, because pip's environment variables (`:env:`) override its files."""
     assert configuration.files["/etc/pip.conf"].decode().splitlines() == [
         "[global]",
         "cert = /etc/swarmdrill-fresh/certificates/etc/company/root.pem",
@@ -158,6 +158,7 @@ def test_pip_reaches_its_indexes_and_no_directory_of_the_host(configuration: Con
 
 
 def test_npm_reaches_its_registries(configuration: Configuration) -> None:
+    """The user's ~/.npmrc overrides the global `registry`. The token and `strict-ssl` come from the environment."""
     assert configuration.files["/etc/swarmdrill-fresh/npmrc"].decode().splitlines() == [
         "//npm.example/:_authToken=sesame",
         "@company:registry=https://npm.company.example/",
@@ -182,4 +183,5 @@ def test_locally_added_certificate_is_copied_with_the_whole_bundle(tmp_path: Pat
 
 def test_unconfigured_host_gives_an_empty_configuration(tmp_path: Path) -> None:
     configuration = package_sources.collect_configuration(SourceHost({"HOME": "/home/me"}, tmp_path, lambda _: ""))
-    assert (configuration.files, configuration.environment) == ({}, {})
+    assert configuration.files == {}
+    assert configuration.environment == {}

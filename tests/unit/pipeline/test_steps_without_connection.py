@@ -100,7 +100,8 @@ def test_step_result_is_read_after_reconnecting(
     assert exit_status == status
     assert str(interruption) == problem
     assert output == "printed"
-    assert machine.killed == (status is None)
+    has_timed_out = status is None
+    assert machine.killed == has_timed_out
 
 
 def test_step_that_never_began_is_a_lab_failure() -> None:

@@ -25,10 +25,12 @@ def test_references_are_current(references, page):
 
 def test_the_command_reference_has_every_command_and_option(references):
     """Only names are compared, because argparse's layout depends on the Python version."""
-    names = re.compile(r"^(?:## |  --)[a-z-]+", re.MULTILINE)
-    committed = names.findall((DOCS / "cli.md").read_text(encoding="utf-8"))
-    assert committed == names.findall(references["render"]("cli.md")), "run: python -m docs.site.references"
-    assert {"  --offline", *(f"## {name}" for name, verb in SUBCOMMANDS.items() if verb.help)} <= set(committed)
+    command_or_option = re.compile(r"^(?:## |  --)[a-z-]+", re.MULTILINE)
+    committed = command_or_option.findall((DOCS / "cli.md").read_text(encoding="utf-8"))
+    assert committed == command_or_option.findall(references["render"]("cli.md")), "run: python -m docs.site.references"
+    # Check that the pattern finds options and commands at all. A subcommand without help is hidden.
+    assert "  --offline" in committed
+    assert {f"## {name}" for name, subcommand in SUBCOMMANDS.items() if subcommand.help} <= set(committed)
 
 
 def code_blocks(markdown):

@@ -125,7 +125,7 @@ def test_parallel_session_without_scenarios_is_left_to_xdist(project: Path) -> N
 
 @pytest.mark.nightly
 def test_deselected_scenario_starts_no_drill(tmp_path: Path) -> None:
-    """Scanning the files cannot tell, so this relies on the pre-collection."""
+    """A scan of the files cannot tell that `-k` deselects the scenario, so the plugin must collect the tests first."""
     result = drill(tmp_path, "-n1", "-k", "absent")
     assert result.status == pytest.ExitCode.NO_TESTS_COLLECTED, result.text
     assert not (result.reports / "results").exists()

@@ -47,7 +47,8 @@ def regressions_in(cluster, monkeypatch):
     [("network-drops-large-packets", "full-size"), ("stack-never-restarted", "app_api")],
 )
 def test_regression_is_reported_once(regressions_in, name, text):
-    assert sum(text in each for each in regressions_in(name)) == 1
+    matching_regressions = [each for each in regressions_in(name) if text in each]
+    assert len(matching_regressions) == 1
 
 
 def test_failure_that_the_baseline_already_had_is_no_regression(regressions_in):

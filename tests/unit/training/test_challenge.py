@@ -25,6 +25,8 @@ hints: [{en: a, ja: あ}, {en: b, ja: い}, {en: c, ja: う}]
 explain: {en: It was stopped., ja: 止まっていました。}
 solve: [{run: systemctl start docker, on: manager3}]
 """
+# Indices of steps in the challenge `document`.
+DEPLOY_STACK_STEP, REMOVE_STACK_STEP, WEB_CHECK_STEP = 2, 9, 18
 
 
 def write_challenge(directory: Path, text: str) -> str:
@@ -110,7 +112,7 @@ def test_folder_without_challenge_yaml_is_refused(tmp_path: Path) -> None:
 
 
 def test_a_script_that_fails_is_reported_with_its_line(tmp_path: Path) -> None:
-    failing = cluster_whose_commands_exit("manager3", 127, stderr="first\nnot found\n")
+    failing = cluster_whose_commands_exit("manager3", exit_status=127, stderr="first\nnot found\n")
     with pytest.raises(
         CommandFailed, match=r"yaml:7: the script exited with status 127 on manager3: first / not found$"
     ):
@@ -125,7 +127,7 @@ def test_a_script_that_fails_is_reported_with_its_line(tmp_path: Path) -> None:
 def test_step_check_distinguishes_done_undone_and_timed_out(
     exit_status: int, failed_count: int, timed_out_count: int
 ) -> None:
-    step = load_challenge("document").steps[2]
+    step = load_challenge("document").steps[DEPLOY_STACK_STEP]
     check = challenge_setup.check_step(cluster_whose_commands_exit("manager1", exit_status), step)
     assert len(check.failed_machines) == failed_count
     assert len(check.timed_out_machines) == timed_out_count
@@ -133,11 +135,11 @@ def test_step_check_distinguishes_done_undone_and_timed_out(
 
 @pytest.mark.parametrize("stderr", ["Cannot connect to the Docker daemon", "The swarm does not have a leader"])
 def test_step_result_is_unknown_if_docker_cannot_answer(stderr: str) -> None:
-    step = load_challenge("document").steps[9]
-    check = challenge_setup.check_step(cluster_whose_commands_exit("manager1", 1, stderr), step)
+    step = load_challenge("document").steps[REMOVE_STACK_STEP]
+    check = challenge_setup.check_step(cluster_whose_commands_exit("manager1", exit_status=1, stderr=stderr), step)
     assert check == challenge_setup.StepCheck(failed_machines=(), timed_out_machines=("manager1",))
 
 
 def test_document_challenges_web_check_makes_curl_fail_on_http_errors() -> None:
-    web_check = load_challenge("document").steps[18]
+    web_check = load_challenge("document").steps[WEB_CHECK_STEP]
     assert "curl -fs " in web_check.run

@@ -65,8 +65,9 @@ _TEXT_SUFFIXES = {".json", ".jsonl", ".txt", ".log", ".html", ".md", ".xml", ".p
 
 def redact(text: str) -> str:
     """Return `text` with every join token, unlock key, private key and network key replaced by a marker."""
-    text = _OVERLAY_KEY.sub("Key: [redacted]", _GOSSIP_KEYS.sub("Keys:[redacted]", text))
-    if "SWM" in text or "PRIVATE" in text:
+    text = _GOSSIP_KEYS.sub("Keys:[redacted]", text)
+    text = _OVERLAY_KEY.sub("Key: [redacted]", text)
+    if "SWM" in text or "PRIVATE" in text:  # a quick test, before the slow patterns
         for pattern, marker in _PATTERNS:
             text = pattern.sub(marker, text)
     if any(prefix in text for prefix in _BASE64_PREFIXES):
@@ -84,7 +85,7 @@ def _redact_base64_match(match: re.Match[str]) -> str:
     encoded = re.sub(r"\\+[rn]|\s|=", "", match[0])
     for start in range(4):
         usable = encoded[start:]
-        usable = usable[: len(usable) // 4 * 4]
+        usable = usable[: len(usable) // 4 * 4]  # base64 decodes in groups of four characters
         if _DECODED_SECRET.search(base64.b64decode(usable)):
             return "[base64 of a secret, redacted]"
     return match[0]
@@ -92,8 +93,8 @@ def _redact_base64_match(match: re.Match[str]) -> str:
 
 def redact_files(files: Iterable[Path]) -> list[Path]:
     """Redact in place the text files that other libraries wrote, except symlinks, and return those that changed."""
-    texts = (path for path in files if path.suffix in _TEXT_SUFFIXES and path.is_file() and not path.is_symlink())
-    return [path for path in texts if redact_file(path)]
+    text_files = (path for path in files if path.suffix in _TEXT_SUFFIXES and path.is_file() and not path.is_symlink())
+    return [path for path in text_files if redact_file(path)]
 
 
 def redact_file(path: Path) -> bool:

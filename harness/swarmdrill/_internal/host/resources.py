@@ -11,8 +11,7 @@ from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 
 MEMINFO = Path("/proc/meminfo")
-# Pressure stall information (PSI) for the CPU (docs.kernel.org/accounting/psi.html).
-CPU_PRESSURE_FILE = Path("/proc/pressure/cpu")
+CPU_PRESSURE_FILE = Path("/proc/pressure/cpu")  # pressure stall information, PSI (docs.kernel.org/accounting/psi.html)
 # In a container, the limits of that container (docs.kernel.org/admin-guide/cgroup-v2.html, and cgroup-v1/).
 CGROUP = Path("/sys/fs/cgroup")
 # The temporary space to require: several times the size of command output and the report of all scenarios (4 MB).
@@ -49,7 +48,8 @@ def _read_cgroup_file(file: str) -> list[str]:
 
 def measure_cpu_pressure(seconds: float) -> float:
     """Measure for `seconds`, and return the fraction of time in which a task waited for a CPU (0 without PSI)."""
-    if (before := _stalled_seconds()) is None:
+    before = _stalled_seconds()
+    if before is None:
         return 0.0
     started = time.monotonic()
     time.sleep(seconds)
@@ -75,7 +75,7 @@ def _read_psi_fields() -> dict[str, str]:
         first_line = CPU_PRESSURE_FILE.read_text(encoding="ascii").partition("\n")[0]
     except OSError:
         return {}
-    return dict(each.split("=") for each in first_line.split()[1:])
+    return dict(each.split("=") for each in first_line.split()[1:])  # "some avg10=0.00 ... total=123"
 
 
 def require_memory(machine_count: int, megabytes_each: int) -> None:
@@ -108,7 +108,7 @@ def require_disk(directory: Path, machine_count: int, bytes_each: int) -> None:
 
 def require_temp_space() -> None:
     """Raise UsageProblem unless there is space for temporary files: sockets, call records and unfinished reports."""
-    directory, tmpdir = _temp_directory(), os.environ.get("TMPDIR")
+    directory, tmpdir = _find_writable_temp_directory(), os.environ.get("TMPDIR")
     if tmpdir and directory != Path(tmpdir).absolute():  # Python silently skips a TMPDIR that it cannot write
         problem = message(
             "TMPDIR={directory} cannot be written: free some space in it, or set TMPDIR to another directory",
@@ -130,8 +130,7 @@ def require_temp_space() -> None:
         raise UsageProblem(problem)
 
 
-def _temp_directory() -> Path | None:
-    """Return Python's temporary directory, or None if no candidate is writable."""
+def _find_writable_temp_directory() -> Path | None:
     try:
         return Path(tempfile.gettempdir())
     except FileNotFoundError:

@@ -22,7 +22,7 @@ _CRASH_LOOP_THRESHOLD = 2
 
 
 def stable_tasks(service: Service, min_seconds: float) -> list[TaskRun]:
-    """Return one task for each slot that has run for `min_seconds`, and clearly longer than its crashed ones."""
+    """Return at most one task per slot: one that has run for `min_seconds` and outlasted the slot's crashed tasks."""
 
     def is_stable(task: TaskRun) -> bool:
         crashes = [each for each in service.crashed if each.slot == task.slot]
@@ -90,7 +90,7 @@ def _normally_finished_tasks(baseline_service: Service, service: Service) -> lis
     """Return the tasks that exited 0 because their work was done."""
     if baseline_service.completed:
         return list(service.completed)
-    # No task finished in the baseline, so one that ran for less time than those did is a server that quit.
+    # No task finished in the baseline. One that exits sooner than the baseline's longest run is a server that quit.
     return [task for task in service.completed if task.seconds >= baseline_service.longest_run]
 
 
@@ -151,7 +151,7 @@ def _describe_shortfall(name: str, service: Service, shortfall: _Shortfall, *, q
         parts.append(message("last task error: {error}", error=service.error))
     scaled_down = service.mode == "replicated" and service.wanted < expected
     swarm_gave_up = scaled_down or (not service.always_restarts and service.scheduled < expected)
-    # A crash loop gets the same reason whether or not its task happens to be up.
+    # A crash loop counts as degraded, not as down, even at a moment when none of its tasks runs.
     is_down = not service.running and not stable and (swarm_gave_up or not service.crashed)
     cause = Cause.NOT_SERVING if is_down else Cause.SERVICE_DEGRADED
     final_after = SETTLE_SECONDS if swarm_gave_up else None

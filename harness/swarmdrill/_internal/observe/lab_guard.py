@@ -17,7 +17,6 @@ from swarmdrill._internal.observe.health import read_health
 
 
 def with_health_checks(cluster: Cluster, judgement: Judgement) -> Judgement:
-    """Return a copy of `judgement` that checks the health of `cluster` before each verdict."""
     return replace(
         judgement,
         find_lab_problems=partial(find_lab_problems, cluster),
@@ -29,8 +28,8 @@ def with_health_checks(cluster: Cluster, judgement: Judgement) -> Judgement:
 def find_lab_problems(cluster: Cluster) -> Message:
     """Describe each machine's health problems, or return NO_MESSAGE if the lab is healthy.
 
-    Commands must run in time, other machines be reachable, the disk have space, the clock be right, and the engine run,
-    answer and have its image. Faults that the scenario injected (`Machine.taken`) are exempt. So is an engine's own
+    The checks cover command latency, the network, disk space, the clock, and whether the engine runs, answers and
+    has its image. Faults that the scenario injected (`Machine.taken`) are exempt. So is an engine's own
     panic or fatal error, which is Docker's behaviour and not a problem of the lab.
     """
     with trace.step("every node passes its health check"), trace.polling():

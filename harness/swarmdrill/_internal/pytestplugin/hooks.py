@@ -52,7 +52,8 @@ def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", f"{CASE_MARKER}(about): one case of a drill; set by markers.case")
     _record_shard_attempt(config)
     # Do this before importing any test file, which may refer to the user's claims.
-    if (user_claims := claims_file(config)) != locations.user_claims_file():
+    user_claims = claims_file(config)
+    if user_claims != locations.user_claims_file():
         locations.set_user_claims_file(user_claims)
     if any(config.getoption(option.dest) is not None for option in OPTIONS):
         settings_of(config)  # raises if the settings are invalid
@@ -127,7 +128,8 @@ def _skip_if_lab_unsuitable(item: pytest.Item, settings: Settings) -> None:
 
     needs = required_capabilities(item)
     provider = registry.selected_provider(settings) if needs else None
-    if provider and (lacking := capabilities.describe_missing_capabilities(provider, needs)):
+    lacking = capabilities.describe_missing_capabilities(provider, needs) if provider else ""
+    if provider and lacking:
         others = (registry.create_provider(name, provider.host) for name in PROVIDERS)
         capable = (other for other in others if not capabilities.describe_missing_capabilities(other, needs))
         suggestion = next((f"; run it with --provider={other.name}" for other in capable), "")

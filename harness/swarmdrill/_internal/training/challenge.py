@@ -16,8 +16,7 @@ from swarmdrill._internal.lab.machines.build import releases
 
 FILE = "challenge.yaml"
 BUILTIN_DIR = Path(__file__).parent / "challenges"
-# The groups that a script's `on` can name, besides single machines.
-MACHINE_GROUPS = ("managers", "workers", "all", "leader", "followers")
+MACHINE_GROUPS = ("managers", "workers", "all", "leader", "followers")  # for a script's `on`, besides single machines
 HINT_COUNT = 3
 
 
@@ -127,7 +126,7 @@ class Challenge(_StrictModel):
 def _find_inconsistencies(challenge: Challenge) -> Iterator[tuple[FieldPath, Message]]:
     lab = challenge.lab
     step_count, solve_count = len(challenge.steps), len(challenge.solve)
-    if bool(challenge.breaks) == bool(step_count):
+    if bool(challenge.breaks) == bool(challenge.steps):  # both or neither
         yield ("steps",), message("a challenge needs exactly one of `break` and `steps`")
     if lab.managers % 2 == 0:
         text = message("{even} managers are no more fault-tolerant than {odd}", even=lab.managers, odd=lab.managers - 1)
@@ -137,8 +136,8 @@ def _find_inconsistencies(challenge: Challenge) -> Iterator[tuple[FieldPath, Mes
             known = list(releases.builtin_releases())
             text = message("unknown Docker version {name}; available: {names:,}", name=engine, names=known)
             yield ("lab", field), text
-    is_empty = {"workers": lab.workers == 0, "followers": lab.managers == 1}
-    targets = [each for each in MACHINE_GROUPS if not is_empty.get(each)]
+    is_empty_by_group = {"workers": lab.workers == 0, "followers": lab.managers == 1}
+    targets = [each for each in MACHINE_GROUPS if not is_empty_by_group.get(each)]
     targets += [f"manager{n + 1}" for n in range(lab.managers)] + [f"worker{n + 1}" for n in range(lab.workers)]
     for path, script in challenge.scripts():
         if script.on not in targets:
@@ -150,7 +149,6 @@ def _find_inconsistencies(challenge: Challenge) -> Iterator[tuple[FieldPath, Mes
 
 
 def list_challenges() -> tuple[str, ...]:
-    """Return the names of the built-in challenges, in alphabetical order."""
     return tuple(sorted(path.parent.name for path in BUILTIN_DIR.glob(f"*/{FILE}")))
 
 
@@ -166,7 +164,7 @@ def load_challenge(name: str) -> Challenge:
     document = read_yaml(file)
     challenge = validate_yaml(document, Challenge, (BilingualText, TrainingStep, ChallengeLab))
     for path, text in _find_inconsistencies(challenge):
-        raise document.error_at(path, text)
+        raise document.error_at(path, text)  # report only the first
     for path, script in challenge.scripts():
         line, _column = document.places.get(path, (1, 1))
         script._place = f"{file}:{line}"

@@ -30,8 +30,7 @@ from swarmdrill._internal.training.engine_queries import (
 )
 from swarmdrill._internal.training.node_facts import GOSSIP_PORT, WAL_PATTERN, NodeFacts, read_node_facts
 
-# The number of changed objects that are reported by name. The rest are only counted.
-MAX_NAMED_OBJECTS = 3
+MAX_NAMED_OBJECTS = 3  # further changed objects are only counted
 
 
 class _Problem(NamedTuple):
@@ -60,17 +59,18 @@ class SwarmCheck:
         self._unresponsive_machines = tuple(name for name, each in self._engines.items() if not each.version)
 
     def result(self) -> RepairCheckResult:
-        """Return each machine's most urgent problem, then the whole swarm's. Without any, return traffic problems.
+        """Return each machine's most urgent problem and the swarm's problems, or if there are none, traffic problems.
 
         Raises LabBroken if a machine is unreachable.
         """
         min_uptime_seconds = min((each.uptime_seconds for each in self._facts.values() if each.is_running), default=0)
         with ThreadPoolExecutor(1) as pool:
             swarm_future = submit_traced(pool, lambda: list(self._check_swarm()))
-            machine_findings = [finding for each in self._cluster.machines for finding in self._first_problem(each)]
+            machine_findings = list(filter(None, map(self._most_urgent_problem, self._cluster.machines)))
             # Traffic cannot recover while a machine or an object is missing, so report those first.
             traffic_findings = [] if machine_findings or self._leader is None else list(self._check_traffic())
-        findings = (*machine_findings, *(swarm_future.result() or traffic_findings))
+        swarm_findings = swarm_future.result() or traffic_findings
+        findings = (*machine_findings, *swarm_findings)
         return RepairCheckResult(findings, min_uptime_seconds, self._unresponsive_machines)
 
     @cached_property
@@ -91,11 +91,9 @@ class SwarmCheck:
         listed_managers = {node.hostname for node in self._nodes if node.reachability}
         members = [each for each in self._cluster.managers if self._is_member(each) and each.name in listed_managers]
         with_log = [each for each in members if WAL_PATTERN not in self._facts[each.name].missing_files]
-        return (
-            raft_logs.compare_logs(self._cluster, self._leader, with_log).result_by_manager
-            if self._leader in with_log
-            else {}
-        )
+        if self._leader is None or self._leader not in with_log:
+            return {}
+        return raft_logs.compare_logs(self._cluster, self._leader, with_log).result_by_manager
 
     def _is_member(self, machine: Machine) -> bool:
         """Whether the machine's engine answers and is active in the original swarm."""
@@ -104,12 +102,11 @@ class SwarmCheck:
         active = engine is not None and bool(engine.version) and engine.swarm.state in ("active", "")
         return active and self._facts[machine.name].swarm_id == self._healthy_state.cluster_id
 
-    def _first_problem(self, machine: Machine) -> Iterator[RepairFinding]:
-        """Yield the machine's most urgent problem, or nothing if it is healthy."""
+    def _most_urgent_problem(self, machine: Machine) -> RepairFinding | None:
         for check in (self._check_engine, self._check_membership, self._check_next_boot, self._check_log):
             for what, why, is_transient in check(machine):
-                yield RepairFinding(machine.name, what, why, is_transient)
-                return
+                return RepairFinding(machine.name, what, why, is_transient)
+        return None
 
     def _check_engine(self, machine: Machine) -> Iterator[_Problem]:
         """Yield a problem unless Docker runs, answers, and is active in the original swarm."""
@@ -196,6 +193,7 @@ class SwarmCheck:
         """Yield damage that will show only at Docker's next start, or an unfinished upgrade."""
         facts = self._facts[machine.name]
         unfinished = message("its upgrade is not finished")
+        # Only managers need a Raft log (`WAL_PATTERN`).
         missing = [each for each in facts.missing_files if each != WAL_PATTERN or machine in self._cluster.managers]
         if facts.started_outside_systemd:
             why = message("it will not restart after a crash or a reboot")
@@ -236,16 +234,14 @@ class SwarmCheck:
         )
 
     def _only_timed_out(self) -> bool:
-        """Whether timeouts are the only sign of a missing leader: a majority of the managers may be running, and no
-        engine reported that it has no leader.
-        """
+        """Whether a leader may exist despite the timeouts: most managers may be running, and none reports otherwise."""
         managers = self._cluster.managers
         maybe_running = sum(self._is_member(each) or each.name in self._unresponsive_machines for each in managers)
-        no_leader = any(each.reports_no_leader or self._facts[name].leaderless for name, each in self._engines.items())
-        return maybe_running > len(managers) // 2 and not no_leader
+        leaderless = any(each.reports_no_leader or self._facts[name].leaderless for name, each in self._engines.items())
+        return maybe_running > len(managers) // 2 and not leaderless
 
     def _check_swarm(self) -> Iterator[RepairFinding]:
-        """Report a missing leader, nodes that are not in the lab, and objects that differ from before."""
+        """Report a missing leader, nodes that are not in the lab, and changed objects. These name no machine ("")."""
         if self._leader is None:
             why = message("nothing can be changed, and failed tasks are not replaced")
             if self._only_timed_out():

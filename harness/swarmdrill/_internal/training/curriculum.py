@@ -9,8 +9,8 @@ from swarmdrill._internal.training.challenge import Challenge, list_challenges, 
 from swarmdrill._internal.training.classroom.scores import TraineeAttempt
 
 DIFFICULTIES = {"easy": message("easy"), "medium": message("medium"), "hard": message("hard")}
-# The label of each state of an attempt, from the weakest to the strongest. A challenge shows its strongest.
-_PROGRESS = {
+# An attempt's states, from the least to the most progress. The list shows the best one of each challenge.
+_LABELS_BY_STATE = {
     "left": message("tried"),
     "shown": message("solution seen"),
     "working": message("in progress"),
@@ -19,7 +19,6 @@ _PROGRESS = {
 
 
 def ordered_challenges() -> dict[str, Challenge]:
-    """Return the built-in challenges by name, in their recommended order."""
     challenges = {name: load_challenge(name) for name in list_challenges()}
     return dict(sorted(challenges.items(), key=lambda item: item[1].order))
 
@@ -36,7 +35,7 @@ def render_list(attempts: Sequence[TraineeAttempt], language: str, *, with_names
     rows = []
     for name, challenge in ordered_challenges().items():
         states = {each.state for each in attempts if each.challenge == name}
-        progress = next((label for state, label in reversed(_PROGRESS.items()) if state in states), NO_MESSAGE)
+        progress = next((label for state, label in reversed(_LABELS_BY_STATE.items()) if state in states), NO_MESSAGE)
         cells = (DIFFICULTIES[challenge.difficulty], message("{minutes:2} min", minutes=challenge.minutes), progress)
         row = [f"{challenge.order:2}", *(translated(cell, language) for cell in cells)]
         row.append(challenge.title.in_language(language))

@@ -40,7 +40,7 @@ def add_manager(builder: BackupBuilder, raft_id: int, node_id: str, address: str
 
 
 def make_backup(node: str, changes: int = 1, **options: int) -> InspectedBackup:
-    """Return the backup of one of two managers, whose shared log has `changes` service changes."""
+    """Return the backup of n1 or n2, a swarm's two managers. Its log creates `changes` services: web0, web1, ..."""
     builder = BackupBuilder(node, first="n1", **options)
     other_node = "n2" if node == "n1" else "n1"
     add_manager(builder, 8, other_node, "10.0.0.2:2377")
@@ -131,7 +131,7 @@ class TestBackupSet:
         assert backup_set.outcomes == ()
 
     def test_different_logs_of_equal_length_are_inconsistent(self) -> None:
-        """This happens after only one manager was restored."""
+        """Logs diverge like this after only one manager was restored."""
         other = BackupBuilder("n2")
         add_manager(other, 8, "n1", "10.0.0.2:2377")
         other.log.entry(index=5, term=3, size=100)  # n1's entry 5 has term 2
@@ -168,10 +168,9 @@ class TestBackupSet:
             [one_of_three(1, changes=1), one_of_three(2, changes=1), one_of_three(3, changes=3)]
         )
         assert backup_set is not None
+        # An outcome has the form "STATE, CONDITION OF THE LOGS".
         winning_states = {
-            majority: [
-                outcome.partition(",")[0] for outcome in outcomes
-            ]  # an outcome is "STATE, CONDITION OF THE LOGS"
+            majority: [outcome.partition(",")[0] for outcome in outcomes]
             for majority, outcomes in backup_set.of_majorities.items()
         }
         assert winning_states == {

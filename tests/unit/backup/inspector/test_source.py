@@ -15,10 +15,12 @@ from swarmdrill._internal.backup.inspector import archives, source
 from swarmdrill._internal.backup.inspector.source import read_backup
 from swarmdrill._internal.base.errors import UsageProblem
 
+MIB = 1 << 20
+
 
 @pytest.fixture
 def state_directory(tmp_path: Path) -> Path:
-    """A state directory."""
+    """A manager's intact state directory, as in /var/lib/docker/swarm."""
     return BackupBuilder().write_to(tmp_path / "swarm")
 
 
@@ -57,9 +59,9 @@ def test_nested_state_directory_is_recorded(state_directory: Path) -> None:
 def test_preallocated_end_of_a_segment_is_not_kept(state_directory: Path) -> None:
     (segment,) = state_directory.glob("raft/*/*.wal")
     with segment.open("r+b") as file:
-        file.truncate(64 << 20)
+        file.truncate(64 * MIB)
     (files,) = read_backup(state_directory)
-    assert len(files.contents[segment.relative_to(state_directory).as_posix()]) <= 1 << 20
+    assert len(files.contents[segment.relative_to(state_directory).as_posix()]) <= MIB
 
 
 def test_stray_state_json_is_not_a_state_directory(tmp_path: Path) -> None:
@@ -74,7 +76,8 @@ def test_zstandard_archive_with_several_frames_is_read(state_directory: Path) ->
     """pzstd writes such archives."""
     archive = pack_state(state_directory)
     content = archive.read_bytes()
-    archive.write_bytes(b"".join(zstandard.compress(content[at : at + 4000]) for at in range(0, len(content), 4000)))
+    frames = [zstandard.compress(content[start : start + 4000]) for start in range(0, len(content), 4000)]
+    archive.write_bytes(b"".join(frames))
     assert read_backup(archive)[0].contents == read_backup(state_directory)[0].contents
 
 
@@ -91,7 +94,7 @@ def test_undecodable_names_and_invalid_times_are_tolerated(state_directory: Path
 def test_overlong_name_is_rejected(state_directory: Path) -> None:
     archive = pack_state(state_directory)
     with tarfile.open(archive, "a", format=tarfile.GNU_FORMAT) as file:
-        file.addfile(tarfile.TarInfo("x" * (9 << 20)))
+        file.addfile(tarfile.TarInfo("x" * (9 * MIB)))
     with pytest.raises(UsageProblem, match="name is too long"):
         read_backup(archive)
 
@@ -209,10 +212,10 @@ def test_archive_with_wrong_checksum_is_rejected(state_directory: Path) -> None:
 
 def test_only_a_prefix_of_a_large_database_is_kept(state_directory: Path) -> None:
     with (state_directory / "worker" / "tasks.db").open("r+b") as file:
-        file.truncate(200 << 20)
+        file.truncate(200 * MIB)
     (files,) = read_backup(state_directory)
-    assert len(files.contents["worker/tasks.db"]) < 1 << 20
-    assert files.size("worker/tasks.db") == 200 << 20
+    assert len(files.contents["worker/tasks.db"]) < MIB
+    assert files.size("worker/tasks.db") == 200 * MIB
 
 
 def test_symlinked_state_file_is_rejected(state_directory: Path) -> None:

@@ -148,17 +148,17 @@ def test_engine_older_than_the_backup_is_reported(capsys: pytest.CaptureFixture[
 
 
 @pytest.mark.parametrize(
-    ("hours", "expected"),
+    ("hours_from_now", "expected"),
     [
         pytest.param(-30, "hours old; the limit is 26", id="too old"),
         pytest.param(30, "in the future", id="from the future"),
     ],
 )
 def test_backup_that_is_too_old_or_from_the_future_fails(
-    hours: int, expected: str, capsys: pytest.CaptureFixture[str], backup: Path
+    hours_from_now: int, expected: str, capsys: pytest.CaptureFixture[str], backup: Path
 ) -> None:
     for file in backup.rglob("*"):
-        modified = time.time() + 3600 * hours
+        modified = time.time() + 3600 * hours_from_now
         os.utime(file, (modified, modified))
     status, document = verify_offline(capsys, backup, "--max-age=26h")
     assert status == ExitStatus.FAILED
@@ -179,6 +179,7 @@ def test_truncated_archive_does_not_hide_the_others(capsys: pytest.CaptureFixtur
 def test_nested_copy_gets_a_note(capsys: pytest.CaptureFixture[str], backup: Path) -> None:
     BackupBuilder(days=CENTURY_DAYS).write_to(backup / "swarm")
     _, document = verify_offline(capsys, backup)
+    # Ignore the backup's own path at the start of a note, because it may contain "swarm" too.
     assert any("swarm" in note.removeprefix(str(backup)) for note in document["notes"])
 
 
@@ -193,7 +194,8 @@ def test_locked_backups_with_different_contents_fail(
         builder = BackupBuilder(node, days=CENTURY_DAYS, locked=True, first="n1")
         builder.change(SERVICE, encode_object(name, name, 3))
         builder.change(SECRET, encode_object("x1", "later", 4))
-        builder.write_to(tmp_path / node, committed=builder.last_index - 1 if node == "n2" else builder.last_index)
+        commit_index = builder.last_index - 1 if node == "n2" else builder.last_index
+        builder.write_to(tmp_path / node, committed=commit_index)
     status, document = verify_offline(capsys, tmp_path / "n1", tmp_path / "n2")
     assert status == ExitStatus.FAILED
     assert "inconsistent" in document["problems"][0]

@@ -174,9 +174,9 @@ def test_summary_shows_the_success_rate_and_median_recovery_time() -> None:
         assert f"restored in 3 of {trials} trials" in page.render(signed)
         return output.format_certificate(signed, Path())
 
-    assert "recovery time: median 12.0 s after stack-removed (10.0 s to 31.0 s, 3 trials)" in output_for(3)
-    assert "restored in 3 of 4 trials (95% CI: 30 to 95%)" in output_for(4)
-    assert "median" not in output_for(4), "no median if a trial has no measurement"
+    assert "recovery time: median 12.0 s after stack-removed (10.0 s to 31.0 s, 3 trials)" in output_for(trials=3)
+    assert "restored in 3 of 4 trials (95% CI: 30 to 95%)" in output_for(trials=4)
+    assert "median" not in output_for(trials=4), "no median if a trial has no measurement"
 
 
 class TestRemovedDisasters:
@@ -225,8 +225,10 @@ def test_certificates_are_written_as_metrics() -> None:
     assert main(["certificates", "--metrics=drill.prom", KEY_OPTION]) == ExitStatus.GOOD
     text = Path("drill.prom").read_text(encoding="utf-8")
     assert 'swarmdrill_certificate_restores{disaster="stack-removed",drill="tar"} 0.0' in text
-    (last,) = (line for line in text.splitlines() if line.startswith("swarmdrill_certificate_last_success_"))
-    assert float(last.split()[-1]) == (NOW - timedelta(days=2)).timestamp()
+    (last_success_line,) = (
+        line for line in text.splitlines() if line.startswith("swarmdrill_certificate_last_success_")
+    )
+    assert float(last_success_line.split()[-1]) == (NOW - timedelta(days=2)).timestamp()
 
 
 def test_skipped_disaster_keeps_its_earlier_failure_in_the_metrics() -> None:
@@ -246,7 +248,7 @@ def test_page_escapes_text_from_docker() -> None:
 
 
 def test_init_writes_a_drill_for_the_existing_compose_file(capsys: pytest.CaptureFixture[str]) -> None:
-    assert main(["init"]) == ExitStatus.BAD_REQUEST
+    assert main(["init"]) == ExitStatus.BAD_REQUEST, "there is no Compose file yet"
     Path("stack.yml").write_text('services: {web: {image: nginx, ports: ["8080:80"]}}', encoding="utf-8")
     assert main(["init"]) == ExitStatus.GOOD
     assert "http://{node}:8080/" in Path("drill.yaml").read_text(encoding="utf-8")

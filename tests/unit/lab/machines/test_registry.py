@@ -59,7 +59,8 @@ def test_plugin_provider_is_found_by_name(tmp_path: Path, monkeypatch: pytest.Mo
     install_plugin(tmp_path, monkeypatch, "paper = theirs:Paper")
     settings = Settings.read({"provider": "paper"}, lambda _: None)
     provider = registry.selected_provider(settings)
-    assert (provider.name, provider.service) == ("paper", "a heap of paper")
+    assert provider.name == "paper"
+    assert provider.service == "a heap of paper"
     assert registry.provider_names() == (*PROVIDERS, "paper")
     assert "paper" in [each.name for each in registry.running_providers([host()])], "cleanup must search the plugin too"
 
@@ -83,18 +84,18 @@ def test_unknown_provider_error_lists_the_available_ones(tmp_path: Path, monkeyp
         registry.create_provider("stone", host())
     with pytest.raises(
         UsageProblem, match="--provider 'stone': choose one of docker, libvirt, virtualbox, paper"
-    ) as refused:
+    ) as raised:
         Settings.read({"provider": "stone"}, lambda _: None)
-    assert "\n" not in str(refused.value)
+    assert "\n" not in str(raised.value)
 
 
 def test_plugin_cannot_replace_a_built_in_provider(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     install_plugin(tmp_path, monkeypatch, "docker = theirs:Paper")
-    with pytest.raises(UsageProblem) as refused:
+    with pytest.raises(UsageProblem) as raised:
         registry.create_provider("docker", host())
     # The order depends on how swarmdrill itself is installed.
     built_in = "swarmdrill._internal.lab.machines.containers.provider:Containers"
-    assert str(refused.value).removeprefix("swarmdrill.providers: docker is defined by both ") in (
+    assert str(raised.value).removeprefix("swarmdrill.providers: docker is defined by both ") in (
         f"{built_in} and theirs:Paper: uninstall one of the two packages",
         f"theirs:Paper and {built_in}: uninstall one of the two packages",
     )
@@ -102,7 +103,7 @@ def test_plugin_cannot_replace_a_built_in_provider(tmp_path: Path, monkeypatch: 
 
 def test_duplicate_provider_error_names_both_packages(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     install_plugin(tmp_path, monkeypatch, "paper = theirs:Paper")
-    install_plugin(tmp_path, monkeypatch, "paper = others:Paper", "others")
+    install_plugin(tmp_path, monkeypatch, "paper = others:Paper", package="others")
     with pytest.raises(
         UsageProblem, match=r"paper is defined by both (theirs|others):Paper and (theirs|others):Paper: uninstall"
     ):
@@ -122,9 +123,9 @@ def test_broken_plugin_gives_a_one_line_error_and_doctor_continues(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, entry_point: str, reason: str
 ) -> None:
     install_plugin(tmp_path, monkeypatch, f"paper = {entry_point}")
-    with pytest.raises(UsageProblem, match=reason) as refused:
+    with pytest.raises(UsageProblem, match=reason) as raised:
         registry.create_provider("paper", host())
-    assert "\n" not in str(refused.value)
+    assert "\n" not in str(raised.value)
     rows = {each.name: each for each in doctor._provider_reports(host())}
     assert reason in rows["paper"].reason
     assert rows.keys() == {*PROVIDERS, "paper"}
@@ -146,7 +147,7 @@ def test_unreachable_engine_error_names_its_address(tmp_path: Path, monkeypatch:
         Containers(host()).require()
     install_program = only_shims(tmp_path / "more", monkeypatch)
     install_program("docker", "echo nobody listens >&2; exit 1")
-    with pytest.raises(UsageProblem) as refused:
+    with pytest.raises(UsageProblem) as raised:
         Containers(host()).require()
     expected = "this host's Docker Engine at unix:///nowhere/docker.sock does not answer (nobody listens): start it"
-    assert str(refused.value) == expected
+    assert str(raised.value) == expected

@@ -1,6 +1,7 @@
 """The built-in scenarios split evenly into shards (parallel CI jobs). `-s` prints the figures.
 
-A shard takes the seconds of its scenarios, plus LAB_SECONDS for each lab shape (set of machines) that it has to boot.
+A shard takes the seconds of its scenarios, plus LAB_REPLACEMENT_SECONDS for each lab shape (set of machines) that it
+has to boot.
 """
 
 import pytest

@@ -1,6 +1,7 @@
 """Tests for merging shards (a run's parallel CI jobs): missing, duplicate and unrelated results are reported by name.
 
 Each shard has its own reports directory. A profile says how often each scenario must run.
+A merge exits with LAB_BROKE if results are missing, and with BAD_REQUEST if too little was run.
 """
 
 import json
@@ -100,7 +101,7 @@ def test_duplicate_shard_is_rejected(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("other", "error"),
+    ("differing_fields", "error"),
     [
         ({"commit": "decade"}, "version: c0ffee versus decade"),
         ({"clean": False}, "version: c0ffee versus c0ffee and changes"),
@@ -110,9 +111,9 @@ def test_duplicate_shard_is_rejected(tmp_path: Path) -> None:
     ],
     ids=["commit", "changes", "profile", "partition", "no shard"],
 )
-def test_shard_of_another_run_is_rejected(tmp_path: Path, other: dict[str, Any], error: str) -> None:
+def test_shard_of_another_run_is_rejected(tmp_path: Path, differing_fields: dict[str, Any], error: str) -> None:
     with pytest.raises(UsageProblem, match=error):
-        merge([create_shard(tmp_path, 1), create_shard(tmp_path, 2, **other)])
+        merge([create_shard(tmp_path, 1), create_shard(tmp_path, 2, **differing_fields)])
 
 
 def test_shards_of_different_package_versions_are_rejected(tmp_path: Path) -> None:
@@ -210,6 +211,7 @@ def test_dead_shard_fails_the_merge_even_if_its_plan_is_unknown(tmp_path: Path) 
 @pytest.mark.parametrize(
     ("second_start", "exit_status", "run_count"),
     [("13:00:00", ExitStatus.GOOD, 1), ("20:00:00", ExitStatus.GOOD, 1), ("20:00:01", ExitStatus.LAB_BROKE, 2)],
+    ids=["within the window", "at the limit", "one second too late"],
 )
 def test_merge_and_history_use_the_same_time_window(
     tmp_path: Path, second_start: str, exit_status: int, run_count: int

@@ -4,6 +4,7 @@ validation, and users' own claims.
 
 import re
 import tomllib
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -19,6 +20,7 @@ from swarmdrill._internal.reports.results.claims import Claim, all_claims, read_
 # A registry's table of sources, of which only "a" is valid, and a minimal valid claim entry.
 SOURCES = {"a": {"title": "t", "url": "https://x"}, "untitled": {"url": "https://x"}, "nowhere": {"title": "t"}}
 VALID_ENTRY = {"source": "a", "text": "x."}
+COMPLETE_CLAIM = Claim(id="D1", text="A sentence.", source="document", url="https://x")
 
 
 def incomplete_claims(claims_by_id: dict[str, Claim]) -> list[str]:
@@ -26,16 +28,14 @@ def incomplete_claims(claims_by_id: dict[str, Claim]) -> list[str]:
 
     Reports cut a claim's text at the first full stop, so none may occur inside a word.
     """
-    return [
-        id_
-        for id_, claim in claims_by_id.items()
-        if claim.id != id_
-        or not claim.text.strip().endswith(".")
-        or re.search(r"\.\w", claim.text)
-        or not claim.source.strip()
-        or not claim.url.startswith("https://")
-        or not (claim.because == "" or claim.because.endswith("."))
-    ]
+
+    def is_complete(id_: str, claim: Claim) -> bool:
+        has_sentence = claim.text.strip().endswith(".") and not re.search(r"\.\w", claim.text)
+        has_source = bool(claim.source.strip()) and claim.url.startswith("https://")
+        has_valid_rationale = claim.because == "" or claim.because.endswith(".")
+        return claim.id == id_ and has_sentence and has_source and has_valid_rationale
+
+    return [id_ for id_, claim in claims_by_id.items() if not is_complete(id_, claim)]
 
 
 def load_claims_uncached(user_file: Path | None) -> None:
@@ -102,22 +102,13 @@ class TestClaims:
     @pytest.mark.parametrize(
         "claim",
         [
-            Claim("D1", "", "document", "https://x"),
-            Claim("D1", "no sentence", "document", "https://x"),
-            Claim("D1", "Has Status.State in it.", "document", "https://x"),
-            Claim("D1", "A sentence.", " ", "https://x"),
-            Claim("D1", "A sentence.", "document", ""),
-            Claim("D1", "A sentence.", "document", "https://x", because="no sentence"),
-            Claim("D2", "A sentence.", "document", "https://x"),
-        ],
-        ids=[
-            "empty text",
-            "no full stop",
-            "full stop inside a word",
-            "blank source",
-            "no URL",
-            "rationale is no sentence",
-            "id differs from its key",
+            pytest.param(replace(COMPLETE_CLAIM, text=""), id="empty text"),
+            pytest.param(replace(COMPLETE_CLAIM, text="no sentence"), id="no full stop"),
+            pytest.param(replace(COMPLETE_CLAIM, text="Has Status.State in it."), id="full stop inside a word"),
+            pytest.param(replace(COMPLETE_CLAIM, source=" "), id="blank source"),
+            pytest.param(replace(COMPLETE_CLAIM, url=""), id="no URL"),
+            pytest.param(replace(COMPLETE_CLAIM, because="no sentence"), id="rationale is no sentence"),
+            pytest.param(replace(COMPLETE_CLAIM, id="D2"), id="id differs from its key"),
         ],
     )
     def test_completeness_check_detects_an_incomplete_claim(self, claim: Claim) -> None:
@@ -127,7 +118,7 @@ class TestClaims:
 class TestExpectation:
     def test_a_claim_holds_unless_the_registry_says_otherwise(self) -> None:
         claim = read_claim("D1", VALID_ENTRY, SOURCES)
-        assert claim == Claim("D1", "x.", "t", "https://x")
+        assert claim == Claim(id="D1", text="x.", source="t", url="https://x")
         assert claim.kind == "claim"
         assert claim.expected_outcome("26.1.5") is Outcome.HELD
         assert claim.out_of_reach == ""
@@ -142,7 +133,9 @@ class TestExpectation:
         )
         assert claim.expected_outcome("20.10.24") is Outcome.REFUTED
         assert claim.expected_outcome("28.5.2") is Outcome.VARIED
-        assert (claim.kind, claim.because, claim.out_of_reach) == ("trouble", "So it is.", "takes weeks")
+        assert claim.kind == "trouble"
+        assert claim.because == "So it is."
+        assert claim.out_of_reach == "takes weeks"
 
     def test_version_override_can_expect_held(self) -> None:
         entry = VALID_ENTRY | {"expected": "refuted", "expected_on": {"28.5.2": "held"}, "because": "So it is."}

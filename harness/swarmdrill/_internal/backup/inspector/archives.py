@@ -22,8 +22,7 @@ import zstandard
 from swarmdrill._internal.backup.inspector.formats import UnsupportedFormat
 from swarmdrill._internal.base.messages import message
 
-# The errors for a file that is not a complete archive.
-ARCHIVE_ERRORS = (
+ARCHIVE_ERRORS = (  # raised for a file that is not a complete archive
     tarfile.TarError,
     zipfile.BadZipFile,
     zstandard.ZstdError,
@@ -40,7 +39,8 @@ _DEFINITE_ARCHIVE_NAME = re.compile(
     r"(?!\._).*\.(tar(\.(gz|bz2|xz|zstd?|lz[4o]?))?|tgz|tbz2?|txz|tzst|zip|7z)([.-]\d[\dTZ:_.-]*|~)?",
     re.IGNORECASE | re.DOTALL,
 )
-_MAX_MEMBERS, _MAX_UNPACKED_BYTES = 200_000, 16 << 30
+_MAX_MEMBERS = 200_000
+_MAX_UNPACKED_BYTES = 16 << 30
 # An archive is padded to a whole block, which can be a few megabytes (tar --blocking-factor).
 _MAX_TRAILING_BYTES = 64 << 20
 # GNU tar's incremental archives have their own type for directories. They also store times in the header's path prefix
@@ -51,9 +51,8 @@ _MAX_READ_BYTES = 8 << 20
 _MAX_BUFFERED_BYTES = 1 << 30
 # The last two signatures mark the output of `zip -s`, which may have needed only one part.
 _ZIP_MAGICS = (b"PK\x03\x04", b"PK\x05\x06", b"PK\x07\x08", b"PK00")
-# Zip files that hold a program or a document.
-_PROGRAM_SUFFIXES = {".jar", ".war", ".ear", ".whl", ".egg", ".apk", ".nupkg"}
-_DOCUMENT_SUFFIXES = {".docx", ".xlsx", ".pptx", ".odt", ".ods"}
+_ZIPPED_PROGRAM_SUFFIXES = {".jar", ".war", ".ear", ".whl", ".egg", ".apk", ".nupkg"}
+_ZIPPED_DOCUMENT_SUFFIXES = {".docx", ".xlsx", ".pptx", ".odt", ".ods"}
 _EXTENDED_TIMESTAMP_ID = 0x5455  # one of the extra fields of a zip member
 
 
@@ -70,8 +69,7 @@ def _open_zstandard(file: BinaryIO) -> AbstractContextManager[Any]:
     return decompressor.stream_reader(file, read_across_frames=True)
 
 
-# Decompressors by magic number.
-_DECOMPRESSORS: Mapping[bytes, Callable[[BinaryIO], AbstractContextManager[Any]]] = {
+_OPENERS_BY_MAGIC: Mapping[bytes, Callable[[BinaryIO], AbstractContextManager[Any]]] = {
     b"\x1f\x8b": gzip.open,
     b"BZh": bz2.open,
     b"\xfd7zXZ\x00": lzma.open,
@@ -141,13 +139,13 @@ def has_definite_archive_name(path: Path) -> bool:
 
 
 def looks_like_archive(path: Path, file: BufferedReader) -> bool:
-    """Like `starts_like_archive`, but also true for a zip file, unless its name marks it as a program or document."""
-    is_program_or_document = path.suffix.lower() in _PROGRAM_SUFFIXES | _DOCUMENT_SUFFIXES
+    """Return whether the file starts like a tar, compressed or zip file. Zipped programs and documents do not count."""
+    is_program_or_document = path.suffix.lower() in _ZIPPED_PROGRAM_SUFFIXES | _ZIPPED_DOCUMENT_SUFFIXES
     return starts_like_archive(file) or (file.peek(4).startswith(_ZIP_MAGICS) and not is_program_or_document)
 
 
 def is_readable_archive(path: Path) -> bool:
-    """Whether a file starts like a tar or compressed file. `swarm.tar.gpg` has an archive's name but does not."""
+    """Whether a file starts like a tar or compressed file. An encrypted `swarm.tar.gpg` does not, despite its name."""
     with path.open("rb") as file:
         return starts_like_archive(file)
 
@@ -155,7 +153,7 @@ def is_readable_archive(path: Path) -> bool:
 def starts_like_archive(file: BufferedReader) -> bool:
     """Whether a stream starts like a tar or compressed file. Its position is not changed."""
     beginning = file.peek(tarfile.BLOCKSIZE)[: tarfile.BLOCKSIZE]
-    return any(beginning.startswith(magic) for magic in _DECOMPRESSORS) or _is_tar_header(beginning)
+    return any(beginning.startswith(magic) for magic in _OPENERS_BY_MAGIC) or _is_tar_header(beginning)
 
 
 def _is_tar_header(first_bytes: bytes) -> bool:
@@ -223,7 +221,7 @@ class ZipMember:
 
 def _zip_modification_time(header: zipfile.ZipInfo) -> float:
     """Return the modification time. The standard field has no time zone, so the extended one is preferred."""
-    extra = header.extra
+    extra = header.extra  # a sequence of fields, each with a 2-byte id, a 2-byte size and its data
     while len(extra) >= struct.calcsize("<HHBI"):
         field_id, size, flags, seconds = struct.unpack_from("<HHBI", extra)
         if field_id == _EXTENDED_TIMESTAMP_ID and flags & 1:  # bit 0: the field has a modification time
@@ -299,11 +297,9 @@ class _BoundedReader:
 
 @contextmanager
 def _open_tar(file: BufferedReader) -> Iterator[tuple[BinaryIO, tarfile.TarFile]]:
-    """Yield the decompressed stream and the tar archive in it.
-
-    Mode `r|*` is avoided: in that mode, tarfile 3.11 needs quadratic time to skip data.
-    """
+    """Yield the decompressed stream and its tar archive. Avoids mode `r|*`, whose skips are quadratic in 3.11."""
     beginning = file.peek(tarfile.BLOCKSIZE)
-    decompress = next((opener for magic, opener in _DECOMPRESSORS.items() if beginning.startswith(magic)), nullcontext)
+    openers = (opener for magic, opener in _OPENERS_BY_MAGIC.items() if beginning.startswith(magic))
+    decompress = next(openers, nullcontext)
     with decompress(file) as stream, tarfile.open(fileobj=_BoundedReader(stream), mode="r:") as archive:  # type: ignore[call-overload]
         yield stream, archive

@@ -93,16 +93,16 @@ def _check_damaged_files(files: StateFiles) -> Iterator[Finding]:
         (identity.MANAGERS_FILE, message("Docker would start outside any swarm"), identity.read_managers),
         (TASKS_DATABASE, database_effect, check_database),
     ):
-        if path in files.contents and (problem := _parse_error(parser, files.contents[path])):
+        if path in files.contents and (problem := _find_parse_error(parser, files.contents[path])):
             yield Finding(Weight.FATAL, message("{path} is damaged: {problem}", path=path, problem=problem), effect)
 
 
-def _parse_error(parser: Callable[[bytes], object], content: bytes) -> Message | None:
-    """Return why `parser` rejects the content, or None if it accepts it."""
+def _find_parse_error(parser: Callable[[bytes], object], content: bytes) -> Message | None:
     try:
         parser(content)
     except identity.PARSE_ERRORS as problem:
-        return quoted(str(problem).partition("\n")[0] or type(problem).__name__) if content else message("it is empty")
+        first_line, _, _ = str(problem).partition("\n")
+        return quoted(first_line or type(problem).__name__) if content else message("it is empty")
     return None
 
 
@@ -134,9 +134,8 @@ def _check_certificate(
             message("the swarm will not start before then; check the clocks"),
         )
     if node.role == "worker":
-        yield Finding(
-            Weight.FATAL, message("it is a backup of a worker"), message("workers do not store the swarm's state")
-        )
+        effect = message("workers do not store the swarm's state")
+        yield Finding(Weight.FATAL, message("it is a backup of a worker"), effect)
     # Each check has a file, a function that matches it against the certificate, and the effect of a mismatch.
     checks: list[tuple[str, Callable[[bytes, bytes], bool], Message]] = [
         (identity.ROOT_CA_FILE, identity.is_issued_by, message("the swarm's other nodes do not trust it"))
@@ -157,18 +156,21 @@ def _check_certificate(
 
 
 def check_log_end(files: StateFiles, log: RaftLog) -> Iterator[Finding]:
-    """Yield a finding if the log's end is truncated or torn. A complete segment ends with preallocated zeros."""
-    if not has_all_records(files.segments[-1].content):
+    """Yield a finding if the log's end is truncated or torn (half written). Complete segments end in zero padding."""
+    last_segment = files.segments[-1]
+    if not has_all_records(last_segment.content):
         yield Finding(
             Weight.FATAL,
-            message("{file} is truncated, so the log is incomplete", file=files.segments[-1].name),
+            message("{file} is truncated, so the log is incomplete", file=last_segment.name),
             message("later entries are lost, and some Docker versions refuse to start"),
         )
-    elif place := log.lost_records_location:  # records follow the point at which an engine stops reading
+    elif log.lost_records_location:  # records follow the point at which an engine stops reading
         # A crash during the last writes can cause this, and so can copying a file that is still growing.
         yield Finding(
             Weight.TROUBLE if is_hot_copy(files) else Weight.FATAL,
-            message("its log has a premature end marker; more entries follow at {place}", place=place),
+            message(
+                "its log has a premature end marker; more entries follow at {place}", place=log.lost_records_location
+            ),
             message("Docker silently drops the later entries, so the latest changes are lost"),
         )
     elif log.torn_write_location and is_hot_copy(files):

@@ -37,17 +37,17 @@ def read_all(
 
     `exclude` has the patterns of `--exclude`; None if the command lacks that option.
     """
-    files: list[StateFiles] = []
+    state_directories: list[StateFiles] = []
     errors: list[UsageProblem] = []
     lookalikes: list[UnreadableBackup] = []  # unreadable files that count only because they resemble a backup
     for each in _select_backups(backups, latest_only, unlock_keys, exclude or ()):
         if isinstance(each, StateFiles):
-            files.append(each)
+            state_directories.append(each)
         elif isinstance(each, UnreadableBackup):
             errors.append(each.problem)
             if each.similar_backup and exclude is not None:
                 lookalikes.append(each)
-        else:
+        else:  # a skipped file
             formatting.print_lines([message("· {note}", note=each.note)], sys.stderr)
     for each in lookalikes:
         note = message(
@@ -56,9 +56,9 @@ def read_all(
             other=each.similar_backup,
         )
         formatting.print_lines([message("· {note}", note=note)], sys.stderr)
-    if exclude and not (files or errors):
+    if exclude and not (state_directories or errors):
         raise UsageProblem(message("--exclude matches every backup, so there is nothing to check"))
-    return files, errors
+    return state_directories, errors
 
 
 def _select_backups(
@@ -76,6 +76,6 @@ def _select_backups(
 def read_backup_arguments(
     arguments: argparse.Namespace, unlock_keys: Sequence[bytes]
 ) -> tuple[list[StateFiles], list[UsageProblem]]:
-    """Call `read_all` with the arguments of `inspect` or `verify`."""
-    latest, exclude = getattr(arguments, "latest", False), getattr(arguments, "exclude", ())
-    return read_all(arguments.backups, latest_only=latest, unlock_keys=unlock_keys, exclude=exclude)
+    latest_only = getattr(arguments, "latest", False)
+    exclude = getattr(arguments, "exclude", ())
+    return read_all(arguments.backups, latest_only=latest_only, unlock_keys=unlock_keys, exclude=exclude)

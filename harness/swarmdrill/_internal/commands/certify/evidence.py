@@ -21,8 +21,7 @@ from swarmdrill._internal.pipeline.execution.roles import read_manager_views
 
 MAX_EVIDENCE_LINES = 20
 _FATAL_LINE = re.compile("level=(panic|fatal)|swarm component could not be started")
-# Each line with its machine's name, which is empty for the whole swarm.
-_Lines = Sequence[tuple[str, Message]]
+_Lines = Sequence[tuple[str, Message]]  # (machine name, text); the name is empty for a line about the whole swarm
 _ENGINE_EVENTS = {
     "up": message("Docker is running"),
     "down": message("docker does not run"),
@@ -33,7 +32,7 @@ _ENGINE_EVENTS = {
 
 
 class EvidenceCollector:
-    """Reads each source once, at the end of a drill. `engine_activity` has the events up to the last backup."""
+    """Collects evidence at the end of a drill. `engine_activity` has the engines' events up to the last backup."""
 
     def __init__(
         self, context: DrillContext, logs: Mapping[str, EngineLog], engine_activity: backup_checks.EngineActivity
@@ -65,8 +64,7 @@ class EvidenceCollector:
         return self._manager_views
 
     @cached_property
-    def _reachable_cluster(self) -> Cluster:
-        """Return the cluster, reduced to the machines whose logs were collected."""
+    def _cluster_with_logs(self) -> Cluster:
         cluster = self._context.cluster
         return cluster.of_machines([machine for machine in cluster.machines if machine.name in self._logs])
 
@@ -74,8 +72,10 @@ class EvidenceCollector:
     def _engine_events(self) -> _Lines:
         """The times at which each engine started and stopped, and its state directory was read."""
         # Merge in the earlier events, because a replacement machine has no record of the backups.
-        logs = (self._engine_activity, backup_checks.read_engine_activity(self._reachable_cluster))
-        events = {(at, name, event) for log in logs for name, entries in log.items() for at, event in entries}
+        current_activity = backup_checks.read_engine_activity(self._cluster_with_logs)
+        events: set[tuple[float, str, str]] = set()
+        for name, entries in (*self._engine_activity.items(), *current_activity.items()):
+            events.update((at, name, event) for at, event in entries)
         return [
             (name, message("{time} {what}", time=_format_time(at), what=_ENGINE_EVENTS[event]))
             for at, name, event in sorted(events)
@@ -93,8 +93,8 @@ class EvidenceCollector:
     def _raft_start_positions(self) -> _Lines:
         """Each manager's Raft position at each start, and its current node id."""
         lines = []
-        ids = read_node_ids(self._reachable_cluster)
-        for machine in self._reachable_cluster.managers:
+        node_ids = read_node_ids(self._cluster_with_logs)
+        for machine in self._cluster_with_logs.managers:
             for each in parse_start_positions(self._logs[machine.name]):
                 text = message(
                     "{time} Raft starts with {index} entries up to term {term}, {commit} of them committed",
@@ -104,7 +104,7 @@ class EvidenceCollector:
                     commit=each.commit,
                 )
                 lines.append((machine.name, text))
-            node_id = ids.get(machine.name) or message("none")
+            node_id = node_ids.get(machine.name) or message("none")
             lines.append((machine.name, message("its node id is now {id}", id=node_id)))
         return lines
 
@@ -114,15 +114,15 @@ class EvidenceCollector:
         changes = []
         for name, samples in {**monitor.samples(), "docker node ls": monitor.management_samples}.items():
             changes += [(name, next(streak)) for _passed, streak in groupby(samples, lambda each: each.passed)]
-        for name, each in sorted(changes, key=lambda change: change[1].at):
-            what = message("{name}: {why}", name=name, why=each.error or message("good"))
-            yield "", message("{time} {what}", time=_format_time(each.at), what=what)
+        for name, sample in sorted(changes, key=lambda name_and_sample: name_and_sample[1].at):
+            what = message("{name}: {why}", name=name, why=sample.error or message("good"))
+            yield "", message("{time} {what}", time=_format_time(sample.at), what=what)
 
     @cached_property
     def _manager_views(self) -> _Lines:
         """Each manager's view of the swarm and its nodes, and the last fatal error in its log."""
         lines = []
-        for view in read_manager_views(self._reachable_cluster):
+        for view in read_manager_views(self._cluster_with_logs):
             name = view.manager
             lines.append(("", view.describe()))
             if view.nodes:
@@ -133,5 +133,4 @@ class EvidenceCollector:
 
 
 def _format_time(timestamp: float) -> str:
-    """Format a time in UTC, to a tenth of a second."""
-    return f"{datetime.fromtimestamp(timestamp, UTC):%H:%M:%S.%f}"[:-5]  # keep one of the six decimals
+    return f"{datetime.fromtimestamp(timestamp, UTC):%H:%M:%S.%f}"[:-5]  # to a tenth of a second

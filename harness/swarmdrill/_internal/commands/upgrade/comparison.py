@@ -44,7 +44,8 @@ def find_changes(
 
     Raises ConditionNotMet, after the findings, if the swarm's objects cannot be read.
     """
-    context, stage = deployment.context, message("compare the swarm with the baseline")
+    context = deployment.context
+    stage = message("compare the swarm with the baseline")
     # Marks are the configs that the monitor keeps creating. A missing one is a lost write.
     marks = tuple(each.name for each in context.monitor.timed_writes)
     observation = replace(deployment.baseline, state=before, marks=marks)
@@ -68,12 +69,12 @@ def check_workload(
     With `after_failure`, do not wait again for the failures that the previous checkpoint has already reported.
     """
     context, checkpoints = deployment.context, deployment.context.journal.checkpoints
-    reported = {each.key for each in checkpoints[-1].assess().failures} if after_failure else set()
+    known_keys = {each.key for each in checkpoints[-1].assess().failures} if after_failure else set()
     baseline = Baseline(deployment.baseline, data=context.data_tracker.baseline)
     observer = create_observer(deployment, since)
-    checkpoint = check_recovery(context, stage, observer, baseline, checks, reported_keys=reported)
-    if reported and not checkpoint.assess().failures:
-        # The wait ended early, with at most the old failures left. Count them against this step too.
+    checkpoint = check_recovery(context, stage, observer, baseline, checks, reported_keys=known_keys)
+    if known_keys and not checkpoint.assess().failures:
+        # After an early stop, `assess` omits inconclusive failures. Count the known ones against this step too.
         checkpoint = replace(checkpoint, stopped_early=False)
         checkpoints[-1] = checkpoint
     if failures := checkpoint.assess().failures:
@@ -100,10 +101,12 @@ def read_placements(cluster: Cluster) -> Mapping[str, Placement]:
 
 def count_moved_tasks(before: Mapping[str, Placement], after: Mapping[str, Placement]) -> dict[str, int]:
     """Return how many tasks of each service moved to another node. Services without a move are omitted."""
-    tasks_per_node = {name: (Counter(was), Counter(after[name])) for name, was in before.items() if name in after}
     # A move takes a task from one node and adds one to another. A lost or extra task is not a move.
-    move_counts = {name: min((was - now).total(), (now - was).total()) for name, (was, now) in tasks_per_node.items()}
-    return {name: number for name, number in move_counts.items() if number}
+    move_counts = {}
+    for name, placement in before.items():
+        old, new = Counter(placement), Counter(after.get(name, {}))
+        move_counts[name] = min((old - new).total(), (new - old).total())
+    return {name: count for name, count in move_counts.items() if count}
 
 
 def unbalanced_services(before: Mapping[str, Placement], after: Mapping[str, Placement]) -> list[str]:
@@ -142,15 +145,16 @@ class Membership:
         listed = wait_for_members(self.cluster)
         problems = []
         for id_, name in self.hostname_by_id.items():
-            now = [each.hostname for each in listed if each.id == id_]
-            if not now:
+            names = [each.hostname for each in listed if each.id == id_]
+            if not names:
                 problems.append(message("{machine} is not a member of the swarm", machine=name))
-            elif now != [name]:
-                problems.append(message("the node ID of {machine} is listed for {others:,}", machine=name, others=now))
+            elif names != [name]:
+                text = message("the node ID of {machine} is listed for {others:,}", machine=name, others=names)
+                problems.append(text)
         return message("{problems:;}", problems=problems) if problems else ""
 
     def describe_missing_ingress(self, machines: Sequence[Machine]) -> str | None:
-        """Describe the nodes that did not rejoin ingress (moby#35941); "" if all did, None if none had joined it."""
+        """Describe the nodes that did not rejoin ingress (moby#35941): "" if all did, None if none was a member."""
         expected = (each for each in machines if each in self.ingress_members)
         answers = [network.wait_for_ingress_join(self.cluster, each, self.ingress_network_id) for each in expected]
         return "; ".join(str(problem) for has_joined, problem in answers if not has_joined) if answers else None

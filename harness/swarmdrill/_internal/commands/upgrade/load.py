@@ -13,15 +13,13 @@ from swarmdrill._internal.pipeline.monitoring.monitor import NODE_SEPARATOR, Mon
 
 # Enough to see an outage of 0.1 s at three machines, with less than a tenth of a processor.
 REQUESTS_PER_SECOND = 30.0
-# 12 requests a second saturate three emulated managers on two cores.
-_EMULATED_RATE_DIVISOR = 8.0
-# A target without a sample for this long is no longer being monitored.
-SILENCE_SECONDS = 5.0
+_EMULATED_RATE_DIVISOR = 8.0  # 12 requests a second saturate three emulated managers on two cores
+SILENCE_SECONDS = 5.0  # a target without a sample for this long is no longer being monitored
 RESOLUTION_SECONDS = availability.RESOLUTION_SECONDS
-# The largest lag at which measured times are reliable.
-MAX_LAG_SECONDS = 0.1
-# Histograms record microseconds, up to an hour, with three significant digits.
-_MICROSECONDS, _HOUR, _DIGITS = 1_000_000, 3600, 3
+MAX_LAG_SECONDS = 0.1  # measured times are unreliable if requests are sent further behind schedule
+_MICROSECONDS_PER_SECOND = 1_000_000  # histograms record microseconds
+_HISTOGRAM_MAX_SECONDS = 3600
+_SIGNIFICANT_DIGITS = 3
 
 
 def summarize_requests(
@@ -37,25 +35,32 @@ def summarize_requests(
     in_period = [(name, each) for name, each in expected if since <= each.at < until]
     if not in_period:
         return Requests()
-    # A target's name is its probe, the separator and its node.
-    failed = [name.rpartition(NODE_SEPARATOR) for name, each in in_period if not each.passed]
+    failed_targets = [name for name, each in in_period if not each.passed]
     lag = _histogram(each.delay_seconds for _, each in in_period)
     # Latency counts from the scheduled time, to avoid coordinated omission.
     latency = _histogram(each.delay_seconds + each.duration_seconds for _, each in in_period if each.passed)
     probes = [name for probe, name in monitor.probe_names.items() if probe.http]
     return Requests(
         sent=len(in_period),
-        failed=len(failed),
+        failed=len(failed_targets),
         outages={name: _longest_service_outage(samples, name, since, until) for name in probes},
         late=_percentile_seconds(lag, percentile=99),
         median=_percentile_seconds(latency, percentile=50),
         slow=_percentile_seconds(latency, percentile=99),
-        elsewhere=sum(machine not in upgraded_nodes for _probe, _, machine in failed),
-        failures=dict(Counter(probe for probe, _, _machine in failed)),
+        elsewhere=sum(_node_of(target) not in upgraded_nodes for target in failed_targets),
+        failures=dict(Counter(map(_probe_of, failed_targets))),
         histogram=latency.encode().decode(),
         latest=max(each.delay_seconds for _, each in in_period),
         gap=max(_longest_gap_seconds(availability.samples_of(samples, name), since, until) for name in probes),
     )
+
+
+def _probe_of(target: str) -> str:
+    return target.rpartition(NODE_SEPARATOR)[0]
+
+
+def _node_of(target: str) -> str:
+    return target.rpartition(NODE_SEPARATOR)[2]
 
 
 def rate_divisor(slowdown: float) -> float:
@@ -71,34 +76,34 @@ def is_overloaded(lag_seconds: float, slowdown: float) -> bool:
 def _expected_samples(samples: Samples, required_responses: Mapping[str, int]) -> Iterator[tuple[str, Sample]]:
     """Yield the samples from nodes that were expected to answer, with their target names.
 
-    A host-mode port is open only where a task runs. A node's failures count from its first good response
-    until enough other nodes answer.
+    A host-mode port is open only where a task runs. So a node's failures count only after it has answered once,
+    and only until enough other nodes answer the probe, which shows that its task has moved.
     """
     must_answer, answering = set[str](), set[str]()
     named_samples = [(name, each) for name, series in samples.items() for each in series]
     for name, sample in sorted(named_samples, key=lambda pair: pair[1].at):
-        probe = name.rpartition(NODE_SEPARATOR)[0]
+        probe = _probe_of(name)
         if sample.passed:
             must_answer.add(name)
             answering.add(name)
             yield name, sample
             continue
         answering.discard(name)
-        if sum(each.rpartition(NODE_SEPARATOR)[0] == probe for each in answering) >= required_responses[probe]:
+        if sum(_probe_of(target) == probe for target in answering) >= required_responses[probe]:
             must_answer.discard(name)
         elif name in must_answer:
             yield name, sample
 
 
 def _histogram(seconds: Iterable[float]) -> HdrHistogram:
-    histogram = HdrHistogram(1, _HOUR * _MICROSECONDS, _DIGITS)
+    histogram = HdrHistogram(1, _HISTOGRAM_MAX_SECONDS * _MICROSECONDS_PER_SECOND, _SIGNIFICANT_DIGITS)
     for each in seconds:
-        histogram.record_value(round(min(each, _HOUR) * _MICROSECONDS))
+        histogram.record_value(round(min(each, _HISTOGRAM_MAX_SECONDS) * _MICROSECONDS_PER_SECOND))
     return histogram
 
 
 def _percentile_seconds(histogram: HdrHistogram, percentile: float) -> float:
-    return round(float(histogram.get_value_at_percentile(percentile)) / _MICROSECONDS, 4)
+    return round(float(histogram.get_value_at_percentile(percentile)) / _MICROSECONDS_PER_SECOND, 4)
 
 
 def _http_samples(monitor: Monitor) -> Samples:
@@ -125,9 +130,8 @@ def longest_outage_seconds(samples: Sequence[Sample], since: float, until: float
 def find_unmonitored_targets(monitor: Monitor, until: float) -> Sequence[str]:
     """Return the targets whose samples stopped before `until`, plus "the managers" if they went unobserved."""
     last_sample_at = {name: series[-1].at if series else 0.0 for name, series in _http_samples(monitor).items()}
-    silent = sorted(
-        name for name, at in last_sample_at.items() if until - at > SILENCE_SECONDS * monitor.interval_factor
-    )
+    max_silence_seconds = SILENCE_SECONDS * monitor.interval_factor
+    silent = sorted(name for name, at in last_sample_at.items() if until - at > max_silence_seconds)
     watches_managers = monitor.is_running and not _has_management_blind_spot(monitor, until)
     return silent if watches_managers else [*silent, str(message("the managers"))]
 

@@ -63,6 +63,7 @@ class RollbackTester:
         """Test a downgrade alone after a step, and then a restore. Return whether `restore_point` was recovered."""
         self._old_engine_read_state = None
         self._run_and_record(RollbackMethod.ENGINES, step_number, lambda: self._test_downgrade(restore_point.state))
+        # The action above has set `_old_engine_read_state`. Add that to its result.
         self.results[-1] = replace(self.results[-1], read=self._old_engine_read_state)
         return self._run_and_record(RollbackMethod.BACKUP, step_number, lambda: self._test_restore(restore_point))
 
@@ -105,7 +106,7 @@ class RollbackTester:
     def _test_downgrade(self, before: ClusterState) -> Problems:
         """Downgrade and compare with `before`. Fields that the upgraded engine's API omitted must be back."""
         if problem := self._downgrade():
-            # Only an engine that exited shows that it rejected the state.
+            # The old engine has provably rejected the state only if it is installed everywhere and has exited.
             is_downgraded = {*self.installer.engine_by_node.values()} == {self.original_engine}
             has_exited = is_downgraded and not all(map(dockerd_pids, self.installer.cluster.managers))
             self._old_engine_read_state = False if has_exited else None
@@ -117,11 +118,9 @@ class RollbackTester:
 
     def _test_restore(self, restore_point: RestorePoint) -> Problems:
         """Restore on the original engine; return the failures. Raises LabBroken if the lab or Docker explains them."""
-        original = self.original_engine
-        if others := [name for name, engine in self.installer.engine_by_node.items() if engine != original]:
-            text = message(
-                "{machines:,} could not be downgraded to Docker {version}", machines=others, version=original
-            )
+        version = self.original_engine
+        if stuck := [name for name, engine in self.installer.engine_by_node.items() if engine != version]:
+            text = message("{machines:,} could not be downgraded to Docker {version}", machines=stuck, version=version)
             return [timeout_finding(text)]
         context = self._deployment.context
         monitor, backup = context.monitor, context.journal.backups[-1]
@@ -131,7 +130,7 @@ class RollbackTester:
         # Without a leader, keep the previous roles: a restore stops all managers anyway.
         if current_leader(context.cluster):
             context.refresh_roles()
-            # This kind of restore recreates the objects. Remove them first, or one that does nothing would pass.
+            # A procedure that keeps no ids recreates the objects. Remove them, or an empty restore would pass.
             if not context.requires_same_ids:
                 target = DisasterTarget(context.roles, tuple(context.request.stacks), restore_point.state)
                 context.assign_roles(cause_disaster(Disaster.STACK_REMOVED, target))
@@ -140,7 +139,8 @@ class RollbackTester:
         recent_writes = {each.name for each in monitor.timed_writes if each.acknowledged_at >= backup.started_at}
         monitor.discard_writes(recent_writes - restored.surviving_writes)
         # An upgrade leaves the user's objects unchanged, so only the loss of the later writes can prove a restore.
-        if context.requires_same_ids and (surviving := writes_after_backup & restored.surviving_writes):
+        surviving = writes_after_backup & restored.surviving_writes
+        if context.requires_same_ids and surviving:
             text = message("the restore had no effect: {n} changes made after the backup still exist", n=len(surviving))
             return [*rollback_failures(restored.findings), difference_finding(text)]
         require_restore_at_fault(context.cluster, restored.findings, context.step_runner.runs[earlier_run_count:])

@@ -13,8 +13,7 @@ from swarmdrill._internal.commands.verify.report import RequirementKind, UnmetRe
 from swarmdrill._internal.lab.swarm.api.lists import Document
 from swarmdrill._internal.pipeline.stacks.constraints import LABEL_PREFIX, ROLE, Constraint
 
-# Engines use the names of uname(1), and images those of Go.
-_ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
+_ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}  # engines use uname(1)'s names, and images use Go's
 _NANO_CPUS_PER_CPU = 10**9
 
 
@@ -95,10 +94,10 @@ def _unmet_placement(
     """Yield why no restored node can take the service's tasks, and whether another node in the backup could."""
     constraints = needs.constraints
     restored = (node for node in backup.nodes if node.id in backup.restored_ids)
-    fitting = [node for node in restored if meets_constraints(node, lab.engine, constraints)]
-    if fitting:
-        if all(node.details["availability"] != "active" for node in fitting):
-            yield RequirementKind.AVAILABILITY, message("drained or paused: {nodes:,}", nodes=fitting)
+    matching_nodes = [node for node in restored if meets_constraints(node, lab.engine, constraints)]
+    if matching_nodes:
+        if all(node.details["availability"] != "active" for node in matching_nodes):
+            yield RequirementKind.AVAILABILITY, message("drained or paused: {nodes:,}", nodes=matching_nodes)
         return
     results = [(node, meets_constraints(node, backup.engines.get(node.id), constraints)) for node in backup.nodes]
     if others := sorted(node.name for node, is_met in results if is_met):
@@ -108,7 +107,7 @@ def _unmet_placement(
             nodes=others,
         )
         yield RequirementKind.CONSTRAINT_HERE, what
-    elif any(is_met is None for _, is_met in results):
+    elif any(is_met is None for _, is_met in results):  # a restored manager's original engine is unknown
         what = message("no lab node satisfies {wanted:,}, but the original managers might", wanted=constraints)
         yield RequirementKind.CONSTRAINT_HERE, what
     else:
@@ -182,5 +181,5 @@ def _unmet_resources(needs: ServiceNeeds, lab: NodeResources) -> Iterator[tuple[
 
 def _matches_platform(platform: str, engine: EngineTraits) -> bool:
     system, _, architecture = platform.partition("/")
-    wanted, own = (_ARCHITECTURES.get(each, each) for each in (architecture, engine.architecture))
-    return system in ("", engine.os) and wanted in ("", own)
+    image_arch, engine_arch = (_ARCHITECTURES.get(each, each) for each in (architecture, engine.architecture))
+    return system in ("", engine.os) and image_arch in ("", engine_arch)

@@ -13,8 +13,7 @@ from swarmdrill._internal.host import engine
 from swarmdrill._internal.host.host import AUTO, Host, this_host
 from swarmdrill._internal.lab.machines.lab import Lab
 
-# A file in the state directory that lists the hosts used from there: one engine address per line.
-USED_HOSTS_FILE = "docker-hosts"
+USED_HOSTS_FILE = "docker-hosts"  # in the state directory; one engine address per line
 
 
 def selected_host(settings: Settings) -> Host:
@@ -22,12 +21,11 @@ def selected_host(settings: Settings) -> Host:
 
 
 def require_selected_host(settings: Settings) -> Host:
-    """Return the selected host. Raises LabBroken if it was named explicitly and its engine does not respond.
-
-    A default engine that is down is no error, because no lab can be running on it.
-    """
+    """Return the selected host. Raises LabBroken if it was named explicitly and its engine does not respond."""
     host = selected_host(settings)
-    if settings.docker_host != AUTO and (error := engine.query_engine(host).error):
+    if settings.docker_host == AUTO:
+        return host  # if the default engine is down, no lab can be running on it
+    if error := engine.query_engine(host).error:
         problem = message(
             "the engine at {engine} does not answer, so its resources cannot be listed: {error}",
             engine=host.engine,

@@ -30,16 +30,13 @@ LOCK_SECONDS = 120
 
 @dataclass(frozen=True)
 class SkippedLab:
-    """A lab left in place, because its ownership is unverified or its provider unreachable.
-
-    `remedy` is the advice to show if it has no `resources`, only a directory.
-    """
+    """A lab left in place, because its ownership is unverified or its provider unreachable."""
 
     lab: str
     directory: str
     resources: tuple[str, ...]
     reason: str
-    remedy: str = message("Remove the directory by hand if nobody needs it.")
+    remedy: str = message("Remove the directory by hand if nobody needs it.")  # shown if there are no `resources`
 
     def describe(self) -> str:
         where = message("lab {lab!r} in {directory!r}", lab=self.lab, directory=self.directory)
@@ -90,7 +87,7 @@ def remove_without_vagrant(lab: Lab) -> None:
     Raises LabBroken, and touches nothing, if its ownership cannot be verified or its provider is unreachable.
     """
     require_ownership(lab)
-    if reason := unreachable_reason(lab):
+    if reason := unreachable_reason(lab):  # deleting the directory would orphan the lab's machines
         raise LabBroken(message("lab '{lab}' was not removed: {reason}", lab=lab.id, reason=reason))
     if lab.has_process_token:  # the lab's processes carry this token in their environment
         terminate_marked_processes(lab.process_token())
@@ -100,10 +97,7 @@ def remove_without_vagrant(lab: Lab) -> None:
 
 
 def unreachable_reason(lab: Lab) -> Message:
-    """Return why the lab's provider is unreachable. Empty if it answers, or if the lab has no known provider yet.
-
-    Deleting the directory of an unreachable lab would orphan its machines.
-    """
+    """Return why the lab's provider is unreachable. Empty if it answers, or if the lab has no known provider yet."""
     try:
         provider = registry.provider_of_lab(lab)
     except UsageProblem:
@@ -126,9 +120,9 @@ def discover_labs(host: Host) -> LabInventory:
     labs: dict[str, Lab] = {}
     skipped: list[SkippedLab] = []
     for label in _list_labels(host):
-        # `what` names the resource. `doubt` says why it is not part of the lab despite its label.
+        # Skip a resource that only claims to belong to one of this user's labs. The next loop skips unverified labs.
         if label.doubt and not ownership.find_ownership_problem(label.lab, label.directory):
-            skipped.append(SkippedLab(label.lab, label.directory, (label.what,), str(label.doubt)))
+            skipped.append(SkippedLab(label.lab, label.directory, resources=(label.what,), reason=str(label.doubt)))
         else:
             resources.setdefault((label.lab, label.directory), []).append(label.what)
     for (lab_id, directory), names in resources.items():
@@ -159,7 +153,7 @@ def remove_dead_labs(host: Host) -> tuple[SkippedLab, ...]:
                 remedy = message("It will be removed once that service is back.")
                 skipped.append(SkippedLab(lab.id, str(lab.directory), resources=(), reason=str(reason), remedy=remedy))
                 continue
-            with suppress(UsageProblem), lab.lock(LockPurpose.REMOVAL):
+            with suppress(UsageProblem), lab.lock(LockPurpose.REMOVAL):  # raises if another process has locked it
                 if not lab.is_kept:  # check again: its process may have marked it as kept just before it exited
                     with trace.phase("remove the leftovers of lab '{lab}'", lab=lab.directory.name):
                         remove_without_vagrant(lab)
@@ -193,8 +187,7 @@ def _remove_call_records(lab: Lab) -> None:
                 remove_if_owned(process_directory)
 
 
-def _is_kept(lab: Lab) -> bool:
-    """Whether the lab is kept. A lab that this user cannot read counts as kept."""
+def _is_kept_or_unreadable(lab: Lab) -> bool:
     try:
         return lab.is_kept
     except PermissionError:
@@ -216,7 +209,7 @@ def remove_labelled_resources(lab_id: str, host: Host, *, include_kept_by_others
             if lab.in_use():
                 problem = message("lab '{lab}' is in use: wait for it, or end the process that uses it", lab=lab_id)
                 raise UsageProblem(problem)
-            if _is_kept(lab) and lab.directory.parent != labs_dir() and not include_kept_by_others:
+            if _is_kept_or_unreadable(lab) and lab.directory.parent != labs_dir() and not include_kept_by_others:
                 problem = message("{directory} is a kept lab; add `--everybody` to remove it", directory=lab.directory)
                 raise UsageProblem(problem)
             if ownership.find_ownership_problem(lab_id, str(lab.directory)):

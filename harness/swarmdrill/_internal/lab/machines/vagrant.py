@@ -22,13 +22,10 @@ from swarmdrill._internal.lab.machines.plan import Plan
 
 UP_SECONDS = 180  # for up to three machines; proportionally longer for more
 DOWN_SECONDS = 120
-# Long enough for a host's maximum number of labs to boot one after another.
-BOOT_QUEUE_SECONDS = 1800
-# The Vagrantfile's directory, in a checkout and in a wheel.
+BOOT_QUEUE_SECONDS = 1800  # long enough for a host's maximum number of labs to boot one after another
 VAGRANTFILE_DIRECTORY = Path(__file__).parent
 GRACE_SECONDS = 30  # the time for Vagrant to clean up after SIGINT, before it is killed
-# The plan's key for a Vagrant home that all labs of a provider share.
-SHARED_HOME_KEY = "vagrant_home"
+SHARED_HOME_KEY = "vagrant_home"  # the plan's key for a Vagrant home that all labs of a provider share
 # Start Ruby with a large heap: otherwise Vagrant collects garbage for a quarter of its time. Ruby 3.3 renamed the
 # first variable to the second (ruby(1), "GC environment").
 LARGE_HEAP = {"RUBY_GC_HEAP_INIT_SLOTS": "1000000", "RUBY_GC_HEAP_0_INIT_SLOTS": "1000000"}
@@ -44,7 +41,7 @@ class _TimedVagrant(vagrant.Vagrant):
     def __init__(self, timeout_seconds: float, log: Path, env: Mapping[str, str]) -> None:
         writer = vagrant.make_file_cm(str(log))
         super().__init__(root=str(VAGRANTFILE_DIRECTORY), env=dict(env), out_cm=writer, err_cm=writer)
-        self._seconds = timeout_seconds
+        self._timeout_seconds = timeout_seconds
 
     def recreate(self, machines: Sequence[str], provider: str) -> None:
         """Destroy and recreate several machines. python-vagrant's own methods take only one machine or all."""
@@ -59,7 +56,7 @@ class _TimedVagrant(vagrant.Vagrant):
 
     def _make_vagrant_command(self, args: list[str | None]) -> list[str]:
         command: list[str] = super()._make_vagrant_command(args)
-        return ["timeout", "--signal=INT", f"--kill-after={GRACE_SECONDS}", f"{self._seconds:.0f}", *command]
+        return ["timeout", "--signal=INT", f"--kill-after={GRACE_SECONDS}", f"{self._timeout_seconds:.0f}", *command]
 
 
 def environment(lab: Lab) -> dict[str, str]:
@@ -82,7 +79,6 @@ def environment(lab: Lab) -> dict[str, str]:
 
 
 def uses_shared_home(lab: Lab) -> bool:
-    """Whether the lab's machines are registered in a shared Vagrant home, outside the lab's directory."""
     return SHARED_HOME_KEY in lab.plan().machine
 
 

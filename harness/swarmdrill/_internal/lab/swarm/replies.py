@@ -17,14 +17,11 @@ from swarmdrill._internal.lab.swarm.api.lists import Document, Row
 
 @dataclass(frozen=True)
 class NoAnswerPattern:
-    """A client error that shows that the daemon did not answer.
-
-    `source` is the client's source file, or a version that was seen to print it (docs/findings.md).
-    """
+    """A client error that shows that the daemon did not answer."""
 
     error_text: str
     cause: str
-    source: str
+    source: str  # the client's source file, or a version that was seen to print it (docs/findings.md)
 
 
 # The prefixes of a daemon's errors. A manager forwards requests to the leader and passes on gRPC's errors.
@@ -56,8 +53,7 @@ OUT_OF_SEQUENCE = "update out of sequence"
 NO_DAEMON = "no daemon listens"
 CONNECTION_BROKE = "the connection broke"
 DAEMON_EXITED = "the daemon ended during the call"
-# The prefix of the error for an API request whose connection failed.
-NO_ANSWER = "no answer:"
+NO_ANSWER = "no answer:"  # the prefix of the error for an API request whose connection failed
 # Client errors that mean that the daemon did not answer. The first match applies.
 NO_ANSWER_PATTERNS = (
     NoAnswerPattern(
@@ -82,10 +78,8 @@ NO_ANSWER_PATTERNS = (
     NoAnswerPattern("docker: command not found", "there is no client", "bash(1), exit status 127"),
     NoAnswerPattern("failed to run command", "there is no client", "timeout(1), exit status 126 or 127"),
 )
-# A shell and timeout(1) report death by signal N as this value plus N.
-SIGNAL_STATUS_BASE = 128
-# These commands exit with the status of the program in the container.
-CONTAINER_COMMANDS = ("exec", "run")
+SIGNAL_STATUS_BASE = 128  # a shell and timeout(1) report death by signal N as this value plus N
+CONTAINER_COMMANDS = ("exec", "run")  # these exit with the status of the program in the container
 # These commands stream progress, and the client prints the stream's errors without a prefix (moby pkg/jsonmessage).
 STREAMING_COMMANDS = ("build", "import", "load", "pull", "push")
 
@@ -170,12 +164,10 @@ class Reply:
 
     @property
     def done(self) -> bool:
-        """Whether the command succeeded."""
         return self.exit_status == 0
 
     @property
     def warned(self) -> bool:
-        """Whether the client wrote to stderr."""
         return bool(self.stderr.strip())
 
     @property
@@ -229,7 +221,7 @@ def classify_reply(
     """
     if exit_status in TIMEOUT_STATUSES and elapsed_seconds >= timeout_seconds:
         raise DaemonSilent(machine, command, timeout_text(timeout_seconds))
-    # `exec` and `run` pass on the container's status, which can be 128 + N but never negative.
+    # A negative status always means a killed client. With `exec` and `run`, 128 + N may be the container's status.
     signal = _killing_signal(exit_status)
     if signal and (exit_status < 0 or _is_client_exit(command, stderr)):
         raise ClientKilled(machine, command, f"signal {signal} ended the client")
@@ -255,8 +247,9 @@ def _client_failed(command: str, exit_status: int, output: str) -> bool:
         return False
     is_client_side = any(each in output for each in CLIENT_SIDE_ERRORS)
     is_rephrased_refusal = not is_client_side and any(each in output.lower() for each in REPHRASED_REFUSALS)
-    streamed_error = command.startswith(STREAMING_COMMANDS) and bool(output.strip())
-    return exit_status == CRASH_STATUS or not (is_rephrased_refusal or is_leaderless_error(output) or streamed_error)
+    is_streamed_error = command.startswith(STREAMING_COMMANDS) and bool(output.strip())
+    is_from_daemon = is_rephrased_refusal or is_leaderless_error(output) or is_streamed_error
+    return exit_status == CRASH_STATUS or not is_from_daemon
 
 
 def _is_client_exit(command: str, output: str) -> bool:
@@ -287,7 +280,7 @@ def short_error(stderr: str) -> str:
     text = _main_error_line(stderr.strip().splitlines() or ["nothing"])
     for prefix in ("Error response from daemon: ", "rpc error: "):
         text = text.removeprefix(prefix)
-    return text.split(" desc = ")[-1]
+    return text.split(" desc = ")[-1]  # gRPC writes "code = CODE desc = MESSAGE"
 
 
 # The error of a join that has not finished after 20 s (moby daemon/cluster, errSwarmJoinTimeoutReached).

@@ -21,12 +21,10 @@ from swarmdrill._internal.lab.workload.stack import quote_compose_path
 from swarmdrill._internal.pipeline.request.compose_file import ComposeFile, expand_port_entry
 from swarmdrill._internal.pipeline.request.variables import FREE_TEXT_KEYS, choose_placeholders, find_uses, interpolate
 
-# A stack, or a part of one, as parsed YAML.
-Model = dict[str, Any]
+Model = dict[str, Any]  # a stack, or a part of one, as parsed YAML
 KeyPath = tuple[str | int, ...]
 OBJECT_KINDS = ("networks", "volumes", "secrets", "configs")
-# `~` is the home directory of the user who deploys in the lab.
-_HOME = "/root"
+_HOME = "/root"  # of the user who deploys in the lab; replaces `~`
 # The service keys that stacks do not support, each with the key to use instead.
 _UNSUPPORTED_KEYS = {
     **dict.fromkeys(("mem_limit", "memswap_limit", "cpu_quota", "cpu_shares", "cpuset"), "deploy.resources"),
@@ -119,16 +117,17 @@ def _resolve_with_docker(sources: Sequence[YamlFile], variables: Mapping[str, st
         if result.ok and "services:" in result.stdout:
             model = _parse_docker_output(result.stdout, directory)
             for absent in absent_by_source:
-                for (_, service_name, *_), file in absent.items():
+                for (_services, service_name, *_), file in absent.items():  # put the absent files back
                     model["services"][service_name].setdefault("env_file", []).append(file)
             return model
         # Only a client that has `stack config` lists this option, so the failure is the stack's.
         if "--skip-interpolation" in _run_stack_config(texts, variables, directory, "--help").stdout:
             why = " ".join(line for line in result.stderr.splitlines() if line and "level=warning" not in line)
-            if "forbidden properties" in why and (keys := list(_forbidden_keys(sources))):
-                raise UsageProblem(message("{lines:lines}", lines=keys))
+            key_errors = list(_forbidden_keys(sources)) if "forbidden properties" in why else []
+            if key_errors:
+                raise UsageProblem(message("{lines:lines}", lines=key_errors))
             text = message("Docker rejects this stack: {why}", why=why)
-            raise UsageProblem(_locate(sources, _key_in_error(sources, why), text))
+            raise UsageProblem(_locate(sources, _deepest_key_in_error(sources, why), text))
     if len(sources) > 1:
         text = message("Override files need Docker CLI 23.0 or later. Upgrade the CLI, or merge the files.")
         raise sources[1].error_at((), text)
@@ -154,10 +153,11 @@ def _run_stack_config(
 
 def _absent_env_files(source: YamlFile, variables: Mapping[str, str], directory: Path) -> dict[KeyPath, str]:
     """Return the paths of the missing files under `services.NAME.env_file`, by key path."""
-    in_services = {where: text for where, text in source.texts.items() if where[:1] == ("services",)}
-    entries = {where: text for where, text in in_services.items() if where[2:3] == ("env_file",)}
-    paths = {where: _absolute_path(interpolate(text, variables), directory) for where, text in entries.items()}
-    return {where: path for where, path in paths.items() if not Path(path).is_file()}
+    paths = {}
+    for key_path, text in source.texts.items():
+        if key_path[:1] == ("services",) and key_path[2:3] == ("env_file",):
+            paths[key_path] = _absolute_path(interpolate(text, variables), directory)
+    return {key_path: path for key_path, path in paths.items() if not Path(path).is_file()}
 
 
 def _forbidden_keys(sources: Sequence[YamlFile]) -> Iterator[Message]:
@@ -170,16 +170,15 @@ def _forbidden_keys(sources: Sequence[YamlFile]) -> Iterator[Message]:
                     yield source.error_at(key_path, text).message
 
 
-def _key_in_error(sources: Sequence[YamlFile], error: str) -> KeyPath:
-    """Return the deepest key that Docker's error names."""
+def _deepest_key_in_error(sources: Sequence[YamlFile], error: str) -> KeyPath:
     error = error.replace("(root) Additional property ", "").replace(" Additional property ", ".")
     words = {word.strip(":'\"") for word in error.split()}
-    named = (where for each in sources for where in each.places if ".".join(map(str, where)) in words)
+    named = (key_path for each in sources for key_path in each.places if ".".join(map(str, key_path)) in words)
     return max(named, key=len, default=())
 
 
 class _DockerLoader(getattr(yaml, "CSafeLoader", yaml.SafeLoader)):  # type: ignore[misc]
-    """Reads as text what Docker leaves unquoted but YAML 1.1 gives a type."""
+    """Keeps `=`, `<<` and dates as strings. Docker prints them unquoted, and YAML 1.1 gives them types."""
 
 
 for _tag in ("value", "timestamp", "merge"):
@@ -190,26 +189,25 @@ def _parse_docker_output(text: str, directory: Path) -> Model:
     model: Model = yaml.load(text, _DockerLoader)
     for service in model["services"].values():
         if "env_file" in service:
-            service["env_file"] = [
-                _absolute_path(each, directory) for each in service["env_file"] if each != os.devnull
-            ]
+            real_files = (each for each in service["env_file"] if each != os.devnull)
+            service["env_file"] = [_absolute_path(each, directory) for each in real_files]
     return model
 
 
 def _resolve_without_docker(file: YamlFile, variables: Mapping[str, str]) -> Model:
     """Approximate `docker stack config` for one file: interpolate, convert types, and expand the short syntax."""
 
-    def convert(value: Any, where: KeyPath) -> Any:
+    def convert(value: Any, key_path: KeyPath) -> Any:
         if isinstance(value, dict):
-            return {str(key): convert(each, (*where, str(key))) for key, each in value.items()}
+            return {str(key): convert(each, (*key_path, str(key))) for key, each in value.items()}
         if isinstance(value, list):
-            return [convert(each, (*where, number)) for number, each in enumerate(value)]
+            return [convert(each, (*key_path, number)) for number, each in enumerate(value)]
         if not isinstance(value, str):
             # Docker reads a number with a leading zero, such as the file mode 0440, as octal.
-            return int(file.texts[where], 8) if re.fullmatch("0[0-7]+", file.texts.get(where, "")) else value
+            return int(file.texts[key_path], 8) if re.fullmatch("0[0-7]+", file.texts.get(key_path, "")) else value
         text = interpolate(value, variables)
-        is_free_text = FREE_TEXT_KEYS.intersection(where[2:])  # below a key whose values always stay text
-        is_typed = text != value and _TYPED_KEYS.fullmatch(str(where[-1])) and not is_free_text
+        is_free_text = FREE_TEXT_KEYS.intersection(key_path[2:])  # below a key whose values always stay text
+        is_typed = text != value and _TYPED_KEYS.fullmatch(str(key_path[-1])) and not is_free_text
         return json.loads(text) if is_typed and re.fullmatch(r"true|false|-?(0|[1-9]\d*)(\.\d+)?", text) else text
 
     model: Model = convert(file.data, ())
@@ -233,10 +231,10 @@ def _expand_service(service: Model, directory: Path) -> None:
     if mounts := service.get("volumes"):
         service["volumes"] = [_expand_mount(each, directory) for each in mounts]
     if files := service.get("env_file"):
-        service["env_file"] = [
-            _absolute_path(each, directory) for each in ([files] if isinstance(files, str) else files)
-        ]
-    if (networks := service.get("networks")) and not isinstance(networks, dict):
+        paths = [files] if isinstance(files, str) else files
+        service["env_file"] = [_absolute_path(each, directory) for each in paths]
+    networks = service.get("networks")
+    if networks and not isinstance(networks, dict):
         service["networks"] = dict.fromkeys(networks)
     for kind in {"secrets", "configs"} & service.keys():
         service[kind] = [{"source": each} if isinstance(each, str) else {**each} for each in service[kind]]

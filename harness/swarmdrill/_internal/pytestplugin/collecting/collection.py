@@ -1,4 +1,4 @@
-"""Reject duplicate ids and outdated markers, and apply `--scenario`. All sessions load this: import no lab code."""
+"""Reject duplicate ids and outdated markers, and apply `--scenario`. Always loaded, so it imports no lab code."""
 
 from collections.abc import Iterator, Sequence
 
@@ -26,9 +26,9 @@ def pytest_pycollect_makeitem(collector: pytest.Collector, name: str, obj: objec
     builtin_ids.require_unreserved_id(info.id, info.location, collector.path)
     definitions = collector.config.stash.setdefault(_DEFINITIONS_BY_ID, {})
     definition = f"{collector.nodeid}::{name}"
-    other = definitions.setdefault(info.id, definition)  # the first function with this id
-    if other != definition:
-        problem = message("scenario id {id!r} is already used by {other}: choose another", id=info.id, other=other)
+    first = definitions.setdefault(info.id, definition)  # the first function with this id
+    if first != definition:
+        problem = message("scenario id {id!r} is already used by {other}: choose another", id=info.id, other=first)
         raise markers.collection_error(info.location, problem)
     for case in _case_infos(marks):
         if undeclared := [claim for claim in case.claims or () if claim not in info.claims]:

@@ -15,16 +15,20 @@ def _writer_key(config: pytest.Config) -> pytest.StashKey[Any]:
     return getattr(config.pluginmanager.get_plugin("junitxml"), "xml_key", _UNUSED_KEY)
 
 
+def _junit_writer(config: pytest.Config) -> Any:
+    return config.stash.get(_writer_key(config), None)
+
+
 def preserve(config: pytest.Config) -> None:
     """Preserve the last JUnit file: unregister pytest's writer as its `pytest_unconfigure` does, before it writes."""
-    if (junit := config.stash.get(_writer_key(config), None)) is not None:
+    if (junit := _junit_writer(config)) is not None:
         del config.stash[_writer_key(config)]
         config.pluginmanager.unregister(junit)
 
 
 def drop_test_case(config: pytest.Config, node: object, nodeid: str) -> None:
-    """Drop a worker's test case from the JUnit file, so that it counts only once when another worker reruns it."""
-    if (junit := config.stash.get(_writer_key(config), None)) is None:
+    """Drop a test case of the xdist worker `node`, so that it counts only once when another worker reruns it."""
+    if (junit := _junit_writer(config)) is None:
         return
     for (case_nodeid, case_node), case in list(junit.node_reporters.items()):
         # In newer versions of pytest, the node id is not a str.
@@ -35,7 +39,7 @@ def drop_test_case(config: pytest.Config, node: object, nodeid: str) -> None:
 
 def set_class_name(config: pytest.Config, report: pytest.TestReport, name: str) -> None:
     """Set the class name of a report's test case, which pytest would derive from the path of its file."""
-    if (junit := config.stash.get(_writer_key(config), None)) is not None:
+    if (junit := _junit_writer(config)) is not None:
         junit.node_reporter(report).add_attribute("classname", name)
 
 

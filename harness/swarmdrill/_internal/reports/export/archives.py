@@ -27,7 +27,7 @@ FAILED_STATUSES: Collection[records.ScenarioStatus] = ("failed", "broken")
 EXECUTED_STATUSES: Collection[records.ScenarioStatus] = (*FAILED_STATUSES, "passed")
 PAGE, TRANSCRIPT, EVENTS = "index.html", "transcript.txt", "events.jsonl"
 MAX_ARCHIVE_BYTES = 20_000_000
-CLOCK_TOLERANCE_SECONDS = 2.0  # between event times and the stored run's, which are whole seconds of the same clock
+CLOCK_TOLERANCE_SECONDS = 2.0  # events have exact times, but a stored run has whole seconds
 ScenarioKey = tuple[str, int | None]  # its name and trial number
 _SCENARIO_STARTED_PREFIX = '{"event": "ScenarioStarted"'
 
@@ -129,17 +129,17 @@ def export(
 
 
 def _write(
-    record: records.ScenarioRecord, run: records.RunRecord, history: ScenarioEvents | None, target: Path, max_bytes: int
+    record: records.ScenarioRecord, run: records.RunRecord, capture: ScenarioEvents | None, target: Path, max_bytes: int
 ) -> Archive:
-    """Build the archive in memory, so that a kill leaves no partial files, and write it to `target`."""
+    """Build the archive in memory, so that a kill leaves no partial files. `capture` is None if the events are gone."""
     texts = {"results.json": redact_json(records.as_json(records.StoredRun(run, (record,))))}
-    if history:
+    if capture:
         events, transcript = StringIO(), StringIO()
-        writer = TranscriptWriter(events, transcript, history.started_at)
-        for event in history.events:
+        writer = TranscriptWriter(events, transcript, capture.started_at)
+        for event in capture.events:
             writer(event)
         texts |= {EVENTS: redact_json(events.getvalue()), TRANSCRIPT: redact(transcript.getvalue())}
-    render_page = partial(page.as_html, record, run, history.events if history else ())
+    render_page = partial(page.as_html, record, run, capture.events if capture else ())
     for omissions in _shrink_stepwise(texts, render_page):
         if omissions:
             texts["left-out.txt"] = f"{localized(omissions)}\n"
@@ -153,7 +153,7 @@ def _write(
 
 
 def _shrink_stepwise(texts: dict[str, str], render_page: Callable[[int], str]) -> Iterator[str]:
-    """Add the page to `texts`, then shrink them in place. Yield "" first, then what is omitted after each step.
+    """Add the page to `texts` (contents by file name) and yield "". Then shrink them, and yield each step's omissions.
 
     The events go first. Then the transcript or the page's texts are halved, whichever is longer, until nothing is left.
     """
@@ -169,7 +169,8 @@ def _shrink_stepwise(texts: dict[str, str], render_page: Callable[[int], str]) -
             max_text_length //= 2
             texts[PAGE] = redact(render_page(max_text_length))
         else:
-            texts[TRANSCRIPT] = transcript[len(transcript) // 2 + 1 :].partition("\n")[2]  # keep whole lines
+            second_half = transcript[len(transcript) // 2 + 1 :]
+            _partial_line, _, texts[TRANSCRIPT] = second_half.partition("\n")
         yield message("events.jsonl and the start of the transcript were omitted because they are too large")
 
 
@@ -178,7 +179,8 @@ def _encoded(text: str) -> bytes:
 
 
 def _zip(texts: Mapping[str, str], folder: str) -> bytes:
-    with zipfile.ZipFile(packed := BytesIO(), "w", zipfile.ZIP_DEFLATED) as archive:
+    packed = BytesIO()
+    with zipfile.ZipFile(packed, "w", zipfile.ZIP_DEFLATED) as archive:
         for name, text in sorted(texts.items()):
             archive.writestr(f"{folder}/{name}", _encoded(text))
     return packed.getvalue()
@@ -197,7 +199,7 @@ def _write_atomically(content: bytes, target: Path) -> None:
         file.write(content)
         file.flush()
         target.unlink(missing_ok=True)
-        # Python before 3.13 follows the link only if it is given a descriptor, which an absolute path then ignores.
+        # Before 3.13, Python follows the /proc link only if `src_dir_fd` is set. An absolute path ignores its value.
         os.link(f"/proc/self/fd/{fd}", target, src_dir_fd=fd)
 
 

@@ -49,7 +49,8 @@ def write(merged: MergedRun, reports: Path) -> Path:
         _copy(owned_files.existing_results(shard.directory / ALLURE_RESULTS_DIR), results)
         _copy(sorted((shard.directory / "results").glob(f"{shard.stored.run.id}.json")), reports / "results")
         _copy(sorted((shard.directory / "certificates").glob("*")), reports / "certificates")
-    _merge_junit([*dict.fromkeys(shard.directory / "junit" for shard in merged.shards)], reports / "junit")
+    junit_directories = dict.fromkeys(shard.directory / "junit" for shard in merged.shards)  # without duplicates
+    _merge_junit_files_by_name(list(junit_directories), reports / "junit")
     _write_missing_verdicts((*merged.missing_results, *merged.unmet_requirements), reports)
     for failure in merged.failures:
         add_failure(failure, reports)
@@ -87,8 +88,7 @@ def _copy_streams(shard: ShardRun, reports: Path) -> None:
             shutil.copyfile(path, reports / path.name)
 
 
-def _merge_junit(directories: Sequence[Path], target: Path) -> None:
-    """Merge the shards' JUnit files of the same name into one file with all their suites."""
+def _merge_junit_files_by_name(directories: Sequence[Path], target: Path) -> None:
     for name in sorted({path.name for directory in directories for path in directory.glob("*.xml")}):
         suites = ElementTree.Element("testsuites")
         for number, directory in enumerate(directories, start=1):
@@ -110,7 +110,7 @@ def _write_missing_verdicts(problems: Sequence[Message], reports: Path) -> None:
     for problem in problems:
         case = ElementTree.SubElement(suite, "testcase", classname="merge", name=problem)
         ElementTree.SubElement(case, "error", message=problem)
-        write_placeholder_result(reports / ALLURE_RESULTS_DIR, problem, problem, "broken", problem)
+        write_placeholder_result(reports / ALLURE_RESULTS_DIR, problem, title=problem, status="broken", reason=problem)
     (reports / "junit").mkdir(exist_ok=True)
     ElementTree.ElementTree(suite).write(reports / "junit" / "no-verdict.xml", encoding="utf-8", xml_declaration=True)
 
@@ -126,7 +126,7 @@ def add_failure(problem: Message, reports: Path) -> None:
     path.parent.mkdir(exist_ok=True)
     ElementTree.ElementTree(suites).write(path, encoding="utf-8", xml_declaration=True)
     session.mark_results_dir(reports / ALLURE_RESULTS_DIR)
-    write_placeholder_result(reports / ALLURE_RESULTS_DIR, problem, problem, "failed", problem)
+    write_placeholder_result(reports / ALLURE_RESULTS_DIR, problem, title=problem, status="failed", reason=problem)
 
 
 def has_failure(reports: Path) -> bool:

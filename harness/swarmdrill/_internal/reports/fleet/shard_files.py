@@ -16,7 +16,7 @@ from swarmdrill._internal.reports import attempts, owned_files
 from swarmdrill._internal.reports.results.names import scenario_id_of, trial_label
 from swarmdrill._internal.reports.results.records import CHECKPOINTS_DIR, StoredRun, read_run
 
-# The scenarios of `certify` and `upgrade`. Their verdicts depend on more than the scenario's status.
+# The scenarios of `certify` and `upgrade`. Their verdicts need more than a status, so they cannot be merged as shards.
 _BATCH_SCENARIOS = ("procedure", "upgrade")
 
 
@@ -68,17 +68,18 @@ def _last_run_ids(directory: Path) -> Sequence[str]:
     """Return the last command's run ids: several for a merge, one for a drill, none if it failed early."""
     stored_ids = attempts.stored_run_ids(directory)  # oldest first
     attempt = attempts.read_last_attempt(directory)
-    if attempt is None:
+    if attempt is None:  # without that record, infer the runs from the directory's files
         merged_ids = {owned_files.stream_run_id(stream) for stream in owned_files.list_streams(directory)} - {""}
         return sorted(merged_ids) or stored_ids[-1:]
     if attempt.command == attempts.MERGE_COMMAND and not owned_files.read_start_times(directory, include_merged=False):
-        return attempt.runs
+        return attempt.runs  # no drill has started here since the merge
     new_ids = [id_ for id_ in stored_ids if id_ not in attempt.earlier]
     return new_ids[-1:]
 
 
 def find_killed_run(directory: Path) -> ShardRun | None:
     """Return the checkpoint of the last command in a directory, if that command stored no complete run."""
+    # Checkpoints are named by their run ids, which start with the time. So the greatest is the newest.
     checkpoint = max(directory.glob(f"results/{CHECKPOINTS_DIR}/*Z-*.json"), default=None)
     if checkpoint is None or checkpoint.stem <= max(attempts.stored_run_ids(directory), default=""):
         return None

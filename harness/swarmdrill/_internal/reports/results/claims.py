@@ -21,8 +21,7 @@ from swarmdrill._internal.base.serialization import FORBID_UNKNOWN_FIELDS, descr
 
 REGISTRY = Path(__file__).with_name("claims.toml")
 ClaimKind = Literal["claim", "trouble"]
-# The outcomes that can be expected of a claim. Unknown is never expected.
-ExpectedOutcome = Literal["held", "refuted", "varied"]
+ExpectedOutcome = Literal["held", "refuted", "varied"]  # an unknown outcome is never expected
 IsoDate = Annotated[str, Field(pattern=r"^([0-9]{4}-[0-9]{2}-[0-9]{2})?$")]
 NonEmpty = Annotated[str, Field(min_length=1)]
 
@@ -203,12 +202,12 @@ def outcome_word(id_: str, outcome: Outcome) -> Message:
 
 def describe_verdict(claims: Sequence[str], outcome: Outcome) -> Message:
     """Describe a verdict: "D6, D7 held", "moby#29180 reproduced; A9 held", or "check held" without claims."""
-    by_word: dict[Message, list[str]] = {}
+    ids_by_word: dict[Message, list[str]] = {}
     for id_ in claims:
-        by_word.setdefault(outcome_word(id_, outcome), []).append(id_)
-    if not by_word:
+        ids_by_word.setdefault(outcome_word(id_, outcome), []).append(id_)
+    if not ids_by_word:
         return message("check {outcome}", outcome=outcome)
-    verdicts = [message("{claims:,} {word}", claims=ids, word=word) for word, ids in by_word.items()]
+    verdicts = [message("{claims:,} {word}", claims=ids, word=word) for word, ids in ids_by_word.items()]
     return message("{verdicts:;}", verdicts=verdicts)
 
 

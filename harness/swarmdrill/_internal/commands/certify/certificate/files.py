@@ -61,10 +61,10 @@ def write(certificate: Certificate, directory: Path, key: Path, language: str = 
     directory.mkdir(parents=True, exist_ok=True)
     content = CERTIFICATE_ADAPTER.dump_json(certificate, indent=2) + b"\n"
     html = page.render(certificate, language).encode()
-    parts = {CERTIFICATE_FILE: content, PAGE_FILE: html, BADGE_FILE: page.render_badge(certificate).encode()}
-    envelope = signature.sign_envelope(json.loads(content), parts, signature.read_private_key(key))
-    for name, part in (*parts.items(), (ENVELOPE_FILE, envelope)):
-        (directory / name).write_bytes(part)
+    signed_files = {CERTIFICATE_FILE: content, PAGE_FILE: html, BADGE_FILE: page.render_badge(certificate).encode()}
+    envelope = signature.sign_envelope(json.loads(content), signed_files, signature.read_private_key(key))
+    for name, file_content in {**signed_files, ENVELOPE_FILE: envelope}.items():
+        (directory / name).write_bytes(file_content)
     history = directory / HISTORY_DIRECTORY
     history.mkdir(exist_ok=True)
     name = f"{certificate.issued:%Y%m%dT%H%M%SZ}-{hashlib.sha256(content).hexdigest()[:8]}"
@@ -97,7 +97,7 @@ def read_certificate_history(
             problems.append(message("{file} is not a certificate: {problem}", file=path, problem=why))
         else:
             digests.add(statement.digests.get(CERTIFICATE_FILE, ""))
-            if json_digest not in (None, statement.digests.get(CERTIFICATE_FILE)):
+            if json_digest is not None and json_digest != statement.digests.get(CERTIFICATE_FILE):
                 problems.append(message("{file} does not match its signature", file=json_file))
     unsigned = [path for path in _history_files(directory) if not path.with_suffix(SIGNATURE_SUFFIX).exists()]
     problems += [message("{file} has no signature file", file=path) for path in unsigned]
@@ -139,8 +139,9 @@ def _history_files(directory: Path) -> Sequence[Path]:
 def find_removed_disasters(
     certificates: Iterable[Certificate], *directories: Path
 ) -> Mapping[str, Sequence[DisasterName]]:
-    """Return, by drill name, the disasters that each drill has dropped since it last passed with none left out. The
-    earlier certificates are read from `directories`.
+    """Return, by drill name, the disasters that were removed from each drill file since its last complete pass.
+
+    A complete pass skipped no disaster (`left_out`). Earlier certificates are read from `directories`.
     """
     pending_by_name = {each.name: each for each in certificates}  # the drills whose last pass is still to be found
     removed = {}
@@ -183,7 +184,7 @@ def find_last_passes(certificates: Sequence[Certificate]) -> Mapping[str, Certif
         # A certificate that is dated in the future would satisfy any --max-age.
         if is_complete and disasters and age(certificate) > timedelta(0):
             newest_pass[certificate.name] = certificate
-        if not certificate.left_out:
+        if not certificate.left_out:  # it ran all disasters in its drill file, so later passes must cover them
             required_disasters[certificate.name] = disasters
     return newest_pass
 

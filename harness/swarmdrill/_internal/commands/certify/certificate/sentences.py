@@ -34,7 +34,7 @@ def trial_summary(result: DisasterResult) -> Iterator[Message]:
         high=high,
     )
     measured = result.measured
-    # `services` is the degraded service that probes measured. Without probes, the RTO ends when the services run.
+    # `services` (the time of degraded service) is None without probes. The RTO then ends when the services run.
     if any(each.services for each in measured):
         rto_label = message("time until users were served again (RTO)")
     else:
@@ -57,7 +57,6 @@ def trial_summary(result: DisasterResult) -> Iterator[Message]:
 
 
 def group_findings(certificate: Certificate, result: DisasterResult) -> list[list[StoredReason]]:
-    """Group a disaster's reasons, as `group_reasons` does."""
     return group_reasons(each for each in certificate.reasons if each.disaster == result.disaster)
 
 
@@ -75,7 +74,6 @@ def describe_reason(reason: StoredReason) -> Message:
 
 
 def append_omitted_count(text: Message, count: int) -> Message:
-    """Return `text`, with the number of similar items that are not shown."""
     return message("{text} (and {count} more)", text=text, count=count) if count else text
 
 
@@ -91,12 +89,13 @@ def introduce_step_errors(errors: StepErrors) -> Message:
 def describe_recovery_times(certificate: Certificate) -> Iterator[Message]:
     """Yield one line with the recovery time after each disaster that was restored. Trials give a median and a range."""
     restored = (each for each in certificate.disasters if each.verdict is DrillVerdict.RESTORES)
-    if times := [*map(_describe_recovery_time, restored)]:
+    if times := [_describe_recovery_time(each) for each in restored]:
         yield message("recovery time: {times:,}", times=times)
 
 
 def _describe_recovery_time(result: DisasterResult) -> Message:
-    if not (spread := median_and_range([rto(each) for each in result.measured], result.trials)):
+    spread = median_and_range([rto(each) for each in result.measured], result.trials)
+    if not spread:
         return message("not measured after {disaster}", disaster=result.disaster.value)
     if result.trials == 1:
         return message("{time} after {disaster}", time=spread.median.formatted, disaster=result.disaster.value)
