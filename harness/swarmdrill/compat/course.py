@@ -138,7 +138,6 @@ class Course:
 
     @classmethod
     def of(cls, order: DrillRequest, cluster: Cluster, client: Machine) -> "Course":
-        """Create the initial state for the drill request `order` on these machines."""
         new = DrillContext.create(order, cluster, client)
         return cls(order, client, new.roles, new.step_runner, new.procedure, new.monitor, aside=new.ignored_fields)
 
@@ -174,12 +173,12 @@ class Course:
 
 
 def deploy_stacks(course: Course) -> None:
-    """Deploy the user's stacks. Store in `course` the baseline (an observation of the healthy swarm), the required
-    probe responses, the image ids, and the canaries (a secret and a config with known content).
-    """
+    """Deploy the user's stacks, and store the resulting `baseline`, `expected`, `images` and `canaries` in `course`."""
     deployment = deploy_workload(course.context)
-    course.baseline, course.expected = deployment.baseline, deployment.required_responses
-    course.images, course.canaries = deployment.image_ids, deployment.canaries
+    course.baseline = deployment.baseline
+    course.expected = deployment.required_responses
+    course.images = deployment.image_ids
+    course.canaries = deployment.canaries
 
 
 def back_up(course: Course, number: int, *, restored: bool) -> bool:
@@ -188,9 +187,7 @@ def back_up(course: Course, number: int, *, restored: bool) -> bool:
 
 
 def check_backups(course: Course) -> None:
-    """Look for flaws in how the backups stopped and started Docker, and in the last backup's files. Add the findings to
-    `course.found`.
-    """
+    """Check how the backups stopped and started Docker, and the last one's files. Add findings to `course.found`."""
     course.watched = backup_checks.read_engine_activity(course.cast.cluster)
     with checking_backups(course.context, course.watched):
         pass  # the context manager runs the checks

@@ -13,16 +13,21 @@ def engine_start_line(time: str, entries: int) -> str:
 
 
 def test_start_is_found_after_the_clock_went_back() -> None:
-    logs = {"manager1": engine_start_line("12:00", 7), "manager2": engine_start_line("12:00", 7)}
+    logs = {"manager1": engine_start_line("12:00", entries=7), "manager2": engine_start_line("12:00", entries=7)}
+    # A stub cluster whose managers return the current content of `logs`.
     cluster: Any = SimpleNamespace(
         managers=[SimpleNamespace(name=name, engine_log=lambda _, name=name: logs[name]) for name in logs],
         on_each=lambda action, machines: {each.name: action(each) for each in machines},
     )
     raft_starts = RaftStarts.from_current_logs(cluster)
     # manager1's clock goes back, and its engine starts three times: first without a Raft log, then with one.
-    logs["manager1"] += engine_start_line("11:30", 0) + engine_start_line("11:31", 40) + engine_start_line("11:32", 50)
-    assert {name: len(each) for name, each in raft_starts.read_positions().items()} == {"manager1": 3, "manager2": 0}
-    assert {name: each.last_index for name, each in raft_starts.first_positions_with_log().items()} == {"manager1": 40}
+    logs["manager1"] += engine_start_line("11:30", entries=0)
+    logs["manager1"] += engine_start_line("11:31", entries=40)
+    logs["manager1"] += engine_start_line("11:32", entries=50)
+    start_counts = {name: len(starts) for name, starts in raft_starts.read_positions().items()}
+    assert start_counts == {"manager1": 3, "manager2": 0}
+    first_starts_with_log = raft_starts.first_positions_with_log()
+    assert {name: start.last_index for name, start in first_starts_with_log.items()} == {"manager1": 40}
     assert not raft_starts.reverted_managers()
 
     logs["manager2"] = ""  # a machine that is reverted to a snapshot loses log lines

@@ -34,6 +34,7 @@ COMPOSE = "services:\n  web:\n    image: nginx\n    ports: {ports}\n"
 
 @pytest.fixture
 def drill(tmp_path: Path) -> Path:
+    """The path of a valid drill.yaml, next to its Compose file."""
     (tmp_path / "compose.yaml").write_text(COMPOSE.format(ports="[]"), encoding="utf-8")
     file = tmp_path / "drill.yaml"
     file.write_text(DRILL, encoding="utf-8")
@@ -41,6 +42,7 @@ def drill(tmp_path: Path) -> Path:
 
 
 def parse_compose_text(tmp_path: Path, text: str, **variables: str) -> ComposeFile:
+    """Parse `text` as a Compose file, with these environment variables."""
     file = tmp_path / "compose.yaml"
     file.write_text(text, encoding="utf-8")
     return read_compose(file, variables)
@@ -77,6 +79,7 @@ class TestDrill:
         ],
     )
     def test_error_cites_the_file_line_and_column(self, drill: Path, old: str, new: str, error: str) -> None:
+        """Each row replaces the text `old` in `DRILL` with `new`."""
         assert old in DRILL
         drill.write_text(DRILL.replace(old, new, 1), encoding="utf-8")
         with pytest.raises(UsageProblem) as raised:
@@ -181,7 +184,5 @@ class TestCompose:
     ],
 )
 def test_variables_are_filled_in_as_docker_does(text: str, filled: str, tmp_path: Path) -> None:
-    assert (
-        parse_compose_text(tmp_path, "services: {web: {image: nginx}}", PORT="8080", EMPTY="").expand_variables(text)
-        == filled
-    )
+    compose_file = parse_compose_text(tmp_path, "services: {web: {image: nginx}}", PORT="8080", EMPTY="")
+    assert compose_file.expand_variables(text) == filled

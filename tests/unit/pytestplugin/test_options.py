@@ -1,4 +1,7 @@
-"""An error names an option the way the user gave it: as the typed flag, the variable or the ini key."""
+"""An error names an option the way the user gave it: as the typed flag, the variable or the ini key.
+
+`drill(directory, *arguments, **environment)` runs pytest with swarmdrill's plugin on sample scenarios.
+"""
 
 from pathlib import Path
 

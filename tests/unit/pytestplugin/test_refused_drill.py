@@ -3,7 +3,7 @@ a user's own file.
 
 `drill` runs the sample scenarios of fakes/drilled. There, REFUSE=1 makes the host check reject the run, BREAK=1 makes
 it find a broken engine, and DIE=1 makes the scenario `dies` kill its worker. `-k some` selects two passing
-scenarios, and `-k follower` one of them.
+scenarios, and `-k follower` one of them. The parameter `workers` holds pytest-xdist's arguments, if any.
 """
 
 import json

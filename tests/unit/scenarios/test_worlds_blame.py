@@ -1,9 +1,10 @@
 """Inject one fault into a simulated swarm. The scenario must notice the fault, and refute only the claim (statement
 about Docker) that the fault concerns.
 
-Strings such as "hot" name scenario cases in `DRILLS` or `UNPAIRED`; ids such as D4 are in claims.toml. `says` returns a
-claim's reported outcome. A `Setup` is a function that changes the simulation. `SetupAtVerdict(text, fault)` injects the
-fault just before the check whose description starts with `text`. `with_refusal` makes matching Docker commands fail.
+Strings such as "hot" name scenario cases in `DRILLS` or `UNPAIRED`; ids such as D4 are in claims.toml. A `Setup` is a
+function that changes the simulation (`world`). A verdict is the result of one check. `SetupAtVerdict(text, fault)`
+injects the fault just before the check whose description starts with `text`.
+`with_refusal(pattern, error)` makes the matching Docker commands fail. `DocumentProcedure` is the default cold backup.
 A `Deviation` is a way in which the simulated Docker misbehaves; `world.deviations` holds the active ones.
 """
 
@@ -93,7 +94,8 @@ def test_one_bad_hot_copy_fails_the_scenario_and_leaves_its_claims_unknown(
 
     result = run_case("hot", inject_after(HotBackup, "backup", spoil_backups_after_the_second))
     assert "every hot copy restores" in result.record.reason
-    assert (result.outcome_of("D4"), result.outcome_of("A11")) == (Outcome.UNKNOWN, Outcome.UNKNOWN)
+    assert result.outcome_of("D4") == Outcome.UNKNOWN
+    assert result.outcome_of("A11") == Outcome.UNKNOWN
 
 
 @pytest.mark.parametrize(("action", "outcome"), [("backup", Outcome.UNKNOWN), ("restore", Outcome.REFUTED)])
@@ -110,13 +112,11 @@ def test_manager_that_only_forwards_requests_is_not_up_to_date(run_case: RunCase
 
 
 def test_unrelated_force_new_cluster_error_does_not_confirm_the_issue(run_case: RunCase) -> None:
-    result = run_case(
-        "demoted leader",
-        combine_setups(
-            with_deviations(Deviation.NOBODY_FOLLOWS), with_refusal("swarm init .*", "address already in use")
-        ),
-    )
-    assert (result.outcome_of("moby#34384"), result.record.status) == (Outcome.UNKNOWN, "failed")
+    no_election = with_deviations(Deviation.NOBODY_FOLLOWS)
+    unrelated_error = with_refusal("swarm init .*", "address already in use")
+    result = run_case("demoted leader", combine_setups(no_election, unrelated_error))
+    assert result.outcome_of("moby#34384") == Outcome.UNKNOWN
+    assert result.record.status == "failed"
 
 
 @pytest.mark.parametrize(
@@ -125,12 +125,8 @@ def test_unrelated_force_new_cluster_error_does_not_confirm_the_issue(run_case: 
 def test_outage_caused_by_the_backup_leaves_the_restore_claim_unknown(
     case_name: str, claim: str, run_case: RunCase, inject_after: InjectAfter
 ) -> None:
-    result = run_case(
-        case_name,
-        inject_after(
-            DocumentProcedure, "backup", with_deviations(Deviation.TASKS_ARE_SILENT, Deviation.NOBODY_FOLLOWS)
-        ),
-    )
+    outage_without_election = with_deviations(Deviation.TASKS_ARE_SILENT, Deviation.NOBODY_FOLLOWS)
+    result = run_case(case_name, inject_after(DocumentProcedure, "backup", outage_without_election))
     assert "after the backup: users are not served" in result.record.reason
     assert result.outcome_of(claim) is Outcome.UNKNOWN
 
@@ -150,7 +146,8 @@ def test_swarm_that_serves_no_users_has_not_recovered(
 ) -> None:
     record = run_case(case_name, SetupAtVerdict(verdict, OUTAGE)).record
     assert "not served" in record.reason
-    assert (record.verdicts[-1].claim, record.verdicts[-1].outcome) == (refuted_claim, Outcome.REFUTED)
+    assert record.verdicts[-1].claim == refuted_claim
+    assert record.verdicts[-1].outcome == Outcome.REFUTED
 
 
 @pytest.mark.parametrize(
@@ -168,7 +165,8 @@ def test_outage_fails_the_scenario_but_refutes_no_unrelated_claim(
 ) -> None:
     result = run_case(case_name, SetupAtVerdict(verdict, OUTAGE))
     assert "not served" in result.record.reason
-    assert (result.record.status, result.outcome_of(claim)) == ("failed", Outcome.UNKNOWN)
+    assert result.record.status == "failed"
+    assert result.outcome_of(claim) == Outcome.UNKNOWN
 
 
 @pytest.mark.parametrize(
@@ -235,7 +233,8 @@ def test_alternative_restart_orders_report_unserved_users(
 def test_empty_task_database_scenario_fails_if_tasks_never_start(run_case: RunCase) -> None:
     tasks_never_start = combine_setups(stop_all_containers, with_deviations(Deviation.TASKS_NEVER_START))
     record = run_case("empty tasks", SetupAtVerdict("with an empty database", tasks_never_start)).record
-    assert (record.status, record.verdicts[-1].outcome) == ("failed", Outcome.REFUTED)
+    assert record.status == "failed"
+    assert record.verdicts[-1].outcome == Outcome.REFUTED
 
 
 def test_version_claim_is_unknown_if_the_stack_was_never_removed(run_case: RunCase, inject_after: InjectAfter) -> None:
@@ -253,7 +252,8 @@ def test_wal_file_lock_error_leaves_the_log_repair_claim_unknown(
     """The simulated engine does not repair its truncated log, but reports an unrelated error instead of `CUT_OFF`."""
     monkeypatch.setattr(wal, "CUT_OFF", "failed to open WAL: fileutil: file already locked")
     result = run_case("log mended", lambda world, _: world.deviations.remove(Deviation.LOGS_ARE_MENDED))
-    assert (result.outcome_of("swarmkit#2959"), result.record.status) == (Outcome.UNKNOWN, "failed"), str(result)
+    assert result.outcome_of("swarmkit#2959") == Outcome.UNKNOWN, str(result)
+    assert result.record.status == "failed", str(result)
     assert "already locked" in result.record.reason
 
 

@@ -30,8 +30,11 @@ IRREFUTABLE_VERDICT = "test_hot_copy: A11: the survival of more than one change 
 
 def scenario_names() -> list[str]:
     """Return the names of all scenario functions."""
-    top = ROOT / "scenarios"
-    modules = [load_scenario_module(str(file.relative_to(top).with_suffix(""))) for file in top.rglob("test_*.py")]
+    scenarios_directory = ROOT / "scenarios"
+    modules = [
+        load_scenario_module(str(file.relative_to(scenarios_directory).with_suffix("")))
+        for file in scenarios_directory.rglob("test_*.py")
+    ]
     return sorted(name for module in modules for name in vars(module) if name.startswith("test_"))
 
 
@@ -58,6 +61,7 @@ def tally(request: pytest.FixtureRequest) -> Iterator[Tally]:
 
 def setups_of(case_name: str) -> list[Setup]:
     """Return a paired case's distinct usual setups, followed by its opposite ones. `CASES` has both for each claim."""
+    # A pair runs the case `drill` with the setup `usual`, and `other_drill` (by default the same case) with `other`.
     usual = [pair.usual for pair in CASES.values() if pair.drill == case_name]
     opposite = [pair.other for pair in CASES.values() if (pair.other_drill or pair.drill) == case_name]
     return [*dict.fromkeys(usual), *opposite]
@@ -104,7 +108,7 @@ def test_negating_any_verdict_changes_the_reported_result(
     case_name: str, fake_time: FakeClock, tmp_path: Path, tally: Tally
 ) -> None:
     """The first simulation decides which verdicts to negate. Each negation must be detected in some simulation."""
-    undetected: set[VerdictLocation] | None = None
+    undetected: set[VerdictLocation] | None = None  # None until the first simulation has run
     for case, setup in simulations_for(case_name):
         recorder = VerdictHooks()
         original = ALL_CASES[case].run(fake_time, tmp_path, setup=setup, hooks=recorder)
@@ -137,8 +141,8 @@ def test_each_verdict_can_be_refuted(fake_time: FakeClock, tmp_path: Path) -> No
         extra_simulations = [(case_name, setup) for setup in EXTRA_SETUPS.get(case_name, ())]
         for case, setup in [*simulations_for(case_name), *extra_simulations]:
             hooks = VerdictHooks()
-            before = setup.begin(hooks) if isinstance(setup, SetupAtVerdict) else setup
-            ALL_CASES[case].run(fake_time, tmp_path, setup=before, hooks=hooks)
+            initial_setup = setup.begin(hooks) if isinstance(setup, SetupAtVerdict) else setup
+            ALL_CASES[case].run(fake_time, tmp_path, setup=initial_setup, hooks=hooks)
             label = case_name if case_name in UNPAIRED else Path(DRILLS[case].file).stem
             with_claims = hooks.results_with_claims
             without_claims = hooks.results_without_claims if case_name in UNPAIRED else {}

@@ -121,7 +121,7 @@ def wait_for_slot(directory: Path, slots: int, resource: Message, *, timeout: fl
     """
 
     def poll_position() -> Answer[None]:
-        ahead = sum(number < ticket for number in held_tickets(directory))
+        ahead = len([number for number in held_tickets(directory) if number < ticket])
         return Done(None) if ahead < slots else NotYet(message("{number} ahead in the queue", number=ahead))
 
     with take_ticket(directory) as ticket:
@@ -159,7 +159,7 @@ def held_tickets(directory: Path) -> list[int]:
 
 
 def _wait(what: Message, condition: Condition[None], timeout: float) -> None:
-    """Wait for other processes on this host. A timeout raises LabBroken, because it says nothing about a claim."""
+    """Wait for other processes on this host. A timeout raises LabBroken, because it says nothing about Docker."""
     try:
         wait_until(what, condition, timeout=timeout)
     except ConditionNotMet as problem:

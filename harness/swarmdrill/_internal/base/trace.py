@@ -20,15 +20,12 @@ _Value = TypeVar("_Value")
 
 @dataclass
 class Trace:
-    """The event bus. It hands each event to every subscriber, one at a time, in the order of emission.
-
-    A `filter` returns the event that the subscribers get instead, or None to withhold it.
-    """
+    """The event bus. It hands each event to every subscriber, one at a time, in the order of emission."""
 
     _subscribers: list[Subscriber] = field(default_factory=list)
     _lock: threading.RLock = field(default_factory=threading.RLock)
     _ids: Iterator[int] = field(default_factory=lambda: itertools.count(1))
-    filter: Callable[[Event], Event | None] | None = None
+    filter: Callable[[Event], Event | None] | None = None  # replaces each event, or withholds it by returning None
 
     def subscribe(self, subscriber: Subscriber) -> Callable[[], None]:
         """Add a subscriber, and return a function that removes it."""
@@ -54,7 +51,7 @@ class Trace:
 TRACE = Trace()
 # Suppresses events. Set in the threads that sample machines for the timeline: their commands are not part of the drill.
 EVENTS_SUPPRESSED: ContextVar[bool] = ContextVar("swarmdrill_unheard", default=False)
-# Hooks that run after a phase is announced and after it succeeds. Their time is not counted in the phase's duration.
+# Hooks that run after a phase (a major step) is announced and after it succeeds. Its duration excludes their time.
 PhaseHook = ContextVar[Callable[[], None] | None]
 BEFORE_PHASE: PhaseHook = ContextVar("swarmdrill_before_phase", default=None)
 AFTER_PHASE: PhaseHook = ContextVar("swarmdrill_after_phase", default=None)

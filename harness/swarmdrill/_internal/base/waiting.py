@@ -54,7 +54,6 @@ Condition = Callable[[], Answer[T]]
 
 
 def done_if(observation: Message, *, holds: bool) -> Answer[Message]:
-    """Return `Done(observation)` if `holds` is true, else `NotYet(observation)`."""
     return Done(observation) if holds else NotYet(observation)
 
 

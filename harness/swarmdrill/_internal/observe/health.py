@@ -16,8 +16,7 @@ from swarmdrill._internal.lab.swarm.machine import CAT_ENGINE_LOGS, FIND_DATA_RO
 # The health script takes under a second, or up to two with ten labs on two CPUs. A machine that needs longer than this
 # (before scaling) is too slow to judge, because its engine misses its own timeouts too.
 COMMAND_SECONDS = 10
-# The time allowed for another machine to refuse a connection.
-PEER_CONNECT_SECONDS = 3
+PEER_CONNECT_SECONDS = 3  # the time allowed for another machine to refuse a connection
 # The discard port (RFC 863). Nothing listens there, so a reachable machine refuses the connection at once.
 DISCARD_PORT = 9
 _AS_MACHINE_FAULT = {
@@ -48,7 +47,7 @@ _CURL = f"curl -sS --max-time {COMMAND_SECONDS // 2} --unix-socket {SOCKET}"
 # The files that hold a stopped engine's image names: for a graph driver, and for the containerd image store.
 _IMAGE_LISTS = '"$root"/image/*/repositories.json /var/lib/containerd/io.containerd.metadata.v1.bolt/meta.db'
 # Prints one line each: the unit's state, the engine's reply to a ping, free megabytes, Unix time, whether the workload
-# image exists, the number of unexpected restarts, and the addresses that cannot be reached.
+# image exists (`image` or `none`), the number of unexpected restarts, and the unreachable addresses among `$others`.
 _HEALTH_SCRIPT = f"""
 state=$(systemctl show docker.service --property=LoadState,ActiveState --value | paste -sd' ')
 echo "$state"
@@ -78,10 +77,7 @@ echo
 
 
 def read_health(cluster: Cluster, deliberate_faults: Collection[MachineFault] = ()) -> LabHealth:
-    """Read each powered-on machine's health.
-
-    The faults that the scenario injected (`Machine.taken`) and `deliberate_faults` are marked as intended.
-    """
+    """Read each powered-on machine's health. Mark its injected faults and the `deliberate_faults` as intended."""
     powered_on = [each for each in cluster.machines if InjectedFault.POWER not in each.taken]
 
     def read(machine: Machine) -> MachineHealth:
@@ -102,19 +98,19 @@ def _read_machine_health(machine: Machine, peer_addresses: Sequence[str]) -> Mac
     before = time.time()
     result = machine.run(script, why=message("check the lab's health"), timeout=COMMAND_SECONDS)
     after = time.time()
-    state, ping_reply, free_mb, clock, image, restarts, unreachable_peers = result.stdout.splitlines()
+    state, ping_reply, free_mb, machine_time, image_reply, restarts, unreachable_peers = result.stdout.splitlines()
     load_state, _, active_state = state.partition(" ")
     is_stopped_on_purpose = load_state == "masked" or InjectedFault.ENGINE in machine.taken
     is_down = not is_stopped_on_purpose and active_state not in ("active", "activating", "reloading", "deactivating")
     is_silent = state == "loaded active" and ping_reply != "OK"
-    is_clock_right = before - COMMAND_SECONDS < int(clock) < after + COMMAND_SECONDS
+    is_clock_right = before - COMMAND_SECONDS < int(machine_time) < after + COMMAND_SECONDS
+    has_exited = is_down or int(restarts) > 0  # the engine's log is large, so it is fetched only in this case
     return MachineHealth(
         machine.name,
         silent=(ping_reply or message("nothing")) if is_silent else "",
-        # The log is large, so fetch it only if the engine is down or was restarted.
-        exits=engine_log.engine_exits(machine.engine_log(0), running=not is_down) if is_down or int(restarts) else (),
+        exits=engine_log.engine_exits(machine.engine_log(0), running=not is_down) if has_exited else (),
         cut_off_from=tuple(unreachable_peers.split()),
         free_mb=int(free_mb),
-        clock_offset=0 if is_clock_right else int(clock) - after,
-        missing_image="" if image == "image" else WORKLOAD_IMAGE,
+        clock_offset=0 if is_clock_right else int(machine_time) - after,
+        missing_image="" if image_reply == "image" else WORKLOAD_IMAGE,
     )

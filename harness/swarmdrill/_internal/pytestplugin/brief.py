@@ -22,7 +22,6 @@ def is_brief(config: pytest.Config) -> bool:
 
 
 def status_words(config: pytest.Config) -> Mapping[ScenarioStatus, Message]:
-    """Return the progress output's word for each status."""
     # In a job (a session of a command such as `certify`), "broken" also covers an unknown verdict in a healthy lab.
     return {**STATUS_WORDS, "broken": message("unknown")} if job_of(config) else STATUS_WORDS
 

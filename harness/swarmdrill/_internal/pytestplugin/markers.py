@@ -10,7 +10,7 @@ import re
 import sys
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, fields
-from typing import TYPE_CHECKING, Any, Literal, TypeVar, get_args
+from typing import TYPE_CHECKING, Any, Literal, TypeVar, cast, get_args
 
 import pytest
 
@@ -28,7 +28,7 @@ Severity = Literal["blocker", "critical", "normal", "minor", "trivial"]
 # Prefixed, because other projects have their own `scenario` marker.
 MARKER, CASE_MARKER = "swarmdrill_scenario", "swarmdrill_case"
 # Ids stay in file names for years, so they must be easy to type in a shell and in a URL.
-_ID = re.compile(r"[a-z0-9]+(-[a-z0-9]+)*")
+_ID_PATTERN = re.compile(r"[a-z0-9]+(-[a-z0-9]+)*")
 
 
 @dataclass(frozen=True)
@@ -151,14 +151,13 @@ def scenario(
         location=_caller_location(),
         revision=revision,
     )
-    if problem := _find_problem(info):
+    if problem := _invalid_scenario_error(info):
         raise collection_error(info.location, problem)
 
     def mark(function: F) -> F:
         if not inspect.isfunction(function):
             raise collection_error(info.location, message("@scenario {id!r} must decorate a function", id=id))
-        marked: F = getattr(pytest.mark, MARKER).with_args(info)(function)
-        return marked
+        return cast(F, getattr(pytest.mark, MARKER).with_args(info)(function))
 
     return mark
 
@@ -198,8 +197,8 @@ def scenario_info_of_function(function: object) -> ScenarioInfo | None:
     return None
 
 
-def _find_problem(info: ScenarioInfo) -> Message:
-    if not _ID.fullmatch(info.id):
+def _invalid_scenario_error(info: ScenarioInfo) -> Message:
+    if not _ID_PATTERN.fullmatch(info.id):
         return message("id {id!r}: use lowercase letters, digits and hyphens, as in restore-one", id=info.id)
     if not info.title.strip():
         return message("scenario {id!r} has no title", id=info.id)

@@ -33,7 +33,6 @@ _STATUS_COLOURS = {
     events.StepStatus.FAILED: _RED,
     events.StepStatus.BROKEN: _YELLOW,
 }
-
 _STATUS_NOTES = {
     events.StepStatus.REFUSED: message("refused, as expected"),
     events.StepStatus.BROKEN: message("broken"),
@@ -100,7 +99,7 @@ class Console:
         # The phases around a failed one end with the same error, so print it only once.
         error = f": {self._render(event.error)}" if event.error and event.error != self._last_error else ""
         self._last_error = event.error
-        indent = "  " * self._depth(event.step)
+        indent = "  " * self._count_enclosing_phases(event.step)
         status_note = f" {self._render(_STATUS_NOTES[event.status])}" if event.status in _STATUS_NOTES else ""
         self._print_line(f"{indent}{symbol} {self._render(event.title)}  {event.duration:.1f} s{status_note}{error}")
 
@@ -141,7 +140,8 @@ class Console:
         inner = [step for step in self._open_steps.values() if step.id > phase.id and not step.phase]
         current_step = inner[-1].title if inner else NO_MESSAGE
         activity = self._render(self._current_wait.message if self._current_wait else current_step)
-        text = f"{'  ' * self._depth(phase.step)}  {self._render(phase.title)} {self._ellipsis} {activity}".rstrip()
+        indent = "  " * self._count_enclosing_phases(phase.step)
+        text = f"{indent}  {self._render(phase.title)} {self._ellipsis} {activity}".rstrip()
         # Leave the last column free: some terminals wrap there, and the line could then not be cleared.
         self._stream.write(CLEAR_LINE + self._truncate(text, terminal_width(self._stream) - 1))
         self._stream.flush()
@@ -169,13 +169,13 @@ class Console:
             self._has_status_line = False
 
     def _detail_indent(self, event: events.Event) -> str:
-        return "  " * max(1, self._depth(event.step))
+        return "  " * max(1, self._count_enclosing_phases(event.step))
 
-    def _depth(self, step: int) -> int:
-        """Return the number of open phases at and above `step`."""
+    def _count_enclosing_phases(self, step: int) -> int:
         depth = 0
         while step in self._open_steps:
-            depth += 1 if self._open_steps[step].phase else 0
+            if self._open_steps[step].phase:
+                depth += 1
             step = self._open_steps[step].step  # the parent's id
         return depth
 

@@ -17,9 +17,8 @@ class TraceExporter(Protocol):
 
 
 def create_trace_exporter() -> TraceExporter | None:
-    """Return a trace exporter, or None if no collector is configured or the extra `otel` is missing."""
     if any(process_environment().get(name) for name in ENDPOINT_VARIABLES):
-        with suppress(ImportError):
+        with suppress(ImportError):  # the extra `otel` is not installed
             # The import takes a fifth of a second, so it happens only when there is a collector.
             from swarmdrill._internal.reports.spans import create_span_exporter  # noqa: PLC0415
 

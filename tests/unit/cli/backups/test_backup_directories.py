@@ -1,6 +1,7 @@
 """`verify` and `inspect` on a directory that also holds failed backups, other hosts' files or unrelated archives.
 
-The "job" is the user's backup job. The directory `b` holds the backups; `day` dates a file. `tar()` is a good backup.
+The "job" is the user's backup job, and the directory `b` holds its backups. `save(path, content, day=1)` writes a file
+that is dated `day`. `tar()` and `zipped()` return a good backup of a manager, whose files are `STATE`.
 """
 
 import bz2
@@ -54,19 +55,23 @@ def worker_backup(node="w1", day=1):
 @pytest.mark.parametrize(
     ("good", "failed"),
     [
-        ("manager1-Mon.tar.gz", "manager1-Tue.tar.gz"),
-        ("Monday/manager1.tar.gz", "Tuesday/manager1.tar.gz"),
-        ("monday.tgz", "tuesday.tgz"),
-        ("swarm_31Dec2026.tar.gz", "swarm_01Jan2027.tar.gz"),
-        ("swarm-Mo.tar.gz", "swarm-Di.tar.gz"),
-        ("swarm-月曜日.tar.gz", "swarm-火曜日.tar.gz"),
-        ("swarm-3fa9c1d.tar.gz", "swarm-0451277.tar.gz"),
-        ("swarm-1b4e28ba-2fa1-11d2-883f-b9a761bde3fb.tar", "swarm-f81d4fae-7dec-abcd-a765-00a0c91e6bf6.tar"),
-        ("swarm.x7Kq2Z.tar.gz", "swarm.Pm4tYw.tar.gz"),
-        ("swarm-20261228T0300Z.tar.gz", "swarm-2026-12-29.tgz"),
-        ("weekly/swarm.tar.gz", "daily/swarm.tar.gz"),
-        ("swarm.tar.gz.bak", "swarm.tar.gz"),
-        ("swarm-Mon.gz", "swarm-Tue.gz"),
+        pytest.param("manager1-Mon.tar.gz", "manager1-Tue.tar.gz", id="weekday suffix"),
+        pytest.param("Monday/manager1.tar.gz", "Tuesday/manager1.tar.gz", id="weekday directory"),
+        pytest.param("monday.tgz", "tuesday.tgz", id="weekday only"),
+        pytest.param("swarm_31Dec2026.tar.gz", "swarm_01Jan2027.tar.gz", id="date with month name"),
+        pytest.param("swarm-Mo.tar.gz", "swarm-Di.tar.gz", id="German weekday"),
+        pytest.param("swarm-月曜日.tar.gz", "swarm-火曜日.tar.gz", id="Japanese weekday"),
+        pytest.param("swarm-3fa9c1d.tar.gz", "swarm-0451277.tar.gz", id="commit hash"),
+        pytest.param(
+            "swarm-1b4e28ba-2fa1-11d2-883f-b9a761bde3fb.tar",
+            "swarm-f81d4fae-7dec-abcd-a765-00a0c91e6bf6.tar",
+            id="UUID",
+        ),
+        pytest.param("swarm.x7Kq2Z.tar.gz", "swarm.Pm4tYw.tar.gz", id="mktemp suffix"),
+        pytest.param("swarm-20261228T0300Z.tar.gz", "swarm-2026-12-29.tgz", id="changed date format"),
+        pytest.param("weekly/swarm.tar.gz", "daily/swarm.tar.gz", id="retention directory"),
+        pytest.param("swarm.tar.gz.bak", "swarm.tar.gz", id="rotated copy"),
+        pytest.param("swarm-Mon.gz", "swarm-Tue.gz", id="gz without tar"),
     ],
 )
 def test_verify_fails_on_a_newest_backup_without_swarm_state_under_any_naming_scheme(run, good, failed):
@@ -81,12 +86,12 @@ def test_verify_fails_on_a_newest_backup_without_swarm_state_under_any_naming_sc
 @pytest.mark.parametrize(
     ("good", "other"),
     [
-        ("manager1-Mon.tar.gz", "postgres-Tue.tar.gz"),
-        ("manager1-Mon.tar.gz", "manager1-volumes-Tue.tar.gz"),
-        ("manager1-swarm.tar.gz", "manager1-pg16dump.tar.gz"),
-        ("state/manager1.tar.gz", "volumes/manager1.tar.gz"),
-        ("2026-12-29.tar.gz", "2026-12-29.zip"),
-        ("manager1/2026-12-29.tar.gz", f"manager1/{'3f' * 32}.tar.gz"),
+        pytest.param("manager1-Mon.tar.gz", "postgres-Tue.tar.gz", id="other prefix"),
+        pytest.param("manager1-Mon.tar.gz", "manager1-volumes-Tue.tar.gz", id="extra word"),
+        pytest.param("manager1-swarm.tar.gz", "manager1-pg16dump.tar.gz", id="other word"),
+        pytest.param("state/manager1.tar.gz", "volumes/manager1.tar.gz", id="other directory"),
+        pytest.param("2026-12-29.tar.gz", "2026-12-29.zip", id="other format"),
+        pytest.param("manager1/2026-12-29.tar.gz", f"manager1/{'3f' * 32}.tar.gz", id="digest instead of date"),
     ],
 )
 def test_a_newer_archive_of_another_backup_job_is_skipped(run, good, other):

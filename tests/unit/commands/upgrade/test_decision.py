@@ -5,8 +5,9 @@
 seconds.
 
 - `successful_upgrade`: `roster` is the swarm's size, `way_back` the rollback results, and `pace` the lab's slowdown
-factor.
-  `cut_short` is why the run ended early, `silent` lists unmonitored targets, and `untried` the cases not tested.
+  factor. `cut_short` is why the run ended early, `silent` lists unmonitored targets, and `untried` the cases not
+  tested. `compared` is whether the upgraded swarm was compared with the baseline.
+- `RollbackMethod`: `ENGINES` only downgrades Docker, and `BACKUP` restores the pre-upgrade backup.
 - `step`: `problem`, `discovery`, `serving`, `members` and `ingress` hold failures. `unmanaged` is the management
   outage, and `led` is whether the step included the leader.
 - `Requests`: `gap` is the longest interval between requests. `late` is the load generator's lag (99th percentile),
@@ -56,6 +57,11 @@ def request_with(**options: Any) -> UpgradeRequest:
     return UpgradeRequest(VERSIONS, MOVES, **options)
 
 
+def outcome_with(**changed: Any) -> UpgradeOutcome:
+    """Return the outcome of an upgrade that is successful except for the `changed` results."""
+    return decide_outcome(successful_upgrade(**changed))
+
+
 def failed_rollback(method: RollbackMethod, error: str) -> RollbackResult:
     """Return the result of a rollback that failed after step 1."""
     return RollbackResult(method, after=1, works=False, found=error)
@@ -69,9 +75,7 @@ def write_reports(outcome: UpgradeOutcome, directory: Path) -> None:
 
 
 def test_the_page_is_japanese_and_its_json_english(tmp_path: Path) -> None:
-    outcome = decide_outcome(
-        successful_upgrade(steps=[step(problem=message("{program} is missing", program="dockerd"))])
-    )
+    outcome = outcome_with(steps=[step(problem=message("{program} is missing", program="dockerd"))])
     with using_language("ja"):
         write_reports(outcome, tmp_path)
     for name in (page.HTML_FILE, page.MARKDOWN_FILE):
@@ -81,8 +85,9 @@ def test_the_page_is_japanese_and_its_json_english(tmp_path: Path) -> None:
 
 class TestDecision:
     def test_outages_and_failed_requests_alone_are_a_go(self) -> None:
-        outcome = decide_outcome(successful_upgrade())
-        assert (outcome.verdict, outcome.reasons) == (Decision.GO, [])
+        outcome = outcome_with()
+        assert outcome.verdict == Decision.GO
+        assert outcome.reasons == []
         assert outcome.not_covered
 
     @pytest.mark.parametrize(
@@ -138,7 +143,7 @@ class TestDecision:
         ],
     )
     def test_each_regression_is_a_no_go(self, changed: dict[str, Any], reason: str) -> None:
-        outcome = decide_outcome(successful_upgrade(**changed))
+        outcome = outcome_with(**changed)
         assert outcome.verdict is Decision.NO_GO
         assert reason in "\n".join(outcome.reasons)
 
@@ -204,38 +209,34 @@ class TestDecision:
         ],
     )
     def test_incomplete_run_is_unknown(self, changed: dict[str, Any], reason: str) -> None:
-        outcome = decide_outcome(successful_upgrade(**changed))
+        outcome = outcome_with(**changed)
         assert outcome.verdict is Decision.UNKNOWN
         assert reason in "\n".join(outcome.reasons)
 
     def test_stalled_load_generator_matters_only_near_a_limit(self) -> None:
         distant_limits = request_with(max_outage=3.0, max_failed=60)
-        assert decide_outcome(successful_upgrade(requests=STALLED_LOAD, request=distant_limits)).verdict is Decision.GO
+        assert outcome_with(requests=STALLED_LOAD, request=distant_limits).verdict is Decision.GO
         long_outage = replace(STALLED_LOAD, outages={"page": 5.0})
-        assert (
-            decide_outcome(successful_upgrade(requests=long_outage, request=distant_limits)).verdict is Decision.NO_GO
-        )
+        assert outcome_with(requests=long_outage, request=distant_limits).verdict is Decision.NO_GO
 
     def test_busy_host_explains_a_timeout_but_not_a_loss(self) -> None:
         timeout = timeout_finding(message("b does not run"))
-        only_timeout = decide_outcome(successful_upgrade(requests=OVERLOADED_LOAD, changes=[timeout]))
+        only_timeout = outcome_with(requests=OVERLOADED_LOAD, changes=[timeout])
         assert only_timeout.verdict is Decision.UNKNOWN
         assert "b does not run" in only_timeout.reasons
 
         loss = difference_finding(message("a is lost"))
-        timeout_and_loss = decide_outcome(successful_upgrade(requests=OVERLOADED_LOAD, changes=[timeout, loss]))
+        timeout_and_loss = outcome_with(requests=OVERLOADED_LOAD, changes=[timeout, loss])
         assert timeout_and_loss.verdict is Decision.NO_GO
         assert timeout_and_loss.reasons[0] == "a is lost"
 
     def test_busy_host_does_not_explain_a_changed_membership(self) -> None:
-        outcome = decide_outcome(
-            successful_upgrade(requests=OVERLOADED_LOAD, steps=[step(members="m is not a member")])
-        )
+        outcome = outcome_with(requests=OVERLOADED_LOAD, steps=[step(members="m is not a member")])
         assert outcome.causes == ["members-changed"]
 
     @pytest.mark.parametrize(("late", "verdict"), [(0.3, Decision.GO), (0.5, Decision.UNKNOWN)])
     def test_allowed_lag_scales_with_the_labs_pace(self, late: float, verdict: Decision) -> None:
-        assert decide_outcome(successful_upgrade(requests=Requests(sent=900, late=late), pace=4)).verdict is verdict
+        assert outcome_with(requests=Requests(sent=900, late=late), pace=4).verdict is verdict
 
     def test_lab_failure_keeps_an_earlier_no_go(self) -> None:
         lab_failure = "ssh: no route"
@@ -254,7 +255,7 @@ class TestDecision:
 )
 def test_quorum_loss_is_excused_only_if_a_majority_is_upgraded(machines: str, causes: list[str]) -> None:
     steps = [replace(step(unmanaged=600.0), machines=machines.split())]
-    assert decide_outcome(successful_upgrade(steps=steps, roster=SwarmSize(managers=5, workers=2))).causes == causes
+    assert outcome_with(steps=steps, roster=SwarmSize(managers=5, workers=2)).causes == causes
 
 
 @pytest.mark.parametrize(
@@ -272,30 +273,24 @@ def test_long_management_outage_is_excused_only_for_the_leader(
     managers: int, leaderless: float | None, unmanaged: float, causes: list[str]
 ) -> None:
     steps = [step(leaderless=leaderless, unmanaged=unmanaged, led=leaderless is not None)]
-    assert (
-        decide_outcome(successful_upgrade(steps=steps, roster=SwarmSize(managers=managers, workers=0))).causes == causes
-    )
+    assert outcome_with(steps=steps, roster=SwarmSize(managers=managers, workers=0)).causes == causes
 
 
 def test_later_election_does_not_excuse_a_followers_quorum_loss() -> None:
     follower_step = step(leaderless=56.0, unmanaged=55.0)
-    outcome = decide_outcome(successful_upgrade(steps=[follower_step], roster=SwarmSize(managers=3, workers=0)))
+    outcome = outcome_with(steps=[follower_step], roster=SwarmSize(managers=3, workers=0))
     assert outcome.causes == ["quorum-lost"]
 
 
 @pytest.mark.parametrize(("outage", "verdict"), [(0, Decision.UNKNOWN), (3.5, Decision.UNKNOWN), (6, Decision.NO_GO)])
 def test_outage_limit_is_undecided_if_requests_are_too_far_apart(outage: float, verdict: Decision) -> None:
     limited = request_with(max_outage=2.0)
-    assert (
-        decide_outcome(
-            successful_upgrade(requests=Requests(sent=90, failed=0, outages={"page": outage}, gap=3.5), request=limited)
-        ).verdict
-        is verdict
-    )
+    sparse_requests = Requests(sent=90, failed=0, outages={"page": outage}, gap=3.5)
+    assert outcome_with(requests=sparse_requests, request=limited).verdict is verdict
 
 
 def test_point_of_no_return_requires_a_tested_restore() -> None:
-    outcome = decide_outcome(successful_upgrade(way_back=[failed_rollback(RollbackMethod.ENGINES, "refused")]))
+    outcome = outcome_with(way_back=[failed_rollback(RollbackMethod.ENGINES, "refused")])
     assert page.rollback_summary(outcome) == ""
 
 
@@ -305,7 +300,7 @@ def test_refused_request_removes_the_reports_of_the_previous_run(
 ) -> None:
     monkeypatch.setenv(STATE_VARIABLE, str(tmp_path / "state"))
     reports = tmp_path / "reports"
-    write_reports(decide_outcome(successful_upgrade()), reports)
+    write_reports(outcome_with(), reports)
     argv = ["upgrade", "--from=26.1.5", "--to=28.5.2", f"--reports-dir={reports}", bad_option.format(tmp_path)]
     assert main.main(argv) == ExitStatus.BAD_REQUEST
     assert not [*reports.iterdir()]
@@ -313,45 +308,48 @@ def test_refused_request_removes_the_reports_of_the_previous_run(
 
 def test_lag_during_the_steps_does_not_excuse_a_failed_restore() -> None:
     rollbacks = [failed_rollback(RollbackMethod.BACKUP, "secret/token is lost")]
-    assert decide_outcome(successful_upgrade(requests=Requests(sent=900, late=0.11), way_back=rollbacks)).causes == [
-        "no-way-back"
-    ]
+    assert outcome_with(requests=Requests(sent=900, late=0.11), way_back=rollbacks).causes == ["no-way-back"]
 
 
 @pytest.mark.parametrize(("second_manager", "is_covered"), [("manager1", False), ("manager2", True)])
 def test_mixed_version_coverage_needs_calls_through_both_versions(
     second_manager: str, is_covered: bool, tmp_path: Path
 ) -> None:
-    outcome = decide_outcome(
-        successful_upgrade(steps=[step(calls=[Call("deploy", "manager1"), Call("deploy", second_manager)])])
-    )
+    outcome = outcome_with(steps=[step(calls=[Call("deploy", "manager1"), Call("deploy", second_manager)])])
     write_reports(outcome, tmp_path)
-    assert ("management commands on managers with different versions" not in outcome.not_covered) == is_covered
-    assert (
-        "2 commands were run on managers of either version" in (tmp_path / page.MARKDOWN_FILE).read_text()
-    ) == is_covered
+    is_listed_as_not_covered = "management commands on managers with different versions" in outcome.not_covered
+    assert is_listed_as_not_covered != is_covered
+    markdown = (tmp_path / page.MARKDOWN_FILE).read_text()
+    assert ("2 commands were run on managers of either version" in markdown) == is_covered
 
 
-def test_untested_cases_are_listed_as_not_covered() -> None:
-    assert set(NEEDS_FULL_DEPTH) < set(decide_outcome(successful_upgrade()).not_covered)
+def test_default_depth_lists_the_full_depth_cases_as_not_covered() -> None:
+    assert set(NEEDS_FULL_DEPTH) < set(outcome_with().not_covered)
+
+
+def test_full_depth_lists_an_early_end_and_untested_cases_as_not_covered() -> None:
     full = request_with(depth=Depth.FULL)
-    assert "the drill ended early" in decide_outcome(successful_upgrade(request=full)).not_covered[0]
-    assert (
-        decide_outcome(successful_upgrade(request=full, untried=[message("a power cut")])).not_covered[1]
-        == "a power cut"
-    )
+    assert "the drill ended early" in outcome_with(request=full).not_covered[0]
+    assert outcome_with(request=full, untried=[message("a power cut")]).not_covered[1] == "a power cut"
 
 
 @pytest.mark.parametrize(
     # `works` has, by step number, whether a downgrade alone works, and whether a restore of the backup works.
     ("works", "expected"),
     [
-        ({1: (True, True), 2: (False, True)}, "Rollback works after every step."),
-        ({2: (True, True)}, "Rollback works after step 2; other steps were not tested."),
-        ({2: (False, False), 1: (True, False)}, "Point of no return: step 2 (manager2 to 28.5.2). No tested"),
-        (
+        pytest.param({1: (True, True), 2: (False, True)}, "Rollback works after every step.", id="all work"),
+        pytest.param(
+            {2: (True, True)}, "Rollback works after step 2; other steps were not tested.", id="only step 2 tested"
+        ),
+        pytest.param(
+            {2: (False, False), 1: (True, False)},
+            "Point of no return: step 2 (manager2 to 28.5.2). No tested",
+            id="fails at step 2",
+        ),
+        pytest.param(
             {2: (False, False)},
             "Point of no return: step 2 (manager2 to 28.5.2) or earlier (not all earlier steps were tested).",
+            id="fails at step 2 and step 1 is untested",
         ),
     ],
 )
@@ -362,16 +360,13 @@ def test_point_of_no_return_is_the_first_step_without_a_rollback(
     for number, (downgrade_works, restore_works) in works.items():
         rollbacks.append(RollbackResult(RollbackMethod.ENGINES, after=number, works=downgrade_works, found=""))
         rollbacks.append(RollbackResult(RollbackMethod.BACKUP, after=number, works=restore_works, found=""))
-    assert page.rollback_summary(
-        decide_outcome(successful_upgrade(steps=[step(), step()], way_back=rollbacks))
-    ).startswith(expected)
+    outcome = outcome_with(steps=[step(), step()], way_back=rollbacks)
+    assert page.rollback_summary(outcome).startswith(expected)
 
 
 @pytest.mark.parametrize("tampered_file", [None, page.JSON_FILE, page.HTML_FILE, page.MARKDOWN_FILE])
 def test_signature_verifies_only_if_no_report_was_changed(tampered_file: str | None, tmp_path: Path) -> None:
-    write_reports(
-        decide_outcome(successful_upgrade(changes=[difference_finding(message("config/page is lost"))])), tmp_path
-    )
+    write_reports(outcome_with(changes=[difference_finding(message("config/page is lost"))]), tmp_path)
     if tampered_file:
         (tmp_path / tampered_file).write_text("GO", encoding="utf-8")
     status = main.main(["verify-certificate", str(tmp_path / page.ENVELOPE_FILE), f"--key={tmp_path}.key.pub"])
@@ -386,12 +381,12 @@ def test_page_reports_mixed_versions_only_if_calls_used_both(
     tmp_path: Path, managers: list[str], expected: str
 ) -> None:
     calls = [Call("deploy", each) for each in managers]
-    write_reports(decide_outcome(successful_upgrade(steps=[step(calls=calls)])), tmp_path)
+    write_reports(outcome_with(steps=[step(calls=calls)]), tmp_path)
     assert expected in (tmp_path / page.HTML_FILE).read_text(encoding="utf-8")
 
 
 def test_page_claims_only_what_was_tested(tmp_path: Path) -> None:
-    outcome = decide_outcome(successful_upgrade(steps=[], compared=False, way_back=[]))
+    outcome = outcome_with(steps=[], compared=False, way_back=[])
     assert outcome.verdict is Decision.UNKNOWN
     write_reports(outcome, tmp_path)
     html = (tmp_path / page.HTML_FILE).read_text(encoding="utf-8")
@@ -402,11 +397,9 @@ def test_page_claims_only_what_was_tested(tmp_path: Path) -> None:
 
 def test_decision_is_written_in_human_and_machine_readable_formats(tmp_path: Path) -> None:
     refused = Call("scale", "manager1", "rpc error: <unknown>")
-    outcome = decide_outcome(
-        successful_upgrade(
-            steps=[step(calls=[refused], leaderless=12.0, unmanaged=11.5, led=True)],
-            changes=[difference_finding(message("a <b> is lost"))],
-        )
+    outcome = outcome_with(
+        steps=[step(calls=[refused], leaderless=12.0, unmanaged=11.5, led=True)],
+        changes=[difference_finding(message("a <b> is lost"))],
     )
     write_reports(outcome, tmp_path)
     assert UPGRADE_ADAPTER.validate_json((tmp_path / page.JSON_FILE).read_bytes()) == outcome
@@ -429,10 +422,10 @@ def test_decision_is_written_in_human_and_machine_readable_formats(tmp_path: Pat
 def test_lag_in_one_step_explains_its_timeouts_and_outages(late: float, verdict: Decision) -> None:
     requests = Requests(sent=90, late=late)
     limited = request_with(max_outage=0)
-    assert decide_outcome(successful_upgrade(steps=[step(serving="web is down", requests=requests)])).verdict is verdict
-    assert decide_outcome(successful_upgrade(steps=[step(requests=requests)], request=limited)).verdict is verdict
+    assert outcome_with(steps=[step(serving="web is down", requests=requests)]).verdict is verdict
+    assert outcome_with(steps=[step(requests=requests)], request=limited).verdict is verdict
 
 
 @pytest.mark.parametrize(("call", "verdict"), [("deploy", Decision.UNKNOWN), ("join", Decision.GO)])
 def test_failed_deploy_after_the_last_step_is_unknown_but_a_failed_join_is_a_go(call: str, verdict: Decision) -> None:
-    assert decide_outcome(successful_upgrade(steps=[step(calls=[Call(call, "manager1", "no")])])).verdict is verdict
+    assert outcome_with(steps=[step(calls=[Call(call, "manager1", "no")])]).verdict is verdict

@@ -18,10 +18,13 @@ from fakes.logs.backup_builder import UNLOCK_KEY, BackupBuilder
 from swarmdrill._internal.base.locations import STATE_VARIABLE
 from swarmdrill._internal.cli import main
 
+CENTURY_DAYS = 36500  # a certificate lifetime that outlasts these tests
 # The documentation's example rule, `old-log-agent`.
 EXAMPLE_RULE = (ROOT / "docs/upgrade-risks.md").read_text(encoding="utf-8").split("```toml\n")[1].split("```")[0]
 # One service that mounts the Docker socket. %s is its image.
 STACK_TEMPLATE = "services:\n  app: {image: '%s', volumes: ['/run/docker.sock:/s']}\nsecrets: {key: {file: missing}}"
+# The inputs that the tests name in options: stacks (.yaml), daemon.json files (.json), custom rules (.toml) and keys.
+# Docker 29.0 rejects the API version of Traefik 2.11 in old.yaml (rule `traefik-api`).
 FILES = {
     "old.yaml": STACK_TEMPLATE % "traefik:${TRAEFIK_TAG:-v2.11.2}",
     "agent.yaml": STACK_TEMPLATE % "team/log-agent:4.1",
@@ -135,7 +138,7 @@ def test_passed_checks_appear_only_with_verbose(upgrade):
     ],
 )
 def test_the_next_command_continues_with_the_same_inputs(upgrade, options, command):
-    BackupBuilder(days=36500).write_to(Path("swarm"))
+    BackupBuilder(days=CENTURY_DAYS).write_to(Path("swarm"))
     assert upgrade(options).output.splitlines()[-1] == f"  swarmdrill upgrade {command}"
 
 
@@ -170,6 +173,7 @@ def test_variables_come_from_the_environment(upgrade, monkeypatch):
     ],
 )
 def test_an_image_pattern_may_be_a_whole_reference(upgrade, pattern, image, mark):
+    """The example rule gets `pattern` as its image, and is checked against a service that runs `image`."""
     Path("own.toml").write_text(EXAMPLE_RULE.replace('"*/log-agent", tag = "<4.2"', f'"{pattern}"'))
     Path("own.yaml").write_text(STACK_TEMPLATE % image)
     output = upgrade("--to=29.0.0 --stack=own.yaml --rules=own.toml").output
@@ -181,16 +185,16 @@ def test_an_image_pattern_may_be_a_whole_reference(upgrade, pattern, image, mark
     # The service's `environment` and the shell's DOCKER_API_VERSION. Docker 29.0 rejects API 1.40, but not 1.44.
     ("environment", "exported", "status", "is_unset"),
     [
-        ("[DOCKER_API_VERSION]", "1.40", 1, False),
-        ("[DOCKER_API_VERSION=]", "1.40", 1, False),
-        ("{DOCKER_API_VERSION: }", "1.40", 1, False),
-        ("['${NAME:-DOCKER_API_VERSION}=1.40']", "", 1, False),
-        ("[DOCKER_API_VERSION]", "1.44", 0, False),
-        ("[DOCKER_API_VERSION=1.44]", "1.40", 0, False),
-        ("[PASSWORD]", "1.40", 0, False),
-        ("{PASSWORD: }", "1.40", 0, False),
-        ("[DOCKER_API_VERSION]", "", 0, True),
-        ("{DOCKER_API_VERSION: }", "", 0, True),
+        pytest.param("[DOCKER_API_VERSION]", "1.40", 1, False, id="inherited"),
+        pytest.param("[DOCKER_API_VERSION=]", "1.40", 1, False, id="inherited by empty value"),
+        pytest.param("{DOCKER_API_VERSION: }", "1.40", 1, False, id="inherited by null"),
+        pytest.param("['${NAME:-DOCKER_API_VERSION}=1.40']", "", 1, False, id="interpolated name"),
+        pytest.param("[DOCKER_API_VERSION]", "1.44", 0, False, id="inherited new version"),
+        pytest.param("[DOCKER_API_VERSION=1.44]", "1.40", 0, False, id="own value wins"),
+        pytest.param("[PASSWORD]", "1.40", 0, False, id="other variable"),
+        pytest.param("{PASSWORD: }", "1.40", 0, False, id="other variable by null"),
+        pytest.param("[DOCKER_API_VERSION]", "", 0, True, id="not exported"),
+        pytest.param("{DOCKER_API_VERSION: }", "", 0, True, id="not exported by null"),
     ],
 )
 def test_the_api_version_can_come_from_the_environment(upgrade, monkeypatch, environment, exported, status, is_unset):
@@ -205,14 +209,14 @@ def test_the_api_version_can_come_from_the_environment(upgrade, monkeypatch, env
 
 @pytest.mark.parametrize("path", ["-", "backup.zip/swarm"])
 def test_a_backup_can_be_piped_or_lie_inside_an_archive(upgrade, monkeypatch, path):
-    BackupBuilder(days=36500).write_to(Path("swarm"))
+    BackupBuilder(days=CENTURY_DAYS).write_to(Path("swarm"))
     archive = Path(shutil.make_archive("backup", "zip", base_dir="swarm"))
     monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO(archive.read_bytes())))
     assert "(known-risks, backup)" in upgrade(f"--to=27.5.1 -v --backup={path}").output
 
 
-def test_a_locked_backup_needs_its_key_and_a_damaged_one_never_passes(upgrade):
-    backup = BackupBuilder(locked=True, days=36500).write_to(Path("swarm"))
+def test_a_locked_backup_needs_its_key(upgrade):
+    BackupBuilder(locked=True, days=CENTURY_DAYS).write_to(Path("swarm"))
     options = "--to=27.5.1 -v --backup=swarm"
     code, output = upgrade(options)
     assert code == 2
@@ -220,8 +224,11 @@ def test_a_locked_backup_needs_its_key_and_a_damaged_one_never_passes(upgrade):
     assert "Check the unlock key" in upgrade(f"{options} --unlock-key-file=wrong-key").output
     assert "(known-risks, backup)" in upgrade(f"{options} --unlock-key-file=key").output
 
-    next(backup.rglob("*.wal")).unlink()  # damage the backup by removing its Raft log
-    code, output = upgrade(f"{options} --unlock-key-file=key")
+
+def test_a_backup_without_its_raft_log_passes_no_check(upgrade):
+    backup = BackupBuilder(locked=True, days=CENTURY_DAYS).write_to(Path("swarm"))
+    next(backup.rglob("*.wal")).unlink()
+    code, output = upgrade("--to=27.5.1 -v --backup=swarm --unlock-key-file=key")
     assert code == 1
     assert "✓" not in output
 

@@ -36,6 +36,6 @@ def test_changed_file_is_reported(engine: FakeEngine, path: str) -> None:
 
 def test_service_is_removed_before_its_secret_and_config(engine: FakeEngine) -> None:
     Canaries().remove(cluster(machine("manager1", engine)))
-    # `lines` are the commands run in the machine's shell, and `asked` those of this host's client.
+    # The service is removed in the machine's shell, and the other objects by this host's Docker client.
     assert engine.shell_commands == ["service rm canary"]
     assert engine.client_calls == [("secret", "rm", "canary"), ("config", "rm", "canary")]

@@ -1,4 +1,4 @@
-"""Test how a stack is recognized as running (present) or removed (gone) from a manager's reports, and the wait for a
+"""Test how a stack is recognized as running or removed (gone) from a manager's reports, and the wait for a
 stack to run.
 """
 
@@ -32,7 +32,7 @@ def manager(fake_engine: FakeEngine) -> FakeEngine:
     return fake_engine
 
 
-def test_running_stack_is_present(manager: FakeEngine) -> None:
+def test_stack_with_a_task_for_each_service_is_running(manager: FakeEngine) -> None:
     view = STACK.view(manager)
     assert view == StackView(
         "manager1",
@@ -75,7 +75,7 @@ class TestWaitRunning:
     [task("t2", "test_db", state="Preparing"), task("t2", "test_db", desired="Shutdown")],
     ids=["starting", "being shut down"],
 )
-def test_stack_is_not_present_while_a_service_has_no_running_task(
+def test_stack_is_not_running_while_a_service_has_no_running_task(
     manager: FakeEngine, db_task: dict[str, object]
 ) -> None:
     manager.set_rows("service ps", task("t1", "test_web"), db_task)
@@ -88,9 +88,8 @@ def test_stack_is_not_present_while_a_service_has_no_running_task(
 def test_stack_without_objects_is_gone(fake_engine: FakeEngine) -> None:
     view = STACK.view(fake_engine)
     assert view.is_gone
-    assert not [command for command in fake_engine.client_calls if command[0].startswith("service ps")], (
-        "tasks are not listed without services"
-    )
+    task_listings = [command for command in fake_engine.client_calls if command[0].startswith("service ps")]
+    assert not task_listings, "tasks are not listed without services"
 
 
 @pytest.mark.parametrize(
@@ -102,7 +101,7 @@ def test_stack_with_any_object_left_is_not_gone(fake_engine: FakeEngine, command
     assert not STACK.view(fake_engine).is_gone
 
 
-def test_view_with_an_error_is_neither_gone_nor_present(manager: FakeEngine) -> None:
+def test_view_with_an_error_is_neither_gone_nor_running(manager: FakeEngine) -> None:
     manager.fail_with("Error response from daemon: rpc error: code = Unknown desc = The swarm does not have a leader.")
     view = STACK.view(manager)
     assert view.error == "The swarm does not have a leader."

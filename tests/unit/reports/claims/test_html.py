@@ -133,7 +133,7 @@ class TestPage:
             assert text in self.parsed.text
 
     def test_the_evidence_has_the_colours_of_the_matrix(self) -> None:
-        """A reproduced issue is not a success, so `.trouble.held` has different colours from `.held`."""
+        """A reproduced issue is not a success, so `.trouble.held` (an issue) has different colours from `.held`."""
         (body,) = re.findall(r'<tbody class="claim" id="moby-1".*?</tbody>', self.page, re.DOTALL)
         classes = {each for each in Page(body).attribute_values("class") if "held" in each.split()}
         assert classes == {"mark trouble held", "verdict trouble held", "trouble held"}
@@ -176,9 +176,8 @@ class TestPage:
 
     def test_version_changes_share_one_column(self) -> None:
         pairs = ("20.10.5 to 26.1.5", "26.1.5 to 28.5.2")
-        page = as_html(
-            build([make_claim()], [make_run(*(record(make_verdict("D1", HELD), engine=pair) for pair in pairs))])
-        )
+        trials = [record(make_verdict("D1", HELD), engine=pair) for pair in pairs]
+        page = as_html(build([make_claim()], [make_run(*trials)]))
         assert page.count('role="columnheader" data-engine=') == 1
         for pair in pairs:
             assert f"<small>{pair}: 1 of 1</small>" in page

@@ -155,6 +155,7 @@ def test_a_newer_format_is_refused(tmp_path: Path, capsys: pytest.CaptureFixture
     assert "requires a newer version of swarmdrill" in capsys.readouterr().err
 
 
+# A demo of three steps. The last one has a question whose second choice is correct.
 PAGES = [
     Page(PageKind.RESULT, lines=("a",), step=1),
     Page(PageKind.RESULT, lines=("b",), step=2),

@@ -26,7 +26,7 @@ _SWARMKIT_PEM_HEADERS = re.compile(rb"^(?!Proc-Type|DEK-Info)[\w-]+: [^\n]*\n", 
 
 @dataclass(frozen=True)
 class Identity:
-    """The contents of a node certificate: the node's id, its swarm's id, its role and the validity period."""
+    """The contents of a node certificate."""
 
     node_id: str
     cluster_id: str
@@ -76,7 +76,7 @@ def is_issued_by(ca_certificate: bytes, certificate: bytes) -> bool:
     """Whether a node certificate chains to the root CA through the intermediates in its file. Raises PARSE_ERRORS."""
     roots = x509.load_pem_x509_certificates(ca_certificate)
     current, *intermediates = x509.load_pem_x509_certificates(certificate)
-    for _ in range(len(intermediates) + 1):
+    for _ in range(len(intermediates) + 1):  # bounded, because intermediates may form a cycle
         if any(_is_direct_issuer(root, current) for root in roots):
             return True
         issuer = next((each for each in intermediates if _is_direct_issuer(each, current)), None)

@@ -94,13 +94,16 @@ def describe_kept_keys() -> Message | None:
 
 def _remove_entry(path: Path) -> Iterator[Message]:
     """Remove one entry of the state directory, and yield a line for each part of it that stays."""
-    is_dir = path.name in KNOWN_DIRECTORIES
     try:
-        if not is_dir and not KNOWN_FILES.fullmatch(path.name):
-            yield _describe_kept_entry(path, message("it is not one of swarmdrill's files"))
-        elif reason := _why_foreign(path, is_dir=is_dir) or (_why_in_use(path) if is_dir else _why_locked(path)):
+        if path.name in KNOWN_DIRECTORIES:
+            reason = _why_foreign(path, expect_directory=True) or _why_directory_must_stay(path)
+        elif KNOWN_FILES.fullmatch(path.name):
+            reason = _why_foreign(path, expect_directory=False) or _why_locked(path)
+        else:
+            reason = message("it is not one of swarmdrill's files")
+        if reason:
             yield _describe_kept_entry(path, reason)
-        elif is_dir:
+        elif path.name in KNOWN_DIRECTORIES:
             yield from _remove_directory(path)
         else:
             path.unlink()
@@ -113,21 +116,23 @@ def _remove_directory(directory: Path) -> Iterator[Message]:
     has_leftovers = False
     # Remove the labs' identity file last, because it proves who owns the rest.
     for path in sorted(directory.iterdir(), key=lambda path: (path.name == IDENTITY_FILE, path)):
-        if not re.fullmatch(KNOWN_DIRECTORIES[directory.name], path.name):
-            reason: Message | None = message("it is not one of swarmdrill's files")
+        if re.fullmatch(KNOWN_DIRECTORIES[directory.name], path.name):
+            reason = _why_foreign(path, expect_directory=path.is_dir()) or _why_benchmark_in_use(path)
         else:
-            reason = _why_foreign(path, is_dir=path.is_dir()) or _why_benchmark_in_use(path)
+            reason = message("it is not one of swarmdrill's files")
         if reason:
             has_leftovers = True
             yield _describe_kept_entry(path, reason)
+        elif path.is_dir() and not path.is_symlink():
+            shutil.rmtree(path)
         else:
-            shutil.rmtree(path) if path.is_dir() and not path.is_symlink() else path.unlink()
+            path.unlink()
     if not has_leftovers:
         directory.rmdir()
 
 
-def _why_foreign(path: Path, *, is_dir: bool) -> Message | None:
-    """Return why the path was not created by swarmdrill for this user; None if it was."""
+def _why_foreign(path: Path, *, expect_directory: bool) -> Message | None:
+    """Return the evidence that swarmdrill did not create the path for this user; None if there is none."""
     info = path.lstat()
     if info.st_uid != os.geteuid():
         return message("it belongs to {owner}", owner=directories.name_of_user(info.st_uid))
@@ -136,20 +141,19 @@ def _why_foreign(path: Path, *, is_dir: bool) -> Message | None:
         return None if should_be_link else message("it is a link")
     if should_be_link:
         return message("it is not the link that swarmdrill creates")
-    has_expected_type = stat.S_ISDIR(info.st_mode) if is_dir else stat.S_ISREG(info.st_mode)
+    has_expected_type = stat.S_ISDIR(info.st_mode) if expect_directory else stat.S_ISREG(info.st_mode)
     if not has_expected_type:
         return message("it is not one of swarmdrill's files")
-    return message("it contains a mount point") if is_dir and directories.contains_mount(path) else None
+    return message("it contains a mount point") if expect_directory and directories.contains_mount(path) else None
 
 
 def _why_locked(path: Path) -> Message | None:
     return message("it is in use") if path.suffix == ".lock" and locks.is_lock_held(path) else None
 
 
-def _why_in_use(directory: Path) -> Message | None:
-    """Return why the whole directory must stay; None if it need not."""
-    if running := daemon.find_running_daemon(directory):
-        return message("its process {process} is still running", process=running)
+def _why_directory_must_stay(directory: Path) -> Message | None:
+    if daemon_pid := daemon.find_running_daemon(directory):
+        return message("its process {process} is still running", process=daemon_pid)
     if directory.name == "building":
         try:
             with locks.wait_for_lock(directory, message("other image and box builds finish"), timeout=0):

@@ -36,11 +36,11 @@ def pytest_arguments(
     the fixture overrides in the project's conftest.py.
     """
     user_argv = list(user_argv)
-    options = {**_settings_as_options(settings), **selection}
-    # A setting that the user set to its default gets no option. Its origin alone then tells the plugin to use the
-    # default, whatever the environment and ini files say.
+    origin_by_option = {**_settings_as_options(settings), **selection}
+    # Pass the origin of every explicit setting. One that is set to its default gets no option; its origin alone
+    # tells the plugin to use the default, whatever the environment and ini files say.
     origins = [_origin_argument(each, settings) for each in OPTIONS if each.name in settings.named]
-    origins += options.values()
+    origins += origin_by_option.values()
     paths = paths_in_arguments(user_argv)
     root = _find_rootdir(paths) if paths else scenarios.parent
     isolation_options = [
@@ -49,7 +49,7 @@ def pytest_arguments(
     ]
     base_options = [
         *([] if paths else isolation_options),
-        *_import_mode(paths),
+        *_import_mode_option(paths),
         *(f"--rootdir={root}", f"--confcutdir={root}", "-o", "console_output_style=classic"),
         *("-o", f"cache_dir={settings.state_dir / 'pytest'}", *_LOAD_PLUGIN),
         *("-o", f"swarmdrill_origins={shlex.join(origins)}"),
@@ -60,10 +60,10 @@ def pytest_arguments(
     if user_options.isdisjoint({"--collect-only", "--co", "--junitxml", "--junit-xml"}):
         junit_file = owned_files.junit_file_path(settings.reports_dir)
         base_options += [f"--junitxml={junit_file}", "-o", f"junit_suite_name={owned_files.JUNIT_SUITE_NAME}"]
-    return [*base_options, *options, *user_argv, *([] if paths else [str(scenarios)])]
+    return [*base_options, *origin_by_option, *user_argv, *([] if paths else [str(scenarios)])]
 
 
-def _import_mode(paths: Sequence[Path]) -> tuple[str, ...]:
+def _import_mode_option(paths: Sequence[Path]) -> tuple[str, ...]:
     """Return the option for importlib mode if the built-in scenarios run, or if two named files have the same name."""
     files = {file for path in paths for file in (path.rglob("test_*.py") if path.is_dir() else [path])}
     has_unique_names = len({file.name for file in files}) == len(files)
@@ -114,10 +114,7 @@ def paths_in_arguments(user_argv: Sequence[str]) -> list[Path]:
 
 
 def _settings_as_options(settings: Settings) -> dict[str, str]:
-    """Return the non-default settings as prefixed pytest options, which cannot clash with other plugins.
-
-    Each maps to its origin, for error messages: `swarmdrill_keep=SWARMDRILL_KEEP`.
-    """
+    """Map each non-default setting's pytest option, prefixed to avoid other plugins' options, to its `DEST=ORIGIN`."""
     return {
         option.prefixed_flag if option.is_flag else f"{option.prefixed_flag}={text}": _origin_argument(option, settings)
         for option, text in non_default_settings(settings).items()
@@ -125,7 +122,7 @@ def _settings_as_options(settings: Settings) -> dict[str, str]:
 
 
 def _origin_argument(option: Option, settings: Settings) -> str:
-    """Return `DEST=ORIGIN`, which tells the pytest plugin where the user set the option."""
+    """Return `DEST=ORIGIN`, which tells the plugin where the user set an option: `swarmdrill_keep=SWARMDRILL_KEEP`."""
     return f"{option.dest}={settings.origin[option.name]}"
 
 

@@ -18,13 +18,15 @@ from swarmdrill._internal.reports.fleet.batch import BatchJob
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Validate the whole matrix, then run this shard's jobs. `--plan` only prints which shard gets which job."""
-    if arguments.pair and (arguments.before or arguments.after or arguments.via):
+    if arguments.pair and (arguments.before or arguments.after or arguments.via):  # --from, --to, --via
         raise UsageProblem(message("use --pair or --from and --to, not both"))
     if malformed := [pair for pair in arguments.pair if pair.count(",") != 1 or not all(pair.split(","))]:
         raise UsageProblem(message("--pair {pair}: expected two versions, such as 26.1.5,28.5.2", pair=malformed[0]))
     pairs = [pair.split(",") for pair in arguments.pair] or [[arguments.before, arguments.after]]
-    pair_options = [vars(arguments) | {"before": old, "after": new} | batches.JOB_SETTINGS for old, new in pairs]
-    jobs = [job for each in pair_options for job in _build_jobs(argparse.Namespace(**each), settings)]
+    jobs: list[BatchJob] = []
+    for old, new in pairs:
+        pair_options = vars(arguments) | {"before": old, "after": new} | batches.JOB_SETTINGS
+        jobs += _build_jobs(argparse.Namespace(**pair_options), settings)
     if arguments.plan:
         shard_plan = batches.plan_shards(jobs, settings)
         if shard_plan.unmet_requirements:
@@ -39,11 +41,12 @@ def _build_jobs(arguments: argparse.Namespace, settings: Settings) -> Iterator[B
     """Yield one job per seed for the upgrade from `arguments.before` (--from) to `arguments.after` (--to)."""
     versions = options.resolve_engines(arguments, settings)
     drill = options.load_upgrade_drill(arguments, settings)
-    lab = replace(derive_settings(drill, arguments, engine=versions[0]), engine=versions[0])
-    request = options.build_request(arguments, versions, SwarmSize(lab.managers, lab.workers, len(versions) - 1))
+    lab_settings = replace(derive_settings(drill, arguments, engine=versions[0]), engine=versions[0])
+    swarm_size = SwarmSize(lab_settings.managers, lab_settings.workers, upgrade_count=len(versions) - 1)
+    request = options.build_request(arguments, versions, swarm_size)
     resolved_engines = {"pair": None, "before": versions[0], "via": versions[1:-1], "after": versions[-1]}
     fingerprint = batches.fingerprint_request(
-        drill, lab, arguments, **resolved_engines, order=request.order, moves=request.moves
+        drill, lab_settings, arguments, **resolved_engines, order=request.order, moves=request.moves
     )
     argv = batches.strip_options(arguments.command_line, "--pair", "--from", "--to", "--seed", "--trials")
     argv += [f"--from={arguments.before}", f"--to={arguments.after}"]

@@ -21,27 +21,25 @@ def _choose_next_step(
 ) -> tuple[Message, list[str]]:
     target = _rebuild_options(arguments, after="--to")  # `after` is the attribute that stores --to
     sources = _rebuild_options(arguments, stack="--stack", backup="--backup", check_context="--check-context")
-    others = _rebuild_options(arguments, daemon_json="--daemon-json", api_client="--api-client", rules="--rules")
-    others += _rebuild_options(arguments, unlock_key_file="--unlock-key-file")
+    other_options = _rebuild_options(arguments, daemon_json="--daemon-json", api_client="--api-client")
+    other_options += _rebuild_options(arguments, rules="--rules", unlock_key_file="--unlock-key-file")
     if vars(arguments).get("ask_unlock_key"):
-        others.append("--ask-unlock-key")
+        other_options.append("--ask-unlock-key")
     if status is ExitStatus.FAILED:
-        return message("Next, fix these problems and check again:"), [*target, *sources, *others]
-    if target_version.count(".") < 2:
-        return message("Next, check for the risks of one exact version:"), ["--to=X.Y.Z", *sources, *others]
+        return message("Next, fix these problems and check again:"), [*target, *sources, *other_options]
+    if target_version.count(".") < 2:  # a partial version, such as 29
+        return message("Next, check for the risks of one exact version:"), ["--to=X.Y.Z", *sources, *other_options]
     if not sources:
-        return message("Next, check your services too:"), [*target, "--stack=COMPOSE_FILE", *others]
+        return message("Next, check your services too:"), [*target, "--stack=COMPOSE_FILE", *other_options]
     if backups := _rebuild_options(arguments, backup="--from-backup"):
-        return message("Next, rehearse the upgrade on a copy of your swarm:"), [*backups, *target, *others]
+        return message("Next, rehearse the upgrade on a copy of your swarm:"), [*backups, *target, *other_options]
     instruction = message("Next, rehearse the upgrade in a lab. Replace CURRENT with your Docker version:")
     registry = ["--registry"] if vars(arguments).get("stack") else []
-    return instruction, ["--from=CURRENT", *target, *sources, *registry, *others]
+    return instruction, ["--from=CURRENT", *target, *sources, *registry, *other_options]
 
 
 def _rebuild_options(arguments: argparse.Namespace, **option_by_attribute: str) -> list[str]:
-    """Rebuild options that the user gave, as OPTION=VALUE, for use in the suggested command. Each keyword maps an
-    attribute of `arguments` to its option. For example, `after="--to"` returns `["--to=29.0.0"]`.
-    """
+    """Return as OPTION=VALUE those of the options that the user gave. `after="--to"` gives `["--to=29.0.0"]`."""
     options = []
     for attribute, option in option_by_attribute.items():
         if value := vars(arguments).get(attribute):

@@ -49,80 +49,83 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     is_matrix = arguments.pair or settings.shard or settings.profile
     if not arguments.plan and (arguments.trials or is_matrix):
         preflight.reject_piped_backups(arguments)
-    if copy := from_backup.plan_swarm_copy(arguments, settings):  # the user's swarm, to be restored in the lab
-        arguments.before = from_backup.starting_engine(copy, arguments, settings)
+    if swarm_copy := from_backup.plan_swarm_copy(arguments, settings):  # the user's swarm, from --from-backup
+        arguments.before = from_backup.starting_engine(swarm_copy, arguments, settings)
     elif is_matrix:
         return matrix.run(arguments, settings)
     versions = options.resolve_engines(arguments, settings)
     drill = options.load_upgrade_drill(arguments, settings)
     arguments.publish_as_host |= drill.drill.lab.publish_as_host
     drill_settings = derive_settings(drill, arguments, engine=versions[0])
-    lab = dataclasses.replace(drill_settings, engine=versions[0], reuse=False, keep="never", repeat=1)
-    lab = from_backup.lab_settings(copy, lab) if copy else lab
-    arguments.daemon_json = lab.daemon_json  # the drill file or the environment may name it
-    swarm_size = SwarmSize(lab.managers, lab.workers, upgrade_count=len(versions) - 1)
-    results = UpgradeResults(UpgradePlan(options.build_request(arguments, versions, swarm_size), swarm_size, copy))
+    lab_settings = dataclasses.replace(drill_settings, engine=versions[0], reuse=False, keep="never", repeat=1)
+    lab_settings = from_backup.lab_settings(swarm_copy, lab_settings) if swarm_copy else lab_settings
+    arguments.daemon_json = lab_settings.daemon_json  # the drill file or the environment may name it
+    swarm_size = SwarmSize(lab_settings.managers, lab_settings.workers, upgrade_count=len(versions) - 1)
+    request = options.build_request(arguments, versions, swarm_size)
+    results = UpgradeResults(UpgradePlan(request, swarm_size, swarm_copy))
     results.notes.not_covered += [
         message("substituted: {what}", what=each)
         for requested, engine in zip((arguments.before, *arguments.via, arguments.after), versions, strict=True)
         for each in describe_substitute_build(requested, engine)
     ]
-    stacks = prepare_stacks(drill, lab, publish_as_host=arguments.publish_as_host)
+    stacks = prepare_stacks(drill, lab_settings, publish_as_host=arguments.publish_as_host)
     probe_urls = [probe.http for probe in drill.drill.probes if probe.http]
     if not probe_urls:
         raise drill.file.error_at((), message("an upgrade drill needs at least one http probe"))
-    if len(swarm_size.roles) == 1 and not (copy or arguments.drill or arguments.stack):
+    if len(swarm_size.roles) == 1 and not (swarm_copy or arguments.drill or arguments.stack):
         raise UsageProblem(message("The default stack needs two nodes. Add --workers=1, or pass your own --stack."))
     if arguments.trials and not arguments.plan:
         argv = [*arguments.command_line, f"--lang={arguments.lang}"]
-        return trials.run(argv, swarm_size, range(arguments.seed, arguments.seed + arguments.trials), lab)
-    plan_lines = [*map(localized, plan.render_plan(results.plan.request, swarm_size, probe_urls, copy))]
+        return trials.run(argv, swarm_size, range(arguments.seed, arguments.seed + arguments.trials), lab_settings)
+    plan_lines = [*map(localized, plan.render_plan(request, swarm_size, probe_urls, swarm_copy))]
     print(*plan_lines, sep="\n", flush=True)
     if arguments.plan:
-        fields = {"versions": versions, "moves": format_moves(results.plan.request.moves)}
+        fields = {"versions": versions, "moves": format_moves(request.moves)}
         command_result.publish(summarize_plan(plan_lines, fields))
         return ExitStatus.GOOD
     engine_choice.require_upgradable(versions)
     # The risks of the default stack are of no interest, and `run_checks` reads the file of --stack itself.
-    user_swarms = [copy.facts] if copy else [*map(describe_stack, stacks.values() if arguments.drill else ())]
-    checks = preflight.run_checks(arguments, lab, versions[1:], versions[0], user_swarms)
-    results.checks = checks if arguments.backup or copy else [*checks, missing_backup_check()]
-    key = files.ensure_signing_key(arguments.key, find_key_directory(lab))
-    request = UpgradeJob(drill, stacks, results, publish_as_host=arguments.publish_as_host)
-    return _rehearse(arguments, request, lab, key, previous_digest)
+    drill_stacks = stacks.values() if arguments.drill else ()
+    user_swarms = [swarm_copy.facts] if swarm_copy else [describe_stack(stack) for stack in drill_stacks]
+    checks = preflight.run_checks(arguments, lab_settings, versions[1:], versions[0], user_swarms)
+    results.checks = checks if arguments.backup or swarm_copy else [*checks, missing_backup_check()]
+    key = files.ensure_signing_key(arguments.key, find_key_directory(lab_settings))
+    upgrade_job = UpgradeJob(drill, stacks, results, publish_as_host=arguments.publish_as_host)
+    return _rehearse(arguments, upgrade_job, lab_settings, key, previous_digest)
 
 
 def _rehearse(
     arguments: argparse.Namespace, request: UpgradeJob, settings: Settings, signing_key: Path, previous_digest: str
 ) -> ExitStatus:
-    """Run the lab, then write and print the signed decision. `previous_digest` is that of the report it replaces.
+    """Run the lab, then write and print the signed decision. `previous_digest` identifies the replaced report.
 
     Raises UsageProblem if the upgrade could not start and no failed check explains that.
     """
     inputs = check_inputs(request.drill, request.stacks, settings, is_quiet=getattr(arguments, "quiet", False))
     started = time.monotonic()
     job = Job[UpgradeJob, UpgradeResults](request)
-    status = launcher.run_job(job, SCENARIO, settings, arguments)
+    status = launcher.run_job(job, SCENARIO, settings, arguments)  # in a pytest session
     # If no lab booted, only the results of the preflight checks are known.
     results = job.results[0] if job.results else request.results
     ending = results.ending
+    failed_checks = [check for check in results.checks if check.result is CheckResult.ERROR]
     refusal = ending.refusal  # why the upgrade could not start; empty if it started
-    if status is ExitStatus.BAD_REQUEST and not refusal:
-        rejected = (each for each in results.checks if each.id == "daemon-json" and each.result is CheckResult.ERROR)
-        refusal = next((message("before the upgrade: {why}", why=each.finding) for each in rejected), NO_MESSAGE)
+    config_errors = [check.finding for check in failed_checks if check.id == "daemon-json"]
+    if status is ExitStatus.BAD_REQUEST and not refusal and config_errors:
+        refusal = message("before the upgrade: {why}", why=config_errors[0])
     # A failed check is a NO-GO by itself, and may explain why the upgrade could not start.
-    if refusal and not any(check.result is CheckResult.ERROR for check in results.checks):
+    if refusal and not failed_checks:
         raise UsageProblem(refusal)
     if status in (ExitStatus.BAD_REQUEST, ExitStatus.INTERRUPTED) and not refusal:
         return status
     inputs.require_unchanged()
     digests = {each.name: each.sha256 for each in inputs.signed_digests}
-    # The scenario's status matches the decision unless something else failed.
-    status_matches = ending.is_complete and status == EXIT_STATUS_BY_DECISION[decide(results).verdict]
+    # The pytest session's exit status matches the decision, unless something other than the upgrade failed.
+    ended_normally = ending.is_complete and status == EXIT_STATUS_BY_DECISION[decide(results).verdict]
     if ending.lab_failure:
         lab_failure = message("the lab broke: {problem}", problem=ending.lab_failure)
     else:
-        lab_failure = refusal or (NO_MESSAGE if status_matches else launcher.why_no_result(job, settings))
+        lab_failure = refusal or (NO_MESSAGE if ended_normally else launcher.why_no_result(job, settings))
     engines = {name: releases.find_release(name).source for name in results.plan.request.versions}
     repeat_command = batches.format_command_line(arguments.command_line)
     lab_description = _describe_lab(settings)

@@ -27,7 +27,7 @@ from swarmdrill._internal.observe.engine_state import dockerd_pids
 from swarmdrill._internal.pipeline.execution.roles import current_leader
 from swarmdrill._internal.pipeline.health import require_healthy_lab
 
-_UNKNOWN_KEY = {"no-such-key": True}
+_INVALID_DAEMON_SETTING = {"no-such-key": True}
 _LIST_UNCONFIGURED_PACKAGES = (
     "dpkg-query --show --showformat='${db:Status-Status} ${Package}\\n' | sed -n 's/^unpacked //p'"
 )
@@ -56,7 +56,7 @@ class Interrupter:
 
     @cached_property
     def _in_place_obstacle(self) -> Message:
-        """The obstacle to upgrading the packages in place, if any. Cached: all cases start from one engine."""
+        """The reason why apt cannot upgrade this node in place; empty if it can. It is the same for all cases."""
         return self.installer.stage_packages([self.machine], self.target_engine)
 
     def skipped_cases(self) -> Iterator[Message]:
@@ -99,27 +99,28 @@ class Interrupter:
 
     def _run_case(self, case: _InterruptionCase) -> Interruption:
         """Inject the fault, apply the repair and compare the swarm with its earlier state. Raises LabBroken."""
-        context, began = self.installer.context, time.time()
-        state = message("state unknown")  # the state that the interruption leaves behind
+        context = self.installer.context
+        began = time.time()
+        interrupted_state = message("state unknown")
         with trace.phase("interrupted on {machine}: {case}", machine=self.machine, case=case.name):
             try:
-                before = read_objects(context)
+                objects_before = read_objects(context)
                 if self.installer.image_tracker:
                     self.installer.image_tracker.refresh([self.machine])
                 if case.replaces_node:
                     context.data_tracker.stop()
-                state = message("{left}; {others}", left=case.inject(), others=self._leader_status())
+                interrupted_state = message("{left}; {others}", left=case.inject(), others=self._leader_status())
                 case.repair()
                 self.installer.wait_ready([self.machine])
                 replaced = [self.machine.name] if case.replaces_node else []
-                problems = list(find_changes(self.overload_guard.deployment, before, replaced))
+                problems = list(find_changes(self.overload_guard.deployment, objects_before, replaced))
             except ConditionNotMet as problem:
                 problems = [timeout_finding(summarize_error(problem))]
-            if problems:  # a failed repair is a NO-GO, unlike a failed downgrade
+            if problems:  # a failed repair makes the decision NO-GO, so first rule out the lab as its cause
                 require_healthy_lab(context.cluster, [each.text for each in problems], reasons=problems)
             failure = self.overload_guard.confirm_failures(problems, began)
         seconds = round(time.time() - began, 1)
-        return Interruption(case.name, self.machine.name, state, case.advice, failure, seconds)
+        return Interruption(case.name, self.machine.name, interrupted_state, case.advice, failure, seconds)
 
     def _leader_status(self) -> Message:
         leader = current_leader(self.installer.cluster)
@@ -133,7 +134,7 @@ class Interrupter:
             self._switch_engine(self.target_engine)
         else:
             self.installer.install(self.machine, self.target_engine)
-        config = json.loads(self.installer.daemon_json or "{}") | _UNKNOWN_KEY
+        config = json.loads(self.installer.daemon_json or "{}") | _INVALID_DAEMON_SETTING
         self.installer.write_daemon_json([self.machine], json.dumps(config))
         try:
             self.installer.restart([self.machine])

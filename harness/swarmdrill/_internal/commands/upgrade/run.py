@@ -51,16 +51,15 @@ _Placements = Mapping[str, Placement]
 
 
 def rehearse_upgrade(drill_request: DrillRequest, cluster: Cluster, client: Machine, results: UpgradeResults) -> None:
-    """Run the plan of `results`, and store each stage's result there. The lab cannot be reused afterwards.
+    """Run `results.plan`, and store each stage's result in `results`. The lab cannot be reused afterwards.
 
     Raises UsageProblem if the stack or the backup fails before the upgrade, and LabBroken if the lab fails.
     """
     request, notes = results.plan.request, results.notes
     results.speed = LabSpeed(cluster.lab.plan().pace, upgrade.max_leaderless_seconds(cluster))
     context = _create_context(drill_request, cluster, client, results)
-    images = ImageTracker(
-        context, notes.missing_images, results.plan.swarm_copy.image_archives if results.plan.swarm_copy else ()
-    )
+    image_archives = results.plan.swarm_copy.image_archives if results.plan.swarm_copy else ()
+    images = ImageTracker(context, notes.missing_images, image_archives)
     engines = dict.fromkeys((each.name for each in cluster.machines), request.versions[0])
     installer = DockerInstaller(
         context, engines, cluster.daemon_json, workarounds=notes.docker_failures, image_tracker=images
@@ -69,25 +68,25 @@ def rehearse_upgrade(drill_request: DrillRequest, cluster: Cluster, client: Mach
         _fetch_engines(installer, request.versions)
         with _attributing_early_timeouts(cluster):
             deployment = _deploy(installer, results)
-            volumes = _run_preflight(deployment, results)
+            cluster_volumes = _run_preflight(deployment, results)
             images.refresh(cluster.machines)  # a backup that restarts Docker applies a changed daemon.json
             restore_point = _back_up(deployment)
-        membership = _read_membership(cluster, volumes, notes.not_covered)
+        membership = _read_membership(cluster, cluster_volumes, notes.not_covered)
         began = time.time()
         placements = comparison.read_placements(cluster)
         history = _run_steps(installer, deployment, membership, results)
         results.load = _measure_load(deployment, results.steps, began)
-        results.comparison = _compare_with_baseline(deployment, restore_point, volumes, placements, results)
+        results.comparison = _compare_with_baseline(deployment, restore_point, cluster_volumes, placements, results)
         _require_changes_caused_by_upgrade(cluster, results)
         guard = OverloadGuard(deployment, results.speed.pace, results.load.requests.late)
         rollbacks = RollbackTester(installer, guard, request.versions[0], results.rollbacks)
-        cut_short = NO_MESSAGE
+        early_end_reason = NO_MESSAGE
         rollback_works = rollbacks.test_rollback(len(results.steps), restore_point)
         if rollback_works and request.depth is Depth.FULL:
-            cut_short = _test_full_depth(rollbacks, history, results)
+            early_end_reason = _test_full_depth(rollbacks, history, results)
         images.refresh(cluster.machines)  # a restore can change daemon.json too
         notes.docker_failures += [quoted(each.line) for each in find_bugs_in_logs(read_engine_logs(cluster))]
-        results.ending = Ending(is_complete=True, early_end_reason=cut_short)
+        results.ending = Ending(is_complete=True, early_end_reason=early_end_reason)
     except UsageProblem as problem:
         results.ending = Ending(refusal=problem.message)
         raise
@@ -105,7 +104,7 @@ def _create_context(
     context.journal.checkpoints = results.notes.checkpoints
     context.monitor.requests_per_second = load.REQUESTS_PER_SECOND
     context.monitor.interval_factor = load.rate_divisor(results.speed.pace)
-    # Do not scale the timeout with the lab's pace, or a stalled request would not count as an outage.
+    # Do not scale the timeout with the lab's pace (slowdown factor), or a stalled request would not count as an outage.
     context.monitor.timeout_seconds = ANSWER_SECONDS
     return context
 
@@ -132,15 +131,15 @@ def _attributing_early_timeouts(cluster: Cluster) -> Iterator[None]:
 
 
 def _deploy(installer: DockerInstaller, results: UpgradeResults) -> Deployment:
-    """Deploy the workload, after restoring the user's swarm if the plan has a backup of it (`plan.copy`)."""
-    context, copy = installer.context, results.plan.swarm_copy
-    if copy:
-        results.notes.not_covered += restore_swarm_copy(copy, installer)
+    """Deploy the workload, after restoring the user's swarm if the plan has a backup of it."""
+    context, swarm_copy = installer.context, results.plan.swarm_copy
+    if swarm_copy:
+        results.notes.not_covered += restore_swarm_copy(swarm_copy, installer)
     mixed_versions.start_spare_engine(context.roles.client)
     deployment = deploy_workload(context, probe_restarts_last=True)
     if context.drill.lab.autolock:
         installer.unlock_key = autolock.read_unlock_key(wait_for_leader(context.cluster))
-    if not copy:
+    if not swarm_copy:
         return deployment
     procedure = AutoStartingProcedure(context.procedure, installer, deployment.baseline)
     return replace(deployment, context=replace(context, procedure=procedure))
@@ -157,12 +156,12 @@ def _run_preflight(deployment: Deployment, results: UpgradeResults) -> Sequence[
 
 
 def _back_up(deployment: Deployment) -> RestorePoint:
-    point, failures = back_up_for_rollback(deployment)
+    restore_point, failures = back_up_for_rollback(deployment)
     if failures:
         text = message("the pre-upgrade backup failed: {why:;}", why=[each.text for each in failures])
         require_healthy_lab(deployment.context.cluster, [text], reasons=failures)
         raise UsageProblem(text)
-    return point
+    return restore_point
 
 
 def _read_membership(cluster: Cluster, volumes: Sequence[str], not_covered: list[Message]) -> comparison.Membership:
@@ -181,7 +180,7 @@ def _read_membership(cluster: Cluster, volumes: Sequence[str], not_covered: list
 def _run_steps(
     installer: DockerInstaller, deployment: Deployment, membership: comparison.Membership, results: UpgradeResults
 ) -> _EngineHistory:
-    """Run the planned steps until a node fails to recover."""
+    """Run one step for each planned move (a change of some nodes' version), until a node fails to recover."""
     cluster, plan = installer.cluster, results.plan
     machine_by_role: dict[str, Machine] = {}
     history: dict[int, Mapping[str, str]] = {}
@@ -224,8 +223,9 @@ def _run_step(
     """Change the version of `machines`, check the workload, and measure the step's impact."""
     cluster, monitor = installer.cluster, installer.context.monitor
     names = [machine.name for machine in machines]
-    began, placements = time.time(), comparison.read_placements(cluster)
-    includes_leader = current_leader(cluster) in (*names, "")  # an unknown leader may be any of them
+    began = time.time()
+    placements = comparison.read_placements(cluster)
+    includes_leader = current_leader(cluster) in (*names, "")  # "" is an unknown leader, which may be any of them
     calls: Sequence[Call] = ()
     failures: dict[str, str] = {}
     with trace.phase("upgrade {machines:,} to Docker {version}", machines=machines, version=engine):
@@ -269,22 +269,22 @@ def _test_mixed_versions(installer: DockerInstaller, engine: str) -> Sequence[Ca
     context, managers = installer.context, installer.cluster.managers
     with_engine = [each for each in managers if installer.engine_by_node[each.name] == engine]
     with_other_engine = [each for each in managers if installer.engine_by_node[each.name] != engine]
-    tested = (*with_engine[:1], *with_other_engine[:1])
+    tested_managers = (*with_engine[:1], *with_other_engine[:1])
     content_file = str(context.monitor.mark_file)
-    return mixed_versions.run_mixed_version_calls(context.cluster, tested, context.roles.client, content_file)
+    return mixed_versions.run_mixed_version_calls(context.cluster, tested_managers, context.roles.client, content_file)
 
 
 def _measure_load(deployment: Deployment, steps: Sequence[UpgradeStep], since: float) -> LoadResult:
     monitor, now = deployment.context.monitor, time.time()
     requests = load.summarize_requests(monitor, deployment.required_responses, since, now)
-    elsewhere = sum(step.requests.elsewhere for step in steps)
-    return LoadResult(replace(requests, elsewhere=elsewhere), load.find_unmonitored_targets(monitor, now))
+    requests = replace(requests, elsewhere=sum(step.requests.elsewhere for step in steps))
+    return LoadResult(requests, load.find_unmonitored_targets(monitor, now))
 
 
 def _compare_with_baseline(
     deployment: Deployment,
     restore_point: RestorePoint,
-    volumes: Sequence[str],
+    cluster_volumes: Sequence[str],
     placements: _Placements,
     results: UpgradeResults,
 ) -> ComparisonResult:
@@ -297,7 +297,7 @@ def _compare_with_baseline(
     try:
         with trace.step("compare the swarm with the baseline"):
             results.changes += comparison.find_changes(deployment, restore_point.state, seconds=seconds)
-            results.changes += comparison.find_lost_volumes(cluster, volumes)
+            results.changes += comparison.find_lost_volumes(cluster, cluster_volumes)
         is_complete = True
         unbalanced = comparison.unbalanced_services(placements, comparison.read_placements(cluster))
     except ConditionNotMet as problem:
@@ -312,23 +312,25 @@ def _require_changes_caused_by_upgrade(cluster: Cluster, results: UpgradeResults
         if results.changes:
             require_healthy_lab(cluster, [each.text for each in results.changes], reasons=results.changes)
     except LabBroken:
-        results.changes, results.comparison = [], replace(results.comparison, is_complete=False)
+        results.changes = []
+        results.comparison = replace(results.comparison, is_complete=False)
         raise
 
 
 def _test_full_depth(
     rollback_tester: RollbackTester, engine_history: _EngineHistory, results: UpgradeResults
 ) -> Message:
-    """Test interruptions, and each rollback from each successful step, until one fails. Return any timeout's text."""
+    """Test interruptions and each step's rollbacks until one fails. Return the text of a timeout that ended this."""
     # Test each mix of engine versions once, at the last step that had it. Skip the mix with no upgraded node.
-    original = {rollback_tester.original_engine}
-    upgraded = {number: engines for number, engines in engine_history.items() if {*engines.values()} != original}
-    last_step_by_engines = {tuple(engines.values()): number for number, engines in upgraded.items()}
+    last_step_by_engines = {}
+    for number, engine_by_node in engine_history.items():
+        if set(engine_by_node.values()) != {rollback_tester.original_engine}:
+            last_step_by_engines[tuple(engine_by_node.values())] = number
     step_numbers = sorted(last_step_by_engines.values())
     try:
         for number in step_numbers:
-            is_tested = number >= len(results.steps)  # the caller has tested the last step
-            if not is_tested and not rollback_tester.upgrade_and_test_rollback(number, engine_history[number]):
+            is_last_step = number >= len(results.steps)  # the caller has already tested its rollback
+            if not is_last_step and not rollback_tester.upgrade_and_test_rollback(number, engine_history[number]):
                 return NO_MESSAGE
         _test_interruptions(rollback_tester.installer, rollback_tester.overload_guard, results)
         if any(each.problem for each in results.interruptions):
@@ -347,7 +349,6 @@ def _test_interruptions(installer: DockerInstaller, overload_guard: OverloadGuar
         results.notes.not_covered.append(message("interrupted upgrades (three managers are required)"))
         return
     follower = installer.cluster.followers()[0]
-    first_target_version = results.plan.request.versions[1]
-    interrupter = Interrupter(installer, overload_guard, follower, first_target_version)
+    interrupter = Interrupter(installer, overload_guard, follower, target_engine=results.plan.request.versions[1])
     results.notes.not_covered += interrupter.skipped_cases()
     results.interruptions += interrupter.run_cases()

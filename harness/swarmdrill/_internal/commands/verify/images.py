@@ -20,9 +20,7 @@ UPDATE_OPTIONS = ("--update-parallelism=0", "--update-failure-action=continue")
 
 @dataclass(frozen=True)
 class LabImages:
-    """The state of the services' images in the lab."""
-
-    matched_by_digest: Collection[str] = ()  # loaded exactly as the services refer to them
+    matched_by_digest: Collection[str] = ()  # images that are loaded exactly as the services refer to them
     stand_ins: Collection[str] = ()  # missing, so the lab's own image was tagged with their names
     absent: Collection[str] = ()  # missing, and not usable as tags: image ids, for example
 
@@ -58,8 +56,10 @@ def load_images(cluster: Cluster, services: Sequence[StoredObject], archives: Se
         # Check all names before tagging any, because `shop` and `shop:latest` are one image.
         missing = [name for name in names if not has_image(name)]
         for name in missing:
-            tagged = not _is_image_id(name) and machine.engine.docker("tag", "--", WORKLOAD_IMAGE, name, why=why).done
-            (stand_ins if tagged else absent).add(name)
+            if not _is_image_id(name) and machine.engine.docker("tag", "--", WORKLOAD_IMAGE, name, why=why).done:
+                stand_ins.add(name)
+            else:
+                absent.add(name)
 
     with trace.phase("load the services' images on the nodes"):
         cluster.on_each(provide, cluster.managers)

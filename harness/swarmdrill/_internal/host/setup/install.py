@@ -84,18 +84,18 @@ def _install_packages(missing: Sequence[Requirement], skipped: dict[str, Message
     if not missing:
         return
     mandatory = [each for each in missing if not each.optional]
-    prefix = _require_root_prefix(missing)
-    apt.update(prefix)
+    sudo_prefix = _require_root_prefix(missing)
+    apt.update(sudo_prefix)
     backported = [each for each in mandatory if _too_old_reason(each)]
     ordinary_packages = _list_packages(each for each in mandatory if each not in backported)
     if ordinary_packages:
-        apt.install(ordinary_packages, prefix)
+        apt.install(ordinary_packages, sudo_prefix)
     for each in backported:
         with _explaining_missing_backports(each):
-            backports.install(each.packages, each.minimum_version, prefix)
+            backports.install(each.packages, each.minimum_version, sudo_prefix)
     for each in missing:
         if each.optional:
-            skipped.update(_try_to_install(each, prefix))
+            skipped.update(_try_to_install(each, sudo_prefix))
     for each in missing:
         status = each.check()
         if not status.ok and each.name not in skipped:

@@ -29,18 +29,18 @@ Damage = Callable[[DamageTarget], None]
 
 
 def _damage_by_command(command: str, why: Message) -> Damage:
-    def damage(case: DamageTarget) -> None:
-        case.victim.run(case.victim.with_data_root(command), why=why)
+    def damage(target: DamageTarget) -> None:
+        target.victim.run(target.victim.with_data_root(command), why=why)
 
     return damage
 
 
-def _swap_in_donor_log(case: DamageTarget) -> None:
-    donor_log = f"{case.backup.directory}/{RAFT_DIRECTORY}"
-    case.donor.send(donor_log, case.victim)
-    victim_log = f"{case.victim.swarm_dir()}/{RAFT_DIRECTORY}"
+def _swap_in_donor_log(target: DamageTarget) -> None:
+    donor_log = f"{target.backup.directory}/{RAFT_DIRECTORY}"
+    target.donor.send(donor_log, target.victim)
+    victim_log = f"{target.victim.swarm_dir()}/{RAFT_DIRECTORY}"
     why = message("swap in another manager's log")
-    case.victim.run(f"rm -r {victim_log} && cp -r {donor_log} {victim_log}", why=why)
+    target.victim.run(f"rm -r {victim_log} && cp -r {donor_log} {victim_log}", why=why)
 
 
 DAMAGES: Mapping[str, Damage] = {
@@ -48,8 +48,8 @@ DAMAGES: Mapping[str, Damage] = {
     "no log": _damage_by_command(f"rm -r {SWARM_DIR}/{RAFT_DIRECTORY}", message("the log is not in the backup")),
     "empty directory": _damage_by_command(f"rm -r {SWARM_DIR}/*", message("nothing is in the backup")),
     "another manager's log": _swap_in_donor_log,
-    "log cut off": lambda case: truncate_log(case.victim, SWARM_DIR),
-    "flipped byte in the log": lambda case: flip_byte(case.victim, SWARM_DIR),
+    "log cut off": lambda target: truncate_log(target.victim, SWARM_DIR),
+    "flipped byte in the log": lambda target: flip_byte(target.victim, SWARM_DIR),
     "open modes": _damage_by_command(f"chmod -R a+rwX {SWARM_DIR}", message("file modes were not preserved")),
     "another owner": _damage_by_command(f"chown -R nobody {SWARM_DIR}", message("file owners were not preserved")),
 }
@@ -84,12 +84,12 @@ def _offset_in_record(machine: Machine, segment: str, near_offset: int) -> int:
 
 def swap_backups(one: Machine, other: Machine, backup: Backup) -> None:
     with trace.step("exchange the backups of {one} and {other}", one=one, other=other):
-        aside = f"{backup.directory}.aside"
-        other.run(f"cp -r {backup.directory} {aside}")
+        temporary_copy = f"{backup.directory}.aside"
+        other.run(f"cp -r {backup.directory} {temporary_copy}")
         one.send(backup.directory, other)
-        other.send(aside, one)
-        one.run(f"rm -r {backup.directory} && mv {aside} {backup.directory}")
-        other.run(f"rm -r {aside}")
+        other.send(temporary_copy, one)
+        one.run(f"rm -r {backup.directory} && mv {temporary_copy} {backup.directory}")
+        other.run(f"rm -r {temporary_copy}")
 
 
 def truncate_log(machine: Machine, state_directory: str) -> None:

@@ -1,4 +1,7 @@
-"""Create and remove configs, secrets, networks and node labels, and wait until managers list them."""
+"""Create and remove configs, secrets, networks and node labels, and wait until managers list them.
+
+A function raises EngineRefused if Docker rejects its request. A "scaled" timeout is longer on a slow host.
+"""
 
 import shlex
 import tempfile
@@ -17,11 +20,10 @@ from swarmdrill._internal.lab.swarm.replies import DaemonError, EngineRefused, i
 
 T = TypeVar("T")
 REPLICATION_SECONDS = 30
-_ENDPOINTS = {"service": SERVICES, "secret": SECRETS, "config": CONFIGS, "network": NETWORKS}
+_ENDPOINT_BY_KIND = {"service": SERVICES, "secret": SECRETS, "config": CONFIGS, "network": NETWORKS}
 
 
 def create_config(engine: Engine, name: str, content: str) -> None:
-    """Create a config with this content. Raises EngineRefused."""
     # python-on-whales takes the content as a file only.
     with tempfile.NamedTemporaryFile("w", prefix="swarmdrill-", encoding="utf-8") as file:
         file.write(content)
@@ -61,12 +63,11 @@ def _retry_write(
 
 
 def remove(engine: Engine, kind: str, name: str) -> None:
-    """Remove a "secret", "config" or "network". Raises EngineRefused."""
+    """Remove a "secret", "config" or "network"."""
     engine.docker(kind, "rm", name, why=message("remove {kind} {name}", kind=kind, name=name)).or_raise()
 
 
 def remove_config(engine: Engine, name: str) -> None:
-    """Remove a config. Raises EngineRefused."""
     engine.ask(lambda client: client.config.remove(name), why=message("remove config {name}", name=name))
 
 
@@ -81,8 +82,7 @@ def configs(engine: Engine) -> tuple[str, ...]:
 
 
 def list_object_names(engine: Engine, kind: str) -> tuple[str, ...]:
-    """Return the names of all objects of a kind: "service", "secret", "config" or "network"."""
-    rows = engine.listed(_ENDPOINTS[kind], why=message("list every {kind}", kind=kind)).rows()
+    rows = engine.listed(_ENDPOINT_BY_KIND[kind], why=message("list every {kind}", kind=kind)).rows()
     return tuple(row["Name"] for row in rows)
 
 
@@ -101,12 +101,10 @@ def create_network(engine: Engine, name: str, subnet: str | None = None, *, atta
 
 
 def label_node(engine: Engine, hostname: str, key: str, value: str) -> None:
-    """Add the label `key=value` to a node. Raises EngineRefused."""
     _update_node(engine, hostname, "--label-add", f"{key}={value}")
 
 
 def unlabel_node(engine: Engine, hostname: str, key: str) -> None:
-    """Remove the label `key` from a node. Raises EngineRefused."""
     _update_node(engine, hostname, "--label-rm", key)
 
 

@@ -3,7 +3,7 @@
 An engine may fail on overlay interfaces left from its previous run (libnetwork#1765), or reject overlay tasks after an
 unlock (moby#34864). The workaround for both is `remove_stale_interfaces`, which also restarts Docker.
 
-`via_manager` is the manager to query. A "scaled" timeout is longer on a slow host.
+A "scaled" timeout is longer on a slow host.
 """
 
 from collections.abc import Callable, Mapping, Sequence

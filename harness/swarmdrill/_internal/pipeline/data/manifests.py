@@ -16,7 +16,7 @@ from typing import NamedTuple
 from swarmdrill._internal.judge.data_model import Content, FileGroup
 
 # A file has shrunk only if it lost more than this. PID and status files vary by less.
-_SLACK_BYTES = 4096
+_SHRINK_TOLERANCE_BYTES = 4096
 
 
 class _Entry(NamedTuple):
@@ -63,15 +63,14 @@ class ReferenceManifests:
 
 @dataclass(frozen=True)
 class ManifestSummary:
-    """A volume's file count, last write time, and the creation time of the marker file added before each backup."""
-
     file_count: int = 0
     last_write_at: float = -math.inf
     marker_created_at: float = -math.inf
 
 
 def summarise(manifest: Path | None) -> ManifestSummary:
-    file_count, last_write_at, marker_created_at = 0, -math.inf, -math.inf
+    file_count = 0
+    last_write_at = marker_created_at = -math.inf
     for (entry,) in _join_by_name([manifest]):
         if entry and entry.kind == "marker":
             marker_created_at = entry.created_at
@@ -82,24 +81,24 @@ def summarise(manifest: Path | None) -> ManifestSummary:
 
 
 def compare(reference: ReferenceManifests, manifest: Path, tasks_created_at: float) -> tuple[FileGroup, ...]:
-    """Group the backed-up files by their condition in the current `manifest`, such as unchanged or absent. Files that
-    are new since the backup are left out.
+    """Group the backed-up files by their condition in the current `manifest`, such as unchanged or absent.
 
     `tasks_created_at` is when the tasks using the volume were created. Files written since then are the application's.
     """
-    counts, sizes = Counter[FileGroup](), dict[FileGroup, int]()
-    absent_by_family, added_by_family = Counter[str](), Counter[str]()  # to recognise rotation
+    counts = Counter[FileGroup]()
+    example_sizes: dict[FileGroup, int] = {}
+    absent_by_family, added_by_family = Counter[str](), Counter[str]()  # to recognise rotated files, such as app.log.1
     columns = [reference.before_last_backup, manifest, reference.before_previous_backup, reference.after_damage]
     rows = _join_by_name([*columns, *reference.later_scans])
     for backed_up, current, previous_backup, after_damage, *later_scans in rows:
-        if backed_up is None and current and current.modified_at >= tasks_created_at:
-            added_by_family[current.family] += 1
-        # Skip files that the application deleted during the backup, which need not contain them.
-        if backed_up is None or (None in later_scans and backed_up.kind != "marker"):
+        if backed_up is None:  # the file is new since the backup
+            if current and current.modified_at >= tasks_created_at:
+                added_by_family[current.family] += 1
             continue
-        versions = [backed_up, *filter(None, later_scans)]
-        group = FileGroup(backed_up.kind, "absent")
+        if None in later_scans and backed_up.kind != "marker":
+            continue  # the application deleted the file during the backup, so the backup need not contain it
         if current:
+            versions = [backed_up, *filter(None, later_scans)]
             content = _classify_content(versions, previous_backup, current)
             # A file that still has the disaster's content was not rewritten by the application.
             is_damaged = after_damage is not None and current.checksum == after_damage.checksum
@@ -114,39 +113,41 @@ def compare(reference: ReferenceManifests, manifest: Path, tasks_created_at: flo
                 access=None if has_known_access else (backed_up.access, current.access),  # old and new owner and mode
                 replaced=is_rewritten and backed_up.kind == "file" and content not in ("same", "earlier", "absent"),
             )
-        elif backed_up.kind == "file" and backed_up.family:
-            absent_by_family[backed_up.family] += 1
+        else:
+            group = FileGroup(backed_up.kind, "absent")
+            if backed_up.kind == "file" and backed_up.family:
+                absent_by_family[backed_up.family] += 1
         counts[group] += 1
-        sizes.setdefault(group, backed_up.size)
-    # A missing file was rotated, not lost, if as many new files have the same name apart from numbers.
-    if rotated := sum(count for family, count in absent_by_family.items() if added_by_family[family] >= count):
-        lost, rotated_away = FileGroup("file", "absent"), FileGroup("file", "absent", replaced=True)
-        counts[lost] -= rotated
-        counts[rotated_away] = rotated
-        sizes[rotated_away] = sizes[lost]
-    return tuple(replace(group, count=count, size=sizes[group]) for group, count in counts.items() if count)
+        example_sizes.setdefault(group, backed_up.size)
+    # A family's missing files were rotated, not lost, if it has at least as many new files.
+    if rotated_count := sum(count for family, count in absent_by_family.items() if added_by_family[family] >= count):
+        lost, rotated = FileGroup("file", "absent"), FileGroup("file", "absent", replaced=True)
+        counts[lost] -= rotated_count
+        counts[rotated] = rotated_count
+        example_sizes[rotated] = example_sizes[lost]
+    return tuple(replace(group, count=count, size=example_sizes[group]) for group, count in counts.items() if count)
 
 
 def _changed_between_scans(entries: Sequence[_Entry]) -> bool:
     return len({(each.checksum, each.modified_at) for each in entries}) > 1
 
 
-def _classify_content(versions: Sequence[_Entry], earlier: _Entry | None, current: _Entry) -> Content:
+def _classify_content(versions: Sequence[_Entry], previous_backup: _Entry | None, current: _Entry) -> Content:
     """Classify how `current` differs from the backed-up file. "earlier" means as in the previous backup.
 
-    `versions` are the file's entries from just before the last backup until the disaster. `earlier` is its entry before
-    the previous backup.
+    `versions` are the file's entries from just before the last backup until the disaster.
     """
     backed_up = versions[0]
     if current.kind != backed_up.kind:
         return "absent"
     if current.checksum == backed_up.checksum:
         return "same"
-    sizes = [each.size for each in (earlier, *versions) if each]
-    # "shrunk": no scan showed the file getting smaller, yet it has lost more than the slack.
-    has_shrunk = sizes == sorted(sizes) and 0 < current.size < backed_up.size - _SLACK_BYTES
+    sizes = [each.size for each in (previous_backup, *versions) if each]
+    never_shrank_before = sizes == sorted(sizes)
+    has_shrunk = never_shrank_before and 0 < current.size < backed_up.size - _SHRINK_TOLERANCE_BYTES
     # Report a busy file that shrank as "shrunk": "earlier" is tolerated in busy files, and would hide the loss.
-    if earlier and current.checksum == earlier.checksum and not (has_shrunk and _changed_between_scans(versions)):
+    is_busy_and_shrunk = has_shrunk and _changed_between_scans(versions)
+    if previous_backup and current.checksum == previous_backup.checksum and not is_busy_and_shrunk:
         return "earlier"
     if has_shrunk:
         return "shrunk"
@@ -156,7 +157,7 @@ def _classify_content(versions: Sequence[_Entry], earlier: _Entry | None, curren
 
 
 def _join_by_name(manifests: Sequence[Path | None]) -> Iterator[list[_Entry | None]]:
-    """Yield, for each file name, its entry in each manifest."""
+    """Yield, for each file name, its entry in each manifest (a column); None where the manifest lacks it."""
 
     def entries(column: int, path: Path) -> Iterator[tuple[_Entry, int]]:
         with path.open(encoding="ascii") as lines:
@@ -164,6 +165,6 @@ def _join_by_name(manifests: Sequence[Path | None]) -> Iterator[list[_Entry | No
                 yield _Entry(key, kind, access, checksum, int(size), float(modified), float(created), *family), column
 
     merged = merge(*(entries(column, path) for column, path in enumerate(manifests) if path))
-    for _, group in groupby(merged, key=lambda each: each[0].key):
+    for _, group in groupby(merged, key=lambda entry_and_column: entry_and_column[0].key):
         row = {column: entry for entry, column in group}
         yield [row.get(column) for column in range(len(manifests))]

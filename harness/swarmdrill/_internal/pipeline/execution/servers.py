@@ -17,14 +17,13 @@ from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
 from swarmdrill._internal.pipeline.request.drill_file import Disaster, Drill, LoadedDrill
 from swarmdrill._internal.pipeline.stacks.images import canonical_image
 
-# A marker file in the lab's directory, written once its servers run.
-_STARTED_FILE = "servers-started"
+_SERVERS_STARTED_MARKER = "servers-started"
 # The AWS CLI reads AWS_ENDPOINT_URL from 2.13 on. Debian 12 has 2.9.
 _SUITES_WITH_OLD_AWS_CLI = ("bullseye", "bookworm")
 
 
 def step_variables(drill: Drill) -> dict[str, str]:
-    """Return the drill's variables, with defaults for S3 clients if it has that server."""
+    """Return the environment of the drill's steps, with defaults for S3 clients if the drill has an S3 server."""
     if not drill.servers.s3:
         return drill.variables
     return {
@@ -56,7 +55,7 @@ def find_server_errors(drill: LoadedDrill, stacks: Mapping[str, ComposeFile]) ->
         text = message("registry-lost needs servers.registry, and a service that runs a tagged image from that host")
         yield drill.file.error_at(("disasters",), text).message
     allowed_hosts = {each.partition(":")[0] for each in spec.lab.allow}
-    for kind, (name, _) in spec.servers.endpoints.items():
+    for kind, (name, _port) in spec.servers.endpoints.items():
         if name in allowed_hosts:
             text = message(
                 "{name} is also in lab.allow, which leads to the real server. Remove one of them.", name=name
@@ -78,10 +77,10 @@ def find_server_errors(drill: LoadedDrill, stacks: Mapping[str, ComposeFile]) ->
 def provide_servers(drill: Drill, roles: MachineRoles, machines: Sequence[Machine]) -> None:
     """Configure the machines to reach the servers. If the client is among them, start the servers. Raises LabBroken."""
     servers, client = drill.servers, roles.client
-    hosts = sorted({name for name, _ in servers.endpoints.values()})
-    prefix = client.address.rpartition(".")[0]
+    hosts = sorted({name for name, _port in servers.endpoints.values()})
+    subnet, _, _ = client.address.rpartition(".")
     # Each server name gets a further address on the client, numbered on from the client's own.
-    addresses = {name: f"{prefix}.{number}" for number, name in enumerate(hosts, CLIENT_OCTET + 1)}
+    addresses = {name: f"{subnet}.{octet}" for octet, name in enumerate(hosts, CLIENT_OCTET + 1)}
     if not addresses:
         return
     if client in machines:
@@ -102,7 +101,7 @@ def provide_servers(drill: Drill, roles: MachineRoles, machines: Sequence[Machin
 
 def _start_servers(drill: Drill, roles: MachineRoles, addresses: Mapping[str, str]) -> None:
     servers, client, lab = drill.servers, roles.client, roles.cluster.lab
-    address_of = {kind: addresses[name] for kind, (name, _) in servers.endpoints.items()}
+    address_of = {kind: addresses[name] for kind, (name, _port) in servers.endpoints.items()}
     for address in addresses.values():
         names.add_address(client, address)
     names.issue_certificate(client, addresses)
@@ -116,12 +115,12 @@ def _start_servers(drill: Drill, roles: MachineRoles, addresses: Mapping[str, st
         variables = step_variables(drill)
         keys = variables["AWS_ACCESS_KEY_ID"], variables["AWS_SECRET_ACCESS_KEY"]
         s3.start(client, address_of["s3"], servers.s3.endpoint, servers.s3.buckets, keys)
-    (lab.directory / _STARTED_FILE).touch()
+    (lab.directory / _SERVERS_STARTED_MARKER).touch()
 
 
 def read_server_failures(cluster: Cluster) -> tuple[Message, ...]:
     """Describe the failures of the lab's servers, which run on the client (`cluster.outside`)."""
-    if cluster.outside is None or not (cluster.lab.directory / _STARTED_FILE).exists():
+    if cluster.outside is None or not (cluster.lab.directory / _SERVERS_STARTED_MARKER).exists():
         return ()
     return tuple(units.find_server_failures(cluster.outside))
 

@@ -39,13 +39,13 @@ _ACTION_PATTERNS = {
     "backup": re.compile(rf"\bcp -\w+ \S+/{STATE_DIR_NAME} /|\btar (-C \S+ )?-?c\w*f .*\b{STATE_DIR_NAME}\b"),
     "restore": re.compile(rf"\bcp -\w+ \S+ \S+/{STATE_DIR_NAME}(?![\w/-])|\btar (-C \S+ )?-?x\w*f "),
 }
-_LOG_MARKERS = {
+_LOG_TEXT_BY_KIND = {
     "up": node_status.STARTUP_LINE,
     "down": node_status.SHUTDOWN_LINE,
     "resigned": node_status.MANAGER_STOP_LINE,
 }
 _UNKNOWN_INDEX = 0  # in `SeenLog.terms`, for a term whose first entry was not seen
-_TIME = re.compile(r'time="([^"]+)"')
+_LOG_TIMESTAMP = re.compile(r'time="([^"]+)"')
 
 
 class TimelineSampler:
@@ -131,13 +131,13 @@ class TimelineSampler:
         is_off = InjectedFault.POWER in machine.taken
         status = NodeStatus(machine.name, SwarmRole.UNREACHABLE) if is_off else self._pollers[machine].poll()
         now = time.time()
-        # Convert future times to the host's clock, because a scenario can set a machine's clock ahead.
+        # A scenario can set a machine's clock ahead, so convert times in the future to the host's clock.
         latest_plausible = now + node_status.POLL_TIMEOUT_SECONDS
         engine_events = [
             replace(each, at=each.at - (status.machine_time - now)) if each.at > latest_plausible else each
             for each in parse_engine_events(status.new_log_lines)
         ]
-        # Start at the engine's last start before this scenario, because the log also covers earlier scenarios.
+        # The log also covers earlier scenarios, so drop the events before the engine's last start in one of those.
         earlier_starts = [
             index for index, each in enumerate(engine_events) if each.kind == "up" and each.at < self.start_event.at
         ]
@@ -157,11 +157,11 @@ class TimelineSampler:
 
 
 def _is_worth_emitting(sample: Looked, previous: Looked | None, *, after_step: bool) -> bool:
-    # Disregard the fields that do not describe the machine's state. A fresh sample has `after_step=True`.
-    if previous is None or sample != replace(previous, at=sample.at, moments=(), after_step=True):
+    if previous is None or sample.moments:
         return True
+    has_state_changed = sample != replace(previous, at=sample.at, moments=(), after_step=True)  # ignore these fields
     # Repeat an unchanged sample once, to show that the state still held when the step ended.
-    return after_step and not previous.after_step
+    return has_state_changed or (after_step and not previous.after_step)
 
 
 @contextmanager
@@ -174,12 +174,12 @@ def _reporting_errors() -> Iterator[None]:
 
 
 def parse_engine_events(lines: Iterable[str]) -> Iterator[EngineMoment]:
-    """Yield the events in an engine's log, by that machine's clock. A bare panic gets the previous line's time."""
+    """Yield the events in an engine's log, by that machine's clock. An undated line gets the previous line's time."""
     at = time.time()
     for line in lines:
-        if stamp := _TIME.search(line):
+        if stamp := _LOG_TIMESTAMP.search(line):
             at = datetime.fromisoformat(stamp[1]).timestamp()
-        yield from (EngineMoment(at, kind) for kind, marker in _LOG_MARKERS.items() if marker in line)
+        yield from (EngineMoment(at, kind) for kind, marker in _LOG_TEXT_BY_KIND.items() if marker in line)
         log_at_start = None  # only the line of an engine's start tells where its Raft log ends
         for position in elections.parse_start_positions(line):
             log_at_start = SeenLog(position.last_index, position.commit, terms=((_UNKNOWN_INDEX, position.last_term),))

@@ -31,8 +31,7 @@ CATEGORIES = (
     Category("Claim refuted", "failed", (ClaimRefuted, AssertionError)),
     Category("Claim held unexpectedly", "failed", (ClaimUnexpectedlyHeld,)),
     Category("Outcome unknown", "failed", (ConditionNotMet,)),
-    # Includes its subclasses, such as MachineErrors.
-    Category("Lab broken", "broken", (LabBroken,)),
+    Category("Lab broken", "broken", (LabBroken,)),  # includes its subclasses, such as MachineErrors
     # pytest.fail, a time-out, an expected failure that passed: without this, Allure says "Product errors".
     Category("Other failure", "failed"),
     Category("Harness error", "broken"),
@@ -102,11 +101,10 @@ def write_session(results: Path, environment: Mapping[str, str], ci_variables: M
     variables and defaults to those of this process.
     """
     mark_results_dir(results)
-    lines = [f"{_escape_property(name, key=True)}={_escape_property(value)}" for name, value in environment.items()]
+    lines = [f"{_escape_property(key, is_key=True)}={_escape_property(value)}" for key, value in environment.items()]
     (results / "environment.properties").write_text("".join(f"{line}\n" for line in lines), encoding="latin-1")
-    _write_json(
-        results / "executor.json", detect_executor(process_environment() if ci_variables is None else ci_variables)
-    )
+    executor = detect_executor(process_environment() if ci_variables is None else ci_variables)
+    _write_json(results / "executor.json", executor)
 
 
 def mark_results_dir(results: Path) -> None:
@@ -115,11 +113,11 @@ def mark_results_dir(results: Path) -> None:
     _write_json(results / "categories.json", build_categories())
 
 
-def _escape_property(text: str, *, key: bool = False) -> str:
+def _escape_property(text: str, *, is_key: bool = False) -> str:
     """Escape text for java.util.Properties, writing non-ASCII characters as UTF-16 escapes."""
     text = text.replace("\\", "\\\\").replace("\n", "\\n").replace("\r", "\\r")
     # Readers end a key at a separator or blank, and skip blanks before a value.
-    text = re.sub(r"[ \t=:#!]" if key else r"^[ \t]", r"\\\g<0>", text)
+    text = re.sub(r"[ \t=:#!]" if is_key else r"^[ \t]", r"\\\g<0>", text)
     utf16 = text.encode("utf-16-be", errors="surrogatepass")
     code_units = (int.from_bytes(utf16[at : at + 2], "big") for at in range(0, len(utf16), 2))
     return "".join(chr(code) if code < 0x7F else f"\\u{code:04x}" for code in code_units)

@@ -1,7 +1,7 @@
 """Build the matrix of results from stored runs: a row per claim (a public statement about Swarm), and a column per
 engine version and provider. Only current trials are evidence: those whose scenario and claim are unchanged.
 
-The other trials are outdated and counted separately. A `LedgerEntry` is a stored run with each trial so classified.
+A trial (`ScenarioRecord`) is one run of a scenario. A `LedgerEntry` is a stored run with each trial's evidence status.
 """
 
 from collections import defaultdict
@@ -52,39 +52,39 @@ class Matrix:
 def build_matrix(claims: Iterable[Claim], ledger: Iterable[LedgerEntry], procedure: str = PROCEDURES[0]) -> Matrix:
     """Build the matrix of one backup procedure, by default the built-in one. Trials of others are left out."""
     entries = tuple(ledger)
-    runs = _select_runs(entries, procedure, EvidenceStatus.TODAY)
+    runs = _select_runs(entries, procedure, EvidenceStatus.TODAY)  # current evidence
     outdated_runs = _select_runs(entries, procedure, EvidenceStatus.OUTDATED, EvidenceStatus.UNKNOWN)
     custom_procedure = procedure if procedure != PROCEDURES[0] else ""
-    current_by_column = _by_column(runs, custom_procedure)
-    outdated_by_column = _by_column(outdated_runs, custom_procedure)
-    registry = sorted(claims, key=lambda claim: claim.kind != "claim")  # known issues last
+    current_by_column = _records_by_column(runs, custom_procedure)
+    outdated_by_column = _records_by_column(outdated_runs, custom_procedure)
+    sorted_claims = sorted(claims, key=lambda claim: claim.kind != "claim")  # known issues last
     current_scenarios = _scenarios_by_claim(record for each in runs for record in each.scenarios)
     outdated_scenarios = _scenarios_by_claim(record for each in outdated_runs for record in each.scenarios)
     columns = tuple(sorted({*current_by_column, *outdated_by_column}, key=lambda column: column.sort_key))
 
     def cell(claim: Claim, column: Column) -> Cell:
-        names = current_scenarios.get(claim.id, set())
+        scenario_names = current_scenarios.get(claim.id, set())
         outdated_names = outdated_scenarios.get(claim.id, set())
         records = current_by_column.get(column, ())
-        current = _records_by_scenario(claim, records, names)
+        current = _records_by_scenario(claim, records, scenario_names)
         outdated = _records_by_scenario(claim, outdated_by_column.get(column, ()), outdated_names)
         result = _build_cell(claim, column, current, outdated)
         if result.counts.seen:
             return result
-        passed = sum(record.name in names and record.status == "passed" for _, record in records)
+        passed = sum(record.name in scenario_names and record.status == "passed" for _, record in records)
         return replace(result, reason=_explain_not_checked(claim, result, passed))
 
-    rows = tuple(ClaimRow(claim, tuple(cell(claim, column) for column in columns)) for claim in registry)
-    known = {claim.id for claim in registry}
-    unregistered = tuple(sorted(id_ for id_ in {*current_scenarios, *outdated_scenarios} if id_ not in known))
+    rows = tuple(ClaimRow(claim, tuple(cell(claim, column) for column in columns)) for claim in sorted_claims)
+    unregistered = tuple(sorted({*current_scenarios, *outdated_scenarios} - {claim.id for claim in sorted_claims}))
     return Matrix(columns, rows, runs, outdated_runs, unregistered, entries, procedure)
 
 
-def _by_column(runs: Iterable[StoredRun], procedure: str) -> Mapping[Column, RunRecordPairs]:
+def _records_by_column(runs: Iterable[StoredRun], procedure: str) -> Mapping[Column, RunRecordPairs]:
     by_column: Mapping[Column, list[tuple[RunRecord, ScenarioRecord]]] = defaultdict(list)
-    for each in runs:
-        for record in each.scenarios:
-            by_column[Column(record.engine or each.run.engine, each.run.provider, procedure)].append((each.run, record))
+    for stored in runs:
+        for record in stored.scenarios:
+            column = Column(record.engine or stored.run.engine, stored.run.provider, procedure)
+            by_column[column].append((stored.run, record))
     return by_column
 
 
@@ -119,15 +119,16 @@ def _scenarios_by_claim(records: Iterable[ScenarioRecord]) -> Mapping[str, set[s
     }
 
 
-def _records_by_scenario(claim: Claim, records: RunRecordPairs, names: set[str]) -> Mapping[str, RunRecordPairs]:
-    """Group by scenario the records that have a verdict on the claim or explain why there is none.
+def _records_by_scenario(
+    claim: Claim, records: RunRecordPairs, scenario_names: set[str]
+) -> Mapping[str, RunRecordPairs]:
+    """Group by scenario the records that have a verdict on the claim, or the reason why there is none.
 
-    `names` are the scenarios that check the claim in any column. Their broken, skipped and early-failing trials are
-    kept as the reason why the claim is not checked.
+    `scenario_names` check the claim in some column. Their broken, skipped and early-failing trials are that reason.
     """
     by_name: Mapping[str, list[tuple[RunRecord, ScenarioRecord]]] = defaultdict(list)
     for run, record in records:
-        if record.name in names:
+        if record.name in scenario_names:
             has_no_verdict = record.status in ("broken", "skipped")
             if has_no_verdict or trial_verdict(claim.id, record, run.engine) is not None:
                 by_name[record.name].append((run, record))
@@ -137,7 +138,8 @@ def _records_by_scenario(claim: Claim, records: RunRecordPairs, names: set[str])
 def _build_cell(
     claim: Claim, column: Column, current: Mapping[str, RunRecordPairs], outdated: Mapping[str, RunRecordPairs]
 ) -> Cell:
-    differs = {
+    # Compare how often the claim holds with earlier runs. None means that there are too few trials.
+    differs_by_scenario = {
         name: share_differs(claim.id, records, [*outdated.get(name, ()), *records], claim.written.runs)
         for name, records in current.items()
     }
@@ -147,8 +149,10 @@ def _build_cell(
         expected=claim.expected_outcome(column.engine),
         reason="",  # the caller fills it in if the claim is not checked
         outdated_scenarios=tuple(collect_evidence(claim.id, records) for records in outdated.values()),
-        deviating_scenarios=tuple(name for name, is_different in differs.items() if is_different),
-        compared_scenarios=tuple(name for name, is_different in differs.items() if is_different is not None),
+        deviating_scenarios=tuple(name for name, is_different in differs_by_scenario.items() if is_different),
+        compared_scenarios=tuple(
+            name for name, is_different in differs_by_scenario.items() if is_different is not None
+        ),
     )
 
 

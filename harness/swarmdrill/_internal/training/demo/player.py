@@ -31,8 +31,7 @@ class PageCursor:
         self._upcoming = pages
         self.pages: list[Page] = []
         self.position = -1  # the index of the current page; -1 before the first
-        # The viewer's choice for each question, by page index.
-        self._answers: dict[int, int] = {}
+        self._choice_by_page_index: dict[int, int] = {}
 
     @property
     def page(self) -> Page:
@@ -62,7 +61,7 @@ class PageCursor:
         """Record an answer to the current question. Return False if it has no such option."""
         is_option = self.position >= 0 and 0 < number <= len(self.page.choices)
         if is_option:
-            self._answers[self.position] = number
+            self._choice_by_page_index[self.position] = number
         return is_option
 
     def text(self, page_index: int, width: int) -> list[str]:
@@ -71,7 +70,7 @@ class PageCursor:
         choice = None
         for earlier_index, earlier in enumerate(self.pages[:page_index]):
             if earlier.kind is PageKind.QUESTION and earlier.question_number == page.question_number:
-                choice = self._answers.get(earlier_index, 0)  # 0 if the viewer skipped the question
+                choice = self._choice_by_page_index.get(earlier_index, 0)  # 0 if the viewer skipped the question
         feedback = None if choice is None else page.feedback_for(choice)
         feedback_lines = [INDENT + localized(feedback)] if feedback else []
         return [*page.render_lines(width), *feedback_lines]

@@ -36,7 +36,7 @@ def published_events():
     unsubscribe()
 
 
-def emit_everything():
+def emit_private_events():
     """Emit a command, an observation, a wait and a failed step, each of which contains private data."""
     trace.emit_command_finished(
         "manager1", f"echo {PRIVATE}", exit_status=1, stdout=PRIVATE, stderr=PRIVATE, duration=1
@@ -48,14 +48,14 @@ def emit_everything():
 
 
 def test_events_are_complete_until_the_backup_enters_the_lab(log, published_events):
-    emit_everything()
+    emit_private_events()
     # The events are the command, the observation, the wait, and the step's start (which has no data) and end.
     assert [PRIVATE in repr(each) for each in published_events] == [True, True, True, False, True]
 
 
 def test_output_goes_only_to_the_private_log(log, published_events):
     log.start_diverting()
-    emit_everything()
+    emit_private_events()
     assert [type(each) for each in published_events] == [events.Waiting, events.StepStarted, events.StepFinished]
     assert "4111" not in repr([(each, each.message.record()) for each in published_events])
     waiting, _, step_finished = published_events
@@ -87,9 +87,9 @@ def test_concealed_recording_has_no_private_text_and_can_still_be_replayed():
 @pytest.mark.parametrize(
     "error",
     [
-        LabBroken(message("{name}: {why}", name="manager1", why=PRIVATE), PRIVATE),
-        UsageProblem(quoted(PRIVATE)),
-        KeyError(PRIVATE),
+        pytest.param(LabBroken(message("{name}: {why}", name="manager1", why=PRIVATE), PRIVATE), id="lab failure"),
+        pytest.param(UsageProblem(quoted(PRIVATE)), id="bad request"),
+        pytest.param(KeyError(PRIVATE), id="unexpected error"),
     ],
 )
 def test_error_text_goes_to_the_private_log_and_not_into_the_outcome(log, monkeypatch, tmp_path, error):
@@ -111,7 +111,8 @@ def test_interruption_does_not_carry_the_error_that_it_interrupted(log, monkeypa
     monkeypatch.setattr(run.machines, "create_empty_machines", fail)
     with pytest.raises(KeyboardInterrupt) as raised:
         run.restore_real_backup(SimpleNamespace(private_log=log, storage=[tmp_path]), None, None)
-    assert (raised.value.__cause__, raised.value.__context__) == (None, None)
+    assert raised.value.__cause__ is None
+    assert raised.value.__context__ is None
 
 
 @pytest.mark.parametrize(

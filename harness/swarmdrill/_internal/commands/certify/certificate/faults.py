@@ -1,4 +1,4 @@
-"""Merge and format the results of running the backup under injected faults, such as a full disk."""
+"""Merge and format the results of trials: runs of the backup under an injected fault, such as a full disk."""
 
 from collections.abc import Iterator, Sequence
 
@@ -34,9 +34,7 @@ def combine_reports(
     expected_labs: int,
     errors: Sequence[JobError],
 ) -> FaultReport:
-    """Merge the labs' reports into one. If fewer than `expected_labs` reported, add an unknown verdict. Mark each fault
-    without a trial as not checked.
-    """
+    """Merge the labs' reports. A missing report counts as unknown, and a fault without a trial as not checked."""
     if len(reports) < expected_labs:
         # Use the errors of the pytest test that runs the faults, and those that belong to no test.
         causes = [each.message for each in errors if not each.test or "test_faults" in each.test]
@@ -58,14 +56,12 @@ def combine_reports(
 
 
 def overall_status(report: FaultReport, fault: Fault) -> CheckStatus:
-    """Return how the backup procedure did under `fault`. The result is the first of VIOLATED, UNKNOWN and HOLDS that
-    any check has, or else NOT_CHECKED. A trial that could not be decided counts as UNKNOWN.
-    """
+    """Return the worst status of the checks under `fault`. A trial that could not be decided counts as UNKNOWN."""
     statuses = {*report.table()[fault].values()}
     if any(each.unknown_causes for each in report.trials if each.fault is fault):
         statuses.add(CheckStatus.UNKNOWN)
-    order = (CheckStatus.VIOLATED, CheckStatus.UNKNOWN, CheckStatus.HOLDS)
-    return next((each for each in order if each in statuses), CheckStatus.NOT_CHECKED)
+    worst_first = (CheckStatus.VIOLATED, CheckStatus.UNKNOWN, CheckStatus.HOLDS)
+    return next((each for each in worst_first if each in statuses), CheckStatus.NOT_CHECKED)
 
 
 def all_findings(report: FaultReport) -> list[FaultFinding]:
@@ -77,7 +73,7 @@ def terminal_lines(report: FaultReport) -> Iterator[tuple[int, Message]]:
     if report.findings or report.unknown_causes:
         mark, result = _MARK_AND_RESULT[CheckStatus.VIOLATED if report.findings else CheckStatus.UNKNOWN]
         yield 0, message("{mark} the drill of the faults: {result}", mark=mark, result=result)
-        yield from ((1, _describe(each)) for each in report.findings)
+        yield from ((1, _describe_finding(each)) for each in report.findings)
         yield from ((1, message("cause: {why}", why=each)) for each in report.unknown_causes)
     for fault, statuses in report.table().items():
         status = overall_status(report, fault)
@@ -95,10 +91,10 @@ def terminal_lines(report: FaultReport) -> Iterator[tuple[int, Message]]:
 def _trial_lines(trial: TrialResult) -> Iterator[tuple[int, Message]]:
     if trial.effect and trial.findings:
         yield 1, from_stored_text(trial.effect)
-    yield from ((2, _describe(each)) for each in trial.findings)
+    yield from ((2, _describe_finding(each)) for each in trial.findings)
     yield from ((1, message("cause: {why}", why=each)) for each in trial.unknown_causes)
     yield from ((1, message("not checked: {why}", why=from_stored_text(each))) for each in trial.not_checked)
 
 
-def _describe(finding: FaultFinding) -> Message:
+def _describe_finding(finding: FaultFinding) -> Message:
     return message("{what}: {why}", what=finding.id, why=finding.text)

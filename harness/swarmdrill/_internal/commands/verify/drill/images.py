@@ -26,7 +26,9 @@ class ImageSupplier:
     """
 
     def __init__(self, cluster: Cluster, services: Collection[str], is_in_backup: Callable[[str], bool]) -> None:
-        self._cluster, self._pending, self._is_in_backup = cluster, set(services), is_in_backup
+        self._cluster = cluster
+        self._is_in_backup = is_in_backup
+        self._pending_services = set(services)
         self._stand_in_images: set[str] = set()
         self.stand_ins: dict[str, str] = {}  # the replaced images' names, by service
         self.unpinned: dict[str, str] = {}  # the names of the images whose digest was removed, by service
@@ -37,7 +39,7 @@ class ImageSupplier:
         finished = threading.Event()
 
         def poll() -> None:
-            while self._pending and not finished.wait(_POLL_SECONDS):
+            while self._pending_services and not finished.wait(_POLL_SECONDS):
                 self.supply()
 
         thread = threading.Thread(target=poll, daemon=True)
@@ -50,16 +52,16 @@ class ImageSupplier:
 
     def supply(self) -> None:
         """Try once to supply the remaining services. Errors are ignored: engines stop and start during a restore."""
-        why = message("list the services")
         with trace.polling(), trace.hiding_command_output():
-            for manager in self._cluster.managers if self._pending else ():
+            for manager in self._cluster.managers if self._pending_services else ():
                 with suppress(DaemonError, LabBroken, ConditionNotMet):
-                    listing = manager.engine.listed(SERVICES.full_documents, why=why, timeout=5)
-                    for service in (each for each in listing.documents() if each["Spec"]["Name"] in self._pending):
-                        with suppress(EngineRefused):  # an image id cannot be a stand-in's tag, for example
-                            self._supply_service(manager, service)
-                            self._pending.remove(service["Spec"]["Name"])
-                    return
+                    reply = manager.engine.listed(SERVICES.full_documents, why=message("list the services"), timeout=5)
+                    for service in reply.documents():
+                        if service["Spec"]["Name"] in self._pending_services:
+                            with suppress(EngineRefused):  # an image id cannot be a stand-in's tag, for example
+                                self._supply_service(manager, service)
+                                self._pending_services.remove(service["Spec"]["Name"])
+                    return  # the first manager that answers is enough
 
     def _supply_service(self, manager: Machine, service: Document) -> None:
         name = service["Spec"]["Name"]
@@ -68,17 +70,18 @@ class ImageSupplier:
             return
         tag = image.partition("@")[0]
         candidates = [image, pinned_tag(image), tag] if "@" in image else [image]
-        usable = next((each for each in candidates if self._is_on_any_node(each)), "")
+        local_image = next((each for each in candidates if self._is_on_any_node(each)), "")
         # Without the real image, tag the lab's built-in image with its name. An earlier service may have done so.
-        if not usable or usable in self._stand_in_images:
-            usable = tag
+        if not local_image or local_image in self._stand_in_images:
+            local_image = tag
             self._stand_in_images.add(tag)
             self.stand_ins[name] = tag
             for node in self._cluster.machines:
                 node.engine.docker("tag", "--", WORKLOAD_IMAGE, tag, why=message("load a service image")).or_raise()
-        if usable != image:
-            argv = ("service", "update", "--detach", "--no-resolve-image", *UPDATE_OPTIONS, f"--image={usable}", name)
-            manager.engine.typed(shlex.join(argv), why=message("remove the digest from the service's image")).or_raise()
+        if local_image != image:
+            options = ("--detach", "--no-resolve-image", *UPDATE_OPTIONS, f"--image={local_image}")
+            line = shlex.join(["service", "update", *options, name])
+            manager.engine.typed(line, why=message("remove the digest from the service's image")).or_raise()
             self.unpinned[name] = tag
 
     def _is_on_any_node(self, image: str) -> bool:

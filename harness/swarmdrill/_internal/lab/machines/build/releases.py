@@ -19,8 +19,7 @@ from swarmdrill._internal.host import docker_mirror
 from swarmdrill._internal.lab.machines.build import docker_repository
 
 CATALOGUE = Path(__file__).parents[1] / "nodes" / "engines.toml"
-# The user's catalogue, in the project directory.
-USER_CATALOGUE = "engines.toml"
+USER_CATALOGUE = "engines.toml"  # in the project directory
 # A directory with an empty file for each version from Docker's repository that was used here.
 _USED_VERSIONS_DIRECTORY = "from-docker"
 # Selects Docker's own build of a version that a catalogue also has, as in `28.5.2+docker`.
@@ -62,12 +61,10 @@ class EngineRelease:
 
     @property
     def is_from_docker(self) -> bool:
-        """Whether it comes from Docker's own repository, or a mirror of it."""
-        return docker_repository.SIGNED_BY in self.repository
+        return docker_repository.SIGNED_BY in self.repository  # true for a mirror of Docker's repository too
 
     @property
     def debs(self) -> tuple[Path, ...]:
-        """The .deb packages among the release's own files, sorted by name."""
         return tuple(sorted(self.files.glob("*.deb"))) if self.files else ()
 
     @property
@@ -134,7 +131,7 @@ def resolve_version(name: str) -> str:
         return name
     # The catalogues come first, so that using another engine does not make a prefix ambiguous.
     prefix = f"{version}."
-    matches = [each for each in catalogue if f"{each}.".startswith(prefix)]
+    matches = [each for each in catalogue if each == version or each.startswith(prefix)]
     matches = matches or [each for each in known_releases() if each.startswith(prefix)]
     return matches[0] if len(matches) == 1 else name
 
@@ -187,32 +184,32 @@ def _read_catalogue(file: Path) -> dict[str, EngineRelease]:
 
 
 def _parse_release(file: Path, version: str, entry: Mapping[str, Any]) -> EngineRelease:
-    def invalid(reason: str) -> UsageProblem:
+    def entry_error(reason: str) -> UsageProblem:
         return UsageProblem(message("{file}: engine {version}: {what}", file=file, version=version, what=reason))
 
     if unknown := sorted(entry.keys() - _FIELDS):
-        raise invalid(f"unknown field {unknown[0]}; the valid fields are {', '.join(sorted(_FIELDS))}")
+        raise entry_error(f"unknown field {unknown[0]}; the valid fields are {', '.join(sorted(_FIELDS))}")
     if not isinstance(entry.get("suite"), str):
-        raise invalid("suite is missing: set it to the nodes' Debian release, such as trixie")
+        raise entry_error("suite is missing: set it to the nodes' Debian release, such as trixie")
     if not re.fullmatch(r"[a-z][a-z0-9-]*", entry["suite"]):
-        raise invalid("suite must be the name of a Debian release in lower case, such as trixie")
+        raise entry_error("suite must be the name of a Debian release in lower case, such as trixie")
     packages = entry.get("packages", [])
     if not isinstance(packages, list) or not all(isinstance(each, str) for each in packages):
-        raise invalid('packages must be a list of names: ["docker-ce"]')
+        raise entry_error('packages must be a list of names: ["docker-ce"]')
     if not all(isinstance(entry.get(name, ""), str) for name in ("files", "repository", "base", "origin")):
-        raise invalid("files, repository and base must be strings")
+        raise entry_error("files, repository and base must be strings")
     archive = entry.get("archive", "")
     if not isinstance(archive, str) or not re.fullmatch(r"(https?://\S+)?", archive):
-        raise invalid("archive must be the HTTP or HTTPS URL of a Debian archive")
+        raise entry_error("archive must be the HTTP or HTTPS URL of a Debian archive")
     repository = entry.get("repository", "")
     apt_options, _, _ = repository.partition("]")
     if repository and ("signed-by=" not in repository or re.search("trusted=|allow-", apt_options)):
-        raise invalid("its repository has to be signed: deb [signed-by=KEY] URL SUITE COMPONENT")
+        raise entry_error("its repository has to be signed: deb [signed-by=KEY] URL SUITE COMPONENT")
     files = file.parent / entry["files"] if "files" in entry else None
     if files is not None and not (list(files.glob("*.deb")) or (files / "dockerd").is_file()):
-        raise invalid(f"there are neither .deb files nor a dockerd in {files}")
+        raise entry_error(f"there are neither .deb files nor a dockerd in {files}")
     if not packages and files is None:
-        raise invalid("there is nothing to install: set packages or files")
+        raise entry_error("there is nothing to install: set packages or files")
     return EngineRelease(
         version=version.partition("+")[0],
         suite=entry["suite"],
