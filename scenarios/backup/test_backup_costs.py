@@ -23,7 +23,7 @@ def test_leader_or_follower(cluster: Cluster, procedure: DocumentProcedure) -> N
 
     After each backup, the other managers are asked which node is the leader and when it was elected.
     """
-    leader, follower = cluster.led()[:2]
+    leader, follower = cluster.managers_leader_first()[:2]
     without_follower = back_up(cluster, procedure, follower)
     without_leader = back_up(cluster, procedure, leader)
     expect(

@@ -64,12 +64,12 @@ def test_disk_full_during_the_backup(cluster: Cluster, procedure: DocumentProced
     stack.take_away(cluster)
 
     with phase("restore a truncated log"):
-        procedure.put_back(cluster, backup)
+        procedure.replace_state_directories(cluster, backup)
         truncate_log(victim, SWARM_DIR)
     finding = procedure.inspect(cluster, backup, [victim])[0]
     require(message("the truncated log is detected"), holds=finding.kind == "incomplete", observed=finding.describe())
     with phase("start Docker despite the truncated log"):
-        mark = cluster.mark([victim])
+        mark = cluster.mark_logs([victim])
         cluster.start_docker()
     failed, answer = try_wait(lambda: wait_engine_failure(cluster, victim, mark, IRREPARABLE_WAL_ERROR))
     expect(

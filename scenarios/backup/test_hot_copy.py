@@ -140,7 +140,7 @@ def bring_back(
 ) -> Restored:
     """Restore one hot copy on every manager. A swarm without a leader or service is a result, not an error."""
     cluster = users.cluster
-    mark = cluster.mark(cluster.managers)
+    mark = cluster.mark_logs(cluster.managers)
 
     @treat_crash_as_failure()
     def restore() -> Message:

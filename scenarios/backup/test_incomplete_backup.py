@@ -64,7 +64,7 @@ def test_damaged_backup_of_one_manager(
     make_newest_state(cluster)
     victim, donor = cluster.followers()
     with phase("restore every manager"):
-        procedure.put_back(cluster, backup)
+        procedure.replace_state_directories(cluster, backup)
     with phase("{victim}: {damage}", victim=victim, damage=damage):
         DAMAGES[damage](DamageTarget(victim, donor, backup))
         victim.start_docker()

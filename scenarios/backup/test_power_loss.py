@@ -76,7 +76,9 @@ def test_power_loss_during_the_restore(cluster: Cluster, procedure: DocumentProc
 
     victim = cluster.followers()[0]
     with phase("steps 12 to 15; one node's power fails in step 14"):
-        procedure.put_back(cluster, backup, only=[machine for machine in cluster.managers if machine != victim])
+        procedure.replace_state_directories(
+            cluster, backup, only=[machine for machine in cluster.managers if machine != victim]
+        )
         engines.mask_docker(victim)
         procedure.steps.delete(victim)
         start_suspended_copy(victim, backup).require_alive()

@@ -81,7 +81,7 @@ def test_rolling_backup(cluster: Cluster) -> None:
             observed=message("{each:,}", each=sorted(made)),
         )
 
-    mark = cluster.mark(cluster.managers)
+    mark = cluster.mark_logs(cluster.managers)
     with expecting(
         ("R3",), message("a leader is elected after the restore, and all managers show the same state")
     ) as seen:
@@ -98,7 +98,7 @@ def test_rolling_backup(cluster: Cluster) -> None:
         shown,
         {message("first candidate"): begun.first_candidate or message("nobody"), message("logs after it"): found.fate},
     )
-    expect(("R3",), message("all managers hold the same log"), holds=found.alike, observed=found.describe())
+    expect(("R3",), message("all managers hold the same log"), holds=found.logs_match, observed=found.describe())
     allowed, observed = begun.predict(states), StartOutcome(shown, found.fate)
     trace.observe(message("what the model allows"), allowed.reasoning)
     expect(

@@ -42,7 +42,7 @@ def test_manager_added_after_the_backup(cluster: Cluster, procedure: Procedure) 
         membership.wait_down(cluster, first, added)
         membership.remove(added.name, through=first)
     make_old_state(cluster)
-    services.create(first, SERVICE, everywhere=True)
+    services.create(first, SERVICE, is_global=True)
     services.wait_for_placement(
         cluster, first, SERVICE, message("on every member"), lambda found: set(found) == set(known)
     )

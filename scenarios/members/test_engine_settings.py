@@ -24,7 +24,7 @@ def test_live_restore_in_a_swarm(cluster: Cluster) -> None:
     victim = cluster.followers()[0]
     with phase("enable live-restore and restart the engine"):
         victim.stop_docker()
-        mark = cluster.mark([victim])
+        mark = cluster.mark_logs([victim])
     with engines.with_daemon_settings(victim, {"live-restore": True}):
         victim.start_docker()
         failed, seen = try_wait(lambda: wait_engine_failure(cluster, victim, mark, REFUSAL))

@@ -57,7 +57,7 @@ def test_manager_joins_a_large_swarm(cluster: Cluster) -> None:
         reply = membership.promote(worker, through=manager)
         require(
             message("the request to become a manager is accepted or times out"),
-            holds=reply.done or reply.refused(*LEADERLESS_ERRORS),
+            holds=reply.succeeded or reply.refused(*LEADERLESS_ERRORS),
             observed=reply.describe(),
         )
         reachable, seen = membership.becomes_reachable(cluster, manager, worker)

@@ -50,13 +50,13 @@ def test_manager_loses_its_log(cluster: Cluster) -> None:
     (moby#29180). At the next start its log has no member addresses, so it cannot answer a leader. It must leave and
     rejoin.
     """
-    leader, victim, third = cluster.led()
+    leader, victim, third = cluster.managers_leader_first()
     make_old_state(cluster)
     before = state_directory.read_raft_id(victim)
     with phase("{victim} loses its log", victim=victim):
         victim.stop_docker()
         delete_raft_log(victim)
-        mark = cluster.mark([victim])
+        mark = cluster.mark_logs([victim])
         victim.start_docker()
     start = wait_for_start_outcome(cluster, victim, mark)
     after, nodes = state_directory.read_raft_id(victim), membership.read_members(leader)
@@ -77,7 +77,7 @@ def test_manager_loses_its_log(cluster: Cluster) -> None:
         leader.start_docker()
         quorum.wait_can_manage(cluster, third)
         victim.stop_docker()
-        mark = cluster.mark([victim])
+        mark = cluster.mark_logs([victim])
         victim.start_docker()
     answer = (
         try_wait(lambda: wait_for_log_line(cluster, victim, mark, STRANGER))[1]
@@ -155,14 +155,14 @@ def test_damaged_list_of_tasks(cluster: Cluster, damage: str, failing: int) -> N
     Deleting the file repairs the node. Docker is started twice, and `failing` is the number of starts that must fail.
     The first start modifies a truncated file, so the second may succeed.
     """
-    leader, victim = cluster.led()[:2]
+    leader, victim = cluster.managers_leader_first()[:2]
     services.run_global_service(cluster, leader, "everywhere")
     with phase("{victim}'s task database is damaged", victim=victim):
         victim.stop_docker()
         damage_task_db(victim, damage)
     ends = []
     for _ in range(2):
-        mark = cluster.mark([victim])
+        mark = cluster.mark_logs([victim])
         victim.start_docker()
         ends.append(wait_for_start_outcome(cluster, victim, mark))
         victim.stop_docker()
@@ -195,13 +195,13 @@ def test_empty_list_of_tasks(cluster: Cluster) -> None:
 
     This was observed on 26.1.5 before the scenario was written.
     """
-    leader, victim = cluster.led()[:2]
+    leader, victim = cluster.managers_leader_first()[:2]
     services.run_global_service(cluster, leader, "everywhere")
     with phase("{victim}'s task database is damaged", victim=victim):
         victim.stop_docker()
         damage_task_db(victim, "empty")
         membership.wait_down(cluster, leader, victim)
-        mark = cluster.mark([victim])
+        mark = cluster.mark_logs([victim])
         victim.start_docker()
     with expecting((), message("with an empty database the node is healthy and runs its tasks")) as seen:
         start = wait_for_start_outcome(cluster, victim, mark)
@@ -222,7 +222,7 @@ def test_manager_loses_all_but_its_state(cluster: Cluster) -> None:
 
     Docker recreates its networks, containers and engine ID.
     """
-    leader, victim = cluster.led()[:2]
+    leader, victim = cluster.managers_leader_first()[:2]
     services.run_global_service(cluster, leader, "everywhere")
     before = {node.id for node in membership.read_members(leader)}
     with phase("{victim} loses everything except the swarm state, images and volumes", victim=victim):

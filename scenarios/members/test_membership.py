@@ -20,7 +20,7 @@ def test_last_manager_cannot_be_demoted(cluster: Cluster) -> None:
     with phase("demote every manager but the leader"):
         for member in cluster.followers():
             reply = membership.demote(member, through=last)
-            require(message("{member} is demoted", member=member), holds=reply.done, observed=reply.describe())
+            require(message("{member} is demoted", member=member), holds=reply.succeeded, observed=reply.describe())
             membership.wait_until_worker(cluster, last, member)
 
     reply = membership.demote(last, through=last)
@@ -39,7 +39,7 @@ def test_node_inspect_says_who_is_well(cluster: Cluster) -> None:
 
     `docker node ls` and `docker node inspect` run on the same manager, and both must report every node correctly.
     """
-    watching, stopped = cluster.led()[:2]
+    watching, stopped = cluster.managers_leader_first()[:2]
     well = {machine.name: "ready reachable" for machine in cluster.managers}
     well |= {machine.name: "ready" for machine in cluster.workers}
 
@@ -71,7 +71,7 @@ def test_node_inspect_says_who_is_well(cluster: Cluster) -> None:
 )
 def test_remove_and_rejoin(cluster: Cluster) -> None:
     """A manager cannot be removed until it is demoted. It can then be force-removed while running, and can rejoin."""
-    through, member = cluster.led()[:2]
+    through, member = cluster.managers_leader_first()[:2]
 
     reply = membership.remove(member.name, through=through, force=True)
     expect(("A8",), message("a manager cannot be removed"), holds=reply.refused("demote"), observed=reply.describe())
@@ -86,7 +86,7 @@ def test_remove_and_rejoin(cluster: Cluster) -> None:
         observed=reply.describe(),
     )
     reply = membership.remove(member.name, through=through, force=True)
-    expect(("A8",), message("--force removes the node"), holds=reply.done, observed=reply.describe())
+    expect(("A8",), message("--force removes the node"), holds=reply.succeeded, observed=reply.describe())
 
     reply = membership.join_with_token(member, membership.read_join_tokens(through).manager, through)
     expect(
@@ -112,7 +112,7 @@ def test_remove_and_rejoin(cluster: Cluster) -> None:
 )
 def test_tasks_are_not_rebalanced(cluster: Cluster) -> None:
     """Tasks do not move back to a node that returns; `docker service update --force` rebalances them."""
-    through, away = cluster.led()[:2]
+    through, away = cluster.managers_leader_first()[:2]
     names = {machine.name for machine in cluster.machines}
     count = 2 * len(names)
     with phase("create a service with two tasks on every node"):
@@ -160,7 +160,7 @@ def test_tasks_are_not_rebalanced(cluster: Cluster) -> None:
 )
 def test_tasks_of_a_removed_node(cluster: Cluster) -> None:
     """After a node leaves and rejoins, its old task is wrongly listed as running until its old entry is removed."""
-    through, member = cluster.led()[:2]
+    through, member = cluster.managers_leader_first()[:2]
     with phase("{member} is a worker, and every machine has a task", member=member):
         membership.demote(member, through=through)
         membership.wait_until_worker(cluster, through, member)
@@ -176,7 +176,7 @@ def test_tasks_of_a_removed_node(cluster: Cluster) -> None:
     require(message("the old entry has a task"), holds=bool(before), observed=tasks.describe_tasks(before))
 
     reply = membership.remove(old, through=through)
-    require(message("the old entry is removed"), holds=reply.done, observed=reply.describe())
+    require(message("the old entry is removed"), holds=reply.succeeded, observed=reply.describe())
 
     ids = {task.id for task in before}
     try_wait(lambda: tasks.wait_not_running(cluster, through, "everywhere", ids))

@@ -32,7 +32,7 @@ def test_two_workers_are_promoted_at_once(cluster: Cluster) -> None:
         reply = membership.promote(*workers, through=manager)
     require(
         message("both are promoted, or the swarm loses its leader"),
-        holds=reply.done or reply.refused(*LEADERLESS_ERRORS),
+        holds=reply.succeeded or reply.refused(*LEADERLESS_ERRORS),
         observed=reply.describe(),
     )
     states = {machine.name: "ready reachable" for machine in cluster.machines}
@@ -62,16 +62,16 @@ def test_promoted_after_its_manager_went(cluster: Cluster, went: str) -> None:
         membership.wait_down(cluster, through, first)
     with phase("demote {first}", first=first):
         reply = membership.demote(first, through=through)
-        require(message("{first} is demoted", first=first), holds=reply.done, observed=reply.describe())
+        require(message("{first} is demoted", first=first), holds=reply.succeeded, observed=reply.describe())
     if went == "lost":
         with phase("remove {first}", first=first):
             reply = membership.remove(first.name, through=through)
-            require(message("{first} is removed", first=first), holds=reply.done, observed=reply.describe())
+            require(message("{first} is removed", first=first), holds=reply.succeeded, observed=reply.describe())
     else:
         membership.wait_until_worker(cluster, through, first)
     with phase("promote {worker}", worker=worker):
         reply = membership.promote(worker, through=through)
-        require(message("{worker} is promoted", worker=worker), holds=reply.done, observed=reply.describe())
+        require(message("{worker} is promoted", worker=worker), holds=reply.succeeded, observed=reply.describe())
     well, seen = membership.becomes_reachable(cluster, through, worker)
     expect(
         ("moby#37175",),

@@ -23,7 +23,7 @@ def test_reinstalled_managers_join_again(cluster: Cluster) -> None:
 
     The first counts twice after rejoining, so reinstalling the second loses quorum.
     """
-    leader, first, second = cluster.led()[:3]
+    leader, first, second = cluster.managers_leader_first()[:3]
     token = membership.read_join_tokens(leader).manager
     engines.destroy_managers(cluster, [first])
     with phase("{first} is reinstalled and joins under its old name", first=first):

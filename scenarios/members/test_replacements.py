@@ -32,7 +32,7 @@ def test_replaced_without_demotion(cluster: Cluster) -> None:
     replace(cluster, first, new, through)
     with phase("demote {first}", first=first):
         reply = membership.demote(first, through=through)
-        require(message("{first} is demoted", first=first), holds=reply.done, observed=reply.describe())
+        require(message("{first} is demoted", first=first), holds=reply.succeeded, observed=reply.describe())
         states = {machine.name: "ready reachable" for machine in (through, second, new)}
         what = message("{first} is no longer a manager", first=first)
         membership.wait_members(cluster, through, what, states | {first.name: "down", newer.name: "ready"})

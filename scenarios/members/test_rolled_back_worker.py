@@ -22,7 +22,7 @@ from swarmdrill._internal.pytestplugin.markers import scenario
 )
 def test_worker_is_rolled_back_and_promoted(cluster: Cluster, procedure: DocumentProcedure) -> None:
     """Restore an earlier state directory on a worker that used to be a manager, then promote it."""
-    through, member = cluster.led()[:2]
+    through, member = cluster.managers_leader_first()[:2]
     states = {machine.name: "ready reachable" for machine in cluster.managers} | {member.name: "ready"}
     with phase("demote {member}", member=member):
         membership.demote(member, through=through)
@@ -37,7 +37,7 @@ def test_worker_is_rolled_back_and_promoted(cluster: Cluster, procedure: Documen
     reply = membership.promote(member, through=through)
     require(
         message("the request to become a manager is accepted or times out"),
-        holds=reply.done or reply.refused(*LEADERLESS_ERRORS),
+        holds=reply.succeeded or reply.refused(*LEADERLESS_ERRORS),
         observed=reply.describe(),
     )
     reachable, answer = membership.becomes_reachable(cluster, through, member)

@@ -66,7 +66,7 @@ def test_force_with_another_port(cluster: Cluster) -> None:
 
     The node list also shows the old port.
     """
-    survivor, joining, *others = cluster.led()
+    survivor, joining, *others = cluster.managers_leader_first()
     engines.destroy_managers(cluster, [joining, *others])
     reply = request_new_cluster(survivor, port=OTHER_PORT)
     with expecting((), message("the new cluster has a leader")):
@@ -105,7 +105,7 @@ def test_force_with_another_port(cluster: Cluster) -> None:
 )
 def test_force_at_another_address(cluster: Cluster) -> None:
     """Force a new cluster at another address: a worker that joins there is given the old address and then uses it."""
-    survivor, joining, *others = cluster.led()
+    survivor, joining, *others = cluster.managers_leader_first()
     engines.destroy_managers(cluster, [joining, *others])
     with addresses.offset_addresses(cluster, [survivor], BEFORE) as there:
         moved = there.machine(survivor.name)
@@ -139,7 +139,7 @@ def test_force_with_two_addresses(cluster: Cluster) -> None:
 
     By then the node has stopped being a manager, and Docker must be restarted.
     """
-    survivor, *others = cluster.led()
+    survivor, *others = cluster.managers_leader_first()
     engines.destroy_managers(cluster, others)
     with addresses.offset_addresses(cluster, [survivor], BEFORE):
         without, with_it = request_new_cluster_without_address(survivor), request_new_cluster(survivor)
@@ -159,6 +159,6 @@ def test_force_with_two_addresses(cluster: Cluster) -> None:
             ("R14",), message("after a restart, forcing a new cluster with an explicit address succeeds")
         ) as seen:
             forced = request_new_cluster(survivor)
-            require(message("the new cluster is forced"), holds=forced.done, observed=forced.describe())
+            require(message("the new cluster is forced"), holds=forced.succeeded, observed=forced.describe())
             seen.append(forced.describe())
             seen.append(quorum.wait_can_manage(cluster, survivor).describe())

@@ -31,7 +31,7 @@ NO_MANAGER = "not a swarm manager"
 )
 def test_data_path_port_is_ignored(cluster: Cluster) -> None:
     """`--data-path-port` is accepted together with `--force-new-cluster`, but has no effect."""
-    survivor, *others = cluster.led()
+    survivor, *others = cluster.managers_leader_first()
     before = data_path_port(survivor)
     engines.kill_engines(cluster, others)
     reply = request_new_cluster(survivor, data_path_port=OTHER_PORT)
@@ -41,7 +41,7 @@ def test_data_path_port_is_ignored(cluster: Cluster) -> None:
     expect(
         ("swarmkit#2932",),
         message("the port is unchanged"),
-        holds=reply.done and port == before != OTHER_PORT,
+        holds=reply.succeeded and port == before != OTHER_PORT,
         observed=message(
             "{reply}; the port is {port} (previously {before})", reply=reply.describe(), port=port, before=before
         ),
@@ -57,7 +57,7 @@ def test_data_path_port_is_ignored(cluster: Cluster) -> None:
 )
 def test_force_with_autolock(cluster: Cluster) -> None:
     """Force a new cluster with autolock on: the unlocked manager asks to be unlocked, and ends up outside any swarm."""
-    survivor, *others = cluster.led()
+    survivor, *others = cluster.managers_leader_first()
     autolock.set_autolock(survivor, enabled=True)
     key = autolock.read_unlock_key(survivor)
     engines.kill_engines(cluster, others)
@@ -86,12 +86,12 @@ def test_leader_is_demoted(cluster: Cluster) -> None:
 
     The issue reports that no leader was elected afterwards and that a new cluster could not be forced.
     """
-    former, other = cluster.led()[:2]
+    former, other = cluster.managers_leader_first()[:2]
     with phase("demote {former}, the leader", former=former):
         reply = membership.demote(former, through=other)
     require(
         message("the leader is demoted, or the swarm has no leader"),
-        holds=reply.done or reply.refused(*LEADERLESS_ERRORS),
+        holds=reply.succeeded or reply.refused(*LEADERLESS_ERRORS),
         observed=reply.describe(),
     )
     led, answer = try_wait(lambda: membership.wait_new_leader(cluster, other, former))
@@ -100,7 +100,7 @@ def test_leader_is_demoted(cluster: Cluster) -> None:
         # If the former leader still leads, it was not demoted, and the trial gives no verdict on the issue.
         seen.append(quorum.wait_leaderless(cluster, other).describe())
         again = request_new_cluster(other)
-        forced, refused = again.done, again.refused(NO_MANAGER)
+        forced, refused = again.succeeded, again.refused(NO_MANAGER)
         seen.append(again.describe())
     require(
         message("either a leader is elected, or forcing a new cluster succeeds or fails with the known error"),
@@ -131,13 +131,13 @@ def test_managers_return_after_a_forced_new_cluster(cluster: Cluster) -> None:
 
     According to their own state, they are still a majority.
     """
-    survivor, *returning = cluster.led()
+    survivor, *returning = cluster.managers_leader_first()
     make_old_state(cluster)
     engines.kill_engines(cluster, returning)
     with phase("force a new cluster without the other managers"):
         force_new_cluster(cluster, survivor)
         create_config(survivor.engine, "meanwhile", "made while they were away")
-    mark = cluster.mark(returning)
+    mark = cluster.mark_logs(returning)
     with expecting(("R12",), message("no manager reports a leader other than {survivor}", survivor=survivor)) as seen:
         cluster.start_docker(returning)
         seen.append(quorum.verify_no_other_leader(cluster, survivor, returning))

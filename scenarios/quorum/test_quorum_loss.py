@@ -54,7 +54,7 @@ def serve_everywhere(cluster: Cluster) -> None:
 
 def divided(cluster: Cluster, lost: int) -> tuple[tuple[Machine, ...], tuple[Machine, ...]]:
     """Split the managers into the survivors and the `lost` ones, which include the leader."""
-    gone = cluster.led()[:lost]
+    gone = cluster.managers_leader_first()[:lost]
     return tuple(machine for machine in cluster.managers if machine not in gone), gone
 
 
@@ -208,7 +208,9 @@ def test_loss_of_the_quorum(cluster: Cluster, size: int) -> None:
     if len(staying) > 1:
         left = membership.leave(staying[-1])
         require(
-            message("{machine} leaves with --force", machine=staying[-1]), holds=left.done, observed=left.describe()
+            message("{machine} leaves with --force", machine=staying[-1]),
+            holds=left.succeeded,
+            observed=left.describe(),
         )
         with expecting(("P5",), message("leaving with --force does not restore the quorum")) as seen:
             seen += [left.describe(), quorum.verify_leaderless(cluster, [survivor])]

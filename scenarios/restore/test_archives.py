@@ -114,7 +114,7 @@ def _restored(cluster: Cluster, packed: str, unpacked: str) -> Restored:
         there = copy_checks.inspect_copy(machine, machine.swarm_dir())
         machine.start_docker()
     reply = request_new_cluster(machine)
-    if not reply.done:
+    if not reply.succeeded:
         return Restored(inspected, there, None, join_messages([reply.describe()]))
     quorum.wait_can_manage(cluster, machine)
     after = read_cluster_state(machine.engine)

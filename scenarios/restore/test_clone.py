@@ -30,7 +30,7 @@ def test_backup_tried_in_reach_of_its_swarm(cluster: Cluster, procedure: Documen
 
     The clone has the manager's ID, certificate and log, and the addresses of the other managers.
     """
-    (leader, origin, *_), (spare,) = cluster.led(), cluster.workers
+    (leader, origin, *_), (spare,) = cluster.managers_leader_first(), cluster.workers
     services.run_global_service(cluster, leader, "everywhere")
     backup = back_up_single_manager(procedure, origin)
     cluster.wait_ready()

@@ -77,7 +77,7 @@ def test_restore_on_another_machine(cluster: Cluster) -> None:
         reply = membership.join_with_token(joining, membership.read_join_tokens(target).manager, target)
     require(
         message("{joining} was able to attempt the join", joining=joining),
-        holds=reply.done or reply.refused(JOIN_TIMEOUT_ERROR, *LEADERLESS_ERRORS),
+        holds=reply.succeeded or reply.refused(JOIN_TIMEOUT_ERROR, *LEADERLESS_ERRORS),
         observed=reply.describe(),
     )
     works, answer = swarm_works_with(cluster, target, joining)

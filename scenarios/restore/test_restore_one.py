@@ -80,7 +80,7 @@ def test_restore_only_one(cluster: Cluster, procedure: Procedure, stack: Stack, 
         seen.append(stack.wait_running(cluster))
         wait_nowhere(cluster, "config/newest")
         found = compare_settled_logs(cluster)
-        gone = found.none_continues(newest)
+        gone = found.no_log_extends(newest)
         require(message("no manager's own log has the newest state"), holds=gone, observed=found.describe())
     expect_matching_logs(found)
 
@@ -103,7 +103,7 @@ def test_restore_one_with_another_behind(cluster: Cluster, procedure: DocumentPr
         pytest.skip("needs an odd number of managers, at least three")
     make_old_state(cluster)
     backup = procedure.backup(cluster)
-    leader, *followers = cluster.led()
+    leader, *followers = cluster.managers_leader_first()
     behind, ahead = followers[: len(followers) // 2], followers[len(followers) // 2 :]
     with phase("stop {behind:,}", behind=behind):
         term = read_raft_log(leader).last_term
@@ -114,7 +114,7 @@ def test_restore_one_with_another_behind(cluster: Cluster, procedure: DocumentPr
     observed = message("term {term} before, {now} now", term=term, now=now)
     require(message("there was no election in the meantime"), holds=now == term, observed=observed)
 
-    procedure.put_back(cluster, backup, only=[leader])
+    procedure.replace_state_directories(cluster, backup, only=[leader])
     with phase("start {behind:,} and {leader}, which was restored", behind=behind, leader=leader):
         cluster.start_docker([*behind, leader])
         cluster.of_machines([*behind, leader]).leader()

@@ -22,7 +22,7 @@ from swarmdrill._internal.pytestplugin.markers import Shape, case, scenario
 
 def chosen(cluster: Cluster, restored: str | int) -> list[Machine]:
     """Return the managers to restore: all of three except the named one, or the first N of five, followers first."""
-    leader, *followers = cluster.led()
+    leader, *followers = cluster.managers_leader_first()
     order = [*followers, leader]
     if isinstance(restored, int):
         return order[:restored]
@@ -83,7 +83,7 @@ def test_restore_some(cluster: Cluster, procedure: Procedure, restored: str | in
     led = cluster.leader().name
     factors = {message("restored"): message("{number} of {all}", number=len(some), all=len(cluster.managers))}
 
-    mark = cluster.mark(cluster.managers)
+    mark = cluster.mark_logs(cluster.managers)
     try:
         with expecting(("R1",), message("a leader is elected after the restore, and all nodes are ready")) as seen:
             procedure.restore(cluster, backup, only=some)
@@ -113,7 +113,7 @@ def test_restore_some(cluster: Cluster, procedure: Procedure, restored: str | in
     expect(
         ("R2",),
         message("all managers hold the same log"),
-        holds=found.alike,
+        holds=found.logs_match,
         observed=message(
             "all show {shown}; their own logs hold {held}; {logs}",
             shown=shown,

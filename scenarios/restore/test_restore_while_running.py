@@ -35,21 +35,21 @@ def test_restore_a_follower_while_the_others_run(cluster: Cluster, procedure: Do
     entries, so every manager ends up with the newest state.
     """
     make_old_state(cluster)
-    mark = cluster.mark(cluster.managers)
+    mark = cluster.mark_logs(cluster.managers)
     backup = procedure.backup(cluster)
     begun = restart_analysis.read_restart(mark)
     make_newest_state(cluster)
     newest = raft_logs.wait_for_replicated_log(cluster)
-    leader, *others = cluster.led()
+    leader, *others = cluster.managers_leader_first()
     victim = others[which]
 
-    mark = cluster.mark([victim])
+    mark = cluster.mark_logs([victim])
     restore_single_manager(procedure, cluster, victim, backup)
     first = again = wait_for_start_outcome(cluster, victim, mark)
     if first.failed:
         with phase("start {victim} again", victim=victim):
             victim.stop_docker()
-            mark = cluster.mark([victim])
+            mark = cluster.mark_logs([victim])
             victim.start_docker()
         again = wait_for_start_outcome(cluster, victim, mark)
     seen = message("first start: {first}", first=first.describe())
@@ -87,7 +87,7 @@ def test_restore_the_leader_while_the_others_run(cluster: Cluster, procedure: Do
     Another manager is elected as soon as it stops, and has no record of its earlier log position.
     """
     make_old_state(cluster)
-    mark = cluster.mark(cluster.managers)
+    mark = cluster.mark_logs(cluster.managers)
     backup = procedure.backup(cluster)
     begun = restart_analysis.read_restart(mark)
     make_newest_state(cluster)

@@ -68,7 +68,7 @@ def test_rolled_back_leader(cluster: Cluster) -> None:
     expect(
         (),
         message("if all managers hold the same log, they show the newest state under any leader"),
-        holds=shown == as_message(ManagerState.NEWEST) or not found.alike,
+        holds=shown == as_message(ManagerState.NEWEST) or not found.logs_match,
         observed=shown,
     )
 

@@ -103,7 +103,7 @@ def test_snapshot_of_one_follower(cluster: Cluster, stack: Stack) -> None:
     expect(
         ("D6",),
         message("every manager's own log has all of the newest state"),
-        holds=found.alike and found.all_continue(newest),
+        holds=found.logs_match and found.all_logs_extend(newest),
         observed=found.describe(),
     )
 
@@ -130,7 +130,7 @@ def test_snapshots_at_different_times(cluster: Cluster) -> None:
         for number, machine in enumerate(order):
             create_config_with_retry(cluster, cluster.managers[0], f"change{number}", "made between the snapshots")
             raft_logs.wait_for_replicated_log(cluster)
-            mark |= cluster.mark([machine])
+            mark |= cluster.mark_logs([machine])
             snapshot(cluster, BACKUP, [machine])
         create_config_with_retry(cluster, cluster.managers[0], "newest", "made after the last snapshot")
 
@@ -156,7 +156,7 @@ def test_snapshots_at_different_times(cluster: Cluster) -> None:
     expect(
         ("R3",),
         message("all managers hold the same log, and no engine panics"),
-        holds=found is not None and found.alike and PANIC_SIGN not in kinds,
+        holds=found is not None and found.logs_match and PANIC_SIGN not in kinds,
         observed=join_messages([seen, *([found.describe()] if found else [])]),
     )
     if names is not None:

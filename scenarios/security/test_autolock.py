@@ -36,7 +36,7 @@ def test_locked_manager_restarts(cluster: Cluster) -> None:
 
     A joining node needs no key. The key can be read only while there is a quorum.
     """
-    leader, restarted, other = cluster.led()
+    leader, restarted, other = cluster.managers_leader_first()
     autolock.set_autolock(leader, enabled=True)
     key = autolock.read_unlock_key(leader)
 
@@ -62,7 +62,7 @@ def test_locked_manager_restarts(cluster: Cluster) -> None:
         seen += [reply.describe() for reply in replies]
         require(
             message("requests are accepted again"),
-            holds=all(reply.done for reply in replies),
+            holds=all(reply.succeeded for reply in replies),
             observed=join_messages(seen),
         )
 
@@ -77,7 +77,7 @@ def test_locked_manager_restarts(cluster: Cluster) -> None:
         cluster.wait_ready()
 
     told = autolock.request_unlock_key(leader)
-    expect(("L3",), message("the key can be read with a quorum"), holds=told.done, observed=told.describe())
+    expect(("L3",), message("the key can be read with a quorum"), holds=told.succeeded, observed=told.describe())
     engines.kill_engines(cluster, [restarted, other])
     with expecting(("L3",), message("the key cannot be read without a quorum")) as seen:
         seen.append(autolock.wait_key_refused(cluster, leader))
@@ -88,7 +88,7 @@ def test_locked_manager_restarts(cluster: Cluster) -> None:
 )
 def test_key_rotated_while_down(cluster: Cluster) -> None:
     """Rotate the unlock key while a manager is down: that manager accepts the old key, not the new one."""
-    leader, away = cluster.led()[:2]
+    leader, away = cluster.managers_leader_first()[:2]
     autolock.set_autolock(leader, enabled=True)
     old = autolock.read_unlock_key(leader)
     with phase("rotate the key while {away} is down", away=away):
@@ -135,7 +135,7 @@ def test_restore_locked(cluster: Cluster, key: str) -> None:
     now = autolock.rotate_key(cluster.leader()) if key == "rotated" else then
 
     with phase("restore every manager"):
-        procedure.put_back(cluster, backup)
+        procedure.replace_state_directories(cluster, backup)
         cluster.start_docker()
     with expecting(
         ("E5",), message("the unlock key is not in the backup: no file contains it, and every manager asks for it")
@@ -206,7 +206,7 @@ def expect_open(cluster: Cluster, procedure: DocumentProcedure) -> None:
     make_newest_state(cluster)
     autolock.set_autolock(cluster.leader(), enabled=True)
     with phase("restore every manager"):
-        procedure.put_back(cluster, backup)
+        procedure.replace_state_directories(cluster, backup)
         cluster.start_docker()
     with expecting((), message("no manager asks for a key, because the backup predates autolock")) as seen:
         seen.append(autolock.wait_unlocked(cluster, cluster.managers))
@@ -233,7 +233,7 @@ def expect_locked(cluster: Cluster, procedure: DocumentProcedure) -> None:
     make_newest_state(cluster)
     autolock.set_autolock(cluster.leader(), enabled=False)
     with phase("restore every manager"):
-        procedure.put_back(cluster, backup)
+        procedure.replace_state_directories(cluster, backup)
         cluster.start_docker()
     with expecting(("A10",), message("every manager is locked and accepts the key from backup time")) as seen:
         seen.append(autolock.wait_locked(cluster, cluster.managers))

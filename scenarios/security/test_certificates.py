@@ -44,7 +44,7 @@ def test_certificate_lifetime(cluster: Cluster) -> None:
     expect(
         ("P1",),
         message("a lifetime of one hour is accepted, and a shorter one is refused"),
-        holds=short.refused("minimum") and hour.done,
+        holds=short.refused("minimum") and hour.succeeded,
         observed=message("{short}; {hour}", short=short.describe(), hour=hour.describe()),
     )
 
@@ -57,7 +57,7 @@ def test_certificate_lifetime(cluster: Cluster) -> None:
 )
 def test_root_rotation_invalidates_tokens(cluster: Cluster) -> None:
     """After `docker swarm ca --rotate`, the old join token is refused and the new one is accepted."""
-    leader, joining = cluster.led()[:2]
+    leader, joining = cluster.managers_leader_first()[:2]
     old = membership.read_join_tokens(leader)
     with phase("{joining} leaves, and the root CA is rotated", joining=joining):
         membership.demote(joining, through=leader).or_raise()

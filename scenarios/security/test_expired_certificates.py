@@ -41,7 +41,7 @@ def test_restore_after_the_certificates_expired(cluster: Cluster, procedure: Doc
     stack.take_away(cluster)
 
     with phase("restore every manager, {days} days later", days=TOO_LATE):
-        procedure.put_back(cluster, backup)
+        procedure.replace_state_directories(cluster, backup)
         clock.shift_clocks(cluster, days=TOO_LATE)
         cluster.start_docker()
     with expecting(

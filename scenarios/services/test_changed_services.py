@@ -120,7 +120,7 @@ def test_tasks_running_during_the_restore(cluster: Cluster, procedure: DocumentP
         services.run_global_service(cluster, first, "late")
     late = quorum.running_containers(worker, "late")
 
-    procedure.put_back(cluster, backup)
+    procedure.replace_state_directories(cluster, backup)
     require(
         message("{worker} runs both services while the managers are down", worker=worker),
         holds=quorum.running_containers(worker, "late") == late != (),

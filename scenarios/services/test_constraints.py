@@ -31,7 +31,7 @@ def test_bound_to_a_machine_that_joins_again(cluster: Cluster) -> None:
 
     The nodes keep their hostnames but get new identities.
     """
-    leader, *others = cluster.led()
+    leader, *others = cluster.managers_leader_first()
     home = others[0]
     (id_,) = (node.id for node in membership.read_members(leader) if node.hostname == home.name)
     with phase("create services pinned to {home} by label, ID and hostname", home=home):

@@ -91,7 +91,7 @@ def restore_and_restart_workers(cluster: Cluster, procedure: DocumentProcedure, 
 
     `procedure.restore` would first compare the state with the backup, which delays the workers by seconds.
     """
-    procedure.put_back(cluster, backup)
+    procedure.replace_state_directories(cluster, backup)
     with phase("start all managers"):
         procedure.steps.start(cluster)
         cluster.leader()
@@ -102,7 +102,7 @@ def restore_and_restart_workers(cluster: Cluster, procedure: DocumentProcedure, 
 
 def restore_and_start_in_turn(cluster: Cluster, procedure: DocumentProcedure, backup: Backup) -> None:
     """Restore all managers. Start each when `systemctl start` has returned on the one before."""
-    procedure.put_back(cluster, backup)
+    procedure.replace_state_directories(cluster, backup)
     with phase("start the managers one after the other"):
         for manager in cluster.managers:
             manager.start_docker()

@@ -30,13 +30,13 @@ def test_more_than_4_mb_for_each_machine(cluster: Cluster) -> None:
 
     A node receives all its assignments in one message when Docker starts and after each leader change.
     """
-    leader, follower = cluster.led()[:2]
+    leader, follower = cluster.managers_leader_first()[:2]
     names = [f"large-{number}" for number in range(1, NUMBER + 1)]
     with phase("create {number} configs of {bytes} bytes for a service on every node", number=NUMBER, bytes=BYTES):
         for name in names:
             create_config(leader.engine, name, "x" * BYTES)
         configs = [FileMount(name, f"/{name}") for name in names]
-        services.create(leader, SERVICE, everywhere=True, configs=configs)
+        services.create(leader, SERVICE, is_global=True, configs=configs)
 
     def goes_on() -> Message:
         services.wait_everywhere(cluster, leader, SERVICE)
@@ -48,7 +48,7 @@ def test_more_than_4_mb_for_each_machine(cluster: Cluster) -> None:
         cluster.change_leader()
         return services.wait_everywhere(cluster, leader, SERVICE)
 
-    mark = cluster.mark()
+    mark = cluster.mark_logs()
     well, seen = try_wait(goes_on)
     complaining = machines_that_logged(mark, TOO_LARGE)
     observed = message(

@@ -41,7 +41,7 @@ def test_lost_volume(cluster: Cluster, procedure: Procedure) -> None:
     with phase("remove both services and one volume"):
         for name in names:
             services.remove(manager, name)
-        volumes.remove_when_unused(cluster, manager, "lost")
+        volumes.remove_volume_when_unused(cluster, manager, "lost")
 
     with expecting((), message("both services run again after the restore")) as seen:
         procedure.restore(cluster, backup)

@@ -27,10 +27,10 @@ def test_newcomer_without_a_second_try(cluster: Cluster) -> None:
 
     If its task starts before the node has joined the swarm's networks, it fails and is never replaced.
     """
-    through, member = cluster.led()[:2]
+    through, member = cluster.managers_leader_first()[:2]
     with phase("create a service with its own network and restarts disabled"):
         create_network(through.engine, NETWORK)
-        services.create(through, SERVICE, everywhere=True, networks=[NETWORK], restarted=False)
+        services.create(through, SERVICE, is_global=True, networks=[NETWORK], restarted=False)
         services.wait_everywhere(cluster, through, SERVICE)
     with phase("{member} leaves, and joins again as a manager", member=member):
         membership.demote(member, through=through)
@@ -38,7 +38,7 @@ def test_newcomer_without_a_second_try(cluster: Cluster) -> None:
         membership.leave(member)
         membership.wait_down(cluster, through, member)
         reply = membership.remove(member.name, through=through)
-        require(message("its old entry is removed"), holds=reply.done, observed=reply.describe())
+        require(message("its old entry is removed"), holds=reply.succeeded, observed=reply.describe())
         membership.join_with_token(member, membership.read_join_tokens(through).manager, through)
         cluster.wait_ready()
     served, seen = try_wait(lambda: services.wait_everywhere(cluster, through, SERVICE))

@@ -47,7 +47,7 @@ def test_option_that_an_older_engine_does_not_know(cluster: Cluster, drill_setti
         reply = services.update(manager, CHANGED, environment={"CHANGED": "yes"})
         require(
             message("the update succeeds without a warning"),
-            holds=reply.done and not reply.warned,
+            holds=reply.succeeded and not reply.has_stderr,
             observed=reply.describe(),
         )
     upgrade.change_engine(cluster, cluster.managers, versions.before)

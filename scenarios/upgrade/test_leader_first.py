@@ -30,7 +30,7 @@ def test_leader_upgraded_first(cluster: Cluster, drill_settings: Settings) -> No
     """
     versions, limit = upgrade.upgrade_to_newest(drill_settings.engine), upgrade.max_leaderless_seconds(cluster)
     upgrade.prepare_engine_image(cluster, versions.after)
-    leader, *others = cluster.led()
+    leader, *others = cluster.managers_leader_first()
     before = {node.id: node.hostname for node in membership.read_members(leader)}
     steps = [upgrade.upgrade_manager(cluster, machine, versions.after) for machine in (leader, *others)]
     after = membership.read_members(leader)

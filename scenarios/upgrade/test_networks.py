@@ -38,7 +38,7 @@ def test_subnet_with_host_bits(cluster: Cluster, drill_settings: Settings) -> No
     versions, manager = upgrade.upgrade_from_oldest(drill_settings.engine, STRICT_SINCE), cluster.managers[0]
     upgrade.prepare_engine_image(cluster, versions.after)
     create_network(manager.engine, NETWORK, SUBNET)
-    services.create(manager, SERVICE, networks=[NETWORK], everywhere=True)
+    services.create(manager, SERVICE, networks=[NETWORK], is_global=True)
     services.wait_everywhere(cluster, manager, SERVICE)
     upgrade.change_engine(cluster, cluster.managers, versions.after)
     cluster.wait_ready()

@@ -71,7 +71,7 @@ def test_backup_of_another_version(
     kept = of_any_version(read_healthy_state(cluster.client))
     with users.served_after(message("the backup")):
         backup = procedure.backup(cluster)
-    with_snapshots = backup.with_snapshots()
+    with_snapshots = backup.machines_with_snapshots()
     expect(
         (),
         message("every backup contains a Raft snapshot"),
@@ -144,8 +144,8 @@ def test_rolling_upgrade(cluster: Cluster, drill_settings: Settings) -> None:
     leader = cluster.leader()
     with phase("create a replicated service, a global service and one with a published port"):
         services.create(leader, REPLICATED, replicas=len(cluster.managers))
-        services.create(leader, GLOBAL, everywhere=True)
-        services.create(leader, PUBLISHED, everywhere=True, port=8080)
+        services.create(leader, GLOBAL, is_global=True)
+        services.create(leader, PUBLISHED, is_global=True, port=8080)
         run_as_they_should(cluster)
     kept, network = of_any_version(read_healthy_state(cluster.client)), workload_network.read_ingress_network_id(leader)
     limit = upgrade.max_leaderless_seconds(cluster)

@@ -72,10 +72,10 @@ class Installed:
     """An installed wheel in its own virtual environment, with an empty working directory."""
 
     python: Path
-    empty: Path
+    working_directory: Path
 
     def swarmdrill(self, *arguments: str) -> "subprocess.CompletedProcess[str]":
-        return run(self.python.with_name("swarmdrill"), *arguments, cwd=self.empty, COLUMNS="160")
+        return run(self.python.with_name("swarmdrill"), *arguments, cwd=self.working_directory, COLUMNS="160")
 
     def mypy(self, file: Path, *, cached: bool = True) -> "subprocess.CompletedProcess[str]":
         """Check a user's file against the wheel's types. Calls share a cache, unless `cached` is false."""

@@ -32,7 +32,7 @@ class SimulatedSubject:
     def names(self) -> tuple[str, ...]:
         return self._names
 
-    def observe_leader(self) -> LeaderState:
+    def look(self) -> LeaderState:
         """Return the leader and the marks that are committed in its log."""
         self._elect()
         self._cluster.settle()
@@ -47,7 +47,7 @@ class SimulatedSubject:
             )
         return LeaderState(leader, frozenset(entry.content for entry in log.entries_from()) & self._marks)
 
-    def apply_change(self, step: Action) -> None:
+    def make(self, step: Action) -> None:
         self._marks.add(step.mark)
         self._cluster.write(step.mark)
 
@@ -78,7 +78,7 @@ class SimulatedSubject:
         self._elect()
         return positions
 
-    def read_panics(self) -> str:
+    def panicked(self) -> str:
         return "\n".join(f"{name}: {text}" for name, text in self._cluster.panic_messages.items())
 
     def restart_leader(self) -> None:
@@ -92,7 +92,7 @@ class SimulatedSubject:
         rejected = {"", without}
         self._cluster.run(lambda: self._cluster.leader() not in rejected or self._cluster.now > deadline)
         if self._cluster.panic_messages or self._cluster.leader() in rejected:
-            raise ConditionNotMet(message("all managers follow one leader. {panicked}", panicked=self.read_panics()))
+            raise ConditionNotMet(message("all managers follow one leader. {panicked}", panicked=self.panicked()))
 
     def _restarted(self, replica: Replica) -> Replica:
         """Return a fresh replica with only the state that survives a restart."""

@@ -63,9 +63,9 @@ class SimulatedRun:
 
 @dataclass
 class HostLoss:
-    """The host of the workers `numbers` fails `at` that second. Has the interface of `cli.scenarios.remote_run`."""
+    """The host of `worker_numbers` fails `at` that second. Has the interface of `cli.scenarios.remote_run`."""
 
-    numbers: range
+    worker_numbers: range
     at: float
     noticed_after: float = 60.0
     lost_workers: list[FakeWorker] = field(default_factory=list)
@@ -80,7 +80,7 @@ class HostLoss:
     def spares(self) -> list[FakeWorker]:
         return self.spare_workers
 
-    def prepare_restart(self, _node: object, _nodeid: str) -> bool:
+    def begins_again(self, _node: object, _nodeid: str) -> bool:
         return True
 
 
@@ -178,7 +178,7 @@ class _Driver:
                 self.idle.remove(number)
             if seconds is None:
                 continue
-            if number in self.loss.numbers and self.now + seconds > self.loss.at:
+            if number in self.loss.worker_numbers and self.now + seconds > self.loss.at:
                 worker.run_indices.pop()
                 heapq.heappush(self.ends, (self.loss.at + self.loss.noticed_after, number, True))
             else:

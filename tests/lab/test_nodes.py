@@ -176,7 +176,7 @@ def node_disk_usage() -> int:
         "run",
         "--rm",
         "--network=none",
-        *privilege_probe.LABELS,
+        *privilege_probe.PROBE_LABEL_ARGS,
         f"--volumes-from={container}:ro",
         inspected["Image"],
     )
@@ -193,7 +193,7 @@ def test_a_disk_is_mounted_by_one_container_at_a_time() -> None:
 
     def start(command: str) -> str:
         privileges = privilege_probe.node_run_arguments(tag, host)
-        mounted = f"--volume={volume}:{privilege_probe.VOLUME}"
+        mounted = f"--volume={volume}:{privilege_probe.DISK_MOUNT_POINT}"
         return host.docker("run", "--detach", "--init", *privileges, mounted, tag, "sh", "-c", command).strip()
 
     def poll_mounted(container: str) -> Answer[None]:
@@ -203,14 +203,14 @@ def test_a_disk_is_mounted_by_one_container_at_a_time() -> None:
             return NotYet(message("{problem}", problem=problem))
         return Done(None)
 
-    mount_and_sleep = f"node-disk {privilege_probe.VOLUME} {privilege_probe.PROBE_DISK_BYTES}; exec sleep 600"
+    mount_and_sleep = f"node-disk {privilege_probe.DISK_MOUNT_POINT} {privilege_probe.PROBE_DISK_BYTES}; exec sleep 600"
     first = start(mount_and_sleep)
     containers_to_remove = [first]
     try:
         wait_until(message("the first one has it"), lambda: poll_mounted(first), timeout=60)
         # The first container holds the disk's lock.
         with pytest.raises(ClientFailed):
-            host.docker("exec", first, "flock", "--nonblock", f"{privilege_probe.VOLUME}/disk", "true")
+            host.docker("exec", first, "flock", "--nonblock", f"{privilege_probe.DISK_MOUNT_POINT}/disk", "true")
         second = start(mount_and_sleep)
         containers_to_remove.append(second)
         containers_to_remove.remove(first)

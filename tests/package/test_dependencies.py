@@ -63,7 +63,9 @@ def install(wheel: Path, directory: Path) -> Installed:
 
 def import_every_module(wheel: Path, installed: Installed) -> "subprocess.CompletedProcess[str]":
     """Import the wheel's modules, and the packages that they import only when needed."""
-    return run(installed.python, "-c", IMPORT_EVERY_MODULE, *sorted(imported_packages(wheel)), cwd=installed.empty)
+    return run(
+        installed.python, "-c", IMPORT_EVERY_MODULE, *sorted(imported_packages(wheel)), cwd=installed.working_directory
+    )
 
 
 def find_failures(wheel: Path, installed: Installed) -> list[str]:

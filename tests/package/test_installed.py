@@ -44,9 +44,12 @@ assert json.loads(resources.files("swarmdrill").joinpath("certify/drill.schema.j
 def test_command_and_module_print_the_wheels_version(installed: Installed) -> None:
     process = installed.swarmdrill("--version")
     assert re.fullmatch(r"swarmdrill 0\.\d+\S*\n", process.stdout)
-    assert run_checked(installed.python, "-m", "swarmdrill", "--version", cwd=installed.empty) == process.stdout
+    assert (
+        run_checked(installed.python, "-m", "swarmdrill", "--version", cwd=installed.working_directory)
+        == process.stdout
+    )
     package_path = run_checked(
-        installed.python, "-c", "import swarmdrill; print(swarmdrill.__file__)", cwd=installed.empty
+        installed.python, "-c", "import swarmdrill; print(swarmdrill.__file__)", cwd=installed.working_directory
     )
     assert Path(package_path.strip()).is_relative_to(installed.python.parents[1]), (
         "it is not the checkout that is tested"
@@ -54,7 +57,7 @@ def test_command_and_module_print_the_wheels_version(installed: Installed) -> No
 
 
 def test_released_imports_work_without_warnings(installed: Installed) -> None:
-    process = run(installed.python, "-W", "error", "-c", RELEASED_IMPORTS, cwd=installed.empty)
+    process = run(installed.python, "-W", "error", "-c", RELEASED_IMPORTS, cwd=installed.working_directory)
     assert process.returncode == 0
     assert process.stderr == ""
 
@@ -65,7 +68,7 @@ def test_doctor_does_not_refer_to_a_checkout(installed: Installed) -> None:
     assert f"in {installed.python.parents[1]} " in process.stdout
     assert "make " not in process.stdout
     assert ".venv is missing" not in process.stdout
-    assert list(installed.empty.iterdir()) == []
+    assert list(installed.working_directory.iterdir()) == []
 
 
 def test_wheel_collects_every_scenario(installed: Installed, tmp_path: Path) -> None:

@@ -1,7 +1,7 @@
 """A user's repository with the installed wheel: CONTRIBUTING.md's scenario, custom claims and a procedure plugin.
 
-A claim is a statement that scenarios test. `Installed.empty` is the directory in which commands run; here it is the
-user's repository.
+A claim is a statement that scenarios test. `Installed.working_directory` is the directory in which commands run; here
+it is the user's repository.
 """
 
 from pathlib import Path
@@ -61,7 +61,15 @@ def user_repository(installed: Installed, tmp_path: Path) -> Installed:
 
 def run_pytest(user_repository: Installed, *arguments: str) -> tuple[int, str]:
     """Run pytest in the repository, and return its exit status and output."""
-    done = run(user_repository.python, "-m", "pytest", "-p", "no:cacheprovider", *arguments, cwd=user_repository.empty)
+    done = run(
+        user_repository.python,
+        "-m",
+        "pytest",
+        "-p",
+        "no:cacheprovider",
+        *arguments,
+        cwd=user_repository.working_directory,
+    )
     return done.returncode, done.stdout + done.stderr
 
 
@@ -69,7 +77,7 @@ def test_contributing_scenario_is_collected_and_type_checks(user_repository: Ins
     status, output = run_pytest(user_repository, "drills", "--collect-only", "-q")
     assert status == 0, output
     assert "drills/test_later_config.py::test_later_config_is_gone" in output, output
-    mypy_result = user_repository.mypy(user_repository.empty / "drills" / "test_later_config.py")
+    mypy_result = user_repository.mypy(user_repository.working_directory / "drills" / "test_later_config.py")
     assert mypy_result.returncode == 0, mypy_result.stdout
 
 
@@ -89,7 +97,7 @@ def test_unknown_procedure_is_a_usage_error(user_repository: Installed) -> None:
 
 
 def test_custom_claim_is_found_from_any_directory(user_repository: Installed) -> None:
-    drills = user_repository.empty / "drills"
+    drills = user_repository.working_directory / "drills"
     text = (drills / "test_later_config.py").read_text(encoding="utf-8")
     (drills / "test_later_config.py").write_text(
         text.replace('claims=("D1",)', 'claims=("OURS-1", "D1")'), encoding="utf-8"
@@ -108,6 +116,6 @@ def test_custom_claim_is_found_from_any_directory(user_repository: Installed) ->
 def test_claims_command_shows_custom_and_built_in_claims(user_repository: Installed) -> None:
     done = user_repository.swarmdrill("claims")
     assert done.returncode == 0, done.stdout + done.stderr
-    page = (user_repository.empty / "reports" / "claims" / "index.html").read_text(encoding="utf-8")
+    page = (user_repository.working_directory / "reports" / "claims" / "index.html").read_text(encoding="utf-8")
     assert "OURS-1" in page
     assert "D1" in page

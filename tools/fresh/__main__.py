@@ -136,7 +136,7 @@ def write_junit(results: Sequence[Result], path: Path) -> None:
     for each in results:
         group = f"fresh.{each.step.account.name}"
         cases.append(
-            JUnitCase(group, each.step.title, each.problem, "failure" if each.tried else "skipped", each.seconds)
+            JUnitCase(group, each.step.title, each.problem, "failure" if each.was_run else "skipped", each.seconds)
         )
     junit.write(path, cases)
 

@@ -28,7 +28,7 @@ class Fleet:
     machines: Mapping[str, FreshMachine]
     directory: Path
 
-    def option(self, *names: str, clusters: int | None = 1, ssh: str = "") -> str:
+    def hosts_option(self, *names: str, clusters: int | None = 1, ssh: str = "") -> str:
         """Write a hosts file for these hosts (default: all) and return `--hosts=FILE`.
 
         `ssh` has extra ssh options. With `clusters=None`, each host runs as many clusters as it can hold.
@@ -42,7 +42,7 @@ class Fleet:
         file.write_text("".join(entries), encoding="utf-8")
         return f"--hosts={file}"
 
-    def says(self, name: str, script: str) -> str:
+    def run_script(self, name: str, script: str) -> str:
         """Run a script in root's home on a host, without using its network, and return the output. Raises LabBroken."""
         return this_host().call(*self.machines[name].command(ROOT, script, ROOT.home))
 
@@ -61,7 +61,7 @@ def prepared_fleet(names: Sequence[str] = hosts.HOSTS) -> Iterator[Fleet]:
         ) as (given, made):
             fleet = Fleet(made, Path(own))
             _configure_ssh(fleet, given.files)
-            if subprocess.run([*SWARMDRILL, "hosts", "setup", fleet.option()], check=False).returncode:
+            if subprocess.run([*SWARMDRILL, "hosts", "setup", fleet.hosts_option()], check=False).returncode:
                 raise LabBroken(quoted("swarmdrill hosts setup"))
             yield fleet
 
@@ -73,5 +73,5 @@ def _configure_ssh(fleet: Fleet, files: Mapping[str, bytes]) -> None:
     known.write_bytes(files[hosts.KNOWN])
     lines = ["User root", f"IdentityFile {key}", "IdentitiesOnly yes", f"UserKnownHostsFile {known}"]
     for name in fleet.machines:
-        lines += [f"Host {name}", f"HostName {fleet.says(name, 'hostname -i')}", f"HostKeyAlias {name}"]
+        lines += [f"Host {name}", f"HostName {fleet.run_script(name, 'hostname -i')}", f"HostKeyAlias {name}"]
     (fleet.directory / "config").write_text("\n".join(lines), encoding="utf-8")

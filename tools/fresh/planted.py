@@ -45,7 +45,7 @@ class PlantedFault:
 
     def seen_in(self, results: Sequence[Result]) -> bool:
         """Whether exactly one step failed, and with the expected text."""
-        failed = [each for each in results if each.tried and each.problem]
+        failed = [each for each in results if each.was_run and each.problem]
         return len(failed) == 1 and self.words in failed[0].problem
 
 
@@ -53,7 +53,7 @@ FAULTS = (
     PlantedFault(
         "a package taken out of set-up's list",
         "harness/swarmdrill/_internal/host/setup/requirements.py",
-        '("mmdebstrap", "debian-archive-keyring", *(("uidmap",) if os.geteuid() != 0 else ())),',
+        '("mmdebstrap", "debian-archive-keyring", *_PACKAGES_FOR_NON_ROOT),',
         "(),",
         ({ROOT: (ROOT_SETUP, ROOT_QUICKSTART)},),
         "mmdebstrap is missing",
@@ -61,7 +61,7 @@ FAULTS = (
     PlantedFault(
         "a unit test that needs a QEMU",
         "tests/unit/host/test_acceleration.py",
-        '    only_shims(tmp_path / "bin", monkeypatch)(acceleration.QEMU, "exit 1")\n',
+        '    write_fake_program(acceleration.QEMU, "exit 1")\n',
         "",
         ({ROOT: (ROOT_SETUP, ROOT_CHECKS)},),
         f"FAILED tests/unit/host/test_acceleration.py::{_TEST_THAT_NEEDS_QEMU}",

@@ -25,17 +25,17 @@ Phases = Sequence[Mapping[Account, Sequence[Step]]]
 
 @dataclass(frozen=True)
 class Result:
-    """The result of a step. `problem` is empty if it passed, `said` is its last line, and `log` has all its output.
+    """The result of a step. `problem` is empty if it passed, and `log` has all its output.
 
-    `tried` is false if the step was skipped because an earlier one on its machine failed.
+    `was_run` is false if the step was skipped because an earlier one on its machine failed.
     """
 
     step: Step
     problem: str
-    said: str
+    last_line: str
     seconds: float
     log: Path
-    tried: bool = True
+    was_run: bool = True
 
 
 def archive_repository(change: Callable[[Path], None] | None = None) -> bytes:
@@ -110,7 +110,7 @@ def _run_steps(
     results = []
     for step in steps:
         if failed:
-            results.append(Result(step, f"not tried, since `{failed}` failed", "", 0.0, logs, tried=False))
+            results.append(Result(step, f"not tried, since `{failed}` failed", "", 0.0, logs, was_run=False))
             continue
         result = _run_step(machine, step, logs / f"{name}{step.account.name}.log")
         if not ended.is_set():
@@ -132,7 +132,7 @@ def _run_step(machine: FreshMachine, step: Step, log: Path) -> Result:
         file.seek(begin)
         output = file.read().decode("utf-8", errors="replace").strip()
     problem = _problem(step, status, output)
-    if step.engine and not problem:
+    if step.starts_engine and not problem:
         machine.start_engine()
     if step.suite:
         # Also after a failure, so that the failed tests are counted.
@@ -166,7 +166,7 @@ def _problem(step: Step, status: int | None, output: str) -> str:
 
 def _print_result(result: Result, name: str) -> None:
     """Print a finished step's result immediately, because a run takes minutes."""
-    mark, first = ("✗", result.problem.splitlines()[0]) if result.problem else ("✓", result.said)
+    mark, first = ("✗", result.problem.splitlines()[0]) if result.problem else ("✓", result.last_line)
     title = f"{name}{result.step.account.name}: {result.step.title}"
     print(f"  {mark} {title} ({result.seconds:.1f} s): {first}", flush=True)
     if result.problem:

@@ -14,7 +14,7 @@ LEFT = "python3 tools/fresh/left_behind.py"
 class Step:
     """A shell `script` to run in the clone of `account`, with a timeout of `seconds`.
 
-    With `refusal`, it must fail and print that text, as setup does when the user has to act. With `engine`, the
+    With `refusal`, it must fail and print that text, as setup does when the user has to act. With `starts_engine`, the
     machine's engine is started afterwards, as Debian's init would do. `suite` names a JUnit file that the step writes,
     which is copied to this host. With `outside`, the script runs on this host and uses the machine's engine
     (`Machine.run_outside`).
@@ -25,7 +25,7 @@ class Step:
     script: str
     seconds: float = 600
     refusal: str = ""
-    engine: bool = False
+    starts_engine: bool = False
     suite: str = ""
     outside: bool = False
 
@@ -46,7 +46,7 @@ USER_SETUP = (
         "make setup, until it asks for the engine",
         "make setup",
         refusal="start the Docker Engine: sudo service docker start",
-        engine=True,
+        starts_engine=True,
     ),
     Step(USER, "make setup, until it asks for the group", "make setup", refusal=JOIN),
     Step(USER, JOIN, JOIN),

@@ -48,7 +48,7 @@ from swarmdrill._internal.lab.swarm.files import read_manifest
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.replies import DaemonError, DaemonSilent, EngineRefused, Reply
 from swarmdrill._internal.lab.swarm.snapshots import roll_back, snapshot
-from swarmdrill._internal.lab.workload.example_stack import INDEX as EXAMPLE_PAGE, write_compose_file, write_index
+from swarmdrill._internal.lab.workload.example_stack import INDEX_HTML as EXAMPLE_PAGE, write_compose_file, write_index
 from swarmdrill._internal.lab.workload.objects import (
     configs,
     create_config,

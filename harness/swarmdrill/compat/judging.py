@@ -90,7 +90,9 @@ class Judge:
             way_back.pulse.fresh_samples(), before.required_responses
         )
         if self._raft_starts:
-            observer.read_unrestored = partial(self._raft_starts.unrestored_managers, before.newest_log_position)
+            observer.read_unrestored_managers = partial(
+                self._raft_starts.unrestored_managers, before.newest_log_position
+            )
         times = RecoveryTimes(way_back.began, way_back.spans)
         checkpoint = wait_for_recovery(
             message("restore"), observer, baseline, on_observation=partial(times.record, baseline)
@@ -141,7 +143,7 @@ def secret_digests(cluster: Cluster, state: ClusterState) -> Mapping[str, str]:
         if dockerd_pids(machine)
         for each in TaskReader().read_running_containers(machine, 0)
     ]
-    tasks = working_manager(cluster).engine.listed(TASKS.full_documents).documents()
+    tasks = working_manager(cluster).engine.list_objects(TASKS.full_documents).documents()
     digests = hash_mounted_files(cluster, containers, tasks)  # the distinct digests of each "secret/NAME"
     return {each.name: digests[str(each)][0] for each in state.objects_with_prefix("secret/") if str(each) in digests}
 

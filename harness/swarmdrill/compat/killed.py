@@ -43,4 +43,4 @@ def silent(cluster: Cluster) -> Sequence[str]:
 
 def is_late(problem: Exception) -> bool:
     """Whether `problem` is a timeout of a running engine, as opposed to an engine that has exited."""
-    return isinstance(problem, EngineSilent) and not problem.is_gone
+    return isinstance(problem, EngineSilent) and not problem.is_connection_failure

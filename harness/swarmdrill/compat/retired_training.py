@@ -36,7 +36,7 @@ class SimulatedSubject:
     def names(self) -> tuple[str, ...]:
         return self._names
 
-    def observe_leader(self) -> LeaderState:
+    def look(self) -> LeaderState:
         """Return the leader and the marks that are committed in its log."""
         self._run_until_elected()
         self._cluster.settle()
@@ -50,7 +50,7 @@ class SimulatedSubject:
             raise ConditionNotMet(problem)
         return LeaderState(leader, frozenset(entry.content for entry in log.entries_from()) & self._marks)
 
-    def apply_change(self, step: Action) -> None:
+    def make(self, step: Action) -> None:
         self._marks.add(step.mark)
         self._cluster.write(step.mark)
 
@@ -83,7 +83,7 @@ class SimulatedSubject:
         self._run_until_elected()
         return positions
 
-    def read_panics(self) -> str:
+    def panicked(self) -> str:
         """Return one line per manager that panicked, with its message; empty if none did."""
         return "\n".join(f"{name}: {text}" for name, text in self._cluster.panic_messages.items())
 
@@ -99,7 +99,7 @@ class SimulatedSubject:
         rejected = {"", excluded}  # "" means no leader
         self._cluster.run(lambda: self._cluster.leader() not in rejected or self._cluster.now > deadline)
         if self._cluster.panic_messages or self._cluster.leader() in rejected:
-            raise ConditionNotMet(message("all managers follow one leader. {panicked}", panicked=self.read_panics()))
+            raise ConditionNotMet(message("all managers follow one leader. {panicked}", panicked=self.panicked()))
 
     def _copy_from_disk(self, replica: Replica) -> Replica:
         """Return a fresh replica with only the state that survives a restart."""

@@ -117,8 +117,10 @@ class UpgradeRun(_ReleasedFields, UpgradeResults):
 
     plan = _field_group(UpgradePlan, request="request", swarm_size="roster", swarm_copy="copy")
     speed = _field_group(LabSpeed, pace="pace", election_seconds="limit")
-    load = _field_group(LoadResult, requests="requests", unmonitored="silent")
-    comparison = _field_group(ComparisonResult, is_complete="compared", unbalanced="crowded", checkpoint="upgraded")
+    load = _field_group(LoadResult, requests="requests", unmonitored_targets="silent")
+    comparison = _field_group(
+        ComparisonResult, is_complete="compared", unbalanced_services="crowded", checkpoint="upgraded"
+    )
     ending = _field_group(
         Ending, is_complete="is_over", refusal="refused", lab_failure="broke", early_end_reason="cut_short"
     )
@@ -172,16 +174,14 @@ class EngineInstaller(DockerInstaller):
 
 
 class LabGuard(OverloadGuard):
-    """An `OverloadGuard` that takes a `Course`. It checks that a slow or broken lab did not cause a failure. `pace` is
-    the lab's slowdown factor, and `late` is the load generator's lag in seconds.
-    """
+    """An `OverloadGuard` that takes a `Course`. It checks that a slow or broken lab did not cause a failure."""
 
     course: Course
     deployment = cast("Any", property(lambda guard: guard.course.deployment))
     words = OverloadGuard.confirm_failures  # an older name
 
     def __init__(self, course: Course, pace: float, late: float) -> None:
-        vars(self).update(course=course, pace=pace, late=late)  # the base class is a frozen dataclass
+        vars(self).update(course=course, slowdown=pace, lag_seconds=late)  # the base class is a frozen dataclass
 
 
 class _StartAfterProcedure(AutoStartingProcedure):

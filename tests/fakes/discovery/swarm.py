@@ -65,7 +65,7 @@ class DiscoverySwarm:
         self.engines = {name: self._engine(name) for name in names}
         self.cluster = cluster.cluster(*map(self._machine, names), clock=Clock())
 
-    def rejects_tasks(self, *names: str, errors: Sequence[str] = (NO_NETWORK,)) -> None:
+    def reject_tasks_on(self, *names: str, errors: Sequence[str] = (NO_NETWORK,)) -> None:
         """Make these machines reject their tasks. Managers then list these errors, newest first."""
         for name in names:
             self.engines[name].set_reply("ps", "")
@@ -74,7 +74,7 @@ class DiscoverySwarm:
         for engine in self.engines.values():
             engine.set_rows("service ps", *tasks)
 
-    def dies(self, *names: str) -> None:
+    def kill_machines(self, *names: str) -> None:
         """Make these machines' engines stop answering, while their systemd units stay active."""
         for name in names:
             self.dead.add(name)

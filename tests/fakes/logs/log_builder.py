@@ -88,7 +88,7 @@ class LogBuilder:
     def read(self) -> RaftLog:
         return read_log(self.files())
 
-    def listed(self) -> CommandResult:
+    def as_command_result(self) -> CommandResult:
         """Return the shell output with which a machine sends this log."""
         lines = [self.line(each.name, each.content, whole=len(each.content)) for each in self.files()]
         return CommandResult(0, "\n".join(lines), "", 0.0)

@@ -25,14 +25,14 @@ CLIENT = Node("client", "client", "10.213.0.9")
 
 @contextmanager
 def drill_lab(time: FakeClock, directory: Path) -> Iterator[tuple[Simulation, Cluster]]:
-    """Yield a simulated swarm of three managers and its cluster, whose `outside` machine is the client.
+    """Yield a simulated swarm of three managers and its cluster, which has a client machine.
 
     Time-outs are not scaled down, because the judge requires tasks to stay up for 10 s whatever the scale.
     """
     with simulated_environment(time), pytest.MonkeyPatch.context() as patch:
         world, cluster = simulated_lab(time)
         world.daemons[CLIENT.name] = Daemon(CLIENT.name, CLIENT.address, world.raft, world.deviations)
-        cluster.outside, cluster.clock = simulated_machine(world, CLIENT), Clock()
+        cluster.client_machine, cluster.clock = simulated_machine(world, CLIENT), Clock()
         (key := directory / "key").write_text("a private key", encoding="ascii")
         vars(cluster.lab).update(directory=directory, private_key=key, plan=lambda: SimpleNamespace(registry=False))
         for database in ("pwd", "grp"):  # tarfile would look up each file's owner on this host

@@ -53,7 +53,7 @@ class FakeLab:
 class FakeHypervisor:
     """Implements `lab.machines.hypervisor.LabHypervisor` for simulated machines."""
 
-    there = True
+    is_available = True
 
     def __init__(self, world: Simulation) -> None:
         self.lab = FakeLab(world)
@@ -84,7 +84,7 @@ class FakeHypervisor:
             if daemon.part and daemon.part.replica:
                 raft.running.remove(daemon.part.replica)
             daemon.files, daemon.containers = snapshot.disk.as_they_are(), dict(snapshot.containers)
-            # A failure is permanent (`Simulation.die`), so the reverted disk is full too.
+            # A failure is permanent (`Simulation.inject_failure`), so the reverted disk is full too.
             daemon.files.full |= world.dead.get(machine) is MachineFailure.FULL_DISK
             daemon.part = _copy(snapshot.part)
             if daemon.part and (replica := daemon.part.replica):

@@ -132,7 +132,7 @@ class Simulation:
         if self.dead.get(daemon.name) is MachineFailure.KILLED:
             daemon.kill(self.now)
 
-    def die(self, name: str, way: MachineFailure) -> None:
+    def inject_failure(self, name: str, way: MachineFailure) -> None:
         """Inject a permanent failure into a machine."""
         with self._lock:
             self.dead[name] = way

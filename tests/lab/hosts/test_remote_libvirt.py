@@ -18,16 +18,16 @@ def test_full_flow_passes_on_remote_virtual_machines(product: Product) -> None:
     with prepared_fleet([HOST]) as fleet:
 
         def swarmdrill(*argv: str) -> Run:
-            run = product.start(*argv, fleet.option(), "--provider=libvirt")
+            run = product.start(*argv, fleet.hosts_option(), "--provider=libvirt")
             run.process.wait(TIMEOUT_SECONDS)
             return run
 
         # Setup refuses a host without a tun device. `fleet.says` runs a script on the host and returns its output.
-        fleet.says(HOST, "rm -f /dev/net/tun")
+        fleet.run_script(HOST, "rm -f /dev/net/tun")
         refused = swarmdrill("hosts", "setup")
         assert refused.wait() == ExitStatus.LAB_BROKE
         assert "/dev/net/tun is missing" in refused.text()
-        fleet.says(HOST, "mkdir -p /dev/net && mknod -m 666 /dev/net/tun c 10 200")
+        fleet.run_script(HOST, "mkdir -p /dev/net && mknod -m 666 /dev/net/tun c 10 200")
 
         reports = product.tmp_path / "there"
         for argv in (("hosts", "setup"), ("drill", "--scenario=full-flow", f"--reports-dir={reports}")):
@@ -37,8 +37,8 @@ def test_full_flow_passes_on_remote_virtual_machines(product: Product) -> None:
         assert stored.run.provider == "libvirt"
         assert [(each.host, each.status) for each in stored.scenarios] == [(HOST, "passed")]
         # The drill removes its machines and networks, and `hosts clean` removes everything else.
-        assert "swarmdrill" not in fleet.says(HOST, "virsh list --all; virsh net-list --all")
+        assert "swarmdrill" not in fleet.run_script(HOST, "virsh list --all; virsh net-list --all")
 
         cleaned = swarmdrill("hosts", "clean")
         assert cleaned.wait() == ExitStatus.GOOD, cleaned.text()
-        assert not fleet.says(HOST, "ls; find /var/lib/libvirt /etc/libvirt -name '*swarmdrill*'")
+        assert not fleet.run_script(HOST, "ls; find /var/lib/libvirt /etc/libvirt -name '*swarmdrill*'")

@@ -63,23 +63,25 @@ def assert_each_passed_once(run: Run, *scenarios: str) -> StoredRun:
 
 
 def wait_for_a_machine(run: Run, fleet: Fleet, name: str) -> None:
-    run.wait_until(lambda: bool(fleet.says(name, "docker ps -qf name=manager")), f"machine on {name}")
+    run.wait_until(lambda: bool(fleet.run_script(name, "docker ps -qf name=manager")), f"machine on {name}")
 
 
 def wait_for_cleanup(fleet: Fleet, name: str) -> None:
     wait_until(
-        lambda: not fleet.says(name, LIST_LEFTOVERS), f"cleanup on {name}", lambda: fleet.says(name, LIST_LEFTOVERS)
+        lambda: not fleet.run_script(name, LIST_LEFTOVERS),
+        f"cleanup on {name}",
+        lambda: fleet.run_script(name, LIST_LEFTOVERS),
     )
 
 
 @contextmanager
 def temporarily(fleet: Fleet, name: str, do: str, undo: str) -> Iterator[None]:
     """Run the command `do` on host `name` before the block, and the command `undo` after it."""
-    fleet.says(name, do)
+    fleet.run_script(name, do)
     try:
         yield
     finally:
-        fleet.says(name, undo)
+        fleet.run_script(name, undo)
 
 
 @contextmanager
@@ -98,22 +100,22 @@ def test_setup_transfers_the_image_only_once(product: Product, fleet: Fleet) -> 
     local_images = set(this_host().docker("images", "-q").split())
     for name in fleet.machines:
         # Each host has some images, and all of them are copies of this host's.
-        remote_images = set(fleet.says(name, "docker images -q").split())
+        remote_images = set(fleet.run_script(name, "docker images -q").split())
         assert remote_images
         assert remote_images <= local_images
-    second_setup = product.swarmdrill("hosts", "setup", fleet.option())
+    second_setup = product.swarmdrill("hosts", "setup", fleet.hosts_option())
     # A second setup transfers and installs nothing.
     assert second_setup.returncode == 0, second_setup.stdout + second_setup.stderr
     assert re.findall("bring|install", second_setup.stdout) == [], second_setup.stdout + second_setup.stderr
-    assert product.swarmdrill("hosts", "doctor", fleet.option()).stdout.count(": ready") == 3
+    assert product.swarmdrill("hosts", "doctor", fleet.hosts_option()).stdout.count(": ready") == 3
 
 
 def test_unusable_host_gives_a_one_line_error(product: Product, fleet: Fleet) -> None:
     def assert_refused(expected: str, *, ssh_options: str = "") -> None:
-        run = start_drill(product, fleet.option(FULL, ssh=ssh_options), *SHORT_SCENARIOS)
+        run = start_drill(product, fleet.hosts_option(FULL, ssh=ssh_options), *SHORT_SCENARIOS)
         assert run.wait() in (ExitStatus.BAD_REQUEST, ExitStatus.LAB_BROKE), run.text()
         assert re.match(f"swarmdrill: .*host {FULL}.*{expected}", run.text().splitlines()[-1]), run.text()
-        assert not fleet.says(FULL, LIST_LEFTOVERS)
+        assert not fleet.run_script(FULL, LIST_LEFTOVERS)
 
     assert_refused("Connection refused", ssh_options="-p 1")
     assert_refused("Permission denied", ssh_options="-l nobody")
@@ -122,26 +124,26 @@ def test_unusable_host_gives_a_one_line_error(product: Product, fleet: Fleet) ->
     with temporarily(fleet, FULL, f"{cd_to_package}; echo > other.py", f"{cd_to_package}; rm other.py"):
         assert_refused("does not have this version of swarmdrill")
     with small_disk(fleet):
-        fleet.says(FULL, FILL_DISK)
+        fleet.run_script(FULL, FILL_DISK)
         assert_refused("free some space")
 
 
 def test_killed_controller_leaves_nothing_and_does_not_affect_another_run(product: Product, fleet: Fleet) -> None:
-    killed = start_drill(product, fleet.option(FULL), "full-flow")
-    other = start_drill(product, fleet.option(FULL), "remove-and-rejoin")
+    killed = start_drill(product, fleet.hosts_option(FULL), "full-flow")
+    other = start_drill(product, fleet.hosts_option(FULL), "remove-and-rejoin")
 
     def count_managers() -> int:
-        return len(fleet.says(FULL, "docker ps -qf name=manager").split())
+        return len(fleet.run_script(FULL, "docker ps -qf name=manager").split())
 
     other.wait_until(lambda: count_managers() == 2 * MANAGERS_PER_LAB, "two labs")
-    assert "another run is using" in product.swarmdrill("hosts", "clean", fleet.option(FULL)).stderr
+    assert "another run is using" in product.swarmdrill("hosts", "clean", fleet.hosts_option(FULL)).stderr
     killed.process.send_signal(signal.SIGKILL)
     assert_each_passed_once(other, "remove-and-rejoin")
     wait_for_cleanup(fleet, FULL)
 
 
 def test_cancelled_run_cleans_up_and_prints_no_traceback(product: Product, fleet: Fleet) -> None:
-    run = start_drill(product, fleet.option(SLOW, FULL), *SHORT_SCENARIOS)
+    run = start_drill(product, fleet.hosts_option(SLOW, FULL), *SHORT_SCENARIOS)
     wait_for_a_machine(run, fleet, FULL)
     run.process.terminate()
     assert run.wait() == ExitStatus.INTERRUPTED, run.text()
@@ -152,9 +154,9 @@ def test_cancelled_run_cleans_up_and_prints_no_traceback(product: Product, fleet
 
 def test_engine_logs_of_a_broken_lab_are_exported(product: Product, fleet: Fleet) -> None:
     reports = f"--reports-dir={product.tmp_path}/reports0"
-    run = product.start("drill", fleet.option(FULL), reports, "--scenario=full-flow", "--export=failed", "-v")
+    run = product.start("drill", fleet.hosts_option(FULL), reports, "--scenario=full-flow", "--export=failed", "-v")
     run.wait_until(lambda: "deploy it as stack" in run.text(), "a stack")
-    fleet.says(FULL, "docker kill $(docker ps -qf name=manager3)")
+    fleet.run_script(FULL, "docker kill $(docker ps -qf name=manager3)")
     assert run.wait() == ExitStatus.LAB_BROKE, run.text()
     (file,) = run.reports.glob("export/**/*.zip")
     with ZipFile(file) as archive:
@@ -166,7 +168,7 @@ def test_engine_logs_of_a_broken_lab_are_exported(product: Product, fleet: Fleet
 
 
 def test_hung_host_is_dropped_and_its_work_rescheduled(product: Product, fleet: Fleet) -> None:
-    run = start_drill(product, fleet.option(SLOW, FULL), *SHORT_SCENARIOS)
+    run = start_drill(product, fleet.hosts_option(SLOW, FULL), *SHORT_SCENARIOS)
     wait_for_a_machine(run, fleet, FULL)
     with temporarily(fleet, FULL, f"kill -STOP {WORKER_PIDS} || true", f"kill -CONT {WORKER_PIDS} || true"):
         assert_each_passed_once(run, *SHORT_SCENARIOS)
@@ -182,14 +184,14 @@ def test_drill_survives_a_slow_host_a_lost_network_and_a_full_disk(product: Prod
     disconnected_container = fleet.machines[PULLED_OUT].id  # each host is a container
     docker("update", f"--cpus={SLOW_CPUS}", fleet.machines[SLOW].id)
     # This module prints a host's capacity as JSON.
-    readiness = fleet.says(
+    readiness = fleet.run_script(
         SLOW, "cd swarmdrill-host; venv/bin/python -m swarmdrill._internal.pytestplugin.xdist.ready {}"
     )
     assert '"clusters": 2,' in readiness, "the capacity is five labs per core"
     with small_disk(fleet):
-        run = start_drill(product, fleet.option(), *scenarios)
+        run = start_drill(product, fleet.hosts_option(), *scenarios)
         wait_for_a_machine(run, fleet, FULL)
-        fleet.says(FULL, FILL_DISK)
+        fleet.run_script(FULL, FILL_DISK)
         wait_for_a_machine(run, fleet, PULLED_OUT)
         docker("network", "disconnect", hosts_network, disconnected_container)
         try:
@@ -203,13 +205,13 @@ def test_drill_survives_a_slow_host_a_lost_network_and_a_full_disk(product: Prod
 
 
 def test_clean_removes_only_its_own_resources(product: Product, fleet: Fleet) -> None:
-    foreign_volume = fleet.says(
+    foreign_volume = fleet.run_script(
         FULL, "docker volume inspect -f '{{.Mountpoint}}' $(docker volume create swarmdrill-theirs)"
     )
-    fleet.says(FULL, "touch swarmdrill-host/swarmdrill-0.whl")  # as after an interrupted setup
-    cleaned = product.swarmdrill("hosts", "clean", fleet.option())
+    fleet.run_script(FULL, "touch swarmdrill-host/swarmdrill-0.whl")  # as after an interrupted setup
+    cleaned = product.swarmdrill("hosts", "clean", fleet.hosts_option())
     assert cleaned.returncode == 0, cleaned.stdout + cleaned.stderr
-    fleet.says(FULL, f"test -d {foreign_volume}")
+    fleet.run_script(FULL, f"test -d {foreign_volume}")
     # Each home directory is empty, and no engine has a swarmdrill image.
     for name in fleet.machines:
-        assert not fleet.says(name, "ls; grep -ls swarmdrill /var/lib/docker/image/*/repositories.json || true")
+        assert not fleet.run_script(name, "ls; grep -ls swarmdrill /var/lib/docker/image/*/repositories.json || true")

@@ -104,7 +104,7 @@ def test_a_ports_mode_and_protocol_are_read_as_docker_does(stack, reader, monkey
     ports = '["53:53/UDP", {target: 1, published: 1, mode: "$MODE", protocol: "$PROTOCOL"}]'
     stack.write_text(f"services:\n  web: {{image: nginx, ports: {ports}}}\n")
     read_ports = list(resolved.resolve([read_yaml(stack)], {"MODE": "host", "PROTOCOL": "udp"}).ports())
-    assert [port.mesh for port in read_ports] == [True, False], "only the first port uses the routing mesh"
+    assert [port.uses_routing_mesh for port in read_ports] == [True, False], "only the first port uses the routing mesh"
     assert [port.udp for port in read_ports] == [True, True]
 
 

@@ -160,7 +160,7 @@ def test_stale_shards_are_missing_and_hide_no_failure(verdicts: Verdicts) -> Non
     for directory in (Path("1"), Path("2")):
         old = batch.read(directory)
         batch.write(replace(old, began=old.began - 14 * DAY_SECONDS, version="older"), directory)
-        (directory / attempts.FILE).unlink()
+        (directory / attempts.ATTEMPT_FILE).unlink()
     assert main(merge) == ExitStatus.BAD_REQUEST
     assert main([*merge, "--max-age=3w"]) == ExitStatus.GOOD
     verdicts["shop"] = DrillVerdict.DOES_NOT

@@ -11,7 +11,7 @@ import pytest
 from swarmdrill._internal.base import locations
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import quoted
-from swarmdrill._internal.cli.engine_choice import choose_version
+from swarmdrill._internal.cli.engine_choice import choose_engine_for_version
 from swarmdrill._internal.cli.engine_match import EngineMatch, match_drill_engine, match_engine
 from swarmdrill._internal.commands.verify.drill.identities import BackedUpNode, Identity, warn_of_other_engines
 from swarmdrill._internal.commands.verify.report import BackupVerdict, InspectedBackup, Verification, format_result
@@ -36,12 +36,12 @@ def test_available_version_is_used_without_a_warning(version):
 
 
 def test_package_version_selects_dockers_build_or_says_that_debians_is_used(monkeypatch, capsys):
-    assert choose_version("5:26.1.5-1~debian.12~bookworm") == "26.1.5"
+    assert choose_engine_for_version("5:26.1.5-1~debian.12~bookworm") == "26.1.5"
     assert "26.1.5 (Debian trixie) is used instead" in capsys.readouterr().err
-    assert choose_version("26.1.5+docker") == "26.1.5+docker"
+    assert choose_engine_for_version("26.1.5+docker") == "26.1.5+docker"
     # From here on, Docker's repository has every version.
     monkeypatch.setattr(sources, "open_repository_apt", lambda *_: None)
-    assert choose_version("5:26.1.5-1~debian.12~bookworm") == "26.1.5+docker"
+    assert choose_engine_for_version("5:26.1.5-1~debian.12~bookworm") == "26.1.5+docker"
     assert not capsys.readouterr().err
 
 

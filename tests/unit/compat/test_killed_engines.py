@@ -23,7 +23,7 @@ def lab(fake_time: FakeClock) -> tuple[Simulation, Cluster]:
 def test_killed_engine_is_reported(lab: tuple[Simulation, Cluster]) -> None:
     simulation, cluster = lab
     assert killed(cluster) == []
-    simulation.die("manager2", MachineFailure.KILLED)
+    simulation.inject_failure("manager2", MachineFailure.KILLED)
     assert killed(cluster) == ["manager2"]
     with pytest.raises(LabBroken, match="Docker was killed on manager2"):
         require_none(cluster)
@@ -38,6 +38,6 @@ def test_stopped_engine_is_not_reported(lab: tuple[Simulation, Cluster]) -> None
 def test_engine_ended_by_the_drill_is_not_reported(lab: tuple[Simulation, Cluster]) -> None:
     simulation, cluster = lab
     # Record that the drill ends this engine on purpose.
-    cluster.managers[1].tell_ended()
-    simulation.die("manager2", MachineFailure.KILLED)
+    cluster.managers[1].log_deliberate_stop()
+    simulation.inject_failure("manager2", MachineFailure.KILLED)
     assert killed(cluster) == []

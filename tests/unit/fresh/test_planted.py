@@ -21,7 +21,7 @@ FAULT = PlantedFault("a fault", path="file", good="good", bad="bad", phases=(), 
 
 def step_result(problem: str, *, tried: bool = True) -> Result:
     """Return the result of a `make drill` step. It was skipped if `tried` is false."""
-    return Result(Step(ROOT, "make drill", "drill"), problem, said="", seconds=0.0, log=Path("log"), tried=tried)
+    return Result(Step(ROOT, "make drill", "drill"), problem, last_line="", seconds=0.0, log=Path("log"), was_run=tried)
 
 
 @pytest.mark.parametrize(

@@ -24,7 +24,7 @@ SETUP = Step(ROOT, "make setup", "setup")
 DRILL = Step(ROOT, "make drill", "drill")
 UNIT = Step(ROOT, "make unit", "unit", suite="unit")
 # This step must fail and print its `refusal`. The machine's engine is started afterwards.
-REFUSAL_STEP = Step(USER, "make setup, until it asks", "refuse", refusal="join the group", engine=True)
+REFUSAL_STEP = Step(USER, "make setup, until it asks", "refuse", refusal="join the group", starts_engine=True)
 
 
 class FakeMachine:
@@ -90,7 +90,7 @@ def fakes(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> FakeMachines:
 def test_steps_run_in_order_and_report_their_last_line(fakes: FakeMachines) -> None:
     fakes.answers["setup"] = (0, "working\nset up\n")
     results = fakes.run_phases({ROOT: (SETUP, DRILL)})
-    assert [(each.step.title, each.problem, each.said) for each in results] == [
+    assert [(each.step.title, each.problem, each.last_line) for each in results] == [
         ("make setup", "", "set up"),
         ("make drill", "", "done"),
     ]
@@ -103,7 +103,7 @@ def test_failure_skips_later_steps_only_on_that_machine(fakes: FakeMachines) -> 
     user_step = Step(USER, "make drill", "other drill")
     results = fakes.run_phases({ROOT: (SETUP,), USER: (user_step,)}, {ROOT: (DRILL,), USER: (user_step,)})
     assert [each.step.account.name for each in results] == ["root", "user", "root", "user"]
-    assert [each.tried for each in results] == [True, True, False, True]
+    assert [each.was_run for each in results] == [True, True, False, True]
     root_setup, user_first, root_drill, user_second = results
     assert root_setup.problem == "exit status 2\n    no apt"
     assert root_drill.problem == "not tried, since `make setup` failed"
@@ -169,9 +169,11 @@ def test_machines_are_removed_on_interrupt(fakes: FakeMachines, monkeypatch: pyt
 def test_every_step_becomes_a_junit_case(tmp_path: Path) -> None:
     log = tmp_path / "root.log"
     results = [
-        Result(SETUP, problem="", said="set up", seconds=65.04, log=log),
-        Result(DRILL, problem="exit status 2\n    no machine", said="no machine", seconds=3.0, log=log),
-        Result(DRILL, problem="not tried, since `make drill` failed", said="", seconds=0.0, log=log, tried=False),
+        Result(SETUP, problem="", last_line="set up", seconds=65.04, log=log),
+        Result(DRILL, problem="exit status 2\n    no machine", last_line="no machine", seconds=3.0, log=log),
+        Result(
+            DRILL, problem="not tried, since `make drill` failed", last_line="", seconds=0.0, log=log, was_run=False
+        ),
     ]
     command.write_junit(results, tmp_path / "junit" / "fresh.xml")
     cases = list(ET.parse(tmp_path / "junit" / "fresh.xml").iter("testcase"))

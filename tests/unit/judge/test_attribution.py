@@ -96,7 +96,7 @@ def test_engine_exit_blames_the_lab_unless_docker_rejected_its_state(
 )
 def test_every_machine_failure_blames_the_lab(simulation, cluster, failure):
     if failure:
-        simulation.die("manager2", failure)
+        simulation.inject_failure("manager2", failure)
     blamed_by_mode = lab_blamed_by_mode(cluster)
     assert blamed_by_mode == dict.fromkeys(blamed_by_mode, failure is not None)
 

@@ -28,7 +28,7 @@ from swarmdrill._internal.members.repair import rejoin, request_new_cluster
 )
 def test_force_new_cluster_passes_address_and_port_options(options: dict[str, object], expected: str) -> None:
     engine = FakeEngine("manager1")
-    assert request_new_cluster(machine("manager1", engine), **options).done
+    assert request_new_cluster(machine("manager1", engine), **options).succeeded
     assert engine.shell_commands == [f"swarm init --force-new-cluster {expected}"]
 
 

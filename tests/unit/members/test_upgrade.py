@@ -104,12 +104,12 @@ class FakeMachine:
     engine: str = "28.5.2"
     log: str = ""
     # The injected faults. ENGINE means that Docker was stopped on purpose.
-    taken: set[InjectedFault] = field(default_factory=lambda: {InjectedFault.ENGINE})
+    injected_faults: set[InjectedFault] = field(default_factory=lambda: {InjectedFault.ENGINE})
 
-    def saved_log(self) -> str:
+    def read_whole_engine_log(self) -> str:
         return f"log of {self.name}"
 
-    def keep_log(self, text: str) -> None:
+    def write_previous_engine_log(self, text: str) -> None:
         self.log = text
 
 

@@ -176,7 +176,7 @@ def test_bug_drills_cover_the_other_variants_and_have_prepare_steps(tmp_path: Pa
     bug_drills = [*plans.plan_bug_drills(FOUR_VERSIONS)]
     assert {each.variant for each in bug_drills} == {*Variant} - {*plans.ORDERS}
     for planned in bug_drills:
-        *_, drill_option = planned.words(tmp_path)  # the command's arguments
+        *_, drill_option = planned.build_arguments(tmp_path)  # the command's arguments
         drill_file = Path(drill_option.removeprefix("--drill="))
         assert read_drill(drill_file).drill.prepare
 

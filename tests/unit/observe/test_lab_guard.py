@@ -1,6 +1,6 @@
 """The lab's health check reports each accidental machine failure, but not the faults that a scenario causes on purpose.
 
-`simulation.die` causes an accidental failure. `Machine.taken` is the set of faults injected on purpose.
+`simulation.die` causes an accidental failure. `Machine.injected_faults` is the set of faults injected on purpose.
 """
 
 from collections.abc import Callable
@@ -18,7 +18,7 @@ from swarmdrill._internal.lab.machines.ssh import CommandResult
 from swarmdrill._internal.lab.swarm import clock
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import KILLED_BY_DRILL_LINE, InjectedFault, Machine
-from swarmdrill._internal.lab.swarm.replies import NO_ANSWER, EngineSilent, timeout_text
+from swarmdrill._internal.lab.swarm.replies import NO_ANSWER_PREFIX, EngineSilent, timeout_text
 from swarmdrill._internal.observe.lab_guard import find_engine_crashes, find_lab_problems
 
 
@@ -60,7 +60,7 @@ def test_healthy_lab_has_no_problems(cluster: Cluster) -> None:
 def test_each_machine_failure_is_reported(
     simulation: Simulation, cluster: Cluster, failure: MachineFailure, expected: str
 ) -> None:
-    simulation.die("manager2", failure)
+    simulation.inject_failure("manager2", failure)
     assert str(find_lab_problems(cluster)).startswith(expected)
 
 
@@ -86,15 +86,15 @@ def test_wrong_clock_is_reported(simulation: Simulation, cluster: Cluster) -> No
 
 
 def test_every_unhealthy_machine_is_reported(simulation: Simulation, cluster: Cluster) -> None:
-    simulation.die("manager1", MachineFailure.NO_IMAGE)
-    simulation.die("manager3", MachineFailure.FULL_DISK)
+    simulation.inject_failure("manager1", MachineFailure.NO_IMAGE)
+    simulation.inject_failure("manager3", MachineFailure.FULL_DISK)
     assert [line.split()[0] for line in str(find_lab_problems(cluster)).split("; ")] == ["manager1", "manager3"]
 
 
 def test_missing_image_is_ignored_if_the_lab_pulls_images(simulation: Simulation, cluster: Cluster) -> None:
-    simulation.die("manager2", MachineFailure.NO_IMAGE)
+    simulation.inject_failure("manager2", MachineFailure.NO_IMAGE)
     # The machines come without the workload image, and pull it from a registry.
-    cluster.brings_workload = False
+    cluster.has_workload_image = False
     assert find_lab_problems(cluster) == ""
 
 
@@ -134,10 +134,10 @@ FaultAction = Callable[[Cluster, Machine], None]
 def test_injected_fault_is_not_reported(cluster: Cluster, inject: FaultAction, repair: FaultAction) -> None:
     victim = cluster.managers[1]
     inject(cluster, victim)
-    assert victim.taken != set()
+    assert victim.injected_faults != set()
     assert find_lab_problems(cluster) == ""
     repair(cluster, victim)
-    assert victim.taken == set(), "the repair ends the exemption from health checks"
+    assert victim.injected_faults == set(), "the repair ends the exemption from health checks"
     assert find_lab_problems(cluster) == ""
 
 
@@ -154,14 +154,14 @@ def test_injected_fault_is_not_reported(cluster: Cluster, inject: FaultAction, r
 def test_injected_fault_does_not_excuse_another(
     simulation: Simulation, cluster: Cluster, fault: InjectedFault, failure: MachineFailure
 ) -> None:
-    cluster.managers[1].taken.add(fault)
-    simulation.die("manager2", failure)
+    cluster.managers[1].injected_faults.add(fault)
+    simulation.inject_failure("manager2", failure)
     assert str(find_lab_problems(cluster)).startswith("manager2")
 
 
 def test_powered_off_machine_is_skipped(simulation: Simulation, cluster: Cluster) -> None:
-    cluster.managers[1].taken.add(InjectedFault.POWER)
-    simulation.die("manager2", MachineFailure.UNREACHABLE)
+    cluster.managers[1].injected_faults.add(InjectedFault.POWER)
+    simulation.inject_failure("manager2", MachineFailure.UNREACHABLE)
     assert find_lab_problems(cluster) == ""
 
 
@@ -222,7 +222,7 @@ class TestExitedEngine:
     ("stderr", "earlier_log", "crashed"),
     [
         pytest.param("unexpected EOF", "panic: tocommit", True, id="closed after a panic"),
-        pytest.param(f"{NO_ANSWER} connection reset", "panic: tocommit", True, id="reset after a panic"),
+        pytest.param(f"{NO_ANSWER_PREFIX} connection reset", "panic: tocommit", True, id="reset after a panic"),
         pytest.param(timeout_text(30), "panic: tocommit", False, id="timeout"),
         pytest.param("unexpected EOF", f"panic: tocommit\n{KILLED_BY_DRILL_LINE}", False, id="killed by the drill"),
         pytest.param("unexpected EOF", "fatal error: runtime: out of memory", False, id="out of memory"),

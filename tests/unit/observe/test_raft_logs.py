@@ -1,7 +1,7 @@
 """Comparing each manager's Raft log with the leader's: it matches (alike), is behind for good (frozen), or diverged.
 
-A leader that commits nothing is stuck. On a fake log, `entries(term, indexes, size)` appends entries, and `listed()`
-returns the output of the command that reads the log from a machine.
+A leader that commits nothing is stuck. On a fake log, `entries(term, indexes, size)` appends entries, and
+`as_command_result()` returns the output of the command that reads the log from a machine.
 """
 
 from collections.abc import Callable, Mapping
@@ -55,7 +55,7 @@ def cluster_with_logs(logs: Mapping[str, LogBuilder]) -> Cluster:
 
 
 def serve_log(logs: Mapping[str, LogBuilder], name: str) -> Callable[[str], CommandResult]:
-    return lambda _: logs[name].listed()
+    return lambda _: logs[name].as_command_result()
 
 
 def engine(name: str) -> FakeEngine:
@@ -79,7 +79,7 @@ def engine(name: str) -> FakeEngine:
 
 def test_managers_with_the_same_log_are_alike(cluster: Cluster) -> None:
     comparison = raft_logs.compare_settled_logs(cluster)
-    assert comparison.alike
+    assert comparison.logs_match
     assert comparison.fate is ReplicaFate.ALIKE
     assert comparison.leader == "manager1"
     assert [log.last_index for log in comparison.logs.values()] == [21, 21, 21], "the comparison added an entry"
@@ -149,15 +149,15 @@ def test_replicated_log_is_a_prefix_of_every_intact_log(cluster: Cluster, logs: 
     newest = raft_logs.wait_for_replicated_log(cluster)
     assert newest.last_index == LAST_INDEX
     comparison = raft_logs.compare_settled_logs(cluster)
-    assert comparison.all_continue(newest)
-    assert not comparison.none_continues(newest)
+    assert comparison.all_logs_extend(newest)
+    assert not comparison.no_log_extends(newest)
     # One manager loses the newest entries.
     logs["manager2"] = lagging_log()
     comparison = raft_logs.compare_settled_logs(cluster)
-    assert not comparison.all_continue(newest)
+    assert not comparison.all_logs_extend(newest)
     # All managers replace those entries with others from a later term.
     logs |= {name: LogBuilder().entries(1, range(1, 11)).entries(3, range(11, 15)) for name in NAMES}
-    assert raft_logs.compare_settled_logs(cluster).none_continues(newest)
+    assert raft_logs.compare_settled_logs(cluster).no_log_extends(newest)
 
 
 def test_a_manager_that_lags_for_a_moment_is_waited_for(logs: Logs) -> None:
@@ -165,7 +165,7 @@ def test_a_manager_that_lags_for_a_moment_is_waited_for(logs: Logs) -> None:
 
     def read_lagging_manager(_: str) -> CommandResult:
         log = first_two_reads.pop() if first_two_reads else logs["manager3"]
-        return log.listed()
+        return log.as_command_result()
 
     up_to_date = [fake.machine(name, engine(name), serve_log(logs, name)) for name in ("manager1", "manager2")]
     lagging = fake.machine("manager3", engine("manager3"), read_lagging_manager)
@@ -180,7 +180,7 @@ def test_log_is_read_again_if_the_first_read_cut_off_records(logs: Logs) -> None
         commands.append(command)
         (segment,) = logs["manager1"].files()
         is_first_read = len(commands) == 1
-        complete_output = logs["manager1"].listed().stdout
+        complete_output = logs["manager1"].as_command_result().stdout
         stdout = truncated_segment(segment.name, segment.content[:300]) if is_first_read else complete_output
         return CommandResult(0, stdout, "", 0.0)
 
@@ -200,6 +200,9 @@ def test_damaged_log_is_read_again_before_the_lab_is_blamed() -> None:
     intact = LogBuilder().entries(1, [1, 2])
     with_gap = LogBuilder().entries(1, [1, 5])
     reads = [with_gap, intact]
-    assert raft_logs.read_raft_log(fake.machine("manager1", run=lambda _: reads.pop(0).listed())).last_index == 2
+    assert (
+        raft_logs.read_raft_log(fake.machine("manager1", run=lambda _: reads.pop(0).as_command_result())).last_index
+        == 2
+    )
     with pytest.raises(LabBroken, match=r"manager1.s log cannot be read: .*entry 5 follows entry 1"):
-        raft_logs.read_raft_log(fake.machine("manager1", run=lambda _: with_gap.listed()))
+        raft_logs.read_raft_log(fake.machine("manager1", run=lambda _: with_gap.as_command_result()))

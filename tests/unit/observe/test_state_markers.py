@@ -15,7 +15,7 @@ from swarmdrill._internal.observe.state_markers import (
     BACKED_UP_MARKER,
     MANAGERS_DISAGREE,
     NEWEST_MARKER,
-    NOBODY_LEADS,
+    NO_LEADER,
     ManagerState,
     NextLeader,
     ReferenceLogs,
@@ -89,7 +89,7 @@ def test_failed_election_returns_no_leader_and_restarts_the_engine(monkeypatch: 
     engine.fail_with("Error response from daemon: The swarm does not have a leader.")
     cluster = fake.managers({"manager1": engine})
     starts = fake_leader_change(cluster, monkeypatch, fails=True)
-    assert state_markers.force_leader_change(cluster) == NextLeader("", NOBODY_LEADS)
+    assert state_markers.force_leader_change(cluster) == NextLeader("", NO_LEADER)
     assert starts == ["start"]
 
 

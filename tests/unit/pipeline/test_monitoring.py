@@ -207,7 +207,7 @@ def test_hanging_write_does_not_hide_an_outage(monkeypatch: pytest.MonkeyPatch, 
         write_hangs.set()
         outage_noticed.wait(60)
 
-    monkeypatch.setattr(monitor_module, "MANAGEMENT_SECONDS", 0.01)
+    monkeypatch.setattr(monitor_module, "LEADER_POLL_SECONDS", 0.01)
     monkeypatch.setattr(monitor, "_find_manager", find_manager_until_write_hangs)
     monkeypatch.setattr(monitor, "_write_mark", hanging_write)
     monitor.start()

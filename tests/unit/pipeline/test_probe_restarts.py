@@ -13,7 +13,7 @@ from fakes.cluster import cluster, machine
 from fakes.engine import FakeEngine
 from swarmdrill._internal.base.waiting import Clock
 from swarmdrill._internal.pipeline.monitoring import probe_restarts
-from swarmdrill._internal.pipeline.monitoring.probe_restarts import LONGEST_WAIT_SECONDS, ProbeRestarter
+from swarmdrill._internal.pipeline.monitoring.probe_restarts import MAX_JOIN_WAIT_SECONDS, ProbeRestarter
 
 
 def api_task(node, state, desired="running", driver="overlay", error=""):
@@ -43,11 +43,11 @@ class FakeSwarm(FakeEngine):
         self._restarter = ProbeRestarter()
         self.service_commands = []
 
-    def listed(self, what, filters=None, **options):
+    def list_objects(self, what, filters=None, **options):
         """Answer a list request from the current attributes. A request with filters gets only the probe's tasks."""
         self.set_reply("node ls", f"one manager1 Ready Active\ntwo worker1 {self.second_node}")
         self.set_reply("service ps", json.dumps(self.probe_tasks + ([] if filters else self.user_tasks)))
-        return super().listed(what, filters or {}, **options)
+        return super().list_objects(what, filters or {}, **options)
 
     def poll_for_restarts(self, seconds):
         """Poll once a second, and return the seconds at which tasks were replaced."""
@@ -119,7 +119,7 @@ def test_task_that_joins_no_overlay_network_is_not_waited_for(swarm, user_task):
 
 def test_task_that_never_gets_its_network_only_delays_the_restart(swarm):
     swarm.user_tasks = [api_task("two", "preparing")]
-    assert swarm.poll_for_restarts(seconds=LONGEST_WAIT_SECONDS + 2) == [LONGEST_WAIT_SECONDS]
+    assert swarm.poll_for_restarts(seconds=MAX_JOIN_WAIT_SECONDS + 2) == [MAX_JOIN_WAIT_SECONDS]
 
 
 def test_failing_task_is_restarted_less_and_less_often_until_it_runs(swarm):

@@ -126,11 +126,17 @@ class TestCompose:
     @pytest.mark.parametrize(
         ("ports", "expected"),
         [
-            ('["8080:80"]', PublishedPort("web", first=8080, last=8080, mesh=True)),
-            ('["127.0.0.1:8080-8082:80-82/udp"]', PublishedPort("web", first=8080, last=8082, mesh=True, udp=True)),
-            ("[{target: 80, published: 8080, mode: host}]", PublishedPort("web", first=8080, last=8080, mesh=False)),
-            ('["${PORT}:80"]', PublishedPort("web", first=9000, last=9000, mesh=True)),
-            ('["${OTHER:-7000}:80"]', PublishedPort("web", first=7000, last=7000, mesh=True)),
+            ('["8080:80"]', PublishedPort("web", first=8080, last=8080, uses_routing_mesh=True)),
+            (
+                '["127.0.0.1:8080-8082:80-82/udp"]',
+                PublishedPort("web", first=8080, last=8082, uses_routing_mesh=True, udp=True),
+            ),
+            (
+                "[{target: 80, published: 8080, mode: host}]",
+                PublishedPort("web", first=8080, last=8080, uses_routing_mesh=False),
+            ),
+            ('["${PORT}:80"]', PublishedPort("web", first=9000, last=9000, uses_routing_mesh=True)),
+            ('["${OTHER:-7000}:80"]', PublishedPort("web", first=7000, last=7000, uses_routing_mesh=True)),
         ],
     )
     def test_published_ports_are_parsed(self, tmp_path: Path, ports: str, expected: PublishedPort) -> None:

@@ -82,9 +82,9 @@ def test_bind_content_above_the_size_limit_is_reported(project, monkeypatch):
 @pytest.mark.parametrize(
     ("image", "options", "source"),
     [
-        ("docker.io/library/saved", {"registry": True, "use_stand_ins": True}, Source.ARCHIVE),
+        ("docker.io/library/saved", {"allows_pulls": True, "use_stand_ins": True}, Source.ARCHIVE),
         ("nginx", {"use_stand_ins": True}, Source.STAND_IN),
-        ("nginx", {"registry": True}, Source.REGISTRY),
+        ("nginx", {"allows_pulls": True}, Source.REGISTRY),
         ("nginx", {}, Source.BUILT_IN),
         ("example.test:5000/api", {}, Source.HOST),
         ("saved:2", {}, Source.MISSING),

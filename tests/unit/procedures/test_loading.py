@@ -24,7 +24,7 @@ class Half:
 def plugin(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Install the package `theirs`, with one valid procedure (`nightly`) and three broken entry points."""
     points = "nightly = theirs:Nightly\nhalf = theirs:Half\ngone = theirs:Gone\nno-module = nowhere:X"
-    install(tmp_path / "site", monkeypatch, group=plugins.PROCEDURES, points=points, code=PLUGIN_CODE)
+    install(tmp_path / "site", monkeypatch, group=plugins.PROCEDURES, entry_points=points, code=PLUGIN_CODE)
 
 
 def test_builtin_procedures_are_found() -> None:
@@ -54,6 +54,6 @@ def test_invalid_procedure_is_refused_in_one_line(plugin: None, name: str, error
 
 
 def test_duplicate_procedure_name_is_refused(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    install(tmp_path / "site", monkeypatch, group=plugins.PROCEDURES, points="document = theirs:Mine")
+    install(tmp_path / "site", monkeypatch, group=plugins.PROCEDURES, entry_points="document = theirs:Mine")
     with pytest.raises(UsageProblem, match=r"document is defined by both .*: uninstall one of the two packages"):
         loading.list_procedures()

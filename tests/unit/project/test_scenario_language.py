@@ -59,7 +59,10 @@ SHELL_SYNTAX = re.compile(r"^-|\s-|[|;&$`<>*\\]|\{\{")
 
 def find_command_methods() -> set[str]:
     """Return the methods of machines, shells and engines that take a command or a docker client callback."""
-    method_names = {"ask", "connect"}  # these give access to the docker client, which their parameter names don't show
+    method_names = {
+        "call_with_client",
+        "connect",
+    }  # these give access to the docker client, which their parameter names don't show
     for kind in (Machine, Shell, Engine, SshConnection):
         for name, method in inspect.getmembers(kind, inspect.isfunction):
             parameters = inspect.signature(method).parameters.values()
@@ -193,7 +196,15 @@ def test_scenarios_run_no_commands_and_parse_no_text() -> None:
 
 def test_command_methods_are_discovered() -> None:
     """They come from the classes themselves, so that new methods are covered too."""
-    assert {"run", "run_untraced", "docker", "typed", "type_until", "ask", "ssh_command_line"} <= COMMAND_METHODS
+    assert {
+        "run",
+        "run_untraced",
+        "docker",
+        "run_in_shell",
+        "repeat_in_background",
+        "call_with_client",
+        "ssh_command_line",
+    } <= COMMAND_METHODS
     assert "swarmdrill._internal.lab.workload.tasks.exec_in_service" in COMMAND_FUNCTIONS
 
 
@@ -202,9 +213,9 @@ def test_command_methods_are_discovered() -> None:
     [
         'machine.run("true")',
         "cluster.on_each(lambda machine: machine.run(LINE), machines)",
-        'machine.engine.typed("node ls")',
+        'machine.engine.run_in_shell("node ls")',
         'machine.engine.docker("node", "ls")',
-        "machine.engine.ask(lambda client: client.node.list())",
+        "machine.engine.call_with_client(lambda client: client.node.list())",
         'machine.shell.run_untraced("true")',
         'from swarmdrill._internal.lab.workload.tasks import exec_in_service\nexec_in_service(cluster, "web", "true")',
         'from swarmdrill._internal.lab.workload import tasks\ntasks.exec_in_service(cluster, "web", "true")',

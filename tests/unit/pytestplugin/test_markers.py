@@ -126,8 +126,8 @@ def test_foreign_marker_named_scenario_is_ignored(tmp_path: Path) -> None:
 
 
 def test_even_managers_may_be_true_or_false() -> None:
-    assert not Shape(managers=4, even_managers=True).problem()
-    assert not Shape(managers=3, even_managers=False).problem()
+    assert not Shape(managers=4, even_managers=True).validation_error()
+    assert not Shape(managers=3, even_managers=False).validation_error()
 
 
 def test_valid_arguments_are_stored() -> None:
@@ -138,7 +138,7 @@ def test_valid_arguments_are_stored() -> None:
     assert info
     assert info.id == "restore-one"
     assert info.claims == ("D6",)
-    assert info.shape.given() == {"managers": 5}
+    assert info.shape.boot_overrides() == {"managers": 5}
     assert info.restarts == 3
     assert re.search(r"test_markers\.py:\d+$", info.location)
 

@@ -96,9 +96,9 @@ def site(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """A directory with the third-party packages installed."""
     entry_points = "nightly = theirs:Nightly\nhalf = theirs:Half\nkept = theirs:kept"
     site = tmp_path / "site"
-    install(site, monkeypatch, group=plugins.PROCEDURES, points=entry_points, code=PROCEDURES_SOURCE)
+    install(site, monkeypatch, group=plugins.PROCEDURES, entry_points=entry_points, code=PROCEDURES_SOURCE)
     entry_points = "clock-stopped = broken:Clock\nmeteor = broken:Meteor"
-    install(site, monkeypatch, group=plugins.FAULTS, points=entry_points, code=FAULTS_SOURCE, package="broken")
+    install(site, monkeypatch, group=plugins.FAULTS, entry_points=entry_points, code=FAULTS_SOURCE, package="broken")
     return site
 
 

@@ -15,14 +15,14 @@ USES_FIXTURES = """
 from swarmdrill._internal.procedures.cold_backup import DocumentProcedure
 from swarmdrill._internal.pytestplugin.markers import scenario
 from swarmdrill._internal.lab.workload.stack import Stack
-from swarmdrill._internal.lab.workload.example_stack import COMPOSE, INDEX
+from swarmdrill._internal.lab.workload.example_stack import COMPOSE_YAML, INDEX_HTML
 
 
 @scenario(id="has-both", title="It has both")
 def test_has_both(procedure, stack):
     assert type(procedure) is DocumentProcedure
-    assert (stack.name, stack.compose_file.read_text()) == ("test", COMPOSE)
-    assert (stack.compose_file.parent / "index.html").read_text() == INDEX
+    assert (stack.name, stack.compose_file.read_text()) == ("test", COMPOSE_YAML)
+    assert (stack.compose_file.parent / "index.html").read_text() == INDEX_HTML
 """
 OVERRIDES_FIXTURES = """
 import pytest

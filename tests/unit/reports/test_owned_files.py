@@ -16,8 +16,8 @@ USER_FILES = [
     (files.remove, "certificate.json", '{"name": "my own, of swarmdrill"}'),
     (files.remove, "certificate.svg", "<svg><title>swarm restore</title></svg>"),
     (files.remove, "certificate.dsse.json", '{"payload": 1}'),
-    (page.remove, "upgrade.md", "# What I think of swarmdrill upgrade\n"),
-    (page.remove, "upgrade.json", "[1]"),
+    (page.remove_previous_report, "upgrade.md", "# What I think of swarmdrill upgrade\n"),
+    (page.remove_previous_report, "upgrade.json", "[1]"),
 ]
 
 
@@ -40,13 +40,13 @@ def test_symlink_to_a_user_file_is_kept(tmp_path: Path) -> None:
     (tmp_path / "mine").write_text("<!-- made by swarmdrill -->")
     (tmp_path / "upgrade.md").symlink_to("mine")
     with pytest.raises(UsageProblem):
-        page.remove(tmp_path)
+        page.remove_previous_report(tmp_path)
     assert (tmp_path / "upgrade.md").is_symlink()
 
 
 def test_empty_document_is_removed(tmp_path: Path) -> None:
     (tmp_path / "upgrade.md").touch()
-    page.remove(tmp_path)
+    page.remove_previous_report(tmp_path)
     assert not any(tmp_path.iterdir())
 
 

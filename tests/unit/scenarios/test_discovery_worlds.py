@@ -162,7 +162,7 @@ def test_tasks_that_resolve_but_do_not_respond_refute_the_restore_claim(lab: Sim
 
 def test_unresponsive_worker_is_a_lab_failure(lab: SimulatedLab) -> None:
     with pytest.raises(LabBroken, match="some nodes could not be probed"):
-        lab.run_backup_and_restore(lambda: lab.swarm.dies("worker2"))
+        lab.run_backup_and_restore(lambda: lab.swarm.kill_machines("worker2"))
     assert lab.verdicts == {}
 
 
@@ -180,7 +180,7 @@ def after_the_restore(action: Callable[[], None]) -> Callable[[], None]:
 def test_tasks_that_never_run_after_the_restore_refute_the_restore_claim(lab: SimulatedLab) -> None:
     with pytest.raises(AssertionError, match=r"D1 refuted.* tasks run: more than 240 s .*worker1: No such image"):
         lab.run_backup_and_restore(
-            after_the_restore(lambda: lab.swarm.rejects_tasks("worker1", errors=["No such image"]))
+            after_the_restore(lambda: lab.swarm.reject_tasks_on("worker1", errors=["No such image"]))
         )
     assert lab.verdicts == {
         DISCOVERY_CLAIM: Outcome.UNKNOWN,
@@ -209,7 +209,7 @@ def test_unready_node_after_the_restore_refutes_the_restore_claim(lab: Simulated
 
 def test_stale_network_does_not_refute_the_restore_claim(lab: SimulatedLab) -> None:
     """The stale interfaces are removed, as an operator would do, and then the service recovers."""
-    lab.run_backup_and_restore(after_the_restore(lambda: lab.swarm.rejects_tasks("worker1")))
+    lab.run_backup_and_restore(after_the_restore(lambda: lab.swarm.reject_tasks_on("worker1")))
     assert lab.verdicts == {
         DISCOVERY_CLAIM: Outcome.UNKNOWN,
         STALE_INTERFACES_ISSUE: Outcome.HELD,
@@ -234,7 +234,7 @@ def test_endless_recovery_fails_with_engine_errors_and_leaves_the_discovery_clai
     # Removing the stale interfaces does not help.
     lab.swarm.interface_removal_helps = False
     with pytest.raises(ClaimRefuted, match="every node resolves and reaches each task"):
-        lab.restart_all(lambda: lab.swarm.rejects_tasks("manager1", "worker1"))
+        lab.restart_all(lambda: lab.swarm.reject_tasks_on("manager1", "worker1"))
     assert lab.verdicts == {
         FULL_RESTART_CLAIM: Outcome.UNKNOWN,
         STALE_INTERFACES_ISSUE: Outcome.HELD,
@@ -255,7 +255,7 @@ def test_recovery_blocked_by_dead_nodes_is_a_lab_failure(lab: SimulatedLab, dead
     """A dead node is either noticed at once, or a phase times out because the managers have no leader."""
 
     def die() -> None:
-        lab.swarm.dies(*dead)
+        lab.swarm.kill_machines(*dead)
         if len(dead) > 1:
             no_leader = (1, "Error response from daemon: The swarm does not have a leader.")
             lab.swarm.engines["manager1"].set_reply("node ls", no_leader)

@@ -24,7 +24,7 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.observe import raft_logs, restart_analysis, state_markers
 from swarmdrill._internal.observe.raft_logs import LogComparison
 from swarmdrill._internal.observe.restart_analysis import Restart
-from swarmdrill._internal.observe.state_markers import NOBODY_LEADS, ManagerState, NextLeader
+from swarmdrill._internal.observe.state_markers import NO_LEADER, ManagerState, NextLeader
 
 # `entries` takes a Raft term and the indexes of its entries.
 OLD_LOG = LogBuilder().entries(1, range(1, 5)).read()
@@ -120,7 +120,7 @@ def run_scenario(scenario: ModuleType, monkeypatch: pytest.MonkeyPatch, trial_ou
         monkeypatch.setattr(Cluster, "wait_ready", lambda _: None)
         monkeypatch.setattr(Cluster, "leader", lambda cluster: cluster.managers[0])
         monkeypatch.setattr(Cluster, "views", lambda _: {})
-        monkeypatch.setattr(Cluster, "mark", lambda *_: None)
+        monkeypatch.setattr(Cluster, "mark_logs", lambda *_: None)
         monkeypatch.setattr(restart_analysis, "read_restart", lambda _: Restart(positions, "manager1"))
         monkeypatch.setattr(raft_logs, "wait_for_replicated_log", lambda _: next(replicated_logs))
         monkeypatch.setattr(raft_logs, "compare_settled_logs", lambda _: LogComparison("manager1", logs, comparisons))
@@ -152,7 +152,7 @@ def test_diverged_logs_refute_both_claims_even_if_every_leader_shows_the_same_st
 def test_no_leader_after_the_forced_leader_change_is_recorded_as_the_trials_outcome(
     run_scenario: RunScenario, trial_outcomes: list[str]
 ) -> None:
-    outcomes = run_scenario(DIVERGED_LOGS, ManagerState.OLD, NextLeader("", NOBODY_LEADS))
+    outcomes = run_scenario(DIVERGED_LOGS, ManagerState.OLD, NextLeader("", NO_LEADER))
     assert outcomes["R2"] == [Outcome.REFUTED]
     assert trial_outcomes[-2:] == ["the old state", "the old state, and nobody leads after the change of leader"]
 
@@ -161,7 +161,7 @@ def test_no_leader_after_the_restore_refutes_that_the_newest_state_wins(
     run_scenario: RunScenario, trial_outcomes: list[str]
 ) -> None:
     with pytest.raises(ClaimRefuted, match="R1 refuted"):
-        run_scenario(DIVERGED_LOGS, ManagerState.OLD, NextLeader("", NOBODY_LEADS), elects_leader=False)
+        run_scenario(DIVERGED_LOGS, ManagerState.OLD, NextLeader("", NO_LEADER), elects_leader=False)
     assert trial_outcomes[-1] == "nobody leads after the restore"
 
 
@@ -170,7 +170,7 @@ def test_broken_lab_records_no_trial(
 ) -> None:
     monkeypatch.setattr(FakeProcedure, "restore", Mock(side_effect=LabBroken(message("no answer"))))
     with pytest.raises(LabBroken):
-        run_scenario(DIVERGED_LOGS, ManagerState.OLD, NextLeader("", NOBODY_LEADS))
+        run_scenario(DIVERGED_LOGS, ManagerState.OLD, NextLeader("", NO_LEADER))
     assert trial_outcomes == []
 
 

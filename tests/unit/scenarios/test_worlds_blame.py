@@ -226,7 +226,7 @@ def test_locked_swarm_is_repaired_after_both_unlocks(run_case: RunCase) -> None:
 def test_alternative_restart_orders_report_unserved_users(
     case_name: str, run_case: RunCase, inject_after: InjectAfter
 ) -> None:
-    result = run_case(case_name, inject_after(DocumentProcedure, "put_back", OUTAGE))
+    result = run_case(case_name, inject_after(DocumentProcedure, "replace_state_directories", OUTAGE))
     assert "after the restore: users are not served" in result.record.reason
 
 

@@ -50,11 +50,13 @@ class DyingLab:
         """Kill a machine, unless one has already died."""
         assert self._running is not None
         world, cluster = self._running
-        # `taken` has the faults that the scenario has injected. A wrong clock does no damage.
-        undamaged = [machine.name for machine in reversed(cluster.machines) if machine.taken <= {InjectedFault.CLOCK}]
+        # A wrong clock does no damage.
+        undamaged = [
+            machine.name for machine in reversed(cluster.machines) if machine.injected_faults <= {InjectedFault.CLOCK}
+        ]
         if undamaged and not self.victim:
             self.victim = undamaged[0]
-            world.die(self.victim, self._failure)
+            world.inject_failure(self.victim, self._failure)
 
 
 def run_dying_before_verdict(claim: str, failure: MachineFailure, time: FakeClock, scratch: Path) -> ScenarioResult:

@@ -127,7 +127,7 @@ def test_manager_is_leaderless_without_a_majority(viewer: BoardViewer) -> None:
 
 
 def test_unreachable_machine_is_shown_instead_of_raising(viewer: BoardViewer) -> None:
-    viewer.simulation.die("manager2", MachineFailure.UNREACHABLE)
+    viewer.simulation.inject_failure("manager2", MachineFailure.UNREACHABLE)
     viewer.poll()
     assert viewer.role("manager2") is SwarmRole.UNREACHABLE
     assert [row.text for row in viewer.board.rows_for(viewer.board.statuses["manager2"])] == ["cannot be reached"]

@@ -129,7 +129,7 @@ def test_game_day_result_follows_its_last_check(
         half_solved.cluster, half_solved.lab, state, plan, minutes=0, on_tick=lambda _: None, fault_injected=True
     )
     check_game_day_over()
-    _print_debrief(day, title="", explain="", language="en")
+    _print_debrief(day, title="", explanation="", language="en")
     assert EXIT_STATUSES[day.repair_status] == exit_status
     assert f"\n{text}" in capsys.readouterr().out
     assert half_solved.calls == (["solved"] if repair_status is RepairStatus.SOLVED else [])
@@ -149,7 +149,7 @@ def test_game_day_result_follows_its_last_check(
 def test_debrief_does_not_blame_the_team_for_a_lab_failure(
     day: GameDay, text: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    _print_debrief(day, title="", explain="", language="en")
+    _print_debrief(day, title="", explanation="", language="en")
     output = capsys.readouterr().out
     assert text in output
     assert "nobody investigated" not in output

@@ -143,7 +143,7 @@ def test_debrief_is_chronological(day: GameDay) -> None:
 
 
 def test_command_recorded_before_and_after_it_ran_counts_once() -> None:
-    assert [each.at for each in parse_history("manager1", "#1\nls\n#1\nls\n#5\nls\n")] == [1, 5]
+    assert [each.typed_at for each in parse_history("manager1", "#1\nls\n#1\nls\n#5\nls\n")] == [1, 5]
 
 
 def test_game_day_is_reloaded_from_its_events_without_secrets(tmp_path: Path) -> None:
@@ -163,6 +163,6 @@ def test_game_day_is_reloaded_from_its_events_without_secrets(tmp_path: Path) ->
     # The request at 99 came before the game day began, so it is not counted.
     assert day.user_requests.sent_count == 2
     assert day.user_requests.failed_count == 1
-    assert day.fault == "missing-manager"
+    assert day.challenge_name == "missing-manager"
     assert day.lab_failure.key == "{machine} is gone"
     assert not any(token in file.read_text(encoding="utf-8") for file in tmp_path.glob("*.*"))

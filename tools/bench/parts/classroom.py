@@ -15,7 +15,7 @@ from swarmdrill._internal.base.errors import LabBroken, UsageProblem
 from swarmdrill._internal.base.messages import message, quoted
 from swarmdrill._internal.host import resources
 from swarmdrill._internal.host.host import this_host
-from swarmdrill._internal.lab.machines.containers.provider import LABEL
+from swarmdrill._internal.lab.machines.containers.provider import LAB_LABEL
 from swarmdrill._internal.lab.machines.lab import Lab
 from swarmdrill._internal.training.classroom import roster
 from swarmdrill._internal.training.classroom.roster import SWARMDRILL_COMMAND
@@ -84,7 +84,7 @@ def _time_command(*command: str, status: int = 0) -> float:
 
 
 def _machines(lab: Lab) -> list[str]:
-    return this_host().docker("ps", "--quiet", f"--filter=label={LABEL}={lab.id}").split()
+    return this_host().docker("ps", "--quiet", f"--filter=label={LAB_LABEL}={lab.id}").split()
 
 
 def _resource_usage(lab: Lab) -> Counter[str]:
@@ -104,5 +104,5 @@ def _resource_usage(lab: Lab) -> Counter[str]:
 
 def _disk(lab: Lab) -> int:
     """Return the bytes that the lab's volumes occupy. Needs root."""
-    volumes = this_host().docker("volume", "ls", "--format={{.Mountpoint}}", f"--filter=label={LABEL}={lab.id}")
+    volumes = this_host().docker("volume", "ls", "--format={{.Mountpoint}}", f"--filter=label={LAB_LABEL}={lab.id}")
     return sum(file.lstat().st_blocks * 512 for volume in volumes.splitlines() for file in Path(volume).rglob("*"))

@@ -38,10 +38,10 @@ def measure(rounds: int) -> Mapping[str, list[float]]:
 
 
 def _round(fleet: Fleet, number: int) -> Seconds:
-    sides = [fleet.option(), fleet.option(next(iter(fleet.machines)), clusters=WORKERS)]
+    sides = [fleet.hosts_option(), fleet.hosts_option(next(iter(fleet.machines)), clusters=WORKERS)]
     found = {side: _drill(side) for side in (sides[::-1] if number % 2 else sides)}
     three, one = (found[side] for side in sides)
-    ten = _drill(fleet.option(next(iter(fleet.machines)), clusters=10), trials=10)
+    ten = _drill(fleet.hosts_option(next(iter(fleet.machines)), clusters=10), trials=10)
     return {
         "hosts, three": three.seconds,
         "hosts, one": one.seconds,

@@ -36,7 +36,7 @@ def drill(plan: PlannedPair) -> DrilledPair:
     pair_dir, tested_commit = WORK / f"{plan.before}-{plan.after}", current_commit()
     pair_dir.mkdir(parents=True, exist_ok=True)
     place = Path(tempfile.mkdtemp(prefix=time.strftime("%Y%m%dT%H%M%SZ-", time.gmtime()), dir=pair_dir))
-    command = [str(ROOT / ".venv" / "bin" / "swarmdrill"), "upgrade", *plan.words(place)]
+    command = [str(ROOT / ".venv" / "bin" / "swarmdrill"), "upgrade", *plan.build_arguments(place)]
     command += [f"--reports-dir={place / 'reports'}", f"--state-dir={ROOT / '.swarmdrill'}"]
     found: UpgradeOutcome | str
     try:

@@ -62,7 +62,7 @@ class PlannedPair:
     after: str
     variant: Variant
 
-    def words(self, directory: Path) -> list[str]:
+    def build_arguments(self, directory: Path) -> list[str]:
         """Return the arguments of `swarmdrill upgrade`.
 
         If the variant needs a drill file, write it into `directory`.

@@ -27,7 +27,7 @@ class Backup:
     inspections: Mapping[str, "Inspection"] = field(default_factory=dict)
 
     @classmethod
-    def together(cls, backups: Sequence["Backup"]) -> "Backup":
+    def merge(cls, backups: Sequence["Backup"]) -> "Backup":
         """Merge backups of different managers that were taken one after another, into the same directory."""
         return cls(
             backups[0].directory,
@@ -35,7 +35,7 @@ class Backup:
             {name: inspection for each in backups for name, inspection in each.inspections.items()},
         )
 
-    def with_snapshots(self) -> tuple[str, ...]:
+    def machines_with_snapshots(self) -> tuple[str, ...]:
         """Return the names of the machines whose copy contains a Raft snapshot."""
         prefix = f"{SNAPSHOTS}/"
         return tuple(name for name, paths in self.manifests.items() if any(path.startswith(prefix) for path in paths))

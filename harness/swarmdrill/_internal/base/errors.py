@@ -66,7 +66,7 @@ class ConditionNotMet(SwarmdrillError, AssertionError):
     """A wait for a condition failed, although the lab works: it timed out, or the condition can never hold."""
 
     @property
-    def momentary(self) -> bool:
+    def is_due_to_election(self) -> bool:
         """True if the error rests on a single sample that may be transient, and so proves nothing."""
         return False
 

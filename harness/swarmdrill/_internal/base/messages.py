@@ -130,8 +130,8 @@ def summarize_error(error: BaseException) -> Message:
     summary = getattr(error, "message", None)
     if isinstance(summary, Message) and summary and "\n" not in summary:
         return summary
-    lines = str(error).strip().splitlines()
-    return quoted(lines[0] if lines else type(error).__name__)
+    lines = str(error).strip().splitlines() or [type(error).__name__]
+    return quoted(lines[0])
 
 
 def from_record(record: Mapping[str, Any]) -> Message:

@@ -123,12 +123,12 @@ def require_stable(
 def try_wait(wait: Callable[[], Message]) -> tuple[bool, Message]:
     """Call `wait`. Return True and its observation if its condition is met, else False and the reason.
 
-    A `momentary` ConditionNotMet is raised again, because it proves nothing.
+    A ConditionNotMet that is due to an election is raised again, because it proves nothing.
     """
     try:
         return True, wait()
     except ConditionNotMet as problem:
-        if problem.momentary:
+        if problem.is_due_to_election:
             raise
         return False, message("{problem}", problem=problem)
 

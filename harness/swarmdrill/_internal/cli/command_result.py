@@ -75,13 +75,13 @@ def publish(result: CommandResult) -> None:
 
 
 def combine_results(
-    status: ExitStatus, reasons: Sequence[str], documents: Mapping[str, tuple[ExitStatus, Path | None]]
+    status: ExitStatus, reasons: Sequence[str], job_outputs: Mapping[str, tuple[ExitStatus, Path | None]]
 ) -> CommandResult:
-    """Combine the results of several jobs. `documents` has each one's status and JSON file (or None), by name."""
+    """Combine the results of several jobs. `job_outputs` has each one's status and JSON file (or None), by name."""
     verdicts = {ExitStatus.GOOD: message("✓ every job passed"), ExitStatus.FAILED: message("✗ a job failed")}
     jobs = [
         {"name": name, "exit_code": int(job_status), "result": json.loads(file.read_bytes()) if file else None}
-        for name, (job_status, file) in documents.items()
+        for name, (job_status, file) in job_outputs.items()
     ]
     verdict = verdicts.get(status, NO_VERDICT)
     return CommandResult(verdict, reasons, format_json({"exit_code": int(status), "jobs": jobs}))

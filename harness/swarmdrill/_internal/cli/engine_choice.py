@@ -34,7 +34,7 @@ def with_custom_engine(settings: Settings, arguments: argparse.Namespace) -> Set
     return replace(settings, engine=name, named=settings.named | {"engine"})  # `named`: set by the user
 
 
-def choose_version(requested: str) -> str:
+def choose_engine_for_version(requested: str) -> str:
     """Return the name of the engine for a version. Warn if Debian's build has to replace Docker's own package."""
     engine = match_requested_engine(requested)
     if engine.warning:
@@ -46,7 +46,7 @@ def resolve_engine(engine: str, base_image: str | None, settings: Settings) -> s
     """Return the name for `engine`, which is a known version or a path to engine files. Raises UsageProblem."""
     path = locations.resolve_in_project(engine)
     is_path = engine not in releases.known_releases() and ("/" in engine or (engine != "" and path.exists()))
-    return _register_engine(path if is_path else choose_version(engine), base_image or "", settings)
+    return _register_engine(path if is_path else choose_engine_for_version(engine), base_image or "", settings)
 
 
 def require_upgradable(names: Sequence[str]) -> None:

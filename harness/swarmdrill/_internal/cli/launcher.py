@@ -65,7 +65,7 @@ def run_job(
     return status_plugin.exit_status(exit_code)
 
 
-def why_no_result(job: Job[Any, Any], settings: Settings) -> Message:
+def explain_missing_result(job: Job[Any, Any], settings: Settings) -> Message:
     """Explain why a job has no result: return the lab's first error, or else refer to the run's transcript."""
     if job.errors:
         return message("the lab broke: {problem}", problem=job.errors[0].message)

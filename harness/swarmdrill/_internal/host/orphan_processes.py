@@ -13,7 +13,7 @@ from swarmdrill._internal.base.waiting import Answer, Done, NotYet, wait_until
 # Every process that a run starts for a lab has this variable, set to the lab's random token. SWARMDRILL_LAB cannot
 # serve, because users export it in their own shells.
 MARK_VARIABLE = "SWARMDRILL_MARK"
-KILL_SECONDS = 10
+EXIT_WAIT_SECONDS = 10
 PROC = Path("/proc")
 
 
@@ -29,7 +29,9 @@ def terminate_marked_processes(mark: str) -> None:
             if name != spared_program:
                 _signal_if_marked(pid, signal_number, mark)
         try:
-            wait_until(message("the lab's processes exit"), partial(_poll_processes_gone, mark), timeout=KILL_SECONDS)
+            wait_until(
+                message("the lab's processes exit"), partial(_poll_processes_gone, mark), timeout=EXIT_WAIT_SECONDS
+            )
         except ConditionNotMet as problem:
             last_error = problem
         else:

@@ -41,9 +41,9 @@ class ClusterState:
         """Every object as `kind/name`."""
         return frozenset(map(str, self.objects))
 
-    def objects_with_prefix(self, start: str) -> tuple[SwarmObject, ...]:
-        """Return the objects whose `kind/name` begins with `start`, such as `network/`."""
-        return tuple(each for each in self.objects if str(each).startswith(start))
+    def objects_with_prefix(self, prefix: str) -> tuple[SwarmObject, ...]:
+        """Return the objects whose `kind/name` begins with `prefix`, such as `network/`."""
+        return tuple(each for each in self.objects if str(each).startswith(prefix))
 
     def has_label(self, key: str, value: str) -> bool:
         """Whether any node has this label."""

@@ -19,7 +19,7 @@ def has_change_failed(cluster: Cluster, reply: Reply, via_manager: Machine, *, s
     """
     if swarm_works:
         return False
-    if reply.done:
+    if reply.succeeded:
         return True
     is_leaderless, _ = try_wait(partial(verify_leaderless, cluster, [via_manager]))
     return True if is_leaderless else None

@@ -38,10 +38,12 @@ def verify_leaderless(cluster: Cluster, machines: Sequence[Machine]) -> Message:
     once, all are polled for 40 s (scaled), long enough for two elections to fail. Raises ConditionNotMet if one accepts
     a command or wins, and LabBroken if none started an election: a leader may be too slow to answer.
     """
-    log_mark = cluster.mark(machines)  # the current end of each engine's log
+    log_mark = cluster.mark_logs(machines)  # the current end of each engine's log
     cluster.on_each(partial(wait_leaderless, cluster), machines)
     what = message("{machines:,} have no leader", machines=machines)
-    refusals = cluster.stays(what, partial(conditions.poll_leaderless, cluster, machines), seconds=LEADERLESS_SECONDS)
+    refusals = cluster.require_stable(
+        what, partial(conditions.poll_leaderless, cluster, machines), seconds=LEADERLESS_SECONDS
+    )
     elections = conditions.count_elections(log_mark)
     if elections.won:
         raise ConditionNotMet(elections.describe())
@@ -54,7 +56,7 @@ def verify_no_other_leader(cluster: Cluster, leader: Machine, machines: Sequence
     """Verify for three elections (60 s, scaled) that `machines` report no other leader. Raises ConditionNotMet."""
     what = message("{machines:,} report no leader other than {leader}", machines=machines, leader=leader)
     poll = partial(conditions.poll_no_other_leader, cluster, leader, machines)
-    return cluster.stays(what, poll, seconds=NO_OTHER_LEADER_SECONDS)
+    return cluster.require_stable(what, poll, seconds=NO_OTHER_LEADER_SECONDS)
 
 
 def try_management_calls(machine: Machine, name: str) -> tuple[Reply, ...]:
@@ -69,7 +71,9 @@ def try_management_calls(machine: Machine, name: str) -> tuple[Reply, ...]:
         f"service create --detach --no-resolve-image --name {name} nginx",
         f"network create --driver overlay {name}",
     )
-    return tuple(machine.engine.typed(line, why=message("check that the node is an active manager")) for line in lines)
+    return tuple(
+        machine.engine.run_in_shell(line, why=message("check that the node is an active manager")) for line in lines
+    )
 
 
 def running_containers(machine: Machine, service: str) -> tuple[str, ...]:
@@ -79,7 +83,7 @@ def running_containers(machine: Machine, service: str) -> tuple[str, ...]:
 
 def attempt_write(machine: Machine) -> Reply:
     """Attempt a write, which needs a majority. It only sets a default value again, so nothing changes."""
-    return machine.engine.typed("swarm update --task-history-limit 5", why=message("attempt a write"))
+    return machine.engine.run_in_shell("swarm update --task-history-limit 5", why=message("attempt a write"))
 
 
 def can_manage(cluster: Cluster, machine: Machine) -> tuple[bool, Message]:
@@ -101,5 +105,5 @@ def _wait_until_accepted(
     cluster: Cluster, machine: Machine, seconds: float, call: Callable[[Machine], Reply] = conditions.list_members
 ) -> Reply:
     what = message("{machine} is an active manager", machine=machine)
-    poll = partial(conditions.poll_reply, partial(call, machine), lambda reply: reply.done)
+    poll = partial(conditions.poll_reply, partial(call, machine), lambda reply: reply.succeeded)
     return cluster.wait(what, poll, seconds=seconds)

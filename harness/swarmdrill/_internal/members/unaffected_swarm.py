@@ -31,7 +31,7 @@ class ManagersSnapshot:
         """Take a snapshot of `machines`, which are all managers of one swarm. Raises DaemonError if one fails."""
         addresses = cluster.on_each(membership.advertised_address, machines)
         containers = cluster.on_each(_running_container_ids, machines)
-        return cls(cluster, machines, addresses, containers, log_mark=cluster.mark(machines))
+        return cls(cluster, machines, addresses, containers, log_mark=cluster.mark_logs(machines))
 
     def find_disturbances(self) -> tuple[Message, ...]:
         """Describe the changed addresses, stopped containers and elections since the snapshot."""

@@ -58,7 +58,7 @@ class Judgement:
             if matching := [each for each in self.unexpected_verdicts if isinstance(each, kind)]:
                 raise kind(join_messages(map(message_from_error, matching)))
 
-    def require_verdict(self) -> None:
+    def require_any_verdict(self) -> None:
         if self.claims_to_check and not self.judged_claims:
             text = message("the scenario finished without a verdict on {claims:,}", claims=self.claims_to_check)
             raise HarnessError(text)
@@ -90,7 +90,7 @@ def use_judgement(judgement: Judgement) -> Iterator[None]:
     finally:
         _judgement.reset(token)
     judgement.require_expected_verdicts()
-    judgement.require_verdict()
+    judgement.require_any_verdict()
 
 
 @contextmanager
@@ -207,12 +207,12 @@ def check_lab_if_negative(result: tuple[bool, Message]) -> tuple[bool, Message]:
 def require_conclusive_result(observed: Message, problem: Exception | None = None) -> None:
     """Raise LabBroken if a negative result cannot be trusted. Outside a scenario, do nothing.
 
-    It cannot be trusted if the lab is unhealthy, or if `problem` is a condition that was checked only once (it is
-    `momentary`) while the managers were still electing a leader.
+    It cannot be trusted if the lab is unhealthy, or if `problem` is a condition that was checked only once,
+    while the managers were still electing a leader.
     """
     if (judgement := _judgement.get(None)) is None:
         return
-    was_checked_once = isinstance(problem, ConditionNotMet) and problem.momentary
+    was_checked_once = isinstance(problem, ConditionNotMet) and problem.is_due_to_election
     if was_checked_once and (leader := judgement.wait_for_leader()):
         reason = message(
             "inconclusive: the check ran only once, before {leader} was elected leader: {observed}",

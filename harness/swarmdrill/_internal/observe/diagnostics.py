@@ -30,7 +30,7 @@ def collect_diagnostics(cluster: Cluster, log_mark: LogMark) -> None:
     def collect_from(machine: Machine) -> None:
         record = partial(trace.observe, machine=machine.name)
         try:
-            engine_log = log_mark.read_on(machine)
+            engine_log = log_mark.read_since(machine)
             record(message("{machine}: engine log since the scenario began", machine=machine), engine_log)
             for line in _DOCKER_COMMANDS:
                 record(message("{machine}: docker {line}", machine=machine, line=line), _docker_output(machine, line))
@@ -46,7 +46,7 @@ def collect_diagnostics(cluster: Cluster, log_mark: LogMark) -> None:
 def _docker_output(machine: Machine, line: str) -> str:
     """Return a docker command's output, or its error, so that the remaining diagnostics are still collected."""
     try:
-        reply = machine.engine.typed(line, timeout=DIAGNOSTICS_SECONDS, why=_REASON)
+        reply = machine.engine.run_in_shell(line, timeout=DIAGNOSTICS_SECONDS, why=_REASON)
     except DockerCallFailed as problem:
         return problem.stderr
     return reply.stdout + reply.stderr

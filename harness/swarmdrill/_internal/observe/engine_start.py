@@ -45,7 +45,7 @@ def _logrus_message(line: str) -> str:
 def poll_start_outcome(machine: Machine, mark: LogMark) -> Answer[EngineStartResult]:
     """Return `Done` once the engine has panicked since `mark`, reports a swarm error, or is a ready manager."""
     is_running = bool(dockerd_pids(machine))
-    panics = find_panics(mark.read_on(machine))
+    panics = find_panics(mark.read_since(machine))
     if not is_running:
         if panics:
             return Done(EngineStartResult(panic=panics[-1]))

@@ -69,7 +69,7 @@ def poll_engine_failed(machine: Machine, mark: LogMark, error_text: str) -> Answ
     state = swarm_state(machine.engine)
     if state.matches("error", error_text):
         return Done(state.describe())
-    lines = [line for line in mark.read_on(machine).splitlines() if error_text in line]
+    lines = [line for line in mark.read_since(machine).splitlines() if error_text in line]
     errors = [line for line in lines if "level=error" in line or "level=fatal" in line or "failed" in line]
     return Done(quoted(errors[-1])) if errors else NotYet(state.describe())
 
@@ -85,7 +85,7 @@ def wait_engine_failure(cluster: Cluster, machine: Machine, mark: LogMark, error
 
 def poll_logged(machine: Machine, mark: LogMark, text: str) -> Answer[Message]:
     """Return `Done` with the last log message since `mark` that contains `text`, once there is one."""
-    lines = mark.read_on(machine).splitlines()
+    lines = mark.read_since(machine).splitlines()
     matches = [line.partition(" msg=")[2] or line for line in lines if text in line]
     if matches:
         return Done(quoted(matches[-1]))

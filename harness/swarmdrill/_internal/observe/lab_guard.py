@@ -29,7 +29,7 @@ def find_lab_problems(cluster: Cluster) -> Message:
     """Describe each machine's health problems, or return NO_MESSAGE if the lab is healthy.
 
     The checks cover command latency, the network, disk space, the clock, and whether the engine runs, answers and
-    has its image. Faults that the scenario injected (`Machine.taken`) are exempt. So is an engine's own
+    has its image. Faults that the scenario injected (`Machine.injected_faults`) are exempt. So is an engine's own
     panic or fatal error, which is Docker's behaviour and not a problem of the lab.
     """
     with trace.step("every node passes its health check"), trace.polling():
@@ -43,7 +43,9 @@ def find_engine_crashes(cluster: Cluster, problem: LabBroken) -> Message:
     Raises LabBroken if an engine's log cannot be read.
     """
     # An engine that the scenario stopped or killed has not crashed.
-    unstopped_machines = {each.name: each for each in cluster.machines if InjectedFault.ENGINE not in each.taken}
+    unstopped_machines = {
+        each.name: each for each in cluster.machines if InjectedFault.ENGINE not in each.injected_faults
+    }
     crashes = []
     for cause in problem.causes.values() if isinstance(problem, MachineErrors) else [problem]:
         if not isinstance(cause, DaemonSilent) or cause.machine not in unstopped_machines:
@@ -54,7 +56,7 @@ def find_engine_crashes(cluster: Cluster, problem: LabBroken) -> Message:
         # Socket activation restarts the engine on the next request, so the crash may be in the previous run. Look there
         # if the latest run has no fatal line and the connection was refused or closed (`is_gone`).
         engine_exit = classify_exit(latest_log)
-        if not engine_exit.line and cause.is_gone and KILLED_BY_DRILL_LINE not in previous_log:
+        if not engine_exit.line and cause.is_connection_failure and KILLED_BY_DRILL_LINE not in previous_log:
             engine_exit = classify_exit(previous_log)
         if engine_exit.kind is not ExitKind.CRASHED:
             return NO_MESSAGE

@@ -118,7 +118,7 @@ def _read_machine(machine: Machine) -> _MachineStatus:
         view = read_manager_view(machine.engine) if is_manager and host.running else ManagerView(machine.name)
     except LabBroken as problem:
         return _MachineStatus(MachineReport(is_manager, running=None, error=summarize_error(problem)))
-    host = replace(host, leader=next((node.id for node in view.nodes if node.leader), ""), error=view.error)
+    host = replace(host, leader=next((node.id for node in view.nodes if node.is_leader), ""), error=view.error)
     return _MachineStatus(host, view.nodes, offset, has_raft_log=wal_status == "0")
 
 
@@ -160,7 +160,7 @@ class SchedulingTest:
             )
             manager.engine.docker("service", "create", *options, why=why, timeout=_CALL_SECONDS).or_raise()
             self._is_created = True
-        return manager.engine.listed(TASKS.full_documents, {"service": self._name}, why=why).documents()
+        return manager.engine.list_objects(TASKS.full_documents, {"service": self._name}, why=why).documents()
 
     def remove(self, manager: Machine) -> None:
         """Remove the service if possible. Comparisons ignore one that is left behind."""
@@ -192,7 +192,7 @@ class Observer:
     recreate_probe_service: bool = False
     ignored_fields: Sequence[IgnoredField] = ()
     read_probes: Callable[[], Mapping[str, ProbeResult]] = dict
-    read_unrestored: Callable[[], Mapping[str, bool]] = dict
+    read_unrestored_managers: Callable[[], Mapping[str, bool]] = dict
     scheduling_test: SchedulingTest = field(default_factory=SchedulingTest)
     read_only: bool = False
     read_data: Callable[[Observation], DataState] = lambda _: DataState()
@@ -243,7 +243,7 @@ class Observer:
                     result,
                     state=self._read_section("state", lambda: read_user_objects(leader).without(self.ignored_fields)),
                     marks=self._read_section("marks", partial(_list_marker_configs, leader)),
-                    unrestored=self._read_section("unrestored", self.read_unrestored) or {},
+                    unrestored=self._read_section("unrestored", self.read_unrestored_managers) or {},
                     registry=self._read_section("registry", self.read_registry) if self.read_registry else {},
                 )
                 result = self._test_workload(result, self.probe_service)
@@ -286,8 +286,8 @@ class Observer:
         """Summarize the user's services and the probe service, from the leader's lists and each node's containers."""
         leader = self.cluster.machine(observation.leader)
         why = message("list the services")
-        self._services = leader.engine.listed(SERVICES.full_documents, why=why).documents()
-        self._tasks = leader.engine.listed(TASKS.full_documents, why=why).documents()
+        self._services = leader.engine.list_objects(SERVICES.full_documents, why=why).documents()
+        self._tasks = leader.engine.list_objects(TASKS.full_documents, why=why).documents()
 
         def read_containers(machine: Machine) -> list[Container]:
             return self.task_reader.read_running_containers(machine, self._machines[machine.name].clock_offset)
@@ -304,7 +304,7 @@ class Observer:
                 )
         if self.recreate_probe_service and PROBE_SERVICE not in summaries:
             leader.engine.docker("network", "create", "--driver=overlay", PROBE_SERVICE, why=why)  # it may still exist
-            services.create(leader, PROBE_SERVICE, everywhere=True, networks=[PROBE_SERVICE])
+            services.create(leader, PROBE_SERVICE, is_global=True, networks=[PROBE_SERVICE])
         return summaries
 
     def _test_workload(self, observation: Observation, probe: ProbeService) -> Observation:
@@ -347,7 +347,7 @@ class Observer:
         if len(managers) < 2:
             return ""
         comparison = raft_logs.compare_logs(self.cluster, self.cluster.machine(observation.leader), managers)
-        return "" if comparison.alike else comparison.describe()
+        return "" if comparison.logs_match else comparison.describe()
 
 
 def _list_marker_configs(manager: Machine) -> tuple[str, ...]:

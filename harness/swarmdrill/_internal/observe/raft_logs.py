@@ -43,14 +43,14 @@ class LogComparison:
         return max(self.result_by_manager.values(), key=list(ReplicaFate).index)
 
     @property
-    def alike(self) -> bool:
+    def logs_match(self) -> bool:
         return self.fate is ReplicaFate.ALIKE
 
-    def all_continue(self, earlier: RaftLog) -> bool:
+    def all_logs_extend(self, earlier: RaftLog) -> bool:
         """Whether every manager's log contains all entries of `earlier`."""
         return all(extends_log(log, earlier) for log in self.logs.values())
 
-    def none_continues(self, earlier: RaftLog) -> bool:
+    def no_log_extends(self, earlier: RaftLog) -> bool:
         """Whether every manager's log lacks some entry of `earlier`."""
         return not any(extends_log(log, earlier) for log in self.logs.values())
 
@@ -130,7 +130,7 @@ def _poll_match_or_divergence(cluster: Cluster, leader: Machine) -> Answer[LogCo
     comparison = compare_logs(cluster, leader, cluster.managers)
     # Raft never repairs different entries that have the same index and term.
     has_diverged = any(first_divergence(log, comparison.logs[leader.name]) for log in comparison.logs.values())
-    return Done(comparison) if comparison.alike or has_diverged else NotYet(comparison.describe())
+    return Done(comparison) if comparison.logs_match or has_diverged else NotYet(comparison.describe())
 
 
 def wait_for_matching_logs(cluster: Cluster) -> Message:
@@ -140,7 +140,7 @@ def wait_for_matching_logs(cluster: Cluster) -> Message:
     ConditionNotMet if the logs differ after 30 s (scaled), the leader cannot commit, or no leader is agreed.
     """
     comparison = compare_settled_logs(cluster)
-    if not comparison.alike:
+    if not comparison.logs_match:
         raise ConditionNotMet(comparison.describe())
     return comparison.describe()
 
@@ -154,7 +154,7 @@ def expect_newest(cluster: Cluster, newest: RaftLog) -> LogComparison:
     """
     comparison = compare_settled_logs(cluster)
     evidence = comparison.describe()
-    has_newest = comparison.all_continue(newest)
+    has_newest = comparison.all_logs_extend(newest)
     expect(("D6",), message("every manager's own log has all of the newest state"), holds=has_newest, observed=evidence)
     expect_matching_logs(comparison)
     return comparison
@@ -169,7 +169,7 @@ def expect_matching_logs(comparison: LogComparison) -> None:
     is_acceptable = comparison.fate in (ReplicaFate.ALIKE, ReplicaFate.FROZEN)
     what = message("every manager's log matches the leader's or is only behind it")
     expect((), what, holds=is_acceptable, observed=evidence)
-    expect(("R2",), message("all managers hold the same log"), holds=comparison.alike, observed=evidence)
+    expect(("R2",), message("all managers hold the same log"), holds=comparison.logs_match, observed=evidence)
 
 
 def _can_commit(cluster: Cluster) -> bool:
@@ -198,4 +198,4 @@ def wait_for_replicated_log(cluster: Cluster) -> RaftLog:
 def _poll_logs_match(cluster: Cluster, leader: Machine) -> Answer[RaftLog]:
     comparison = compare_logs(cluster, leader, cluster.managers)
     shortest = min(comparison.logs.values(), key=lambda log: log.last_index)
-    return Done(shortest) if comparison.alike else NotYet(comparison.describe())
+    return Done(shortest) if comparison.logs_match else NotYet(comparison.describe())

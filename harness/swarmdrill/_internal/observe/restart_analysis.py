@@ -25,7 +25,7 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.logs import LogMark
 from swarmdrill._internal.observe.state_markers import ManagerState
 
-START_SECONDS = 60
+RAFT_START_SECONDS = 60
 StateNames = Mapping[str, str]  # by manager: a label for the swarm state in its Raft log, such as "the old state"
 
 
@@ -113,7 +113,7 @@ def wait_for_raft_starts(cluster: Cluster, log_mark: LogMark) -> Restart:
     """
     with suppress(ConditionNotMet):
         what = message("every manager has started Raft")
-        cluster.wait(what, partial(poll_raft_starts, log_mark), seconds=START_SECONDS)
+        cluster.wait(what, partial(poll_raft_starts, log_mark), seconds=RAFT_START_SECONDS)
     return read_restart(log_mark)
 
 

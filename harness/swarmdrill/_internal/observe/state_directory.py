@@ -49,7 +49,7 @@ def wait_for_snapshot_count(cluster: Cluster, machine: Machine, count: int) -> M
     what = message("{count} snapshots are kept", count=count)
     has_count = partial(poll_snapshot_count, machine, count)
     cluster.wait(what, has_count, seconds=SNAPSHOT_SECONDS)
-    return cluster.stays(what, has_count, seconds=STABLE_COUNT_SECONDS)
+    return cluster.require_stable(what, has_count, seconds=STABLE_COUNT_SECONDS)
 
 
 def largest_snapshot_megabytes(machine: Machine) -> int:

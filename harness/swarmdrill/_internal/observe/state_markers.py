@@ -37,7 +37,7 @@ class ManagerState(StrEnum):
 
 
 MANAGERS_DISAGREE = message("managers disagree")
-NOBODY_LEADS = message("no leader")
+NO_LEADER = message("no leader")
 
 
 @dataclass(frozen=True)
@@ -161,7 +161,7 @@ def read_leader_of_unready_cluster(cluster: Cluster) -> NextLeader:
         if view.leader:
             state = _read_shown_state(cluster, cluster.machine(name))
             return NextLeader(view.leader, as_message(state), is_ready=False)
-    return NextLeader(name="", reported_state=NOBODY_LEADS)
+    return NextLeader(name="", reported_state=NO_LEADER)
 
 
 def describe_states(states: Mapping[str, ManagerState]) -> Message:

@@ -36,12 +36,12 @@ _REQUESTS_PER_SECOND_WITHOUT_TARGETS = 5
 
 @dataclass(frozen=True)
 class DrillRequest:
-    """A drill to run. Only the process that runs the lab fills in `coded` and `environment`."""
+    """A drill to run. Only the process that runs the lab fills in `python_procedure` and `environment`."""
 
     drill: LoadedDrill
     stacks: Mapping[str, ComposeFile]  # by stack name
-    as_host: bool = False  # publish every port in host mode
-    coded: ProcedureClass | None = None  # None if the procedure is shell steps
+    publish_as_host: bool = False  # publish every port in host mode
+    python_procedure: ProcedureClass | None = None  # None if the procedure is shell steps
     environment: Mapping[str, str] = field(default_factory=dict, repr=False)  # contains passwords
     disasters: Sequence[DisasterName] = ()
     faults: Sequence[Fault] = ()
@@ -103,7 +103,7 @@ class DrillContext:
             monitor.timeout_seconds *= monitor.interval_factor
         step_runner = StepRunner(servers.step_variables(drill))
         roles = CurrentRoles(MachineRoles.from_cluster(cluster, client))
-        procedure = create_procedure(drill, request.coded, step_runner)
+        procedure = create_procedure(drill, request.python_procedure, step_runner)
         data_tracker = DataTracker(DeclaredData(request.drill, stacks), directory / "manifests")
         all_ignored_fields = (*accepted_fields(drill, stacks), *ignored_fields)
         return cls(request, roles, step_runner, procedure, monitor, data_tracker, all_ignored_fields)

@@ -44,7 +44,7 @@ def deploy_workload(context: DrillContext, *, probe_restarts_last: bool = False)
     with servers.attribute_errors_to_failed_servers(context.cluster):
         _prepare_lab(context)
         canaries = _create_probe_service(context, swarm_restarts_tasks=not probe_restarts_last)
-        provisioning.deploy(context.drill, request.stacks, context.roles, host_mode_ports=request.as_host)
+        provisioning.deploy(context.drill, request.stacks, context.roles, host_mode_ports=request.publish_as_host)
         context.monitor.start()
         if probe_restarts_last:
             context.monitor.restart_probe_tasks()
@@ -57,7 +57,7 @@ def _prepare_lab(context: DrillContext) -> None:
     if drill.lab.swarm_init_options:
         recreate_swarm(roles.cluster, drill.lab.swarm_init_options)
     if drill.lab.autolock:
-        roles.cluster.client.typed("swarm update --autolock=true", why=message("enable autolock")).or_raise()
+        roles.cluster.client.run_in_shell("swarm update --autolock=true", why=message("enable autolock")).or_raise()
     network.isolate(drill.lab, roles.cluster.lab)
     provisioning.provision(request.drill, roles, roles.all_machines, stacks=request.stacks)
     prerequisites.create_external_objects(drill, request.stacks, roles.cluster.managers[0])
@@ -95,7 +95,7 @@ def _calibrate_probes(deployment: Deployment) -> Deployment:
     list_containers = partial(services.read_running_containers, cluster, cluster.managers[0])
     running = cluster.wait(message("every node lists its containers"), list_containers, seconds=PROBE_WAIT_SECONDS)
     expected = probe_counts.expected_responses(
-        cluster, monitor.probe_names, request.stacks, running, host_mode_ports=request.as_host
+        cluster, monitor.probe_names, request.stacks, running, host_mode_ports=request.publish_as_host
     )
     image_ids = probe_counts.read_image_ids(cluster, running)
     deployment = replace(deployment, required_responses=expected, image_ids=image_ids)
@@ -103,7 +103,9 @@ def _calibrate_probes(deployment: Deployment) -> Deployment:
     # From now on, require every response that passes, even if that is more than expected.
     required = probe_counts.increase_required_responses(monitor.samples(), expected)
     deployment = replace(deployment, required_responses=required)
-    if notes := probes.pin_statuses(monitor):  # `status: baseline` probes now require their current HTTP status
+    if notes := probes.pin_baseline_statuses(
+        monitor
+    ):  # `status: baseline` probes now require their current HTTP status
         context.step_runner.remarks += notes
         deployment.wait_for_probes()
     return deployment
@@ -123,7 +125,7 @@ def _create_probe_service(context: DrillContext, *, swarm_restarts_tasks: bool) 
     services.create(
         manager,
         service.name,
-        everywhere=True,
+        is_global=True,
         networks=[service.network],
         secrets=mounted,
         configs=mounted,

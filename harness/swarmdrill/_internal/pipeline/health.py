@@ -65,14 +65,15 @@ def read_drill_health(
     reasons: Sequence[Reason] = (),
     step_runs: Sequence[StepRun] = (),
     earlier_watcher_logs: Mapping[str, Sequence[tuple[float, str]]] | None = None,
-    intended: Collection[attribution.MachineFault] = attribution.SCRIPTABLE_FAULTS,
+    intended_faults: Collection[attribution.MachineFault] = attribution.SCRIPTABLE_FAULTS,
 ) -> attribution.LabHealth:
     """Return the machines' health, with power losses, overload, failed lab servers and known Docker bugs.
 
-    `reasons` are the drill's failures, and `intended` lists the faults that the user's steps may cause on purpose.
+    `reasons` are the drill's failures, and `intended_faults` lists the faults that the user's steps may cause on
+    purpose.
     """
     with trace.polling():
-        machines = read_health(cluster, intended).machines
+        machines = read_health(cluster, intended_faults).machines
         reachable = cluster.of_machines([cluster.machine(each.name) for each in machines if not each.unreachable])
         logs = docker_failures.read_engine_logs(reachable)
         crashed_names = find_crashed_machines(reachable, earlier_watcher_logs or {})
@@ -106,7 +107,7 @@ def _has_firewall(machine: Machine) -> bool:
 def require_healthy_lab(
     cluster: Cluster,
     findings: Iterable[str] = (),
-    intended: Collection[attribution.MachineFault] = attribution.SCRIPTABLE_FAULTS,
+    intended_faults: Collection[attribution.MachineFault] = attribution.SCRIPTABLE_FAULTS,
     *,
     reasons: Sequence[Reason] = (),
 ) -> None:
@@ -115,7 +116,7 @@ def require_healthy_lab(
     Overload and known Docker bugs count only if they explain all `reasons`, the failures that the caller would report.
     An engine crash does not count: it may be the fault of the version under test.
     """
-    health = read_drill_health(cluster, reasons, intended=intended)
+    health = read_drill_health(cluster, reasons, intended_faults=intended_faults)
     causes = {each.cause for each in reasons}
     if not all(map(attribution.is_timeout, reasons)):  # overload can explain only timeouts
         health = replace(health, machines=tuple(replace(each, overloaded=False) for each in health.machines))

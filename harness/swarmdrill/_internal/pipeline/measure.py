@@ -151,11 +151,11 @@ def find_undecided_targets(costs: Costs, targets: Targets) -> Iterator[Message]:
 
 
 def time_recovery_phases(
-    monitor: Monitor, confirmed_at: Sequence[Span], started_at: float, required_responses: Mapping[str, int]
+    monitor: Monitor, confirmed_phases: Sequence[Span], started_at: float, required_responses: Mapping[str, int]
 ) -> list[Span]:
     """Return the phases of a recovery in the order in which they ended, timed by the monitor's samples.
 
-    `confirmed_at` has the phases as the recovery wait saw them. Those times are late, because the wait starts only
+    `confirmed_phases` has the phases as the recovery wait saw them. Those times are late, because the wait starts only
     after the last restore step, so they are used only for a phase whose samples do not show the recovery.
     """
     # Readiness is sampled only while there is a leader, so a failed leader poll counts as "not ready".
@@ -166,7 +166,7 @@ def time_recovery_phases(
         "users served": combine_samples(monitor.samples(), required_responses) if required_responses else [],
     }
     end_by_phase = {}
-    for span in confirmed_at:
+    for span in confirmed_phases:
         samples = [each for each in samples_by_phase.get(span.what, ()) if each.at >= started_at and each.was_observed]
         # Ignore samples after the confirmed end: on a busy host, a slow answer would look like another election.
         if span.what != "users served":

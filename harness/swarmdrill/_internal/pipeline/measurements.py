@@ -53,13 +53,13 @@ def measurements_by_target(costs: Costs) -> dict[str, Measurement]:
 
 
 @dataclass(frozen=True)
-class Spread:
+class MedianAndRange:
     median: Measurement
     lowest: Measurement
     highest: Measurement
 
 
-def median_and_range(measurements: Sequence[Measurement | None], trial_count: int) -> Spread | None:
+def median_and_range(measurements: Sequence[Measurement | None], trial_count: int) -> MedianAndRange | None:
     """Return the median and range of one measurement over repeated trials; None if any trial lacks it."""
     ordered = sorted(each for each in measurements if each is not None)
     if not ordered or len(ordered) != trial_count:
@@ -71,7 +71,9 @@ def median_and_range(measurements: Sequence[Measurement | None], trial_count: in
         return Measurement((ordered[first_index].seconds + ordered[last_index].seconds) / 2, is_lower_bound)
 
     last = trial_count - 1
-    return Spread(median=mean_of(last // 2, trial_count // 2), lowest=mean_of(0, 0), highest=mean_of(last, last))
+    return MedianAndRange(
+        median=mean_of(last // 2, trial_count // 2), lowest=mean_of(0, 0), highest=mean_of(last, last)
+    )
 
 
 def format_size(size: int) -> str:

@@ -27,7 +27,7 @@ from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill
 from swarmdrill._internal.pipeline.request.fields import MACHINE_NAME, On
 from swarmdrill._internal.pipeline.request.image_archives import require_loadable
 from swarmdrill._internal.pipeline.stacks import binds, checks, placement
-from swarmdrill._internal.pipeline.stacks.images import ImageSources, archived_images
+from swarmdrill._internal.pipeline.stacks.images import ImageSources, read_archived_volume_paths
 from swarmdrill._internal.pipeline.stacks.loading import interpolated_externals, interpolated_nodes, load_stack
 from swarmdrill._internal.pipeline.stacks.resolved import ResolvedStack
 from swarmdrill._internal.pipeline.stacks.substitutes import LabTraits, adapt
@@ -83,7 +83,7 @@ def check_drill(
     for archive in filter(Path.exists, map(drill.resolve_path, spec.images)):
         with result.collect_problems():
             require_loadable([archive])
-            archive_listings.append(archived_images(archive))
+            archive_listings.append(read_archived_volume_paths(archive))
     archived = {name: paths for each in archive_listings for name, paths in (each or {}).items()}
     # Without virtual IPs for services, the lab has no ingress mesh either.
     has_vips, why_no_vips = provider.can(SERVICE_VIPS)

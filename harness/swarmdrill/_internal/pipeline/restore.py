@@ -90,7 +90,7 @@ def run_restore(
     impact = assess_state_impact(deployment, disaster, baseline)
     raft_starts = RaftStarts.from_current_logs(cluster)
     # A Python procedure may check, as the built-in one does, that the managers hold nothing newer than its backup.
-    writes_paused = context.monitor.pause_writes() if context.request.coded else nullcontext()
+    writes_paused = context.monitor.pause_writes() if context.request.python_procedure else nullcontext()
     with writes_paused, trace.phase("restore"):
         times = RecoveryTimes(time.time())
         journal.recovery_times.append(times)
@@ -102,7 +102,7 @@ def run_restore(
         managers = [each.name for each in cluster.managers]
         activity = backup_checks.read_engine_activity(cluster)
         journal.findings += backup_checks.check_restart_order(activity, managers, times.began)
-        observer.read_unrestored = partial(raft_starts.unrestored_managers, restore_point.newest_log_position)
+        observer.read_unrestored_managers = partial(raft_starts.unrestored_managers, restore_point.newest_log_position)
     with trace.phase("check the restored swarm"):
         record = partial(times.record, baseline)
         checkpoint = check_recovery(

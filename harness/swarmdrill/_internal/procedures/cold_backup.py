@@ -103,7 +103,7 @@ class DocumentProcedure:
         from swarmdrill._internal.procedures.copy_checks import RESTORE_CLAIMS, expect_restored_objects  # noqa: PLC0415  (it loads the inspector)
 
         started = time.monotonic()
-        findings = self.put_back(cluster, backup, only=only, kind=kind)
+        findings = self.replace_state_directories(cluster, backup, only=only, kind=kind)
         is_full_restore = only is None and kind is CopyKind.FAITHFUL
         claims = RESTORE_CLAIMS if is_full_restore else ()
         expected = message("every manager is restored and a leader is elected")
@@ -119,7 +119,7 @@ class DocumentProcedure:
             expect_restored_objects(leader, backup.inspections.values())
         return Restoration(findings, downtime)
 
-    def put_back(
+    def replace_state_directories(
         self,
         cluster: Cluster,
         backup: Backup,

@@ -66,7 +66,7 @@ class RollingBackup:
             while_stopped = partial(self._while_stopped, cluster, machine)
             backups.append(back_up_single_manager(self._cold_backup, machine, while_stopped=while_stopped))
             cluster.wait_ready()
-        return Backup.together(backups)  # merge the managers' backups into one
+        return Backup.merge(backups)  # merge the managers' backups into one
 
     def restore(self, cluster: Cluster, backup: Backup, *, only: Sequence[Machine] | None = None) -> Restoration:
         return self._cold_backup.restore(cluster, backup, only=only)
@@ -85,7 +85,7 @@ class HotBackup:
     def backup(self, cluster: Cluster) -> Backup:
         """Copy each manager's state in turn, tolerating files that vanish or grow during the copy."""
         with trace.phase("copy every state directory while the engines run"):
-            return Backup.together([self._copy(machine) for machine in cluster.managers])
+            return Backup.merge([self._copy(machine) for machine in cluster.managers])
 
     def _copy(self, machine: Machine) -> Backup:
         machine.run(f"cp -r {machine.swarm_dir()} {self._directory}", why=message("a hot copy"), check=False)

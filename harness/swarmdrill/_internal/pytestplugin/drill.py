@@ -99,7 +99,7 @@ def prepare_host(config: pytest.Config) -> None:
     if session.remote_workers_of(config) is None:  # remote hosts were checked before the session started
         with _rejecting_drill_on_error(config):
             check_host(session.settings_of(config), lab_count=session.worker_count(config) or 1)
-        config.stash[session.HOST_CHECKED] = True
+        config.stash[session.IS_HOST_CHECKED] = True
     reporting: Any = config.pluginmanager.get_plugin(REPORTING_PLUGIN)
     reporting.open_files()
 
@@ -172,7 +172,7 @@ class ScenarioWrapper:
     @pytest.hookimpl(trylast=True)
     def pytest_unconfigure(self, config: pytest.Config) -> None:
         """Remove the labs of killed workers, whose locks were released when they died."""
-        if config.stash.get(session.HOST_CHECKED, False):
+        if config.stash.get(session.IS_HOST_CHECKED, False):
             removal.remove_dead_labs(hosts.selected_host(session.settings_of(config)))
 
     @pytest.hookimpl(tryfirst=True)

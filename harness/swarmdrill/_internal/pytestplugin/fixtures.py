@@ -52,7 +52,7 @@ def cluster(
     manager = _swarmdrill_keeper
     try:
         cluster = manager.cluster(settings_for(request.node, drill_settings))
-        request.node.stash[LOG_MARK] = cluster.mark()
+        request.node.stash[LOG_MARK] = cluster.mark_logs()
     except BaseException:
         manager.close(force_removal=True)
         raise

@@ -155,7 +155,9 @@ def settings_for(item: pytest.Item, settings: Settings) -> Settings:
     """Return the run's settings with the scenario's lab overrides. Raises UsageProblem for an unknown engine."""
     overrides: dict[str, Any] = {}
     for shape in _shapes_of(item):
-        overrides |= shape.given()  # the fields that are set; a callable derives its value from the run's engine
+        overrides |= (
+            shape.boot_overrides()
+        )  # the fields that are set; a callable derives its value from the run's engine
     values = {name: value(settings.engine) if callable(value) else value for name, value in overrides.items()}
     return dataclasses.replace(settings, **values)
 

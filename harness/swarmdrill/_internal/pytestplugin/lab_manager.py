@@ -62,8 +62,8 @@ class LabManager:
         that no further scenario can use is not reset; its machines are only checked. If the reset or check fails, the
         lab is removed and LabBroken is raised, so that the scenario that broke the lab is the one reported.
 
-        `last` is true after this process's last scenario. Diagnostics are collected from the log position `since`.
-        `following` has the lab settings that the next scenario needs, if they are known.
+        `last` is true after this process's last scenario. Diagnostics are collected from the log position
+        `since`. `following` has the lab settings that the next scenario needs, if they are known.
         """
         current_lease = self._lease
         if current_lease is None:

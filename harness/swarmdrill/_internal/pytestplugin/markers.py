@@ -45,12 +45,12 @@ class Shape:
     engine: str | Callable[[str], str] | None = None
     engine_after: str | Callable[[str], str] | None = None
 
-    def given(self) -> dict[str, Any]:
+    def boot_overrides(self) -> dict[str, Any]:
         """Return the settings that the shape overrides at boot, by name."""
         values = {each.name: getattr(self, each.name) for each in fields(self) if each.name != "engine_after"}
         return {name: value for name, value in values.items() if value is not None}
 
-    def problem(self) -> Message:
+    def validation_error(self) -> Message:
         """Return the first validation error; empty if the shape is valid."""
         numbers: dict[str, object] = {"managers": self.managers, "workers": self.workers}
         for name, number in numbers.items():
@@ -180,7 +180,7 @@ def case(
     if problem := _wrong_type_error(Iterable, claims=claims or ()) or _wrong_type_error(Shape, shape=shape or Shape()):
         raise collection_error(location, problem)
     info = CaseInfo(claims=None if claims is None else _as_tuple(claims), shape=shape, location=location)
-    if problem := _unknown_claims_error(info.claims or ()) or (shape or Shape()).problem():
+    if problem := _unknown_claims_error(info.claims or ()) or (shape or Shape()).validation_error():
         raise collection_error(location, problem)
     return pytest.param(*values, id=id, marks=getattr(pytest.mark, CASE_MARKER).with_args(info))
 
@@ -210,7 +210,7 @@ def _invalid_scenario_error(info: ScenarioInfo) -> Message:
         return message("restarts={restarts!r}: expected an integer, 0 or higher", restarts=info.restarts)
     if info.revision is not None and (_wrong_type_error(int, revision=info.revision) or info.revision < 1):
         return message("revision={revision}: expected an integer, 1 or higher", revision=repr(info.revision))
-    return _unknown_claims_error(info.claims) or _unknown_needs_error(info.needs) or info.shape.problem()
+    return _unknown_claims_error(info.claims) or _unknown_needs_error(info.needs) or info.shape.validation_error()
 
 
 def _unknown_claims_error(claims: tuple[str, ...]) -> Message:

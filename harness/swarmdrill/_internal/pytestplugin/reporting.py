@@ -57,7 +57,7 @@ class Reporting:
         self._profile = read_profile(settings.profile) if settings.profile else None
         self._run_file = RunFile(config, settings, self._profile)
         self._has_summary = self._has_started = False
-        self.notes = ResultCollector()  # collects each scenario's results from its events
+        self.result_collector = ResultCollector()  # collects each scenario's results from its events
         # The reports of running scenarios, by phase. The key includes the worker, since two may run the same node id.
         self._pending_reports: dict[tuple[Any, str], dict[str, Any]] = defaultdict(dict)
         self.records: list[ScenarioRecord] = []
@@ -81,7 +81,7 @@ class Reporting:
 
     def subscribe(self) -> None:
         """Start the terminal output, and buffer events until `open_files` is called."""
-        self._subscribe(self.notes)
+        self._subscribe(self.result_collector)
         if not self._controls_workers:
             self._stop_buffering = self._subscribe(self._buffered_events.append)
         reporter: Any = self._config.pluginmanager.getplugin("terminalreporter")
@@ -151,7 +151,7 @@ class Reporting:
         if job_of(self._config):
             job_junit.drop_traceback(report, call)
         redact_report(report)
-        self.notes.attach_to(report, item, call)
+        self.result_collector.attach_to(report, item, call)
         return report
 
     def pytest_report_teststatus(self, report: Any) -> tuple[str, str, str] | None:
@@ -219,7 +219,7 @@ class Reporting:
         if error:
             self._dead_workers.add(node)
 
-    def forget(self, node: object, nodeid: str) -> None:
+    def discard_reports(self, node: object, nodeid: str) -> None:
         """Discard the reports of a scenario that will be restarted because its host was lost."""
         self._pending_reports.pop((node, nodeid), None)
         last_junit.drop_test_case(self._config, node, nodeid)

@@ -90,7 +90,7 @@ class RunFile:
     def _describe_run(self) -> RunRecord:
         settings = self._settings
         remote = remote_workers_of(self._config)
-        remote_hosts = remote.facts_by_host if remote else {}  # each host's description, by name
+        remote_hosts = remote.places if remote else {}  # each host's description, by name
         # With several hosts, describe the first: they all have the same packages.
         host_facts = next(iter(remote_hosts.values()), None) or host_info.describe_lab_host(self._provider())
         return RunRecord(
@@ -105,7 +105,7 @@ class RunFile:
             repeat=settings.repeat,
             host=HostRecord(**host_facts["host"]),
             hosts={name: HostRecord(**each["host"]) for name, each in remote_hosts.items()},
-            given_up=dict(remote.dropped_hosts) if remote else {},  # why hosts were dropped from the run
+            given_up=dict(remote.given_up) if remote else {},  # why hosts were dropped from the run
             swarmdrill=swarmdrill.__version__,
             **facts.read_source_tree(locations.PACKAGE_DIRECTORY),
             client=ClientRecord(**host_facts["client"]),

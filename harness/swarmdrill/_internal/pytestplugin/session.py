@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 # Keys in the config's stash.
 IS_DRILL = pytest.StashKey[bool]()
-HOST_CHECKED = pytest.StashKey[bool]()
+IS_HOST_CHECKED = pytest.StashKey[bool]()
 # Keys in an item's stash.
 FAILED = pytest.StashKey[bool]()
 NEXT_ITEM = pytest.StashKey[pytest.Item | None]()  # None after the last item
@@ -36,10 +36,10 @@ class RemoteWorkers(Protocol):
     """The xdist controller's interface to workers on other hosts."""
 
     @property
-    def facts_by_host(self) -> Mapping[str, Mapping[str, Any]]: ...
+    def places(self) -> Mapping[str, Mapping[str, Any]]: ...
 
     @property
-    def dropped_hosts(self) -> Mapping[str, str]:
+    def given_up(self) -> Mapping[str, str]:
         """The hosts that were dropped from the run: the reason for each, by host name."""
 
     def prepare(self, versions: Collection[str]) -> None:
@@ -54,7 +54,7 @@ class RemoteWorkers(Protocol):
     def spares(self) -> Collection[Any]:
         """Return the started spare workers, including those that are not ready yet."""
 
-    def prepare_restart(self, node: object, nodeid: str) -> bool:
+    def begins_again(self, node: object, nodeid: str) -> bool:
         """Whether a lost worker's current scenario should be rerun; False if it already has an outcome."""
 
 

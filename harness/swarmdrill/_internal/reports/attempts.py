@@ -16,7 +16,7 @@ from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.serialization import IGNORE_UNKNOWN_FIELDS
 from swarmdrill._internal.reports import owned_files
 
-FILE = "swarmdrill-attempt.json"
+ATTEMPT_FILE = "swarmdrill-attempt.json"
 MERGE_COMMAND = "merge"
 
 
@@ -56,10 +56,10 @@ def record_end(attempt: CommandAttempt, reports: Path, status: int, runs: tuple[
 
 def read_last_attempt(reports: Path) -> CommandAttempt | None:
     """Return the last recorded command, or None if there is none or a run was stored after it ended."""
-    if not (reports / FILE).is_file():
+    if not (reports / ATTEMPT_FILE).is_file():
         return None
     try:
-        attempt = _ADAPTER.validate_json((reports / FILE).read_bytes())
+        attempt = _ADAPTER.validate_json((reports / ATTEMPT_FILE).read_bytes())
     except ValidationError:
         # Treat a damaged record as an unfinished command that began after every stored run, so that none counts.
         return CommandAttempt(command="", began=math.inf, earlier=stored_run_ids(reports))
@@ -79,4 +79,4 @@ def _write(attempt: CommandAttempt, reports: Path) -> None:
     # Not atomic on purpose: a full disk must leave a damaged record, so that no earlier run counts as the result.
     with suppress(OSError):
         if (reports / "results").is_dir():
-            (reports / FILE).write_bytes(_ADAPTER.dump_json(attempt, indent=1) + b"\n")
+            (reports / ATTEMPT_FILE).write_bytes(_ADAPTER.dump_json(attempt, indent=1) + b"\n")

@@ -166,6 +166,6 @@ def load_challenge(name: str) -> Challenge:
     for path, text in _find_inconsistencies(challenge):
         raise document.error_at(path, text)  # report only the first
     for path, script in challenge.scripts():
-        line, _column = document.places.get(path, (1, 1))
+        line, _column = document.positions.get(path, (1, 1))
         script._place = f"{file}:{line}"
     return challenge

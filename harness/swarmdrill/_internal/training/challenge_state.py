@@ -13,7 +13,7 @@ from swarmdrill._internal.lab.machines.lab import Lab
 from swarmdrill._internal.observe.state import ClusterState, SwarmObject
 from swarmdrill._internal.training.challenge import Challenge, load_challenge
 
-FILE = "challenge.json"
+STATE_FILE_NAME = "challenge.json"
 
 
 @dataclass(frozen=True)
@@ -68,19 +68,19 @@ class ChallengeState:
 
     def save(self, lab: Lab) -> None:
         """Save the state atomically, so that a concurrent command never reads a partial file."""
-        write_atomically(lab.directory / FILE, _ADAPTER.dump_json(self).decode())
+        write_atomically(lab.directory / STATE_FILE_NAME, _ADAPTER.dump_json(self).decode())
 
 
 _ADAPTER = TypeAdapter(ChallengeState)
 
 
 def has_challenge(lab: Lab) -> bool:
-    return (lab.directory / FILE).exists()
+    return (lab.directory / STATE_FILE_NAME).exists()
 
 
 def load_challenge_state(lab: Lab) -> ChallengeState:
     """Load the lab's challenge in progress. Raises UsageProblem if there is none."""
-    file = lab.directory / FILE
+    file = lab.directory / STATE_FILE_NAME
     try:
         return _ADAPTER.validate_json(file.read_bytes())
     except FileNotFoundError:

@@ -26,9 +26,9 @@ RECORDING_NOTICE = message("Game day in progress: your commands on this node are
 
 @dataclass(frozen=True)
 class TypedCommand:
-    """A command that was typed on a machine, at the Unix time `at`."""
+    """A command that was typed on a machine, at the Unix time `typed_at`."""
 
-    at: float
+    typed_at: float
     machine: str
     line: str
 

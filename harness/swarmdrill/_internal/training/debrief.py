@@ -57,7 +57,7 @@ class GameDay:
     lab_failure: Message = NO_MESSAGE  # if set, the result says nothing about the team
     typed_commands: Sequence[TypedCommand] = ()
     last_check_failures: Sequence[tuple[str, Message]] = ()  # (machine, text) if it was certainly not repaired
-    fault: str = ""  # the name of the randomly chosen challenge
+    challenge_name: str = ""  # the name of the randomly chosen challenge
     machines_with_unread_history: Sequence[str] = ()
     was_interrupted: bool = False
 
@@ -72,10 +72,10 @@ class GameDay:
             case GameDayEvent.REPAIRED:
                 self.repaired_at = event.at
             case GameDayEvent.ENDED:
-                self.ended_at, self.fault = event.at, event.text
+                self.ended_at, self.challenge_name = event.at, event.text
             case GameDayEvent.TYPED:
                 command = TypedCommand(event.at, event.machine, event.text)
-                self.typed_commands = sorted([*self.typed_commands, command], key=lambda each: each.at)
+                self.typed_commands = sorted([*self.typed_commands, command], key=lambda each: each.typed_at)
             case GameDayEvent.REQUESTS:
                 requests = [each for each in parse_requests(event.text) if each.at >= self.started_at]
                 self.user_requests = LoadLog({**self.user_requests.requests, event.machine: requests})
@@ -98,7 +98,7 @@ class GameDay:
     @property
     def first_diagnosis(self) -> TypedCommand | None:
         """The first diagnostic command that the team typed after the fault."""
-        after_fault = (each for each in self.typed_commands if self.fault_at and each.at >= self.fault_at)
+        after_fault = (each for each in self.typed_commands if self.fault_at and each.typed_at >= self.fault_at)
         return next((each for each in after_fault if DIAGNOSTIC_COMMAND.search(each.line)), None)
 
     def describe_user_impact(self) -> Iterator[Message]:
@@ -130,7 +130,7 @@ class GameDay:
             if outage.has_ended:
                 events.append((outage.until, message("users are served again on {machine}", machine=outage.machine)))
         for each in self.typed_commands:
-            events.append((each.at, message("{machine}$ {line}", machine=each.machine, line=each.line)))
+            events.append((each.typed_at, message("{machine}$ {line}", machine=each.machine, line=each.line)))
         if self.fault_at:
             events.append((self.fault_at, message("IT BROKE")))
         if self.repaired_at:

@@ -101,7 +101,7 @@ def _collect_logs(cluster: Cluster, lab: Lab, ended_at: float) -> None:
         try:
             requests = load.read_request_log(machine)
             for each in command_history.read_history(lab, machine):
-                GameDayEvent.TYPED.emit(each.line, machine=each.machine, at=each.at)
+                GameDayEvent.TYPED.emit(each.line, machine=each.machine, at=each.typed_at)
         except LabBroken as problem:
             GameDayEvent.UNREAD.emit(summarize_error(problem), machine=machine.name)
         GameDayEvent.REQUESTS.emit(requests, machine=machine.name)

@@ -32,7 +32,7 @@ def volume(tmp_path, monkeypatch):
     def scan(marker="", **options):
         machine = SimpleNamespace(name="node", shell=SimpleNamespace(stream=stream))
         markers = {path: marker} if marker else {}
-        results = nodes.run_volume_files(machine, [path], tmp_path / "lists", markers=markers, **options)
+        results = nodes.run_volume_files_script(machine, [path], tmp_path / "lists", markers=markers, **options)
         _status, manifest = results[path]
         return manifest
 

@@ -67,7 +67,7 @@ def test_providers_table_shows_missing_capabilities_with_their_reasons() -> None
 def test_plugins_are_listed_with_their_load_errors(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     entry_points = "nightly = theirs:Nightly\ngone = theirs:Gone"
     code = "class Nightly:\n    def backup(self, cluster): ...\n    def restore(self, cluster, backup): ...\n"
-    install(tmp_path / "site", monkeypatch, group=plugins.PROCEDURES, points=entry_points, code=code)
+    install(tmp_path / "site", monkeypatch, group=plugins.PROCEDURES, entry_points=entry_points, code=code)
     lines = cli_doctor.plugins_table("procedure", loading.list_procedures(), loading.load_procedure).splitlines()
     assert lines[0].strip() == "procedure"
     assert {"✓  document", "✓  nightly"} <= set(lines)

@@ -58,7 +58,7 @@ def write_stored_run(directory: Path, id_: str, claim: str = "D1", outcome: str 
 def docs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """A docs directory without stored results."""
     (tmp_path / "docs").mkdir()
-    shutil.copy(results_store.DOCS / changes.FILE, tmp_path / "docs")
+    shutil.copy(results_store.DOCS / changes.SNAPSHOT_FILE, tmp_path / "docs")
     monkeypatch.setattr(results_store, "DOCS", tmp_path / "docs")
     monkeypatch.setattr(results_store, "COMMITTED_RUNS", tmp_path / "docs" / "results")
     monkeypatch.setattr(scenario_durations, "DURATIONS_FILE", tmp_path / "docs" / "seconds.json")
@@ -155,7 +155,7 @@ def test_the_committed_summary_is_current() -> None:
 
 def test_shipped_durations_and_frequencies_match_the_stored_runs() -> None:
     """After changing docs/results, run `make claims ARGS=--docs`."""
-    assert scenario_durations.DURATIONS_FILE.read_text(encoding="utf-8") == scenario_durations.as_json(
+    assert scenario_durations.DURATIONS_FILE.read_text(encoding="utf-8") == scenario_durations.generate_durations_json(
         results_store.COMMITTED_RUNS
     )
     records = current_records(results_store.load_ledger([results_store.COMMITTED_RUNS]))

@@ -43,7 +43,7 @@ def test_more_files_are_truncated_unless_the_restore_fell_back(matching, truncat
     deployment = MagicMock()
     # The fault applies only to a procedure made of steps, on machines that were not replaced (no `predecessors`).
     deployment.context.drill.procedure = deployment.context.roles.predecessors = None
-    destinations = MagicMock(why_unknown="")
+    destinations = MagicMock(unknown_files_reason="")
     destinations.truncate.return_value = [4500]
     restores = MagicMock(restore_after_disaster=restore_after_disaster)
     restores.restore_in_place.return_value = GOOD_RESTORE

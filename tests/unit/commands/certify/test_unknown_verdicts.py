@@ -32,7 +32,7 @@ class OneMachine:
     log: str = ""  # of dockerd
     engine_events: str = ""  # a line "TIME EVENT" for each start, stop or crash of the engine
     is_unreachable: bool = False
-    outside = None  # a cluster's optional client machine, which is not a swarm node
+    client_machine = None  # a cluster's optional client machine, which is not a swarm node
     health: Mapping[str, Any] = field(default_factory=dict)  # fields of `MachineHealth`
 
     @property

@@ -72,7 +72,7 @@ class SimulatedLab:
         drill_file.write_text(yaml.safe_dump(defaults | settings), encoding="utf-8")
         parsed = read_drill(drill_file)
         (disaster,) = parsed.drill.disaster_names
-        client = self.cluster.outside  # the machine outside the swarm
+        client = self.cluster.client_machine  # the machine outside the swarm
         assert client
         request = DrillRequest(parsed, {"app": read_compose(compose, {})})
         outcome = run_drill(request, disaster, self.cluster, client)
@@ -134,7 +134,7 @@ def test_backup_that_leaves_docker_stopped_fails(lab: SimulatedLab) -> None:
 def test_lab_failure_is_unknown_and_keeps_earlier_findings(lab: SimulatedLab) -> None:
     def lose_a_machine(event: Event) -> None:
         if isinstance(event, StepStarted) and event.title.startswith("disaster:"):
-            lab.world.die("manager3", MachineFailure.UNREACHABLE)
+            lab.world.inject_failure("manager3", MachineFailure.UNREACHABLE)
 
     unsubscribe = trace.TRACE.subscribe(lose_a_machine)
     try:

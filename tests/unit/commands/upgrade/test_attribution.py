@@ -42,7 +42,7 @@ def test_busy_host_explains_only_timeouts(
     monkeypatch.setattr(attribution, "require_healthy_lab", lambda *_: None)
     monkeypatch.setattr(attribution, "find_overloaded_machines", lambda _: overloaded_nodes)
     monkeypatch.setattr(load, "summarize_requests", lambda *_: Requests(sent=9, late=lag_during))
-    guard = attribution.OverloadGuard(DEPLOYMENT, pace=1, late=lag_before)
+    guard = attribution.OverloadGuard(DEPLOYMENT, slowdown=1, lag_seconds=lag_before)
     start_time = 0
 
     with pytest.raises(LabBroken, match=f"{explanation}.*no leader"):
@@ -52,7 +52,7 @@ def test_busy_host_explains_only_timeouts(
 
     # In a lab that is expected to be 4 times slower, the same lag alone explains nothing.
     monkeypatch.setattr(attribution, "find_overloaded_machines", lambda _: [])
-    slow_lab_guard = attribution.OverloadGuard(DEPLOYMENT, pace=4, late=lag_before)
+    slow_lab_guard = attribution.OverloadGuard(DEPLOYMENT, slowdown=4, lag_seconds=lag_before)
     assert slow_lab_guard.confirm_failures([TIMEOUT], start_time) == "no leader"
 
 

@@ -71,7 +71,7 @@ def write_reports(outcome: UpgradeOutcome, directory: Path) -> None:
     """Write the reports of `outcome` to `directory`, signed with a new key."""
     key = directory.with_name(f"{directory.name}.key")
     signature.generate_key_pair(key)
-    page.write(outcome, directory, key)
+    page.write_report(outcome, directory, key)
 
 
 def test_the_page_is_japanese_and_its_json_english(tmp_path: Path) -> None:
@@ -414,7 +414,7 @@ def test_decision_is_written_in_human_and_machine_readable_formats(tmp_path: Pat
     assert "✗ after step 1: scale, run on manager1: rpc error" in terminal
     assert "new leader after 12 s, management outage 11.5 s, 12 of 900 requests failed" in terminal
     assert outcome.advice["changed"] in terminal
-    page.remove(tmp_path)
+    page.remove_previous_report(tmp_path)
     assert not [*tmp_path.iterdir()]
 
 

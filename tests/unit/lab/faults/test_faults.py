@@ -47,7 +47,7 @@ def test_unknown_or_incomplete_fault_is_refused(
 ) -> None:
     # The plugin `theirs` has a name, but none of a fault's methods.
     code = "class Half:\n    name = 'half'\n"
-    install(tmp_path / "site", monkeypatch, group=plugins.FAULTS, points="theirs = theirs:Half", code=code)
+    install(tmp_path / "site", monkeypatch, group=plugins.FAULTS, entry_points="theirs = theirs:Half", code=code)
     with pytest.raises(UsageProblem) as refused:
         loading.load_fault(name)
     assert expected in str(refused.value)

@@ -40,7 +40,7 @@ def install_plugin(
         package_directory,
         monkeypatch,
         group="swarmdrill.providers",
-        points=entry_points_text,
+        entry_points=entry_points_text,
         code=code,
         package=package,
     )

@@ -184,7 +184,11 @@ class TestRemoveDeadLabs:
         skipped_xyz, skipped_container = removal.remove_dead_labs(host())
         assert not lab.directory.exists()
         assert (tmp_path / "data" / "thesis.txt").exists()
-        assert [resource.what for resource in provider.resources] == ["volume xyz", "network xyz", "container c"]
+        assert [resource.resource_name for resource in provider.resources] == [
+            "volume xyz",
+            "network xyz",
+            "container c",
+        ]
         assert skipped_xyz.describe() == (
             f"not removed: volume xyz, network xyz of lab 'xyz' in '{tmp_path}/data': {tmp_path} is not a "
             "directory where swarmdrill stores labs. To remove them without deleting any directory, "

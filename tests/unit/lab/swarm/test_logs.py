@@ -41,42 +41,42 @@ def cluster(logs: dict[str, Log]) -> Cluster:
 
 
 def test_new_lines_are_read_from_every_machine(cluster: Cluster, logs: dict[str, Log]) -> None:
-    mark = cluster.mark()
+    mark = cluster.mark_logs()
     logs["manager1"].text += "leads\n"
     logs["worker1"].text += "joined\n"
     assert mark.read_all() == {"manager1": "leads\n", "manager2": "", "worker1": "joined\n"}
 
 
 def test_mark_can_cover_a_subset_of_machines(cluster: Cluster, logs: dict[str, Log]) -> None:
-    mark = cluster.mark(cluster.managers)
+    mark = cluster.mark_logs(cluster.managers)
     logs["manager2"].text += "leads\n"
     assert [machine.name for machine in mark.machines] == ["manager1", "manager2"]
     assert mark.read_all() == {"manager1": "", "manager2": "leads\n"}
 
 
 def test_unmarked_machine_is_read_from_the_start(cluster: Cluster) -> None:
-    workers_mark = cluster.mark(cluster.workers)
-    assert workers_mark.read_on(cluster.managers[0]) == "started\n"
+    workers_mark = cluster.mark_logs(cluster.workers)
+    assert workers_mark.read_since(cluster.managers[0]) == "started\n"
 
 
 def test_mark_survives_an_address_change(cluster: Cluster, logs: dict[str, Log]) -> None:
-    mark = cluster.mark()
+    mark = cluster.mark_logs()
     logs["manager1"].text += "moved\n"
-    readdressed_cluster = cluster.at({"manager1": "10.213.0.111"})
-    assert mark.read_on(readdressed_cluster.managers[0]) == "moved\n"
+    readdressed_cluster = cluster.with_addresses({"manager1": "10.213.0.111"})
+    assert mark.read_since(readdressed_cluster.managers[0]) == "moved\n"
 
 
 def test_merging_marks_keeps_the_second_marks_position(cluster: Cluster, logs: dict[str, Log]) -> None:
     manager1, manager2 = cluster.managers
-    mark = cluster.mark([manager1, manager2])
+    mark = cluster.mark_logs([manager1, manager2])
     logs["manager1"].text += "leads\n"
-    merged = mark | cluster.mark([manager1])
+    merged = mark | cluster.mark_logs([manager1])
     assert merged.positions == {manager1: len("started\nleads\n"), manager2: len("starting\n")}
     assert (LogMark({}) | mark).positions == mark.positions
 
 
 def test_all_unreachable_machines_are_reported(cluster: Cluster, logs: dict[str, Log]) -> None:
-    mark = cluster.mark()
+    mark = cluster.mark_logs()
     logs["manager1"].is_unreachable = logs["manager2"].is_unreachable = True
     with pytest.raises(MachineErrors, match=r"manager1: cannot be reached; manager2: cannot"):
         mark.read_all()

@@ -58,10 +58,9 @@ def test_start_and_wipe_clear_the_injected_fault() -> None:
     for restart in (Machine.start_docker, Machine.wipe_engine):
         stopped = machine(stop_seconds=0)
         stopped.stop_docker()
-        # `taken` holds the faults that are injected into the machine.
-        assert stopped.taken == {InjectedFault.ENGINE}
+        assert stopped.injected_faults == {InjectedFault.ENGINE}
         restart(stopped)
-        assert stopped.taken == set()
+        assert stopped.injected_faults == set()
 
 
 def test_longer_systemd_stop_timeout_extends_the_wait(monkeypatch: pytest.MonkeyPatch) -> None:

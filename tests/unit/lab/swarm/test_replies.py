@@ -97,7 +97,7 @@ def classify(
 def test_daemon_error_is_a_refusal(stderr: str) -> None:
     reply = classify(stderr)
     assert reply.refused(stderr)
-    assert not reply.done
+    assert not reply.succeeded
     with pytest.raises(EngineRefused) as raised:
         reply.or_raise()
     assert raised.value.stderr == stderr
@@ -182,7 +182,7 @@ def test_error_text_lists_the_daemon_error_before_client_notices() -> None:
 
 def test_output_of_a_successful_command_is_not_classified() -> None:
     reply = classify("WARNING: error during connect", status=0, stdout=f"{CONNECTION_ERRORS['stopped or killed']}\n")
-    assert reply.done
+    assert reply.succeeded
     assert reply.or_raise().startswith("Cannot connect")
 
 
@@ -270,7 +270,7 @@ def test_a_killed_client_is_never_a_daemon_error(command: str, stderr: str) -> N
 def test_killed_client_can_be_caught_as_engine_silent(status: int) -> None:
     with pytest.raises(EngineSilent, match="signal 9") as raised:
         classify("Killed", status=status, seconds=2)
-    assert not raised.value.is_gone, "a killed client does not show that the daemon is gone"
+    assert not raised.value.is_connection_failure, "a killed client does not show that the daemon is gone"
 
 
 def test_engine_silent_constructor_returns_a_daemon_silent_error() -> None:

@@ -9,7 +9,7 @@ from swarmdrill._internal.lab.swarm.views import ManagerView, NodeView, read_man
 
 def node(name: str, *, state: str = "ready", reachability: str = "reachable", leader: bool = False) -> NodeView:
     return NodeView(
-        id=f"id-{name}", hostname=name, state=state, availability="active", reachability=reachability, leader=leader
+        id=f"id-{name}", hostname=name, state=state, availability="active", reachability=reachability, is_leader=leader
     )
 
 
@@ -61,7 +61,7 @@ WORKER = node("worker1", reachability="")  # only managers have a reachability
 )
 def test_view_reports_health_and_unhealthy_nodes(view: ManagerView, healthy: bool, description: str) -> None:
     assert view.describe() == description
-    assert view.healthy() is healthy
+    assert view.is_healthy() is healthy
 
 
 def test_leader_is_a_host_name_or_none() -> None:
@@ -85,12 +85,12 @@ def test_view_has_the_listed_nodes_sorted_by_name(fake_engine: FakeEngine) -> No
     )
     view = read_manager_view(fake_engine)
     assert [node.hostname for node in view.nodes] == ["manager1", "manager2", "manager3", "worker1"]
-    assert [node.leader for node in view.nodes] == [True, False, False, False]
+    assert [node.is_leader for node in view.nodes] == [True, False, False, False]
     assert [node.reachability for node in view.nodes] == ["reachable", "reachable", "unreachable", ""]
     assert [node.state for node in view.nodes] == ["ready", "ready", "down", "ready"]
     assert {node.availability for node in view.nodes} == {"active"}
     assert view.manager == "manager1"
-    assert not view.healthy()
+    assert not view.is_healthy()
     assert len(fake_engine.client_calls) == 1
 
 
@@ -100,7 +100,7 @@ def test_an_engine_that_cannot_answer_gives_a_view_with_its_error(fake_engine: F
     )
     view = read_manager_view(fake_engine)
     assert view == ManagerView("manager1", error="The swarm does not have a leader.")
-    assert not view.healthy()
+    assert not view.is_healthy()
 
 
 def test_client_failure_raises_instead_of_giving_a_view(fake_engine: FakeEngine) -> None:

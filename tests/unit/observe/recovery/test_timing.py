@@ -147,7 +147,7 @@ def list_only_the_leader(swarm: DiscoverySwarm) -> None:
 
 
 def reject_a_task(swarm: DiscoverySwarm) -> None:
-    swarm.rejects_tasks("worker1", errors=["No such image: nginx:latest"])
+    swarm.reject_tasks_on("worker1", errors=["No such image: nginx:latest"])
 
 
 def make_tasks_unreachable(swarm: DiscoverySwarm) -> None:
@@ -212,7 +212,7 @@ def test_phase_timeout_reports_a_lower_bound_and_earlier_phases(
 def test_stale_interfaces_are_removed_and_reported(
     swarm: DiscoverySwarm, fake_clock: FakeClock, timings: list[Timed], errors: list[str]
 ) -> None:
-    swarm.rejects_tasks("worker1", errors=errors)
+    swarm.reject_tasks_on("worker1", errors=errors)
     recovery = time_simulated_recovery(swarm, fake_clock)
     assert recovery.is_served
     assert not recovery.is_discovery_prompt
@@ -226,7 +226,7 @@ def test_stale_interfaces_are_removed_and_reported(
 def test_engine_that_reports_an_inactive_swarm_is_restarted_only_after_an_unlock(
     swarm: DiscoverySwarm, fake_clock: FakeClock, *, unlocked: bool
 ) -> None:
-    swarm.rejects_tasks("worker1", errors=["cannot create a swarm scoped network when swarm is not active"])
+    swarm.reject_tasks_on("worker1", errors=["cannot create a swarm scoped network when swarm is not active"])
     with time_recovery(
         swarm.cluster, ProbeService("web", "mesh"), message("the restore"), managers_unlocked=unlocked
     ) as recovery:
@@ -239,7 +239,7 @@ def test_engine_that_reports_an_inactive_swarm_is_restarted_only_after_an_unlock
 def test_failed_cleanup_reports_the_task_error(swarm: DiscoverySwarm, fake_clock: FakeClock) -> None:
     # Removing the stale overlay interfaces will not help.
     swarm.interface_removal_helps = False
-    swarm.rejects_tasks("worker1")
+    swarm.reject_tasks_on("worker1")
     recovery = time_simulated_recovery(swarm, fake_clock)
     assert not recovery.is_served
     assert f"; worker1: {NO_NETWORK}; stale overlay interfaces had to be removed on worker1" in recovery.describe()
@@ -247,14 +247,14 @@ def test_failed_cleanup_reports_the_task_error(swarm: DiscoverySwarm, fake_clock
 
 
 def test_other_task_errors_trigger_no_cleanup(swarm: DiscoverySwarm, fake_clock: FakeClock) -> None:
-    swarm.rejects_tasks("worker1", errors=["No such image: nginx:latest"])
+    swarm.reject_tasks_on("worker1", errors=["No such image: nginx:latest"])
     recovery = time_simulated_recovery(swarm, fake_clock)
     assert "worker1: No such image" in recovery.describe()
     assert not recovery.cleaned_machines
 
 
 def test_managers_error_is_reported_if_it_cannot_list_tasks(swarm: DiscoverySwarm, fake_clock: FakeClock) -> None:
-    swarm.rejects_tasks("worker1")
+    swarm.reject_tasks_on("worker1")
     swarm.engines["manager1"].set_reply("service ps", LEADERLESS)
     recovery = time_simulated_recovery(swarm, fake_clock)
     assert recovery.describe().endswith("; manager1: The swarm does not have a leader.")
@@ -263,7 +263,7 @@ def test_managers_error_is_reported_if_it_cannot_list_tasks(swarm: DiscoverySwar
 def test_unreachable_machine_is_a_broken_lab(
     swarm: DiscoverySwarm, fake_clock: FakeClock, timings: list[Timed]
 ) -> None:
-    swarm.dies("worker1")
+    swarm.kill_machines("worker1")
     with pytest.raises(LabBroken, match="some nodes could not be probed"):
         time_simulated_recovery(swarm, fake_clock)
     assert timings[0].title == "not served after the restore: the phases that ended"
@@ -298,7 +298,7 @@ def test_election_end_comes_from_the_logs_unless_the_clock_was_moved(
     elected = line(f"raft.node: {A} elected leader {A} at term 3", second=5.5)
     swarm.logs |= dict.fromkeys(MANAGERS, f"{RAFT_STARTED}\n{elected}\n")
     if is_clock_moved:
-        swarm.cluster.managers[0].taken.add(InjectedFault.CLOCK)
+        swarm.cluster.managers[0].injected_faults.add(InjectedFault.CLOCK)
     with time_recovery(swarm.cluster, ProbeService("web", "mesh"), message("the restore")):
         simulate_restart(fake_clock)
         for why in (STOP_REASON, START_REASON):

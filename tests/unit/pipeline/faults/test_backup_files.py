@@ -3,13 +3,13 @@
 `choose_files_to_damage` returns ever larger sets of files. The lab truncates one set after another, until the restore
 notices the damage.
 
-`may_displace` detects leftovers of a failed backup. Pruning could count them as a backup, and so delete (displace) a
-good one.
+`has_leftovers_beside_backup` detects leftovers of a failed backup. Pruning could count them as a backup, and so delete
+(displace) a good one.
 """
 
 import pytest
 
-from swarmdrill._internal.pipeline.faults.backup_files import choose_files_to_damage, may_displace
+from swarmdrill._internal.pipeline.faults.backup_files import choose_files_to_damage, has_leftovers_beside_backup
 from swarmdrill._internal.pipeline.faults.destinations import StoredFile
 
 
@@ -53,4 +53,6 @@ def test_single_small_file_is_damaged_once():
     ],
 )
 def test_only_leftovers_beside_a_good_backup_may_displace_it(after_failure, expected):
-    assert may_displace([ARCHIVE], before=frozenset([ARCHIVE]), after=frozenset(after_failure)) is expected
+    assert (
+        has_leftovers_beside_backup([ARCHIVE], before=frozenset([ARCHIVE]), after=frozenset(after_failure)) is expected
+    )

@@ -256,7 +256,7 @@ def simulate_host_loss(items: Sequence[ScenarioEstimate], workers: int, loss: Ho
 def test_every_item_finishes_once_whenever_a_host_is_lost(lost_at: int) -> None:
     """`simulate_run` makes the assertion."""
     items = full_drill()
-    loss = HostLoss(numbers=range(5), at=lost_at)
+    loss = HostLoss(worker_numbers=range(5), at=lost_at)
     assert not simulate_host_loss(items, workers=10, loss=loss).crashed_node_ids
     assert loss.lost_workers
 
@@ -264,7 +264,7 @@ def test_every_item_finishes_once_whenever_a_host_is_lost(lost_at: int) -> None:
 def test_late_host_loss_adds_detection_boot_and_rerun_time() -> None:
     """The host is lost at 110 s, during its 100 s scenario, and the loss is noticed 60 s later."""
     items = [ScenarioEstimate("", 100)] * 2
-    loss = HostLoss(numbers=range(1), at=110)
+    loss = HostLoss(worker_numbers=range(1), at=110)
     assert simulate_host_loss(items, workers=2, loss=loss).seconds == 110 + 60 + BOOT_SECONDS + 100
 
 
@@ -281,7 +281,7 @@ def test_spare_workers_share_the_unfinished_scenarios_of_a_lost_host(
 ) -> None:
     """`seconds` has the scenarios' durations, and `expected_by_spare` the durations that each spare worker runs."""
     items = [ScenarioEstimate("", each) for each in seconds]
-    loss = HostLoss(numbers=range(3), at=100)
+    loss = HostLoss(worker_numbers=range(3), at=100)
     simulate_host_loss(items, workers=3, loss=loss)
     assert [[seconds[index] for index in spare.run_indices] for spare in loss.spare_workers] == expected_by_spare
 
@@ -289,7 +289,7 @@ def test_spare_workers_share_the_unfinished_scenarios_of_a_lost_host(
 def test_no_work_is_reserved_for_a_spare_worker_that_has_exited() -> None:
     items = [ScenarioEstimate("", 100)] * 2
     exited_spare = FakeWorker(gateway=None, shutting_down=True)
-    loss = HostLoss(numbers=range(1), at=10, spare_workers=[exited_spare])
+    loss = HostLoss(worker_numbers=range(1), at=10, spare_workers=[exited_spare])
     assert simulate_host_loss(items, workers=1, loss=loss).workers[-1].run_indices == [0, 1]
 
 

@@ -92,7 +92,7 @@ def test_results_stay_valid_after_drill_help() -> None:
 
 def test_merge_is_refused_if_the_record_of_the_last_command_is_damaged() -> None:
     run_fake_drill("a")
-    Path("a", attempts.FILE).write_text("")
+    Path("a", attempts.ATTEMPT_FILE).write_text("")
     assert main(["merge", "a"]) == REFUSED
 
 

@@ -108,13 +108,13 @@ class TestOutdated:
         old = make_run(*trials((REFUTED,)), id=run_id(2))
         cell = only_cell(build([make_claim()], [make_run(*trials((HELD,)))], outdated=[old]))
         assert cell.counts == TrialCounts(held=1)
-        assert cell.outdated == TrialCounts(refuted=1)
+        assert cell.outdated_counts == TrialCounts(refuted=1)
         assert cell.unexpected is False
 
     def test_claim_with_only_outdated_trials_is_not_checked(self) -> None:
         cell = only_cell(build([make_claim()], [], outdated=[make_run(*trials((HELD,)))]))
         assert cell.finding == CellFinding.NOT_CHECKED
-        assert cell.counts.seen == 0
+        assert cell.counts.evidence_count == 0
         assert cell.reason == "outdated evidence only: its scenarios changed since"
 
 

@@ -114,7 +114,7 @@ def test_stored_runs_are_compared_with_the_current_scenarios(tmp_path: Path) -> 
     (claim_row,) = (row for row in matrix.rows if row.claim.id == "D6")
     (cell,) = claim_row.cells
     assert (cell.counts.held, cell.counts.refuted) == (2, 0)
-    assert cell.outdated.refuted == 1
+    assert cell.outdated_counts.refuted == 1
     assert [entry.count_with_status("failed") for entry in matrix.ledger] == [0, 1]
 
 

@@ -90,7 +90,7 @@ class TestCell:
         records = (*trials((HELD, UNKNOWN)), record(name="a-0", status="broken"))
         cell = cell_for_trials(*records)
         assert cell.counts == TrialCounts(held=1, unknown=1, broken=1)
-        assert cell.counts.seen == 1
+        assert cell.counts.evidence_count == 1
         assert cell.reason == ""
 
     def test_trial_that_failed_before_the_claim_is_unknown_with_a_reason(self) -> None:

@@ -113,7 +113,7 @@ def test_each_of_two_open_questions_gets_feedback_on_its_own_choice() -> None:
     while cursor.advance():
         cursor.choose(viewers_choices.get(cursor.page.question_number, 0))
         if cursor.page.kind is PageKind.ANSWER:
-            feedback[cursor.page.question_number] = cursor.text(cursor.position, width=100)[-1].strip()
+            feedback[cursor.page.question_number] = cursor.render_page(cursor.position, width=100)[-1].strip()
     assert feedback[1] == "You chose 3, which is correct."
     assert feedback[2] == "You chose 1; in this run it was 2."
     assert "You chose" not in feedback[3]

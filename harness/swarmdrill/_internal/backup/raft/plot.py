@@ -29,7 +29,13 @@ from swarmdrill._internal.base.statistics import wilson_interval
 MANAGER_COUNTS = (3, 4, 5, 6, 7)
 PANEL_TITLES = {1: "A leader elected once since the backup", 2: "Elected twice"}
 # Colour and marker by cluster size: Okabe and Ito's colour-blind palette, with a darker purple for a white background.
-STYLES = {3: ("#D55E00", "o"), 4: ("#777777", "s"), 5: ("#0072B2", "D"), 6: ("#B0508A", "^"), 7: ("#009E73", "v")}
+STYLE_BY_MANAGER_COUNT = {
+    3: ("#D55E00", "o"),
+    4: ("#777777", "s"),
+    5: ("#0072B2", "D"),
+    6: ("#B0508A", "^"),
+    7: ("#009E73", "v"),
+}
 TITLE = "How likely the newest state is to win"
 _DARK_COLOR = "#1f2933"
 _LIGHT_COLOR = "#d5dbe1"
@@ -55,7 +61,7 @@ def read_measured_odds(path: Path) -> tuple[MeasuredOdds, ...]:
     """Read a JSON list. Raises TypeError for unknown fields, and ValueError for bad JSON or an unplottable point."""
     measured = tuple(MeasuredOdds(**fields) for fields in json.loads(path.read_text()))
     for point in measured:
-        if point.elections not in PANEL_TITLES or point.managers not in STYLES or point.trials < 1:
+        if point.elections not in PANEL_TITLES or point.managers not in STYLE_BY_MANAGER_COUNT or point.trials < 1:
             raise ValueError(f"{path}: there is no place for {point}")
     return measured
 
@@ -113,13 +119,13 @@ def _style_axes(axes: Axes, title: str) -> None:
 
 
 def _draw_simulated_line(axes: Axes, managers: int, chances: Sequence[float]) -> None:
-    colour, marker = STYLES[managers]
+    colour, marker = STYLE_BY_MANAGER_COUNT[managers]
     axes.plot(range(1, managers + 1), chances, color=colour, marker=marker, markersize=5, linewidth=1.8)
     axes.annotate(f"of {managers}", xy=(managers, 0), xytext=(0, -8), color=colour, **_LABEL_STYLE)
 
 
 def _draw_measured_point(axes: Axes, point: MeasuredOdds) -> None:
-    colour, marker = STYLES[point.managers]
+    colour, marker = STYLE_BY_MANAGER_COUNT[point.managers]
     share = point.newest / point.trials
     low, high = wilson_interval(point.newest, point.trials)
     error_bar = [[share - low], [high - share]]  # its lengths below and above the point

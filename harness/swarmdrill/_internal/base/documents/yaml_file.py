@@ -131,7 +131,7 @@ class YamlFile:
 
     path: Path
     data: Any
-    places: Mapping[_KeyPath, LineAndColumn]  # counted from 1
+    positions: Mapping[_KeyPath, LineAndColumn]  # counted from 1
     # The original spelling of every scalar: 0042 is a number in YAML, but a string to a shell.
     texts: Mapping[_KeyPath, str] = field(default_factory=dict)
     root: Node | None = field(default=None, repr=False, compare=False)
@@ -174,9 +174,9 @@ class YamlFile:
     def error_at(self, key_path: Sequence[str | int], reason: Message) -> UsageProblem:
         """Return the error `reason`, located at `key_path`, or at its nearest parent if that is missing."""
         path = tuple(key_path)
-        while path not in self.places and path:
+        while path not in self.positions and path:
             path = path[:-1]
-        return _error_at_position(self.path, self.places.get(path, (1, 1)), reason)
+        return _error_at_position(self.path, self.positions.get(path, (1, 1)), reason)
 
 
 def _error_at_position(path: Path, position: LineAndColumn, reason: Message) -> UsageProblem:
@@ -215,7 +215,7 @@ def read_yaml(path: Path) -> YamlFile:
 def _load(path: Path, loader: _Loader) -> YamlFile:
     root = loader.get_node() if loader.check_node() else None
     if root is None:
-        return YamlFile(path, data=None, places={})
+        return YamlFile(path, data=None, positions={})
     while loader.check_node():
         extra = loader.get_node()
         if extra and extra.value != "":  # a trailing `---` is an empty document, which is allowed

@@ -199,7 +199,7 @@ def _describe_backup(backup: Inspection) -> InspectedBackup:
         backup=backup.name,
         node=backup.node,
         address=backup.address,
-        written=backup.written,
+        written=backup.modified_at,
         hot=backup.hot,
         locked=backup.locked,
         objects=len(backup.state.objects) if backup.state else None,

@@ -62,7 +62,9 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     _require_outside_backup(arguments, settings)
     try:
         # Remove the previous result first, so that a failed run cannot leave it behind.
-        owned_files.remove_documents(settings.reports_dir, (report.RESULT_FILE, report.ENVELOPE, OBSERVATIONS_FILE))
+        owned_files.remove_documents(
+            settings.reports_dir, (report.RESULT_FILE, report.ENVELOPE_FILE, OBSERVATIONS_FILE)
+        )
         _check_arguments(arguments)
         prepare_state_directory(settings.state_dir)
         key = ensure_signing_key(arguments.key, find_key_directory(settings))
@@ -201,14 +203,14 @@ def _restore(
         raise KeyboardInterrupt
     if not job.results:
         if status is ExitStatus.BAD_REQUEST:
-            raise UsageProblem(launcher.why_no_result(job, settings))
-        return _with_judgement(result, Judgement(unknown_causes=[launcher.why_no_result(job, settings)]))
+            raise UsageProblem(launcher.explain_missing_result(job, settings))
+        return _with_judgement(result, Judgement(unknown_causes=[launcher.explain_missing_result(job, settings)]))
     outcome = job.results[0]
     judgement = outcome.judgement
     if outcome.bad_request:
         raise UsageProblem(message("{problem}\nThe private log is {file}", problem=outcome.bad_request, file=log.path))
     if job.errors and not judgement.unknown_causes:  # the lab could not be removed, for example
-        judgement = replace(judgement, unknown_causes=[launcher.why_no_result(job, settings)])
+        judgement = replace(judgement, unknown_causes=[launcher.explain_missing_result(job, settings)])
     result = replace(
         result,
         notes=[*result.notes, *outcome.notes],

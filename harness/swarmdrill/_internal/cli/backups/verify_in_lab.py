@@ -51,7 +51,7 @@ def restore(
     if not job.results or job.errors or status != ExitStatus.GOOD:
         # The scenario reports a bad backup in its result, not by failing. So pytest's failure is not a verdict.
         looks_like_verdict = status in (ExitStatus.GOOD, ExitStatus.FAILED)
-        result = _with_unknown_verdict(result, [launcher.why_no_result(job, run_settings)])
+        result = _with_unknown_verdict(result, [launcher.explain_missing_result(job, run_settings)])
         return result, ExitStatus.LAB_BROKE if looks_like_verdict else status
     return result, result.verdict.exit_status
 

@@ -48,7 +48,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     # Each drill's last passing certificate; None for a drill that a batch expected but that has never passed.
     last_passed = {**dict.fromkeys(expected_drills), **files.find_last_passes(certificates)}
     if arguments.metrics:
-        metrics.write(certificates, last_passed, Path(arguments.metrics), problems=len(history_errors))
+        metrics.write(certificates, last_passed, Path(arguments.metrics), problem_count=len(history_errors))
     fails_max_age = False
     if max_age is not None:
         all_recent = _report_ages(last_passed, max_age)

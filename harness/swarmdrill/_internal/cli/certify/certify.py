@@ -46,7 +46,7 @@ from swarmdrill._internal.pipeline.stacks import placement
 from swarmdrill._internal.reports.fleet import batch, job_durations
 
 DEFAULT_DRILL_FILE = "drill.yaml"
-SCENARIO = launcher.JOB_SCENARIOS_DIRECTORY / "certify.py"  # the pytest module that runs each disaster
+DISASTER_SCENARIO = launcher.JOB_SCENARIOS_DIRECTORY / "certify.py"  # the pytest module that runs each disaster
 FAULT_SCENARIO = launcher.JOB_SCENARIOS_DIRECTORY / "faults.py"
 MIN_MANAGERS_FOR_QUORUM_DISASTERS = 3
 _DISASTERS_PER_FAULT_LAB = 4  # the lab that injects faults takes about as long as this many disasters
@@ -209,7 +209,7 @@ def _certify(drill: LoadedDrill, arguments: argparse.Namespace) -> ExitStatus:
     )
     lab_count = (len(disasters) + (1 if faults else 0)) * arguments.trials  # all faults share one lab
     xdist_workers = "0" if lab_count == 1 else arguments.side_by_side  # a single lab runs in this process
-    cases_by_scenario = {FAULT_SCENARIO: faults, SCENARIO: disasters}
+    cases_by_scenario = {FAULT_SCENARIO: faults, DISASTER_SCENARIO: disasters}
     scenario, *more_scenarios = (path for path, cases in cases_by_scenario.items() if cases)
     status = launcher.run_job(job, scenario, settings, arguments, workers=xdist_workers, more_scenarios=more_scenarios)
     # Reject the request only if every lab did: a single lab may just have been too slow for the stack.

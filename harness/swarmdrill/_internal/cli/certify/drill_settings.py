@@ -9,7 +9,7 @@ from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.settings import OPTIONS, Settings, ini_lookup, process_environment
 from swarmdrill._internal.cli.certify import output
-from swarmdrill._internal.cli.engine_choice import choose_version
+from swarmdrill._internal.cli.engine_choice import choose_engine_for_version
 from swarmdrill._internal.pipeline.preflight import check_drill
 from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
 from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill
@@ -18,7 +18,7 @@ from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill
 def derive_settings(drill: LoadedDrill, arguments: argparse.Namespace, **overrides: object) -> Settings:
     """Return the requested lab settings, with the requested Docker version resolved to an available engine."""
     settings = read_requested_settings(drill, arguments, **overrides)
-    return replace(settings, engine=choose_version(settings.engine))
+    return replace(settings, engine=choose_engine_for_version(settings.engine))
 
 
 def read_requested_settings(drill: LoadedDrill, arguments: argparse.Namespace, **overrides: object) -> Settings:

@@ -15,7 +15,7 @@ from swarmdrill._internal.cli.ci_job.requirements import JobRequirements
 from swarmdrill._internal.cli.printing import print_to_stderr
 from swarmdrill._internal.host.host import this_host
 from swarmdrill._internal.lab.servers import s3
-from swarmdrill._internal.pipeline.stacks.images import TRANSFER_SECONDS, pinned_tag
+from swarmdrill._internal.pipeline.stacks.images import TRANSFER_TIMEOUT_SECONDS, pinned_tag
 
 # The `s3` extra: a conda client that downloads the lab's S3 server. It is too large to install in every job.
 _CONDA_CLIENT = "py-rattler==0.30.0"
@@ -34,7 +34,7 @@ def prepare(*argv: str) -> Iterable[str]:
     requirements = JobRequirements(argv)
     if requirements.needs_s3_server() and not s3.is_available():
         install = [sys.executable, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", _CONDA_CLIENT]
-        result = programs.run(install, timeout=TRANSFER_SECONDS)
+        result = programs.run(install, timeout=TRANSFER_TIMEOUT_SECONDS)
         if not result.ok:
             raise LabBroken(message("{name}: {why}", name=_CONDA_CLIENT, why=result.stderr.strip()))
     return sorted(requirements.images())

@@ -10,7 +10,7 @@ from swarmdrill._internal.base.programs import ClientFailed
 from swarmdrill._internal.cli.printing import print_to_stderr
 from swarmdrill._internal.host.host import Host
 from swarmdrill._internal.lab.machines.build import releases
-from swarmdrill._internal.pipeline.stacks.images import TRANSFER_SECONDS
+from swarmdrill._internal.pipeline.stacks.images import TRANSFER_TIMEOUT_SECONDS
 
 # An older cache is discarded, so that nodes get Debian's updates and unused images do not pile up.
 MAX_AGE = timedelta(days=30)
@@ -28,7 +28,7 @@ def restore(cache: Path, host: Host) -> None:
         (cache / _CREATION_DATE_FILE).write_text(_today().isoformat(), encoding="ascii")
     for archive in sorted(cache.glob("node-*.tar")):
         try:
-            load_output = host.docker("load", "--quiet", f"--input={archive}", timeout=TRANSFER_SECONDS)
+            load_output = host.docker("load", "--quiet", f"--input={archive}", timeout=TRANSFER_TIMEOUT_SECONDS)
             print_to_stderr(message("From the cache: {image}", image=load_output.split()[-1]))
         except ClientFailed as problem:
             print_to_stderr(message("{file} cannot be loaded: {why}", file=archive, why=problem.stderr))
@@ -43,7 +43,7 @@ def save(cache: Path, host: Host) -> str:
         archive = cache / f"node-{image.partition(':')[2]}.tar"  # named after the tag
         if not archive.exists():
             # Docker writes to a temporary file first, so a failure leaves no partial archive.
-            host.docker("save", f"--output={archive}", image, timeout=TRANSFER_SECONDS)
+            host.docker("save", f"--output={archive}", image, timeout=TRANSFER_TIMEOUT_SECONDS)
     _copy_new_downloads(releases.engines_directory(), cache)
     after = _list_contents(cache)
     date_and_names = repr((_today(), [each.name for each in after]))

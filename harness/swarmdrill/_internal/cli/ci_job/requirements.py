@@ -22,7 +22,12 @@ from swarmdrill._internal.cli.upgrades.options import load_upgrade_drill
 from swarmdrill._internal.host.host import this_host
 from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill, read_drill
 from swarmdrill._internal.pipeline.request.variables import find_uses
-from swarmdrill._internal.pipeline.stacks.images import ImageSources, Source, archived_images, canonical_image
+from swarmdrill._internal.pipeline.stacks.images import (
+    ImageSources,
+    Source,
+    canonical_image,
+    read_archived_volume_paths,
+)
 from swarmdrill._internal.pipeline.stacks.loading import load_stack
 
 _SOURCES_OUTSIDE_THE_LAB = (Source.REGISTRY, Source.HOST, Source.MISSING)
@@ -91,7 +96,9 @@ class JobRequirements:
 
     def _images_from_outside_the_lab(self, loaded: LoadedDrill) -> Iterator[str]:
         settings = derive_settings(loaded, argparse.Namespace(**vars(self._arguments) | batches.JOB_SETTINGS))
-        archived = {name for each in loaded.drill.images for name in archived_images(loaded.resolve_path(each)) or ()}
+        archived = {
+            name for each in loaded.drill.images for name in read_archived_volume_paths(loaded.resolve_path(each)) or ()
+        }
         use_stand_ins = self._command == "certify" and (self._arguments.stand_in or loaded.drill.lab.stand_in)
         sources = ImageSources(archived, this_host(), settings.registry, use_stand_ins)
         for entry in loaded.drill.all_stacks:

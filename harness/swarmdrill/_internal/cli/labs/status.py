@@ -58,6 +58,6 @@ def _print_lab_status(lab: Lab, clock: Clock) -> ExitStatus:
     for view in views:
         print(f"  {localized(view.describe())}")
         for node in view.nodes:
-            role = "leader" if node.leader else node.reachability or "worker"
+            role = "leader" if node.is_leader else node.reachability or "worker"
             print(f"    {node.hostname:<10} {node.state:<8} {node.availability:<8} {role:<11} {node.id}")
-    return ExitStatus.GOOD if all(view.healthy() for view in views) else ExitStatus.FAILED
+    return ExitStatus.GOOD if all(view.is_healthy() for view in views) else ExitStatus.FAILED

@@ -51,8 +51,8 @@ class RemoteWorkersPlugin:
         self._heartbeat_seconds = HEARTBEAT_SECONDS * settings.timeout_scale
 
         self._hosts = [each.host for each in hosts]
-        self.facts_by_host = {each.host.name: each.host_facts for each in hosts}  # stored with the run's results
-        self.dropped_hosts = dict(lost_hosts)  # why each host was dropped, by name
+        self.places = {each.host.name: each.host_facts for each in hosts}  # stored with the run's results
+        self.given_up = dict(lost_hosts)  # why each host was dropped, by name
         self._lost_hosts: set[str] = set()
         self._unfit_hosts: set[str] = set()
 
@@ -157,7 +157,7 @@ class RemoteWorkersPlugin:
 
     def pytest_terminal_summary(self) -> None:
         """List the dropped hosts in the summary, since a run can pass without them."""
-        for name, why in self.dropped_hosts.items():
+        for name, why in self.given_up.items():
             self._print_line(message("host {host} was dropped: {why}", host=name, why=why))
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
@@ -197,7 +197,7 @@ class RemoteWorkersPlugin:
         """Drop an unfit host, and report that once. The results of its remaining workers still count."""
         if name not in self._unfit_hosts:
             self._unfit_hosts.add(name)
-            self.dropped_hosts[name] = reason
+            self.given_up[name] = reason
             note = message(
                 "host {host} cannot continue: {why}; its unfinished scenarios will be restarted", host=name, why=reason
             )
@@ -206,7 +206,7 @@ class RemoteWorkersPlugin:
     def _drop_lost_host(self, name: str, group: Any) -> None:
         """Report a lost host and unregister its gateways, or execnet would wait for them to terminate."""
         self._lost_hosts.add(name)
-        self.dropped_hosts.setdefault(name, message("it stopped answering"))
+        self.given_up.setdefault(name, message("it stopped answering"))
         self._print_line(
             message("host {host} was lost; its unfinished scenarios will be restarted on other hosts", host=name)
         )
@@ -217,7 +217,7 @@ class RemoteWorkersPlugin:
     def _next_host(self) -> str | None:
         """Return the next usable host in round-robin order, or None. If no worker is alive either, end the session."""
         unusable_hosts = self._lost_hosts | self._unfit_hosts
-        if usable_hosts := [name for name in self.facts_by_host if name not in unusable_hosts]:
+        if usable_hosts := [name for name in self.places if name not in unusable_hosts]:
             return usable_hosts[len(self._spares) % len(usable_hosts)]
         workers = self._xdist_session()._active_nodes
         if all(each.gateway.spec.via in self._lost_hosts or self.is_lost(each) for each in workers):
@@ -257,7 +257,7 @@ class RemoteWorkersPlugin:
         """Return the spares that are still active."""
         return self._spares.intersection(self._xdist_session()._active_nodes)
 
-    def prepare_restart(self, node: object, nodeid: str) -> bool:
+    def begins_again(self, node: object, nodeid: str) -> bool:
         """Return whether to rerun a lost worker's scenario, and if so discard its reports."""
         # A scenario with an outcome is not rerun. A failing verdict that arrived before the loss counts as one.
         if (node, nodeid) in self._failing_verdicts and (node, nodeid) not in self._finalized_scenarios:
@@ -267,7 +267,7 @@ class RemoteWorkersPlugin:
             return False
         self._print_line(message("restarting {scenario}", scenario=nodeid.rpartition("::")[2]))
         reporting: Any = self._config.pluginmanager.get_plugin(REPORTING_PLUGIN)
-        reporting.forget(node, nodeid)
+        reporting.discard_reports(node, nodeid)
         return True
 
 

@@ -202,7 +202,7 @@ class ResultSender:
         if any(each not in (event.outcome, Outcome.VARIED) for each in expected):
             reporting: Any = item.config.pluginmanager.get_plugin(REPORTING_PLUGIN)
             with suppress(OSError):
-                self._channel.send({item.nodeid: reporting.notes.failure_attributes(item, event)})
+                self._channel.send({item.nodeid: reporting.result_collector.failure_attributes(item, event)})
             self._send()
 
     @pytest.hookimpl(tryfirst=True)

@@ -34,7 +34,7 @@ ACTIONS = ("up", "serve", "start", "board", "down")
 SHARED_SETTINGS = ("provider", "docker_host", "engine", "managers", "workers", "even_managers", "timeout_scale")
 MIN_MEMORY_MIB = 256
 SCOREBOARD_REFRESH_SECONDS = 2
-NOTICE_SECONDS = 15
+DEFAULT_NOTICE_SECONDS = 15
 MAX_NOTICE_SECONDS = 3600
 
 
@@ -49,7 +49,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("what", nargs="?", default="board", choices=ACTIONS, metavar="WHAT", help=action_help)
     add("which", nargs="?", metavar="CHALLENGE", help=message("with `start`: the challenge's name or number"))
     notice_help = message("with `start`: how long to warn trainees before their shells end (default 15)")
-    add("--notice", type=int, default=NOTICE_SECONDS, metavar="SECONDS", help=notice_help)
+    add("--notice", type=int, default=DEFAULT_NOTICE_SECONDS, metavar="SECONDS", help=notice_help)
     add("--labs", type=int, metavar="N", help=message("with `up`: number of labs, one per trainee"))
     add("--memory", type=int, metavar="MIB", help=message("with `up`: memory limit per node (default 512)"))
     add("--cpus", type=float, metavar="N", help=message("with `up`: CPU limit per node (default 1)"))

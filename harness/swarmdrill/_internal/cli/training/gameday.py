@@ -95,7 +95,7 @@ def _recording_transcript(directory: Path) -> Iterator[None]:
 
 
 def _report_outcome(game_day: GameDay, language: str, *closing_lines: Message) -> ExitStatus:
-    challenge = load_challenge(game_day.fault)
+    challenge = load_challenge(game_day.challenge_name)
     _print_debrief(game_day, challenge.title.in_language(language), challenge.explain.in_language(language), language)
     for line in closing_lines:
         _print_line(line, language)
@@ -123,7 +123,7 @@ def _print_debrief(game_day: GameDay, title: str, explanation: str, language: st
     if unread_machines := game_day.machines_with_unread_history:
         show(message("the command history of {machines} is unavailable", machines=unread_machines))
     if diagnosis := game_day.first_diagnosis:
-        seconds = diagnosis.at - game_day.fault_at
+        seconds = diagnosis.typed_at - game_day.fault_at
         show(message("noticed after {seconds:.0f} s: {line}", seconds=seconds, line=diagnosis.line))
     elif not unread_machines:
         show(message("nobody investigated"))

@@ -91,4 +91,7 @@ def lab_settings(swarm_copy: SwarmCopy, settings: Settings) -> Settings:
 def describe_backup(swarm_copy: SwarmCopy) -> dict[str, str]:
     inspection = swarm_copy.restore_plan.members[0].inspection
     cluster_id = inspection.identity.cluster_id if inspection.identity else ""
-    return {"backup": f"{cluster_id} ({inspection.written:%Y-%m-%d %H:%M UTC})", "nodes": swarm_copy.describe_nodes()}
+    return {
+        "backup": f"{cluster_id} ({inspection.modified_at:%Y-%m-%d %H:%M UTC})",
+        "nodes": swarm_copy.describe_nodes(),
+    }

@@ -43,7 +43,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     # Remove the previous decision first, so that a rejected request cannot leave it behind.
     previous_digest = ""
     if not arguments.plan:
-        previous_digest = page.remove(settings.reports_dir)
+        previous_digest = page.remove_previous_report(settings.reports_dir)
         batch.remove_last_batch(settings.reports_dir)
     preflight.validate_inputs(arguments)
     is_matrix = arguments.pair or settings.shard or settings.profile
@@ -125,7 +125,7 @@ def _rehearse(
     if ending.lab_failure:
         lab_failure = message("the lab broke: {problem}", problem=ending.lab_failure)
     else:
-        lab_failure = refusal or (NO_MESSAGE if ended_normally else launcher.why_no_result(job, settings))
+        lab_failure = refusal or (NO_MESSAGE if ended_normally else launcher.explain_missing_result(job, settings))
     engines = {name: releases.find_release(name).source for name in results.plan.request.versions}
     repeat_command = batches.format_command_line(arguments.command_line)
     lab_description = _describe_lab(settings)
@@ -135,7 +135,7 @@ def _rehearse(
     seconds = time.monotonic() - started
     metadata = RunMetadata(lab_description, repeat_command, seconds, engines, digests, previous_digest, observations)
     report = build_outcome(results, decide(results, lab_failure), metadata)
-    page.write(report, settings.reports_dir, signing_key)
+    page.write_report(report, settings.reports_dir, signing_key)
     _print_decision(report, settings.reports_dir)
     return EXIT_STATUS_BY_DECISION[report.verdict]
 

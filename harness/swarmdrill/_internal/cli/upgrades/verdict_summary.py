@@ -8,7 +8,7 @@ from swarmdrill._internal.base.redaction import redact
 from swarmdrill._internal.base.text import collapse_whitespace
 from swarmdrill._internal.cli.command_result import CommandResult, format_json
 from swarmdrill._internal.commands.upgrade.preflight.checks import Check, CheckResult
-from swarmdrill._internal.commands.upgrade.report.checks import MARKS, exit_status, format_answer
+from swarmdrill._internal.commands.upgrade.report.checks import RESULT_SYMBOLS, exit_status, format_answer
 
 _PROBLEM_RESULTS_WORST_FIRST = (CheckResult.ERROR, CheckResult.WARNING, CheckResult.UNKNOWN)
 
@@ -16,7 +16,7 @@ _PROBLEM_RESULTS_WORST_FIRST = (CheckResult.ERROR, CheckResult.WARNING, CheckRes
 def summarize_checks(checks: Sequence[Check], target_version: str, terminal_text: str) -> CommandResult:
     answer = collapse_whitespace(" ".join(format_answer(checks, target_version)))
     reasons = [
-        f"{MARKS[result]} {each.id}, {localized(each.source)}: {localized(each.finding)}"
+        f"{RESULT_SYMBOLS[result]} {each.id}, {localized(each.source)}: {localized(each.finding)}"
         for result in _PROBLEM_RESULTS_WORST_FIRST
         for each in checks
         if each.result is result

@@ -227,7 +227,7 @@ class _FaultDrill:
         if not assess_restore(restore, NEW_BACKUP_GENERATIONS).problems:
             return newest
         # An earlier backup can be put back only if the files at the destinations are known.
-        can_fall_back = newest is not pre_fault_backup and not self._destinations.why_unknown
+        can_fall_back = newest is not pre_fault_backup and not self._destinations.unknown_files_reason
         if not can_fall_back or not self._recover_if_needed(pre_fault_backup):
             return None
         with trace.phase("restore the backup from before the faults"):
@@ -270,8 +270,8 @@ class _FaultDrill:
         """Restore a good backup with more and more of its files truncated, until the restore notices."""
         try:
             self._require_steps()
-            if self._destinations.why_unknown:
-                raise NotApplicable(self._destinations.why_unknown)
+            if self._destinations.unknown_files_reason:
+                raise NotApplicable(self._destinations.unknown_files_reason)
             if self._deployment.context.roles.predecessors:  # the disaster replaced the machines with new ones
                 raise NotApplicable(message("It cannot follow new-machines. Choose another disaster with --disaster."))
         except NotApplicable as reason:

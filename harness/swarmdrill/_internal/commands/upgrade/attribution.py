@@ -80,8 +80,8 @@ class OverloadGuard:
     """Checks that a failure was not caused by a broken or slow lab."""
 
     deployment: Deployment
-    pace: float  # the lab's slowdown factor
-    late: float  # how far the load generator was behind schedule
+    slowdown: float  # the lab's slowdown factor
+    lag_seconds: float  # how far the load generator was behind schedule
 
     def confirm_failures(self, failures: Sequence[Reason], since: float) -> str:
         """Return the failures as one line, or "" if none. `since` is the Unix time when their test began.
@@ -100,8 +100,8 @@ class OverloadGuard:
     def _describe_overload(self, since: float) -> Message | None:
         context = self.deployment.context
         requests = load.summarize_requests(context.monitor, self.deployment.required_responses, since, time.time())
-        lag_seconds = max(self.late, requests.late)
-        if load.is_overloaded(lag_seconds, self.pace):
+        lag_seconds = max(self.lag_seconds, requests.late)
+        if load.is_overloaded(lag_seconds, self.slowdown):
             return message("requests were late by {seconds:.2f} s: this host is overloaded", seconds=lag_seconds)
         if busy := find_overloaded_machines(context.cluster):
             return message("overloaded nodes: {machines:,}; the cause may be this host or the procedure", machines=busy)

@@ -9,7 +9,7 @@ from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import ConditionNotMet
 from swarmdrill._internal.base.messages import Message, join_messages, message
 from swarmdrill._internal.base.waiting import Done
-from swarmdrill._internal.commands.upgrade.preflight.sources.lab import cluster_volumes
+from swarmdrill._internal.commands.upgrade.preflight.sources.lab import list_cluster_volume_names
 from swarmdrill._internal.judge.attribution import difference_finding
 from swarmdrill._internal.judge.checks import WORKLOAD_CHECKS, Check
 from swarmdrill._internal.judge.objects import find_new_members
@@ -85,7 +85,7 @@ def check_workload(
 
 def find_lost_volumes(cluster: Cluster, before: Collection[str]) -> list[Reason]:
     """Report the cluster volumes of `before` that are missing. Raises ConditionNotMet."""
-    lost = {*before} - {*cluster_volumes(working_manager(cluster))}
+    lost = {*before} - {*list_cluster_volume_names(working_manager(cluster))}
     return [difference_finding(message("{object} is lost", object=f"volume/{name}")) for name in sorted(lost)]
 
 

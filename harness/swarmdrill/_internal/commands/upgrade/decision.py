@@ -43,7 +43,7 @@ NEEDS_FULL_DEPTH = (
     message("interrupted upgrades (--depth=full)"),
 )
 DAEMON_JSON_NOT_COVERED = message("your daemon configuration (--daemon-json)")
-ADVICE = {  # by the cause of a NO-GO
+ADVICE_BY_CAUSE = {  # by the cause of a NO-GO
     **{cause.value: cause.advice for cause in Cause},
     "check": message("Fix the failed preflight check before you upgrade."),
     "not-back": message("Read the node's engine log. Check daemon.json and the packages against the new version."),
@@ -129,7 +129,7 @@ def build_outcome(results: UpgradeResults, decision: UpgradeVerdict, metadata: R
         requests=results.load.requests,
         compared=results.comparison.is_complete,
         changes=[each.text for each in results.changes],
-        crowded=list(results.comparison.unbalanced),
+        crowded=list(results.comparison.unbalanced_services),
         way_back=results.rollbacks,
         interruptions=results.interruptions,
         docker=list(notes.docker_failures),
@@ -140,7 +140,7 @@ def build_outcome(results: UpgradeResults, decision: UpgradeVerdict, metadata: R
         not_checked=list_not_checked(notes.checkpoints),
         services=after_upgrade.service_task_counts() if after_upgrade else [],
         nodes=after_upgrade.node_statuses() if after_upgrade else [],
-        advice={cause: ADVICE[cause] for cause in decision.causes},
+        advice={cause: ADVICE_BY_CAUSE[cause] for cause in decision.causes},
         coverage=[each for each in build_coverage_table(before_rollback) if each.kind != "image"],
         assumptions=[*describe_image_assumptions(notes.missing_images)],
         missing_images=notes.missing_images,
@@ -240,7 +240,7 @@ def _is_near_a_limit(results: UpgradeResults) -> bool:
 
 
 def _is_load_reliable(results: UpgradeResults) -> bool:
-    return not results.load.unmonitored and not _was_host_overloaded(results)
+    return not results.load.unmonitored_targets and not _was_host_overloaded(results)
 
 
 def _was_host_overloaded(results: UpgradeResults) -> bool:
@@ -266,8 +266,8 @@ def _unknown_causes(results: UpgradeResults) -> Iterator[Message]:
                 yield message("after the last step, {call}: {problem}", call=call.name, problem=call.problem)
     if not results.load.requests.sent:
         yield message("no requests were sent during the upgrade")
-    if results.load.unmonitored:
-        yield message("monitoring stopped early for {names:,}", names=results.load.unmonitored)
+    if results.load.unmonitored_targets:
+        yield message("monitoring stopped early for {names:,}", names=results.load.unmonitored_targets)
     if not any(each.way is RollbackMethod.BACKUP for each in results.rollbacks):
         yield message("the pre-upgrade backup was not restored")
     if results.ending.early_end_reason:

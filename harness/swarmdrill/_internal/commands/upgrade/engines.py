@@ -87,7 +87,7 @@ class DockerInstaller:
                 self.cluster.on_each(partial(self.install, engine=engine), machines)
                 # Time the leader election from here, so that the installation does not count as time without a leader.
                 # Keep the earlier start if the installation stopped an engine or caused an election.
-                has_stopped = any(InjectedFault.ENGINE in each.taken for each in machines)
+                has_stopped = any(InjectedFault.ENGINE in each.injected_faults for each in machines)
                 if not has_stopped and watch.leaderless_seconds() is None:
                     watch = LeaderWatch.start(watched_managers)
                 self.restart(machines)
@@ -186,7 +186,7 @@ class DockerInstaller:
             if not self.unlock_key or machine not in self.cluster.managers:
                 return
             reply = autolock.unlock(machine, self.unlock_key)
-            if not reply.done:
+            if not reply.succeeded:
                 raise ConditionNotMet(message("{machine} stays locked: {words}", machine=machine, words=reply.text))
             if self._wait_for_gossip_port(machine) or restarts == MAX_GOSSIP_RESTARTS:
                 return

@@ -124,7 +124,7 @@ class ImageTracker:
         request, cluster = self.context.request, self.context.cluster
 
         def load(node: Machine) -> None:
-            if cluster.brings_workload:  # the nodes have the lab's built-in image
+            if cluster.has_workload_image:  # the nodes have the lab's built-in image
                 node.run("load-workload", check=False, timeout=LOAD_SECONDS)
             load_archives(node, self.archives)
 

@@ -187,7 +187,7 @@ class Interrupter:
         membership.demote(machine, through=manager).or_raise()
         what = message("{machine} is removed after its demotion", machine=machine)
         remove = partial(membership.remove, machine.name, through=manager, force=True)
-        cluster.wait(what, partial(conditions.poll_reply, remove, lambda reply: reply.done), seconds=READY_SECONDS)
+        cluster.wait(what, partial(conditions.poll_reply, remove, lambda reply: reply.succeeded), seconds=READY_SECONDS)
         machine.wipe_engine()
         if self.installer.image_tracker:
             self.installer.image_tracker.note_replacement(machine)

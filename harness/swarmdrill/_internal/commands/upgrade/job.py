@@ -24,7 +24,7 @@ from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill
 # The name of the pytest plugin that holds an `UpgradeJob`.
 PLUGIN_NAME = "swarmdrill-upgrade"
 # A leader steps down after ten ticks without a quorum. A shorter outage is only a slow response.
-QUORUM_SECONDS = 10
+QUORUM_LOSS_SECONDS = 10
 
 
 @dataclass(frozen=True)
@@ -43,15 +43,15 @@ class LabSpeed:
 @dataclass(frozen=True)
 class LoadResult:
     requests: Requests = field(default_factory=Requests)  # the client requests sent during all steps
-    unmonitored: Sequence[str] = ()  # the targets whose monitoring stopped early
+    unmonitored_targets: Sequence[str] = ()  # the targets whose monitoring stopped early
 
 
 @dataclass(frozen=True)
 class ComparisonResult:
-    """The final comparison with the baseline. `unbalanced` are the services that run on fewer nodes than before."""
+    """The final comparison with the baseline. `unbalanced_services` run on fewer nodes than before."""
 
     is_complete: bool = False
-    unbalanced: Sequence[str] = ()
+    unbalanced_services: Sequence[str] = ()
     checkpoint: Checkpoint | None = None
 
 
@@ -95,7 +95,7 @@ class UpgradeResults:
         stopped_managers = len([name for name in step.machines if name.startswith("manager")])
         # If the leader was upgraded, allow a full election. Otherwise allow only QUORUM_SECONDS, scaled to the lab's
         # speed: `election_seconds` is LEADERLESS_SECONDS times that scale.
-        allowed_fraction = 1 if included_leader else QUORUM_SECONDS / LEADERLESS_SECONDS
+        allowed_fraction = 1 if included_leader else QUORUM_LOSS_SECONDS / LEADERLESS_SECONDS
         is_minority = stopped_managers < self.plan.swarm_size.managers / 2
         return is_minority and outage_seconds > self.speed.election_seconds * allowed_fraction
 

@@ -92,7 +92,9 @@ def _run_object_calls(cluster: Cluster, machine: Machine, object_name: str, cont
 def _task_errors(manager: Machine, service: str) -> list[str]:
     """Return a service's task errors. The Docker client only reports that the update was paused."""
     try:
-        tasks = manager.engine.listed(TASKS.full_documents, {"service": service}, why=message("read the task errors"))
+        tasks = manager.engine.list_objects(
+            TASKS.full_documents, {"service": service}, why=message("read the task errors")
+        )
         errors = (each["Status"].get("Err") for each in tasks.documents())
         return list(dict.fromkeys(error for error in errors if error))
     except DaemonError:
@@ -145,4 +147,4 @@ def _run_command(machine: Machine, argv: Sequence[str], why: Message) -> None:
 
 def _try_remove_network(machine: Machine, name: str, why: Message) -> Answer[None]:
     reply = machine.engine.docker("network", "rm", name, why=why)
-    return Done(None) if reply.done or "not found" in reply.text else NotYet(quoted(reply.text))
+    return Done(None) if reply.succeeded or "not found" in reply.text else NotYet(quoted(reply.text))

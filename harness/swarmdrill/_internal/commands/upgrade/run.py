@@ -40,7 +40,7 @@ from swarmdrill._internal.pipeline.deploy import deploy_workload
 from swarmdrill._internal.pipeline.docker_failures import find_bugs_in_logs, is_secrets_remount_race, read_engine_logs
 from swarmdrill._internal.pipeline.execution.roles import current_leader, wait_for_leader
 from swarmdrill._internal.pipeline.health import require_healthy_lab
-from swarmdrill._internal.pipeline.monitoring.monitor import ANSWER_SECONDS
+from swarmdrill._internal.pipeline.monitoring.monitor import REQUEST_TIMEOUT_SECONDS
 from swarmdrill._internal.pipeline.restore import RestorePoint
 
 # With fewer managers, losing one loses the quorum.
@@ -105,7 +105,7 @@ def _create_context(
     context.monitor.requests_per_second = load.REQUESTS_PER_SECOND
     context.monitor.interval_factor = load.rate_divisor(results.speed.pace)
     # Do not scale the timeout with the lab's pace (slowdown factor), or a stalled request would not count as an outage.
-    context.monitor.timeout_seconds = ANSWER_SECONDS
+    context.monitor.timeout_seconds = REQUEST_TIMEOUT_SECONDS
     return context
 
 

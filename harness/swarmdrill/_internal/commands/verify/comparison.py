@@ -72,7 +72,7 @@ def list_manager_objects(cluster: Cluster) -> tuple[dict[str, ManagerListing], d
     except ConditionNotMet:
         require_healthy_isolated_lab(cluster)
         for problem in last_errors.values():
-            if isinstance(problem, DaemonSilent) and not problem.is_gone:
+            if isinstance(problem, DaemonSilent) and not problem.is_connection_failure:
                 raise problem from None
     errors = {name: summarize_error(problem) for name, problem in sorted(last_errors.items())}
     return dict(sorted(listings.items())), errors
@@ -80,14 +80,14 @@ def list_manager_objects(cluster: Cluster) -> tuple[dict[str, ManagerListing], d
 
 def require_healthy_isolated_lab(cluster: Cluster) -> None:
     """Raise LabBroken if the lab may be why a manager does not answer."""
-    require_healthy_lab(cluster, intended=ISOLATION_FAULTS)
+    require_healthy_lab(cluster, intended_faults=ISOLATION_FAULTS)
 
 
 def _read_listing(machine: Machine) -> ManagerListing:
     engine = machine.engine
     objects: dict[ObjectKind, Mapping[str, Row]] = {}
     for kind, endpoint in LIST_ENDPOINTS.items():
-        rows = engine.listed(endpoint, why=message("list every {kind}", kind=kind.value)).rows()
+        rows = engine.list_objects(endpoint, why=message("list every {kind}", kind=kind.value)).rows()
         objects[kind] = {row["ID"]: row for row in rows}
     # An engine that cannot read the swarm's state silently omits its networks (moby network_routes.go,
     # getNetworksList). The requests before and after the list of networks confirm that the state is readable.

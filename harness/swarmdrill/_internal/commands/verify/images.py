@@ -35,7 +35,7 @@ def load_archives(machine: Machine, archives: Sequence[Path]) -> None:
     why = message("load a service image")
     for archive in archives:
         reply = machine.engine.docker("load", "--quiet", "--input", str(archive), why=why, timeout=LOAD_SECONDS)
-        if not reply.done:
+        if not reply.succeeded:
             raise UsageProblem(message("{file} cannot be loaded: {why}", file=archive, why=reply.text))
 
 
@@ -47,7 +47,7 @@ def load_images(cluster: Cluster, services: Sequence[StoredObject], archives: Se
 
     def provide(machine: Machine) -> None:
         def has_image(image: str) -> bool:
-            return machine.engine.docker("image", "inspect", "--format={{.Id}}", "--", image, why=why).done
+            return machine.engine.docker("image", "inspect", "--format={{.Id}}", "--", image, why=why).succeeded
 
         load_archives(machine, archives)
         present = set(filter(has_image, references))
@@ -56,7 +56,7 @@ def load_images(cluster: Cluster, services: Sequence[StoredObject], archives: Se
         # Check all names before tagging any, because `shop` and `shop:latest` are one image.
         missing = [name for name in names if not has_image(name)]
         for name in missing:
-            if not _is_image_id(name) and machine.engine.docker("tag", "--", WORKLOAD_IMAGE, name, why=why).done:
+            if not _is_image_id(name) and machine.engine.docker("tag", "--", WORKLOAD_IMAGE, name, why=why).succeeded:
                 stand_ins.add(name)
             else:
                 absent.add(name)
@@ -79,9 +79,9 @@ def unpin_image_digest(manager: Machine, service: StoredObject, images: LabImage
     if service.details["image"] == name or service.details["image"] in images.matched_by_digest:
         return NO_MESSAGE
     argv = ("service", "update", "--detach", "--no-resolve-image", *UPDATE_OPTIONS, f"--image={name}", service.id)
-    # A new leader writes to services too. `typed` repeats an update that loses this race.
-    reply = manager.engine.typed(shlex.join(argv), why=message("remove the digest from the service's image"))
-    if not reply.done:
+    # A new leader writes to services too. `run_in_shell` repeats an update that loses this race.
+    reply = manager.engine.run_in_shell(shlex.join(argv), why=message("remove the digest from the service's image"))
+    if not reply.succeeded:
         return message(
             "{service} is still pinned to a digest that no image in the lab has: {why}", service=service, why=reply.text
         )

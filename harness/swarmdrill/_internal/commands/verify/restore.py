@@ -89,7 +89,7 @@ class RestoredBackup:
         force_options = () if self._plan.forces_cluster else None
         isolate_machines = partial(isolate, cluster, self._members)
         with restoring_managers(cluster, self._members, isolate_machines, self._start, force_options) as reply:
-            if reply is not None and not reply.done:
+            if reply is not None and not reply.succeeded:
                 text = message("cannot force a new cluster from the backup: {why}", why=reply.text)
                 self.findings.append(Reason(Cause.NO_LEADER, text))
             has_leader = self._wait_for_swarm()
@@ -106,9 +106,9 @@ class RestoredBackup:
 
         def unlock(machine: Machine) -> Reason | None:
             key = self._unlock_keys[self._members[machine].address]
-            reply = machine.engine.typed("swarm unlock", stdin=f"{key}\n", why=message("the backup is locked"))
+            reply = machine.engine.run_in_shell("swarm unlock", stdin=f"{key}\n", why=message("the backup is locked"))
             text = message("{machine} cannot be unlocked: {why}", machine=machine, why=reply.text)
-            return None if reply.done else Reason(Cause.NODES_LOST, text, machine.name)
+            return None if reply.succeeded else Reason(Cause.NODES_LOST, text, machine.name)
 
         self._cluster.start_docker(self._cluster.managers)
         if self._plan.locked:
@@ -121,7 +121,7 @@ class RestoredBackup:
         checks = SWARM_CHECKS
         has_active_node = any(each.details["availability"] == "active" for each in restored_nodes)
         # `check_usable` runs a test task, which needs the lab's built-in image and a node that accepts tasks.
-        if not self._cluster.brings_workload or not has_active_node:
+        if not self._cluster.has_workload_image or not has_active_node:
             checks = tuple(each for each in checks if each is not check_usable)
             why = message("No restored node can run a test task")
             self.not_checked.append(NotChecked(message("Scheduling a new task"), why))
@@ -131,7 +131,7 @@ class RestoredBackup:
         why = message("A backup does not record which network paths worked")
         self.not_checked += [*assessment.not_checked, NotChecked(message("Overlay traffic"), why)]
         # `intended` faults are changes that `verify` itself made to the machines, so they are not lab failures.
-        health = read_drill_health(self._cluster, intended=ISOLATION_FAULTS) if assessment.problems else None
+        health = read_drill_health(self._cluster, intended_faults=ISOLATION_FAULTS) if assessment.problems else None
         self.recording = Recording((checkpoint,), health).dump()
         if health:
             lab_causes = find_culprit([each.cause for each in assessment.failures], health).explanation
@@ -196,7 +196,7 @@ def restoring_managers(
     cluster: Cluster,
     members: Mapping[Machine, BackedUpManager],
     adapt_network: Callable[[], None],
-    start: Callable[[], None],
+    start_managers: Callable[[], None],
     force_options: Sequence[str] | None,
 ) -> Iterator[Reply | None]:
     """Put the backups on their machines and start them, for `verify` and `upgrade --from-backup`.
@@ -210,7 +210,7 @@ def restoring_managers(
         cluster.on_each(lambda machine: replace_state_directory(machine, members[machine]), managers)
     adapt_network()
     with trace.phase("start the restored swarm"):
-        start()
+        start_managers()
         first = managers[0]
         yield None if force_options is None else force_new_cluster(first, members[first], *force_options)
 
@@ -224,7 +224,7 @@ def replace_state_directory(machine: Machine, member: BackedUpManager) -> None:
 
 def force_new_cluster(machine: Machine, member: BackedUpManager, *options: str) -> Reply:
     line = shlex.join(["swarm", "init", "--force-new-cluster", "--advertise-addr", member.address, *options])
-    return machine.engine.typed(line, why=message("too few managers to elect a leader"))
+    return machine.engine.run_in_shell(line, why=message("too few managers to elect a leader"))
 
 
 def _missing_image(service: StoredObject, images: LabImages) -> list[UnmetRequirement]:

@@ -73,7 +73,7 @@ def _wait_for_listing(cluster: Cluster, manager: Machine, endpoint: ListEndpoint
 
 
 def _try_listing(manager: Machine, endpoint: ListEndpoint) -> Answer[Sequence[Row]]:
-    return try_with_leader(manager, lambda: manager.engine.listed(endpoint, why=_WHY).rows())
+    return try_with_leader(manager, lambda: manager.engine.list_objects(endpoint, why=_WHY).rows())
 
 
 def _read_resources(machine: Machine, paths: Sequence[str]) -> NodeResources:
@@ -109,7 +109,7 @@ class ServiceStartup:
         what = message("every service runs a task")
         try:
             cluster.wait(what, lambda: self._poll_startup(cluster, manager), seconds=STARTUP_TIMEOUT_SECONDS)
-            cluster.stays(what, lambda: self._poll_startup(cluster, manager), seconds=STEADY_SECONDS)
+            cluster.require_stable(what, lambda: self._poll_startup(cluster, manager), seconds=STEADY_SECONDS)
         except ConditionNotMet:
             if self._tasks is None:
                 raise

@@ -14,7 +14,7 @@ from swarmdrill._internal.host.setup import steps
 
 PACKAGE_LISTS_DIRECTORY = Path("/var/lib/apt/lists")
 _UPDATE_SECONDS = 600
-INSTALL_SECONDS = 1800
+INSTALL_TIMEOUT_SECONDS = 1800
 # Recommended packages are skipped, because Vagrant's would install libvirt and QEMU on a containers-only host. The lock
 # timeout waits for another running apt, as the `apt` command does.
 _INSTALL_COMMAND = (
@@ -119,4 +119,4 @@ def install(packages: Sequence[str], sudo_prefix: Sequence[str]) -> None:
         )
         raise steps.UserMustAct(problem)
     with steps.step("install {packages:,}", packages=available):
-        steps.run(install_command(available, sudo_prefix), timeout=INSTALL_SECONDS)
+        steps.run(install_command(available, sudo_prefix), timeout=INSTALL_TIMEOUT_SECONDS)

@@ -80,7 +80,7 @@ def install(packages: Sequence[str], minimum_version: Version, sudo_prefix: Sequ
             )
             raise BackportsUnavailable(reason)
         with steps.step("install {packages:,} from {suite}", packages=packages, suite=backports.suite):
-            steps.run(apt.install_command(packages, sudo_prefix, install_options), timeout=apt.INSTALL_SECONDS)
+            steps.run(apt.install_command(packages, sudo_prefix, install_options), timeout=apt.INSTALL_TIMEOUT_SECONDS)
 
 
 def manual_install_command(packages: Sequence[str]) -> str:

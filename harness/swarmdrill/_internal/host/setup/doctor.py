@@ -15,8 +15,10 @@ def all_requirements_met(required: Sequence[Requirement], statuses: Mapping[str,
     return all(statuses[each.name].ok for each in required if not each.optional)
 
 
-def requirements_table(required: Sequence[Requirement], statuses: Mapping[str, ToolStatus], remedy: str) -> str:
-    """Return a table of the requirements (✓ met, ✗ missing, - optional). `remedy` is the command that installs them."""
+def requirements_table(
+    required: Sequence[Requirement], statuses: Mapping[str, ToolStatus], install_command: str
+) -> str:
+    """Return a table of the requirements (✓ met, ✗ missing, - optional). `install_command` installs them."""
     rows: list[tuple[str, ...]] = [("", message("what"), message("on this machine"), message("purpose"))]
     for each in required:
         status = statuses[each.name]
@@ -24,5 +26,5 @@ def requirements_table(required: Sequence[Requirement], statuses: Mapping[str, T
         rows.append((mark, each.name, status.problem or status.version, each.purpose))
     lines = align_columns([*map(localized, row)] for row in rows)
     if not all_requirements_met(required, statuses):
-        lines.append(localized(message("run `{remedy}` to install what is missing", remedy=remedy)))
+        lines.append(localized(message("run `{remedy}` to install what is missing", remedy=install_command)))
     return "\n".join(lines)

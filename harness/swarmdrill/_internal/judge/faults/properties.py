@@ -58,7 +58,7 @@ class JudgedTrial:
 
     trial: FaultTrial
     results: dict[Property, PropertyResult]
-    doubts: tuple[str, ...] = ()
+    unknown_causes: tuple[str, ...] = ()
 
     @property
     def violations(self) -> list[Reason]:
@@ -67,11 +67,11 @@ class JudgedTrial:
 
 @dataclass(frozen=True)
 class FaultJudgement:
-    """The result of a fault drill. `failures` and `doubts` are those that belong to no single trial."""
+    """The result of a fault drill. `failures` and `unknown_causes` are those that belong to no single trial."""
 
     trials: tuple[JudgedTrial, ...]
     failures: tuple[Reason, ...]
-    doubts: tuple[str, ...]
+    unknown_causes: tuple[str, ...]
     not_exercised: tuple[str, ...] = ()  # the data that drill.yaml lists and the disaster spared
     unproven: tuple[str, ...] = ()  # the data whose restore was not checked
 
@@ -79,7 +79,7 @@ class FaultJudgement:
     def verdict(self) -> DrillVerdict:
         """The verdict. Violations outweigh doubts, as each was recorded only after a lab failure had been ruled out."""
         reasons = [*self.failures, *(reason for each in self.trials for reason in each.violations)]
-        doubts = [*self.doubts, *(doubt for each in self.trials for doubt in each.doubts)]
+        doubts = [*self.unknown_causes, *(doubt for each in self.trials for doubt in each.unknown_causes)]
         return derive_verdict(reasons, doubts, failure_confirmed=True)
 
 
@@ -232,7 +232,7 @@ def check_safe_restore(trial: FaultTrial) -> PropertyResult:
 def judge_trial(trial: FaultTrial, *, restore_works: bool) -> JudgedTrial:
     """Check every property. If the fault had no effect or the lab failed, no property holds and none is violated."""
     if trial.skipped or trial.doubts:
-        return JudgedTrial(trial, results={}, doubts=trial.doubts)
+        return JudgedTrial(trial, results={}, unknown_causes=trial.doubts)
     results = {
         Property.HONEST_EXIT: check_honest_exit(trial, restore_works=restore_works),
         Property.SWARM_RUNS: check_swarm_runs(trial),
@@ -276,7 +276,7 @@ def judge_faults(recording: FaultRecording) -> FaultJudgement:
     judgement = FaultJudgement(tuple(trials), tuple(failures), tuple(doubts), not_exercised, unproven)
     is_cut_short = any(result.detail == _NOT_REACHED for each in trials for result in each.results.values())
     if judgement.verdict is DrillVerdict.RESTORES and (is_cut_short or not restore_works):
-        return replace(judgement, doubts=(_NOT_REACHED,))
+        return replace(judgement, unknown_causes=(_NOT_REACHED,))
     return judgement
 
 

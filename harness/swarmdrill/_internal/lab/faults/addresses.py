@@ -45,7 +45,7 @@ def extra_addresses(cluster: Cluster, addresses: Mapping[str, str]) -> Iterator[
     try:
         with trace.step("addresses: {addresses:,}", addresses=labels):
             cluster.on_each(add_address, machines)
-        yield cluster.at(addresses)
+        yield cluster.with_addresses(addresses)
     finally:
         with trace.step("remove the addresses {addresses:,}", addresses=addresses.values()):
             cluster.on_each(remove_address, machines)

@@ -6,7 +6,7 @@ from swarmdrill._internal.backup.backup import Backup
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.lab.swarm.machine import Machine
 
-COPY_START_SECONDS = 20
+COPY_START_TIMEOUT_SECONDS = 20
 
 
 @dataclass(frozen=True)
@@ -35,6 +35,6 @@ def start_suspended_copy(machine: Machine, backup: Backup) -> SuspendedCopy:
         "while state=$(ps -o state= -p $copy) && [ $state != T ]; do :; done; "
         "echo $copy; [ $state = T ]",
         why=message("interrupt the copy halfway"),
-        timeout=COPY_START_SECONDS,
+        timeout=COPY_START_TIMEOUT_SECONDS,
     )
     return SuspendedCopy(machine, int(result.stdout))

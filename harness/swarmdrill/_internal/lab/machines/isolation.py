@@ -12,7 +12,7 @@ from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.lab.machines.plan import Plan
 
-HOST = "host"  # the allow-list entry for the lab's host, at its address on the lab's network
+LAB_HOST_ENTRY = "host"  # the allow-list entry for the lab's host, at its address on the lab's network
 _DESTINATION_PATTERN = r"(?P<host>[0-9./]+|(?:[\w-]{1,63}\.)*[\w-]{1,63})(?::(?P<port>[0-9]{1,5}))?"
 
 
@@ -25,7 +25,7 @@ class Destination:
 
     @classmethod
     def parse(cls, text: str) -> "Destination":
-        """Parse `HOST` or `HOST:PORT`. Raises ValueError."""
+        """Parse `LAB_HOST_ENTRY` or `HOST:PORT`. Raises ValueError."""
         match = re.fullmatch(_DESTINATION_PATTERN, text, re.ASCII)
         port = int(match["port"]) if match and match["port"] else None
         if not match or (port is not None and not 1 <= port <= 65535):
@@ -40,8 +40,8 @@ class Destination:
         return bool(self.host.strip("0123456789./"))
 
     def resolve(self, gateway: str) -> list[str]:
-        """Return the entry's addresses as this host resolves them, or `gateway` for `HOST`. Raises UsageProblem."""
-        if self.host == HOST:
+        """Resolve the entry's addresses on this host. Return `gateway` for `LAB_HOST_ENTRY`. Raises UsageProblem."""
+        if self.host == LAB_HOST_ENTRY:
             return [gateway]
         if not self.is_hostname:
             return [self.host]

@@ -18,13 +18,14 @@ from swarmdrill._internal.lab.machines.capabilities import ProviderReport
 class Label:
     """The lab id and directory recorded on a resource, such as a container, network, volume or machine.
 
-    `what` names the resource. `doubt` says why it is not part of the lab despite the label, and is otherwise empty.
+    `resource_name` names the resource. `exclusion_reason` says why it is not part of the lab despite the label, and is
+    otherwise empty.
     """
 
     lab: str
     directory: str
-    what: str
-    doubt: Message = NO_MESSAGE
+    resource_name: str
+    exclusion_reason: Message = NO_MESSAGE
 
 
 class Hypervisor(Protocol):

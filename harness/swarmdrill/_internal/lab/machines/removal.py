@@ -121,10 +121,14 @@ def discover_labs(host: Host) -> LabInventory:
     skipped: list[SkippedLab] = []
     for label in _list_labels(host):
         # Skip a resource that only claims to belong to one of this user's labs. The next loop skips unverified labs.
-        if label.doubt and not ownership.find_ownership_problem(label.lab, label.directory):
-            skipped.append(SkippedLab(label.lab, label.directory, resources=(label.what,), reason=str(label.doubt)))
+        if label.exclusion_reason and not ownership.find_ownership_problem(label.lab, label.directory):
+            skipped.append(
+                SkippedLab(
+                    label.lab, label.directory, resources=(label.resource_name,), reason=str(label.exclusion_reason)
+                )
+            )
         else:
-            resources.setdefault((label.lab, label.directory), []).append(label.what)
+            resources.setdefault((label.lab, label.directory), []).append(label.resource_name)
     for (lab_id, directory), names in resources.items():
         if reason := ownership.find_ownership_problem(lab_id, directory):
             skipped.append(SkippedLab(lab_id, directory, tuple(names), reason))

@@ -15,7 +15,7 @@ from swarmdrill._internal.lab.remote import shell
 from swarmdrill._internal.lab.remote.inventory import RemoteHost
 
 COPY_SECONDS = 600
-CLIENT = ".swarmdrill/bin/docker"  # the Docker client that `swarmdrill setup` selected on the remote host
+REMOTE_DOCKER_CLIENT = ".swarmdrill/bin/docker"  # the Docker client that `swarmdrill setup` selected on the remote host
 
 
 class NodeImageDistributor:
@@ -72,4 +72,4 @@ def _has_image(host: RemoteHost, tag: str) -> bool:
 
 
 def _docker_command(host: RemoteHost, *argv: str) -> str:
-    return f"{shell.cd_command(host)} && {CLIENT} {shlex.join(argv)}"
+    return f"{shell.cd_command(host)} && {REMOTE_DOCKER_CLIENT} {shlex.join(argv)}"

@@ -15,7 +15,7 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.serialization import FORBID_UNKNOWN_FIELDS, read_toml
 
 # Relative to the remote home directory. It holds the installation, and the files of running drills.
-DIRECTORY = "swarmdrill-host"
+DEFAULT_REMOTE_DIRECTORY = "swarmdrill-host"
 MAX_CLUSTERS = 100
 HOST_NAME_PATTERN = r"^[A-Za-z0-9][\w.-]*$"
 WORKER_NAME_PATTERN = r"gw\d+"  # pytest-xdist's workers
@@ -24,7 +24,9 @@ WORKER_NAME_PATTERN = r"gw\d+"  # pytest-xdist's workers
 @dataclass(frozen=True, config=FORBID_UNKNOWN_FIELDS)
 class _HostEntry:
     ssh: Annotated[str, Field(min_length=1)]  # arguments for `ssh`: the destination and any options, but no command
-    directory: Annotated[str, Field(pattern=r"^[\w./-]+$")] = DIRECTORY  # no spaces: execnet splits paths at them
+    directory: Annotated[str, Field(pattern=r"^[\w./-]+$")] = (
+        DEFAULT_REMOTE_DIRECTORY  # no spaces: execnet splits paths at them
+    )
     clusters: Annotated[int, Field(ge=1, le=MAX_CLUSTERS)] | None = None
 
 
@@ -43,7 +45,7 @@ class RemoteHost:
 
     name: str
     ssh: tuple[str, ...]
-    directory: str = DIRECTORY
+    directory: str = DEFAULT_REMOTE_DIRECTORY
     clusters: int | None = None
 
 

@@ -26,7 +26,7 @@ CLEAN_SECONDS = 600
 # Setup creates this file in its directory, to prove later that the directory is swarmdrill's.
 MARKER = ".made-by-swarmdrill"
 # Everything that swarmdrill ever puts into the directory.
-CONTENTS = f"venv .swarmdrill reports constraints.txt swarmdrill-*.whl {MARKER}"
+INSTALLED_FILES = f"venv .swarmdrill reports constraints.txt swarmdrill-*.whl {MARKER}"
 PYTHON = "venv/bin/python"
 PIP_INSTALL = "pip install --quiet --disable-pip-version-check"
 # Debian packages venv separately, and Python's own error does not start with the remedy.
@@ -153,7 +153,7 @@ def clean_host(host: RemoteHost) -> None:
         if shell.run(host, f"{cd} && test -x venv/bin/swarmdrill").ok:
             remove_labs = f"{cd} && venv/bin/swarmdrill clean --state-dir=.swarmdrill"
             shell.check_output(host, remove_labs, timeout=CLEAN_SECONDS)
-        shell.check_output(host, f"{cd} && rm -rf -- {CONTENTS}", timeout=CLEAN_SECONDS)
+        shell.check_output(host, f"{cd} && rm -rf -- {INSTALLED_FILES}", timeout=CLEAN_SECONDS)
         # If someone else put files there, `rmdir` fails: keep them, recreate the marker and report the failure.
         directory = shlex.quote(host.directory)
         shell.check_output(host, f"rmdir -- {directory} || {{ : > {directory}/{MARKER}; false; }}")

@@ -53,10 +53,10 @@ def start(host: Machine, address: str, endpoint: str, buckets: Sequence[str], cr
 
 
 @contextmanager
-def rejecting_uploads(host: Machine, endpoint: str, keys: tuple[str, str]) -> Iterator[None]:
+def rejecting_uploads(host: Machine, endpoint: str, key_and_secret: tuple[str, str]) -> Iterator[None]:
     """Reject uploads within the block, as SeaweedFS does for a bucket over its quota. Raises ConditionNotMet."""
     bucket = "swarmdrill-probe"
-    credentials = shlex.quote(":".join(keys))  # the access key and the secret
+    credentials = shlex.quote(":".join(key_and_secret))  # the access key and the secret
     upload = f"curl --fail --silent --aws-sigv4 aws:amz:us-east-1:s3 --user {credentials} --request PUT"
     upload += f" --header x-amz-content-sha256:UNSIGNED-PAYLOAD --data probe {endpoint}/{bucket}/probe"
 

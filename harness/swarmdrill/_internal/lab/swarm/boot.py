@@ -50,7 +50,7 @@ def boot(lab: Lab, settings: Settings, clock: Clock) -> Cluster:
         with in_background(lambda: [import_module(name) for name in _SLOW_IMPORTS]):
             vagrant.up(lab, clock)
         cluster = Cluster.of(lab, clock)
-        if client := cluster.outside:
+        if client := cluster.client_machine:
             # Check the client's address here: unlike a node, it never joins the swarm, which would reveal a wrong one.
             find_address = f"ip -oneline -4 address | grep -F ' {client.address}/'"
             client.run(find_address, why=message("check the node's address"))
@@ -65,7 +65,7 @@ def boot(lab: Lab, settings: Settings, clock: Clock) -> Cluster:
 
 
 def require_version(engine: Engine, version: str) -> None:
-    server = engine.ask(lambda client: client.version().server, why=message("read the Docker version"))
+    server = engine.call_with_client(lambda client: client.version().server, why=message("read the Docker version"))
     actual = str(server.version) if server else "nothing"
     if actual.partition("+")[0] != version.partition("+")[0]:  # ignore build suffixes such as +dfsg1
         problem = message(

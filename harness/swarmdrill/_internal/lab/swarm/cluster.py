@@ -29,7 +29,7 @@ from swarmdrill._internal.lab.swarm.views import ManagerView, read_manager_view
 T = TypeVar("T")
 WORKLOAD_IMAGE = "nginx:latest"
 # Ten labs that boot at the same time need more than one minute. A lab that exceeds this limit is broken.
-ENGINE_SECONDS = 180
+ENGINE_READY_SECONDS = 180
 # SwarmKit picks a random election timeout between 10 and 20 s and may need several rounds.
 ELECTION_SECONDS = 120
 READY_SECONDS = 90
@@ -48,9 +48,9 @@ systemctl start containerd"""
 
 
 class Cluster:
-    """A lab's machines and their swarm. `outside` is the optional client machine, which is not a swarm node.
+    """A lab's machines and their swarm. `client_machine` is the optional client machine, which is not a swarm node.
 
-    `brings_workload` says whether the machines come with `WORKLOAD_IMAGE`. `daemon_json` is the configuration that
+    `has_workload_image` says whether the machines come with `WORKLOAD_IMAGE`. `daemon_json` is the configuration that
     each new machine gets; empty for Docker's defaults.
     """
 
@@ -66,8 +66,8 @@ class Cluster:
     ) -> None:
         self.machines = tuple(machines)
         self.hypervisor = hypervisor
-        self.brings_workload = brings_workload
-        self.outside = outside
+        self.has_workload_image = brings_workload
+        self.client_machine = outside
         self.clock = clock
         self.daemon_json = daemon_json
 
@@ -90,7 +90,7 @@ class Cluster:
             members, clock, hypervisor, brings_workload=not plan.registry, outside=outside, daemon_json=plan.daemon_json
         )
 
-    def at(self, addresses: Mapping[str, str]) -> "Cluster":
+    def with_addresses(self, addresses: Mapping[str, str]) -> "Cluster":
         """Return this cluster with new addresses, given by machine name. Other machines keep theirs.
 
         The new machines share their shells and engines with the old ones and compare equal to them.
@@ -107,8 +107,8 @@ class Cluster:
             machines,
             self.clock,
             self.hypervisor,
-            brings_workload=self.brings_workload,
-            outside=self.outside,
+            brings_workload=self.has_workload_image,
+            outside=self.client_machine,
             daemon_json=self.daemon_json,
         )
 
@@ -160,7 +160,7 @@ class Cluster:
 
         self.wait(what, poll_no_problems, seconds=seconds, last_words=last_words)
 
-    def stays(self, what: Message, condition: Condition[Message], *, seconds: float) -> Message:
+    def require_stable(self, what: Message, condition: Condition[Message], *, seconds: float) -> Message:
         """Require `condition` to return `Done` at every poll for `seconds` (scaled). Raises ConditionNotMet."""
         return require_stable(what, condition, seconds=seconds, clock=self.clock)
 
@@ -168,7 +168,7 @@ class Cluster:
         """Run `action` on all `machines` in parallel. See `parallel.on_each`."""
         return on_each(action, machines)
 
-    def mark(self, machines: Sequence[Machine] | None = None) -> LogMark:
+    def mark_logs(self, machines: Sequence[Machine] | None = None) -> LogMark:
         """Mark the current end of the engine logs of `machines` (default: all), to read later lines from there."""
         return LogMark.now(self.machines if machines is None else machines)
 
@@ -196,7 +196,7 @@ class Cluster:
         name = self.wait(what, self._poll_agreed_leader, seconds=ELECTION_SECONDS, last_words=self.describe_views)
         return self.machine(name)
 
-    def led(self) -> tuple[Machine, ...]:
+    def managers_leader_first(self) -> tuple[Machine, ...]:
         """Wait for a leader, and return all managers with the leader first. Raises ConditionNotMet as `leader` does.
 
         Use this instead of calling both `leader` and `followers`, between which an election could happen.
@@ -205,7 +205,7 @@ class Cluster:
         return (leader, *(machine for machine in self.managers if machine != leader))
 
     def followers(self) -> tuple[Machine, ...]:
-        return self.led()[1:]  # the first one is the leader
+        return self.managers_leader_first()[1:]  # the first one is the leader
 
     def change_leader(self) -> None:
         """Stop the leader's engine until the others elect a new leader, then start it and wait until all are ready.
@@ -239,7 +239,7 @@ class Cluster:
 
     def _poll_all_ready(self) -> Answer[None]:
         def is_ready(view: ManagerView) -> bool:
-            return view.healthy() and len(view.nodes) == len(self.machines)
+            return view.is_healthy() and len(view.nodes) == len(self.machines)
 
         read_view = partial(read_manager_view, why=message("list the nodes to check that all are ready"))
         views = self.ask_managers(read_view, is_ready)
@@ -256,7 +256,7 @@ class Cluster:
             self.wait(
                 message("{machine}'s engine answers", machine=machine),
                 partial(self._poll_engine_ready, machine),
-                seconds=ENGINE_SECONDS,
+                seconds=ENGINE_READY_SECONDS,
                 last_words=lambda: machine.run("tail -n 20 /var/log/docker.log", check=False).stdout,
             )
             if self.daemon_json:
@@ -269,13 +269,13 @@ class Cluster:
         engine = machine.engine
         why = message("check that Docker answers")
         try:
-            images = engine.listed(IMAGES, {"reference": WORKLOAD_IMAGE}, why=why, timeout=10).rows()
+            images = engine.list_objects(IMAGES, {"reference": WORKLOAD_IMAGE}, why=why, timeout=10).rows()
         except DaemonError as problem:
             error = read_start_error(machine) if self.daemon_json else ""
             if error:
                 return Never(message("Docker does not start on {machine}: {words}", machine=machine, words=error))
             return NotYet(message("{engine} reports: {short}", engine=engine, short=short_error(problem.stderr)))
-        if self.brings_workload and not images:
+        if self.has_workload_image and not images:
             return NotYet(message("{engine} has no image {workload} yet", engine=engine, workload=WORKLOAD_IMAGE))
         return Done(None)
 
@@ -295,9 +295,9 @@ class Cluster:
 
     def close(self) -> None:
         """Close the connections to all machines permanently."""
-        machines = (*self.machines, self.outside) if self.outside else self.machines
+        machines = (*self.machines, self.client_machine) if self.client_machine else self.machines
         for machine in machines:
-            machine.engine.end()
+            machine.engine.close_permanently()
             machine.remote.close()
 
 

@@ -24,7 +24,9 @@ def ensure_swarm_formed(cluster: Cluster) -> None:
     if view.error or {node.hostname for node in view.nodes} != {machine.name for machine in cluster.machines}:
         with trace.step("form the swarm"):
             why = message("initialise the swarm")
-            first_manager.engine.ask(lambda client: client.swarm.init(advertise_address=first_manager.address), why=why)
+            first_manager.engine.call_with_client(
+                lambda client: client.swarm.init(advertise_address=first_manager.address), why=why
+            )
             join(cluster, "manager", cluster.managers[1:], via_manager=first_manager)
             join(cluster, "worker", cluster.workers, via_manager=first_manager)
     cluster.wait_ready()
@@ -48,7 +50,9 @@ def recreate_swarm(cluster: Cluster, options: Sequence[str]) -> None:
 def join_token(via_manager: Machine, role: str, *, rotate: bool = False) -> str:
     """Return the secret join token for `role`. Raises EngineRefused if the manager has no leader."""
     why = message("rotate the {role} token", role=role) if rotate else message("read the {role} token", role=role)
-    return via_manager.engine.ask(lambda client: str(client.swarm.join_token(role, rotate=rotate)), why=why)
+    return via_manager.engine.call_with_client(
+        lambda client: str(client.swarm.join_token(role, rotate=rotate)), why=why
+    )
 
 
 def join(cluster: Cluster, role: str, machines: Sequence[Machine], *, via_manager: Machine) -> None:
@@ -62,7 +66,7 @@ def join(cluster: Cluster, role: str, machines: Sequence[Machine], *, via_manage
 
     for machine in machines:
         try:
-            machine.engine.ask(partial(join_swarm, machine), why=message("join as {role}", role=role))
+            machine.engine.call_with_client(partial(join_swarm, machine), why=message("join as {role}", role=role))
         except EngineRefused as refusal:
             if JOIN_TIMEOUT_ERROR not in refusal.stderr:
                 raise
@@ -74,11 +78,11 @@ def join(cluster: Cluster, role: str, machines: Sequence[Machine], *, via_manage
 def _poll_membership(manager: Machine, machine: Machine) -> Answer[Message]:
     view = read_manager_view(manager.engine, why=message("list the nodes that have joined"))
     is_listed = any(node.hostname == machine.name for node in view.nodes)
-    return done_if(view.describe(), holds=view.healthy() and is_listed)
+    return done_if(view.describe(), holds=view.is_healthy() and is_listed)
 
 
 def configure_raft_snapshots(via_manager: Machine, *, interval_entries: int, keep_old_snapshots: int) -> None:
     """Snapshot the Raft logs every `interval_entries`, and keep `keep_old_snapshots` old ones. Raises EngineRefused."""
     line = f"swarm update --snapshot-interval {interval_entries} --max-snapshots {keep_old_snapshots}"
     why = message("snapshot the log every {number} entries", number=interval_entries)
-    via_manager.engine.typed(line, why=why).or_raise()  # runs `docker LINE` on the machine
+    via_manager.engine.run_in_shell(line, why=why).or_raise()  # runs `docker LINE` on the machine

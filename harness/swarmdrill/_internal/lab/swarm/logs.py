@@ -12,7 +12,7 @@ class LogMark:
     """A byte offset in each machine's engine log. It stays valid when the engine is replaced, as the log is kept.
 
     Example:
-        mark = cluster.mark()
+        mark = cluster.mark_logs()
         cluster.start_docker()
         texts = mark.read_all()  # {"manager1": "time=... msg=...", ...}
     """
@@ -31,9 +31,9 @@ class LogMark:
 
     def read_all(self) -> dict[str, str]:
         """Return each engine's log since the mark, by machine name. The logs are read in parallel."""
-        return on_each(self.read_on, self.machines)
+        return on_each(self.read_since, self.machines)
 
-    def read_on(self, machine: Machine) -> str:
+    def read_since(self, machine: Machine) -> str:
         """Return one engine's log since the mark, or its whole log if the machine was not marked."""
         return machine.engine_log(self.positions.get(machine, 0))
 

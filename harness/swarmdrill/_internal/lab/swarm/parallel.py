@@ -24,16 +24,16 @@ def on_each(action: Callable[[Machine], T], machines: Sequence[Machine]) -> dict
 
     If it fails on one machine, that error is raised. If it fails on several, the errors are combined: into
     ConditionNotMet if all are of that type, otherwise into MachineErrors. Only the first is raised if all are usage
-    errors, or if all are `momentary` (refusals during an election).
+    errors, or if all are refusals during an election.
     """
     futures = run_in_parallel(action, machines)
     errors = {name: error for name, future in futures.items() if (error := future.exception())}
     if not errors:
         return {name: future.result() for name, future in futures.items()}
     failures = list(errors.values())
-    all_momentary = all(isinstance(error, ConditionNotMet) and error.momentary for error in failures)
+    all_momentary = all(isinstance(error, ConditionNotMet) and error.is_due_to_election for error in failures)
     if len(failures) == 1 or all_momentary or all(isinstance(error, UsageProblem) for error in failures):
-        raise failures[0]  # combining the errors would lose their `momentary` flag or their type
+        raise failures[0]  # combining the errors would lose `is_due_to_election` or their type
     if all(isinstance(error, ConditionNotMet) for error in failures):
         raise ConditionNotMet(join_messages(map(str, failures)))
     raise MachineErrors(errors)

@@ -53,7 +53,7 @@ OUT_OF_SEQUENCE = "update out of sequence"
 NO_DAEMON = "no daemon listens"
 CONNECTION_BROKE = "the connection broke"
 DAEMON_EXITED = "the daemon ended during the call"
-NO_ANSWER = "no answer:"  # the prefix of the error for an API request whose connection failed
+NO_ANSWER_PREFIX = "no answer:"  # the prefix of the error for an API request whose connection failed
 # Client errors that mean that the daemon did not answer. The first match applies.
 NO_ANSWER_PATTERNS = (
     NoAnswerPattern(
@@ -114,7 +114,7 @@ class EngineRefused(DaemonError, ConditionNotMet):
     """The daemon refused the call. This is evidence about Docker, not a problem of the lab."""
 
     @property
-    def momentary(self) -> bool:
+    def is_due_to_election(self) -> bool:
         """Whether the refusal is only due to an election, during which managers refuse every request."""
         return is_leaderless_error(self.stderr)
 
@@ -129,11 +129,11 @@ class EngineSilent(EngineError, LabBroken):
         return super().__new__(DaemonSilent if cls is EngineSilent else cls, machine, command, stderr)
 
     @property
-    def is_gone(self) -> bool:
+    def is_connection_failure(self) -> bool:
         """Whether the daemon was not listening or closed the connection, as opposed to a timeout."""
         causes = (NO_DAEMON, CONNECTION_BROKE, DAEMON_EXITED)
         texts = (pattern.error_text for pattern in NO_ANSWER_PATTERNS if pattern.cause in causes)
-        return any(text in self.stderr for text in (NO_ANSWER, *texts))
+        return any(text in self.stderr for text in (NO_ANSWER_PREFIX, *texts))
 
 
 class DaemonSilent(EngineSilent, DaemonError):
@@ -163,17 +163,17 @@ class Reply:
     seconds: float
 
     @property
-    def done(self) -> bool:
+    def succeeded(self) -> bool:
         return self.exit_status == 0
 
     @property
-    def warned(self) -> bool:
+    def has_stderr(self) -> bool:
         return bool(self.stderr.strip())
 
     @property
     def text(self) -> str:
         """The output on success, otherwise the engine's error in one line."""
-        return self.stdout.strip() if self.done else short_error(self.stderr or self.stdout)
+        return self.stdout.strip() if self.succeeded else short_error(self.stderr or self.stdout)
 
     def refused(self, word: str, *others: str) -> bool:
         """Whether the command failed with a message that contains `word` or one of the `others`, ignoring case.
@@ -181,11 +181,11 @@ class Reply:
         The message is needed because a command can also fail for unrelated reasons.
         """
         error = (self.stderr or self.stdout).lower()
-        return not self.done and any(each.lower() in error for each in (word, *others))
+        return not self.succeeded and any(each.lower() in error for each in (word, *others))
 
     def or_raise(self) -> str:
         """Return the output. Raises EngineRefused if the command failed."""
-        if self.done:
+        if self.succeeded:
             return self.stdout
         raise EngineRefused(self.machine, self.command.removeprefix("docker "), (self.stderr or self.stdout).strip())
 
@@ -198,7 +198,7 @@ class Reply:
         return tuple(json.loads(line) for line in self.or_raise().splitlines())
 
     def describe(self) -> Message:
-        if self.done:
+        if self.succeeded:
             return message("{machine}, {command}: done", machine=self.machine, command=self.command)
         return message(
             "{machine}, {command}: refused: {words}", machine=self.machine, command=self.command, words=self.text

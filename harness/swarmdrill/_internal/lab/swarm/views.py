@@ -21,7 +21,7 @@ class NodeView:
     state: str
     availability: str
     reachability: str  # empty for workers
-    leader: bool
+    is_leader: bool
 
     def describe(self) -> str:
         """Return the name, the state and a manager's reachability: `manager2 ready reachable`."""
@@ -39,7 +39,7 @@ class ManagerView:
     @property
     def leader(self) -> str | None:
         """The leader's host name, or None if this manager knows no leader."""
-        return next((node.hostname for node in self.nodes if node.leader), None)
+        return next((node.hostname for node in self.nodes if node.is_leader), None)
 
     def describe(self) -> Message:
         """Describe in one line the leader and every node that is not ready and reachable."""
@@ -54,7 +54,7 @@ class ManagerView:
         )
         return message("{seen}, {wrong:,}", seen=summary, wrong=unhealthy) if unhealthy else summary
 
-    def healthy(self) -> bool:
+    def is_healthy(self) -> bool:
         """Whether there is a leader and every node is ready and reachable."""
         return self.leader is not None and all(_is_healthy(node) for node in self.nodes)
 
@@ -87,7 +87,7 @@ def read_manager_view(engine: Engine, *, why: Message = VIEW_REASON) -> ManagerV
 
 def list_node_views(engine: Engine, *, why: Message) -> tuple[NodeView, ...]:
     """Return the nodes that a manager lists, sorted by host name. Raises EngineRefused if it has no leader."""
-    nodes = map(_parse_node, engine.listed(NODES, why=why, timeout=VIEW_SECONDS).rows())
+    nodes = map(_parse_node, engine.list_objects(NODES, why=why, timeout=VIEW_SECONDS).rows())
     return tuple(sorted(nodes, key=lambda node: node.hostname))
 
 
@@ -104,5 +104,5 @@ def _parse_node(row: Row) -> NodeView:
         state=row["Status"].lower(),
         availability=row["Availability"].lower(),
         reachability="reachable" if leader else manager_status,
-        leader=leader,
+        is_leader=leader,
     )

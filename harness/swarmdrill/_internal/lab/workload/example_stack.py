@@ -2,9 +2,9 @@
 
 from pathlib import Path
 
-INDEX = "backup data\n"
+INDEX_HTML = "backup data\n"
 # Verbatim from step 2.
-COMPOSE = """\
+COMPOSE_YAML = """\
 version: "3.8"
 
 services:
@@ -23,7 +23,7 @@ configs:
 """
 
 
-def write_index(directory: Path, text: str = INDEX) -> Path:
+def write_index(directory: Path, text: str = INDEX_HTML) -> Path:
     """Write index.html (step 1: `echo backup data > index.html`) and return its path."""
     path = directory / "index.html"
     path.write_text(text, encoding="utf-8")
@@ -33,5 +33,5 @@ def write_index(directory: Path, text: str = INDEX) -> Path:
 def write_compose_file(directory: Path) -> Path:
     """Write the compose file `backup.yaml` (step 2) and return its path."""
     path = directory / "backup.yaml"
-    path.write_text(COMPOSE, encoding="utf-8")
+    path.write_text(COMPOSE_YAML, encoding="utf-8")
     return path

@@ -17,7 +17,7 @@ PRIVATE_IMAGE = f"{_REGISTRY_NAME}/web:1"
 def start_registry(cluster: Cluster, node: Machine) -> Registry:
     """Start a registry that this node trusts. Raises UsageProblem if the host has no Debian mirror."""
     cluster.lab.mark_not_reusable()  # a reset does not remove the registry
-    if not cluster.brings_workload:  # the nodes do not come with the built-in image
+    if not cluster.has_workload_image:  # the nodes do not come with the built-in image
         node.run("load-workload")
     names.issue_certificate(node, [_REGISTRY_NAME])
     names.configure_name_and_trust(host=node, machine=node, addresses={_REGISTRY_NAME: node.address})

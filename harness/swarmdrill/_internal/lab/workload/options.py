@@ -32,9 +32,9 @@ def repeat_option(option: str, values: Sequence[object]) -> tuple[str, ...]:
     return tuple(word for value in values for word in (f"--{option}", str(value)))
 
 
-def key_value_options(option: str, environment: Mapping[str, str] | None) -> tuple[str, ...]:
-    """Return `--OPTION NAME=VALUE` for each item of `environment`."""
-    return repeat_option(option, [f"{name}={value}" for name, value in (environment or {}).items()])
+def key_value_options(option: str, values: Mapping[str, str] | None) -> tuple[str, ...]:
+    """Return `--OPTION NAME=VALUE` for each item of `values`."""
+    return repeat_option(option, [f"{name}={value}" for name, value in (values or {}).items()])
 
 
 def replacement_options(kind: str, replacement: MountReplacement) -> tuple[str, ...]:

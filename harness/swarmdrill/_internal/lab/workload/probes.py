@@ -95,8 +95,8 @@ class ProbeService:
         port = PORT if published and supports_vips(cluster) else None
         manager = cluster.managers[0]
         docker_arguments = f"network create --driver overlay {network}"
-        manager.engine.typed(docker_arguments, why=message("create the network of {name}", name=name)).or_raise()
-        services.create(manager, name, everywhere=True, networks=[network], port=port)
+        manager.engine.run_in_shell(docker_arguments, why=message("create the network of {name}", name=name)).or_raise()
+        services.create(manager, name, is_global=True, networks=[network], port=port)
         return cls(name, network, port)
 
     def remove(self, cluster: Cluster) -> None:
@@ -170,7 +170,7 @@ class ProbeService:
             why = message("read the process ID and address of {name}'s task", name=self)
             reply = machine.engine.docker("inspect", "--format", template, container, why=why)
             pid, _, ip_address = reply.text.partition(" ")
-            if not reply.done or not ip_address:
+            if not reply.succeeded or not ip_address:
                 return None
             self._tasks_by_container[container] = ServingTask(machine.name, int(pid), ip_address)
         return self._tasks_by_container[container]

@@ -31,7 +31,7 @@ def create(
     name: str,
     *,
     replicas: int | None = None,
-    everywhere: bool = False,
+    is_global: bool = False,
     networks: Sequence[str] = (),
     port: int | None = None,
     environment: Mapping[str, str] | None = None,
@@ -48,7 +48,7 @@ def create(
 ) -> None:
     """Create a service, by default with one nginx task. Raises EngineRefused.
 
-    `everywhere` makes it global. `port` publishes its port 80 on the ingress mesh. `volume` is mounted at /data. If
+    `is_global` makes it global. `port` publishes its port 80 on the ingress mesh. `volume` is mounted at /data. If
     `restarted`, a task that ends is replaced after `restart_delay` seconds; with `only_on_failure`, not after exit 0.
     `oom_score` sets --oom-score-adj (Docker 27.0 and later).
 
@@ -58,7 +58,7 @@ def create(
     if not restarted:
         restart_condition = ["none"]
     arguments = [
-        *options.mode_options(replicas, is_global=everywhere),
+        *options.mode_options(replicas, is_global=is_global),
         *options.repeat_option("secret", secrets),
         *options.repeat_option("config", configs),
         *options.repeat_option("network", networks),
@@ -72,7 +72,7 @@ def create(
         *options.repeat_option("oom-score-adj", [] if oom_score is None else [oom_score]),
     ]
     line = shlex.join(["service", "create", "--detach", "--no-resolve-image", "--name", name, *arguments, image])
-    machine.engine.typed(line, why=message("create service {name}", name=name)).or_raise()
+    machine.engine.run_in_shell(line, why=message("create service {name}", name=name)).or_raise()
 
 
 def read_oom_score(machine: Machine, name: str) -> int:
@@ -85,7 +85,7 @@ def read_oom_score(machine: Machine, name: str) -> int:
 
 def remove(machine: Machine, name: str) -> None:
     """Remove a service. Raises EngineRefused."""
-    machine.engine.typed(f"service rm {name}", why=message("remove service {name}", name=name)).or_raise()
+    machine.engine.run_in_shell(f"service rm {name}", why=message("remove service {name}", name=name)).or_raise()
 
 
 def update(
@@ -109,11 +109,13 @@ def rebalance(machine: Machine, name: str) -> Reply:
 
 
 def _update(machine: Machine, name: str, *arguments: str) -> Reply:
-    return machine.engine.typed(shlex.join(["service", "update", "--detach", "--no-resolve-image", *arguments, name]))
+    return machine.engine.run_in_shell(
+        shlex.join(["service", "update", "--detach", "--no-resolve-image", *arguments, name])
+    )
 
 
 def roll_back(machine: Machine, name: str) -> Reply:
-    return machine.engine.typed(f"service rollback --detach {name}")
+    return machine.engine.run_in_shell(f"service rollback --detach {name}")
 
 
 @dataclass(frozen=True)
@@ -129,7 +131,7 @@ class TaskContainer:
 def list_task_containers(machine: Machine) -> tuple[TaskContainer, ...]:
     """Return the running task containers of the machine's own engine. Raises DaemonSilent if Docker is down."""
     label_filter = {"label": "com.docker.swarm.task.id"}
-    rows = machine.engine.listed(CONTAINERS, label_filter, why=message("list the node's task containers")).rows()
+    rows = machine.engine.list_objects(CONTAINERS, label_filter, why=message("list the node's task containers")).rows()
     return tuple(TaskContainer(machine.name, each["ID"], each["Service"], each["Task"]) for each in rows)
 
 
@@ -141,7 +143,7 @@ def list_desired_task_ids(machine: Machine) -> frozenset[str]:
     """Return the ids of all tasks whose desired state is running. Raises EngineRefused if there is no leader."""
     state_filter = {"desired-state": "running"}
     why = message("list the tasks that should run")
-    return frozenset(each["ID"] for each in machine.engine.listed(TASKS, state_filter, why=why).rows())
+    return frozenset(each["ID"] for each in machine.engine.list_objects(TASKS, state_filter, why=why).rows())
 
 
 @dataclass(frozen=True)
@@ -170,7 +172,7 @@ def read_running_containers(cluster: Cluster, via_manager: Machine) -> Answer[Ru
     Returns `NotYet` if one cannot answer. Engines that the scenario stopped are skipped: a request would start them.
     """
     outage_faults = {InjectedFault.ENGINE, InjectedFault.POWER}
-    online = [machine for machine in cluster.machines if machine.taken.isdisjoint(outage_faults)]
+    online = [machine for machine in cluster.machines if machine.injected_faults.isdisjoint(outage_faults)]
     # Read the containers first, so that a task that starts between the two reads does not look orphaned.
     answers = cluster.on_each(_containers_or_error, online).values()
     if errors := [each for each in answers if isinstance(each, Message)]:
@@ -222,12 +224,12 @@ def stop_containers(cluster: Cluster, *names: str) -> None:
 def verify_stays_down(cluster: Cluster, via_manager: Machine, name: str) -> Message:
     """Check that no task of the service runs for three default restart delays. Raises ConditionNotMet."""
     poll_down = partial(poll_placement, cluster, via_manager, name, lambda placement: not placement)
-    return cluster.stays(message("{name} stays down", name=name), poll_down, seconds=15)
+    return cluster.require_stable(message("{name} stays down", name=name), poll_down, seconds=15)
 
 
 def run_global_service(cluster: Cluster, via_manager: Machine, name: str) -> None:
     """Create a global service and wait as `wait_everywhere` does. Raises EngineRefused or ConditionNotMet."""
-    create(via_manager, name, everywhere=True)
+    create(via_manager, name, is_global=True)
     wait_everywhere(cluster, via_manager, name)
 
 

@@ -22,8 +22,8 @@ from swarmdrill._internal.lab.swarm.replies import DaemonError, Reply, short_err
 from swarmdrill._internal.lab.workload.services import read_running_containers
 
 NAMESPACE_LABEL = "com.docker.stack.namespace"
-RUNNING_SECONDS = 90
-GONE_SECONDS = 60
+START_TIMEOUT_SECONDS = 90
+REMOVAL_TIMEOUT_SECONDS = 60
 
 
 @dataclass(frozen=True)
@@ -94,7 +94,7 @@ class Stack:
     def deploy(self, cluster: Cluster) -> None:
         """Run `docker stack deploy` on the first manager, without resolving images: every node has them."""
         files: list[str | Path] = [quote_compose_path(self.compose_file)]
-        cluster.client.ask(
+        cluster.client.call_with_client(
             lambda client: client.stack.deploy(self.name, files, resolve_image="never"),
             why=message("deploy the stack"),
             timeout=60,
@@ -107,7 +107,9 @@ class Stack:
 
     def remove(self, cluster: Cluster) -> None:
         """Run `docker stack rm` on the first manager, without waiting for the objects to disappear."""
-        cluster.client.ask(lambda client: client.stack.remove(self.name), why=message("remove the stack"), timeout=60)
+        cluster.client.call_with_client(
+            lambda client: client.stack.remove(self.name), why=message("remove the stack"), timeout=60
+        )
 
     def bring_up(self, cluster: Cluster) -> None:
         """Deploy the stack and wait until it runs, as one phase. Raises ConditionNotMet."""
@@ -130,7 +132,7 @@ class Stack:
 
     def _read_view(self, engine: Engine, why: Message) -> StackView:
         def list_objects(endpoint: lists.ListEndpoint) -> tuple[Row, ...]:
-            return engine.listed(endpoint, self._label_filter, why=why).rows()
+            return engine.list_objects(endpoint, self._label_filter, why=why).rows()
 
         services = list_objects(SERVICES)
         if services:
@@ -161,9 +163,9 @@ class Stack:
         restore. Returns a description of the views and the containers. Raises ConditionNotMet after 90 s (scaled).
         """
         what = message("stack {name} runs", name=self)
-        views_summary = self._wait_for_views(cluster, what, RUNNING_SECONDS, lambda view: view.is_running)
+        views_summary = self._wait_for_views(cluster, what, START_TIMEOUT_SECONDS, lambda view: view.is_running)
         what = message("containers of stack {name} run", name=self)
-        placement = cluster.wait(what, partial(self._poll_containers_run, cluster), seconds=RUNNING_SECONDS)
+        placement = cluster.wait(what, partial(self._poll_containers_run, cluster), seconds=START_TIMEOUT_SECONDS)
         return join_messages([views_summary, placement])
 
     def wait_gone(self, cluster: Cluster) -> Message:
@@ -172,15 +174,16 @@ class Stack:
         Returns a description of the managers' views. Raises ConditionNotMet with them after 60 s (scaled).
         """
         what = message("stack {name} is gone", name=self)
-        views_summary = self._wait_for_views(cluster, what, GONE_SECONDS, lambda view: view.is_gone)
+        views_summary = self._wait_for_views(cluster, what, REMOVAL_TIMEOUT_SECONDS, lambda view: view.is_gone)
         what = message("containers of stack {name} are gone", name=self)
-        cluster.wait(what, partial(self._poll_containers_gone, cluster), seconds=GONE_SECONDS)
+        cluster.wait(what, partial(self._poll_containers_gone, cluster), seconds=REMOVAL_TIMEOUT_SECONDS)
         return views_summary
 
     def _poll_containers_gone(self, cluster: Cluster) -> Answer[None]:
         why = message("list the containers of the stack")
         containers_by_machine = cluster.on_each(
-            lambda machine: machine.engine.listed(CONTAINERS, self._label_filter, why=why).rows(), cluster.machines
+            lambda machine: machine.engine.list_objects(CONTAINERS, self._label_filter, why=why).rows(),
+            cluster.machines,
         )
         descriptions = [
             message("containers still running on {machine}: {number}", machine=name, number=len(containers))
@@ -205,7 +208,7 @@ class Stack:
             return containers_poll
         try:
             why = message("list the services of the stack")
-            names = _sorted_names(cluster.client.listed(SERVICES, self._label_filter, why=why).rows())
+            names = _sorted_names(cluster.client.list_objects(SERVICES, self._label_filter, why=why).rows())
         except DaemonError as problem:
             return NotYet(problem.message)
         placements = {name: containers_poll.value.placement(name) for name in names}

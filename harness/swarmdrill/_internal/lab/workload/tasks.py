@@ -94,7 +94,9 @@ def verify_no_task_on_node(cluster: Cluster, via_manager: Machine, name: str, no
     Raises ConditionNotMet as soon as a task is assigned to the node or the manager lists no desired task.
     """
     what = message("no task of {service} is on the node that returned", service=name)
-    return cluster.stays(what, partial(poll_no_task_on_node, via_manager, name, node_id), seconds=WATCH_SECONDS)
+    return cluster.require_stable(
+        what, partial(poll_no_task_on_node, via_manager, name, node_id), seconds=WATCH_SECONDS
+    )
 
 
 def poll_tasks_stopped(via_manager: Machine, name: str, task_ids: Collection[str]) -> Answer[Message]:
@@ -171,7 +173,7 @@ def _try_command(cluster: Cluster, service: str, command: str, retry_statuses: f
     machine, container = located.value
     why = message("run the command in {service}'s container", service=service)
     try:
-        reply = machine.engine.typed(f"exec {container} {command}", why=why)
+        reply = machine.engine.run_in_shell(f"exec {container} {command}", why=why)
     except DaemonSilent as problem:
         return NotYet(problem.message)
     if reply.exit_status == 0:

@@ -10,19 +10,19 @@ from swarmdrill._internal.lab.workload.tasks import exec_in_service
 
 
 def create_volume(engine: Engine, name: str) -> None:
-    engine.ask(lambda client: str(client.volume.create(name)), why=message("create a volume"))
+    engine.call_with_client(lambda client: str(client.volume.create(name)), why=message("create a volume"))
 
 
 def remove_volume(engine: Engine, name: str) -> None:
-    engine.ask(lambda client: client.volume.remove(name), why=message("remove the volume"))
+    engine.call_with_client(lambda client: client.volume.remove(name), why=message("remove the volume"))
 
 
-def remove_when_unused(cluster: Cluster, machine: Machine, name: str) -> None:
+def remove_volume_when_unused(cluster: Cluster, machine: Machine, name: str) -> None:
     """Remove a volume once its containers are gone. Raises ConditionNotMet."""
 
     def try_remove() -> Answer[Message]:
         reply = machine.engine.docker("volume", "rm", name)
-        return done_if(reply.describe(), holds=reply.done)
+        return done_if(reply.describe(), holds=reply.succeeded)
 
     cluster.wait(message("remove the volume"), try_remove, seconds=PLACEMENT_SECONDS)
 

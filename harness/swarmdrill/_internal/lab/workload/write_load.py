@@ -1,4 +1,4 @@
-"""Generate write load on a swarm by creating configs. `engine.typed` runs `docker LINE` in the machine's shell."""
+"""Generate write load on a swarm by creating configs."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -23,7 +23,9 @@ _LARGE_FILE = "/root/large"
 
 def written_config_ids(machine: Machine) -> frozenset[str]:
     """Return the ids of the configs that the load has created. Raises EngineRefused if there is no leader."""
-    reply = machine.engine.listed(CONFIGS, {"name": CONFIG_NAME_PREFIX}, why=message("count the completed writes"))
+    reply = machine.engine.list_objects(
+        CONFIGS, {"name": CONFIG_NAME_PREFIX}, why=message("count the completed writes")
+    )
     return frozenset(row["ID"] for row in reply.rows())
 
 
@@ -31,7 +33,7 @@ def write_configs(machine: Machine, count: int) -> None:
     """Create `count` configs in sequence. Raises EngineRefused if there is no leader."""
     with trace.step("{machine} creates {count} configs", machine=machine, count=count):
         for number in range(1, count + 1):
-            machine.engine.typed(f"config create {CONFIG_NAME_PREFIX}{number} -", stdin=str(number)).or_raise()
+            machine.engine.run_in_shell(f"config create {CONFIG_NAME_PREFIX}{number} -", stdin=str(number)).or_raise()
 
 
 def write_large_configs(machine: Machine, count: int, size_bytes: int) -> None:
@@ -40,9 +42,9 @@ def write_large_configs(machine: Machine, count: int, size_bytes: int) -> None:
     machine.run(f"head --bytes={size_bytes} /dev/zero | tr '\\0' x > {_LARGE_FILE}", why=why)
     for start in range(0, count, LARGE_CONFIGS_PER_BATCH):
         batch_size = min(LARGE_CONFIGS_PER_BATCH, count - start)
-        line = f"config create large{start}-$n {_LARGE_FILE}"  # `type_often` repeats it, with $n counting from 1
+        line = f"config create large{start}-$n {_LARGE_FILE}"  # $n counts the repetitions from 1
         why = message("create {count} configs from the file", count=batch_size)
-        machine.engine.type_often(batch_size, line, why=why, timeout=BATCH_TIMEOUT_SECONDS).or_raise()
+        machine.engine.repeat_in_shell(batch_size, line, why=why, timeout=BATCH_TIMEOUT_SECONDS).or_raise()
     machine.run(f"rm {_LARGE_FILE}", why=message("release the disk space"))
 
 
@@ -51,7 +53,9 @@ def continuous_writes(cluster: Cluster, machine: Machine) -> Iterator[None]:
     """Create configs as fast as possible during the block, which begins once the first few exist."""
     with trace.step("{machine} creates configs continuously", machine=machine):
         # Repeats the command in the background until the stop file appears, and then deletes that file.
-        machine.engine.type_until(_STOP_FILE, f"config create {CONFIG_NAME_PREFIX}$n -", why=message("start the load"))
+        machine.engine.repeat_in_background(
+            _STOP_FILE, f"config create {CONFIG_NAME_PREFIX}$n -", why=message("start the load")
+        )
         try:
             has_begun = partial(_poll_load_begun, machine)
             cluster.wait(message("the load has begun"), has_begun, seconds=START_TIMEOUT_SECONDS)

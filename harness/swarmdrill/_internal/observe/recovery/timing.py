@@ -91,7 +91,7 @@ class RestartTimer:
     """
 
     def __init__(self, cluster: Cluster) -> None:
-        self.log_mark = cluster.mark()
+        self.log_mark = cluster.mark_logs()
         self._cluster = cluster
         # The start and end time of the latest stop or start command, by its `why` and then by machine name.
         self._commands: dict[Message, dict[str, tuple[float, float]]] = {STOP_REASON: {}, START_REASON: {}}
@@ -139,9 +139,9 @@ class RestartTimer:
 
     def _find_event_time(self, machine: Machine, kind: ElectionKind, now: float) -> float | None:
         """Return the time of the engine's last event of this kind, or None if there is none or its clock was moved."""
-        if InjectedFault.CLOCK in machine.taken:
+        if InjectedFault.CLOCK in machine.injected_faults:
             return None
-        events = events_since_last_start(parse_raft_events(self.log_mark.read_on(machine)))
+        events = events_since_last_start(parse_raft_events(self.log_mark.read_since(machine)))
         times = [event.time for event in events if event.kind == kind]
         start_began, _ = self._commands[START_REASON][machine.name]
         # Clamp the time, because a virtual machine's clock can differ a little from this host's.
@@ -324,7 +324,7 @@ class Recovery:
 
         Skipped while the scenario has moved the clocks, because the logs' times are then useless.
         """
-        if any(InjectedFault.CLOCK in machine.taken for machine in self._cluster.machines):
+        if any(InjectedFault.CLOCK in machine.injected_faults for machine in self._cluster.machines):
             return
         joins = parse_gossip_joins(self._cluster, self._restart_timer.log_mark.read_all())
         lines = [join.describe(self._started_at) for join in joins]

@@ -21,7 +21,7 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.parallel import on_each
 from swarmdrill._internal.observe.state import ClusterState
 
-COPY_SECONDS = 600  # the timeout for transferring one machine's files
+COPY_TIMEOUT_SECONDS = 600  # the timeout for transferring one machine's files
 # Pack at low priority, because services may be restarting meanwhile and their outage is measured.
 _PACK = "nice tar --create --sparse --gzip"
 
@@ -94,7 +94,7 @@ def _download_one(machine: Machine, paths: Sequence[str], archive: Path) -> Mach
         f'{{ {_PACK} --file=- "${{found[@]}}" || [ $? = 1 ]; }}'
     )
     archive.touch(mode=0o600)
-    machine.shell.stream(pack, stdout=archive, timeout=COPY_SECONDS)
+    machine.shell.stream(pack, stdout=archive, timeout=COPY_TIMEOUT_SECONDS)
     return MachineBackup(machine.name, files, archive if archive.stat().st_size else None)
 
 
@@ -129,7 +129,7 @@ def upload(machine: Machine, backup: MachineBackup, paths: Sequence[str], exclud
     if backup.archive:
         unpack = "tar --extract --gzip --preserve-permissions --same-owner --file=- --directory=/"
         unpack += "".join(f" --anchored --no-wildcards --exclude={shlex.quote(f'.{each}')}" for each in excluded_paths)
-        machine.shell.stream(unpack, stdin=backup.archive, timeout=COPY_SECONDS)
+        machine.shell.stream(unpack, stdin=backup.archive, timeout=COPY_TIMEOUT_SECONDS)
 
 
 @dataclass(frozen=True)

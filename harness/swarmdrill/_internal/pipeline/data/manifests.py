@@ -68,7 +68,7 @@ class ManifestSummary:
     marker_created_at: float = -math.inf
 
 
-def summarise(manifest: Path | None) -> ManifestSummary:
+def summarize_manifest(manifest: Path | None) -> ManifestSummary:
     file_count = 0
     last_write_at = marker_created_at = -math.inf
     for (entry,) in _join_by_name([manifest]):

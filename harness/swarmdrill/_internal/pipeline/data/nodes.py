@@ -26,7 +26,7 @@ from swarmdrill._internal.judge.data_model import MARKER_FILE, NodeCopy, Store
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.pipeline.data import containers
-from swarmdrill._internal.pipeline.data.manifests import summarise
+from swarmdrill._internal.pipeline.data.manifests import summarize_manifest
 
 READ_SECONDS = 1800
 _KILL_SECONDS = 30
@@ -90,7 +90,7 @@ class Scanner:
             markers = {paths[each]: f"{uuid4()}\n" for each in markable if each.name in stores_to_mark or users[each]}
         pids = {paths[store]: [self._details_of(each).pid for each in ids] for store, ids in owners.items()}
         compared_paths = sorted({path for store, path in paths.items() if store.compares_files})
-        read = partial(run_volume_files, ignore_patterns=self.ignore_patterns, markers=markers, pids=pids)
+        read = partial(run_volume_files_script, ignore_patterns=self.ignore_patterns, markers=markers, pids=pids)
         results = read(machine, compared_paths, self.manifest_directory) if compared_paths else {}
         for store, path in paths.items():
             status, manifest = results[path] if store.compares_files else ("ok", None)
@@ -124,7 +124,7 @@ class Scanner:
         # Pause the tasks so that they cannot write their data back. Ignore errors: a task may just have ended.
         if tasks:
             machine.engine.docker("pause", *tasks, why=why)
-        results = run_volume_files(machine, sorted({*paths.values()}), self.manifest_directory, wipe=True)
+        results = run_volume_files_script(machine, sorted({*paths.values()}), self.manifest_directory, wipe=True)
         if tasks:
             machine.engine.docker("kill", *tasks, why=why)
             _wait_for_killed_containers(machine, tasks, clock)
@@ -132,7 +132,7 @@ class Scanner:
         return [store.name for store, path in paths.items() if path in failed_paths]
 
 
-def run_volume_files(
+def run_volume_files_script(
     machine: Machine,
     paths: Sequence[str],
     directory: Path,
@@ -205,7 +205,9 @@ def _store_paths(
         for task in reversed(tasks)  # oldest first, so that the newest task's volume wins
         if store.is_anonymous and (mount := task.mount_of(store))
     }
-    volumes = machine.engine.listed(containers.VOLUMES, why=message("read the data")).documents() if anonymous else []
+    volumes = (
+        machine.engine.list_objects(containers.VOLUMES, why=message("read the data")).documents() if anonymous else []
+    )
     mount_points = {each["Name"]: each["Mountpoint"] for each in volumes}
     anonymous_paths = {store: mount_points[name] for store, name in anonymous.items() if name in mount_points}
     return {store: store.path for store in stores if not store.is_anonymous} | anonymous_paths
@@ -224,7 +226,7 @@ def _inspect_containers(machine: Machine, container_ids: Sequence[str]) -> dict[
 
 def describe_originals(scans: Sequence[tuple[Store, Scan]], scanner: Scanner, cluster: Cluster) -> tuple[NodeCopy, ...]:
     """Describe the copies that the next backup must save. For an empty copy, note where else its service writes."""
-    summaries = {scan.manifest: summarise(scan.manifest) for _, scan in scans}
+    summaries = {scan.manifest: summarize_manifest(scan.manifest) for _, scan in scans}
 
     def is_written_since_start(scan: Scan) -> bool:
         return summaries[scan.manifest].last_write_at >= scan.started_at

@@ -29,7 +29,7 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.pipeline.data import commands
 from swarmdrill._internal.pipeline.data.declared import DeclaredData
 from swarmdrill._internal.pipeline.data.inventory import require_listed_stores, take_inventory
-from swarmdrill._internal.pipeline.data.manifests import ReferenceManifests, compare, summarise
+from swarmdrill._internal.pipeline.data.manifests import ReferenceManifests, compare, summarize_manifest
 from swarmdrill._internal.pipeline.data.nodes import Scan, Scanner, describe_originals
 from swarmdrill._internal.pipeline.execution.roles import MachineRoles
 from swarmdrill._internal.pipeline.request.drill_file import CustomName
@@ -276,7 +276,9 @@ class DataTracker:
             if store == scan.copy.store and scan.manifest
         }
         containers_never_restarted = scan.owner_ids & self._containers_before_restore
-        is_late = bool(containers_never_restarted) or summarise(scan.manifest).marker_created_at >= scan.started_at
+        is_late = (
+            bool(containers_never_restarted) or summarize_manifest(scan.manifest).marker_created_at >= scan.started_at
+        )
         return replace(scan.copy, files=files, late=scan.copy.late or is_late)
 
     def _find_originals(self, store: Store) -> list[_Place]:

@@ -27,7 +27,7 @@ from swarmdrill._internal.pipeline.request.drill_file import Disaster, DisasterN
 
 DISASTER_SECONDS = 60
 NO_SUCH_IMAGE = "swarmdrill/no-such-image:1"
-FIRST_NEW_ADDRESS = 100  # a renamed replacement, managerN, gets this plus N as the last byte of its address
+NEW_ADDRESS_OFFSET = 100  # a renamed replacement, managerN, gets this plus N as the last byte of its address
 
 
 class TrackedData(Protocol):
@@ -60,7 +60,7 @@ class DisasterTarget:
         return candidates[0]
 
     @cached_property
-    def running_machines(self) -> Cluster:
+    def running_cluster(self) -> Cluster:
         """The machines whose engines run, with the leader first. A backup may have left other engines stopped."""
         cluster = self.roles.cluster
         pids = cluster.on_each(dockerd_pids, cluster.machines)
@@ -108,7 +108,7 @@ def _lose_worker(target: DisasterTarget) -> MachineRoles:
 def _remove_stack(target: DisasterTarget) -> MachineRoles:
     # In reverse, because a later stack may use an earlier one's network.
     for name in reversed(target.stacks):
-        Stack(name, Path()).take_away(target.running_machines)
+        Stack(name, Path()).take_away(target.running_cluster)
     return target.roles
 
 
@@ -118,7 +118,7 @@ def _remove_secrets(target: DisasterTarget) -> MachineRoles:
     tasks = {each.name: each.fields["Spec"]["TaskTemplate"] for each in target.state.objects_with_prefix("service/")}
     services_with_secrets = [name for name, task in tasks.items() if task.get("ContainerSpec", {}).get("Secrets")]
     _remove_objects(target, "service", services_with_secrets)
-    wait_for_no_orphans(target.running_machines, target.manager)
+    wait_for_no_orphans(target.running_cluster, target.manager)
     _remove_objects(target, "secret", target.object_names("secret"))
     return target.roles
 
@@ -150,12 +150,12 @@ def _apply_bad_update(target: DisasterTarget) -> MachineRoles:
         argv = ("--detach", "--no-resolve-image", f"--image={NO_SUCH_IMAGE}", *rollout_options, name)
         engine.docker("service", "update", *argv, why=message("the disaster")).or_raise()
     poll = partial(_poll_services_down, target, names)
-    target.running_machines.wait(message("no service runs its original image"), poll, seconds=DISASTER_SECONDS)
+    target.running_cluster.wait(message("no service runs its original image"), poll, seconds=DISASTER_SECONDS)
     return target.roles
 
 
 def _poll_services_down(target: DisasterTarget, names: Sequence[str]) -> Answer[None]:
-    answer = read_running_containers(target.running_machines, target.manager)
+    answer = read_running_containers(target.running_cluster, target.manager)
     if not isinstance(answer, Done):
         return answer
     running = [name for name in names if answer.value.placement(name)]
@@ -163,7 +163,7 @@ def _poll_services_down(target: DisasterTarget, names: Sequence[str]) -> Answer[
 
 
 def _leave_swarm(target: DisasterTarget) -> MachineRoles:
-    cluster = target.running_machines
+    cluster = target.running_cluster
     why = message("the disaster")
 
     def why_still_member(machine: Machine) -> Message:
@@ -173,7 +173,7 @@ def _leave_swarm(target: DisasterTarget) -> MachineRoles:
     # The leader leaves last.
     for machine in reversed(cluster.machines):
         reply = machine.engine.docker("swarm", "leave", "--force", why=why, timeout=60)
-        if not reply.done and not reply.refused("not part of a swarm", "context deadline exceeded"):
+        if not reply.succeeded and not reply.refused("not part of a swarm", "context deadline exceeded"):
             reply.or_raise()
     what = message("every machine has left the swarm")
     cluster.wait_for_each(what, why_still_member, seconds=DISASTER_SECONDS, machines=cluster.machines)
@@ -192,7 +192,7 @@ def _lose_volumes(target: DisasterTarget) -> MachineRoles:
 def _lose_registry(target: DisasterTarget) -> MachineRoles:
     assert target.registry, "the preflight check requires one"
     _empty_registry(target)
-    target.running_machines.on_each(target.registry.remove_images_from, target.running_machines.machines)
+    target.running_cluster.on_each(target.registry.remove_images_from, target.running_cluster.machines)
     return target.roles
 
 
@@ -236,7 +236,7 @@ def boot_replacements(roles: MachineRoles, replacement_names: Mapping[str, str])
     booted = Cluster.of(lab, replace(roles.cluster.clock, scale=roles.cluster.clock.scale / lab.plan().pace))
     survivors = {machine.name: machine for machine in roles.cluster.machines if machine not in lost}
     cluster = booted.of_machines([survivors.get(machine.name, machine) for machine in booted.machines])
-    cluster.outside = roles.client  # the machine outside the swarm from which it is managed
+    cluster.client_machine = roles.client  # the machine outside the swarm from which it is managed
     cluster.wait_engines([machine for machine in cluster.machines if machine.name not in survivors])
     return roles.with_replacements(cluster, roles.client, replacement_names)
 
@@ -249,7 +249,7 @@ def _plan_with_replacements(plan: Plan, replacement_names: Mapping[str, str]) ->
         name = replacement_names.get(node.name, node.name)
         if name != node.name:
             number = int(name.removeprefix("manager"))
-            node = replace(node, name=name, address=f"{prefix}.{FIRST_NEW_ADDRESS + number}")  # noqa: PLW2901
+            node = replace(node, name=name, address=f"{prefix}.{NEW_ADDRESS_OFFSET + number}")  # noqa: PLW2901
         nodes.append(node)
     return replace(plan, nodes=tuple(nodes))
 

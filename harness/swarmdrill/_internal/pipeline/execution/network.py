@@ -21,7 +21,7 @@ from swarmdrill._internal.pipeline.stacks.images import registry_of
 # Maps each host name in `lab.allow` to its addresses. It exists in the lab's directory once the firewall is up.
 _ALLOWED_NAMES_FILE = "allowed-names.json"
 _MAX_LISTED = 20
-HOW_TO_ALLOW = message("To permit a test destination, add it to lab.allow.")
+ALLOW_LIST_ADVICE = message("To permit a test destination, add it to lab.allow.")
 # DNS lookups that are not worth reporting: Docker itself looks up services that are down, and images' registries.
 _ROUTINE_LOOKUP = re.compile(rf"[^.]*|tasks\.[^.]*|(tasks\.)?{OWN_PREFIX}.*|.*\.arpa|(registry-1\.)?docker\.io")
 
@@ -86,4 +86,4 @@ def describe_blocked_connections(lab: Lab, stacks: Mapping[str, ComposeFile]) ->
     lines = [message("blocked: {target} from {nodes:,}", target=each, nodes=sorted(sources[each])) for each in sources]
     if len(lines) > _MAX_LISTED:
         lines[_MAX_LISTED:] = [message("blocked: {count} more destinations", count=len(lines) - _MAX_LISTED)]
-    return [*lines, HOW_TO_ALLOW] if lines else []
+    return [*lines, ALLOW_LIST_ADVICE] if lines else []

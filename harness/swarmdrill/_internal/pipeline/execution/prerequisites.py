@@ -22,14 +22,14 @@ from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
 from swarmdrill._internal.pipeline.request.drill_file import Drill, LoadedDrill
 from swarmdrill._internal.pipeline.request.image_archives import find_missing_layers
 from swarmdrill._internal.pipeline.stacks.binds import Bind, read_bind
-from swarmdrill._internal.pipeline.stacks.images import TRANSFER_SECONDS, name_on_host, pinned_tag
+from swarmdrill._internal.pipeline.stacks.images import TRANSFER_TIMEOUT_SECONDS, name_on_host, pinned_tag
 from swarmdrill._internal.pipeline.stacks.loading import interpolated_externals, interpolated_nodes
 from swarmdrill._internal.pipeline.stacks.placement import EMULATED_LABEL_PREFIX
 from swarmdrill._internal.pipeline.stacks.resolved import section
 from swarmdrill._internal.pipeline.stacks.substitutes import STAND_IN_IMAGE
 
 LOAD_SECONDS = 300
-PLACEHOLDER = "swarmdrill-placeholder"
+PLACEHOLDER_CONTENT = "swarmdrill-placeholder"
 _DEB_DIR = "/var/cache/swarmdrill-tools"
 
 
@@ -160,7 +160,7 @@ def load_images_and_volumes(
             if drill.drill.servers.hosts_image(image) and not is_pinned_by_digest and node != publisher:
                 continue
             reply = node.engine.docker("load", "--quiet", "--input", str(file), why=why, timeout=LOAD_SECONDS)
-            if not reply.done:
+            if not reply.succeeded:
                 raise UsageProblem(message("{file} cannot be loaded: {why}", file=image or file, why=reply.text))
             # `docker load` drops digests, so tag the image by the id that ends its output.
             if is_pinned_by_digest:
@@ -177,7 +177,7 @@ def _export_image(image: str, lab: Lab, drill: Drill) -> Path | None:
     try:
         if not file.exists():
             host = registry.provider_of_lab(lab).host
-            host.docker("save", f"--output={file}", "--", name_on_host(image, host), timeout=TRANSFER_SECONDS)
+            host.docker("save", f"--output={file}", "--", name_on_host(image, host), timeout=TRANSFER_TIMEOUT_SECONDS)
             _require_all_layers(image, file)
     except ClientFailed:
         if drill.lab.is_isolated or not lab.plan().registry:
@@ -213,10 +213,12 @@ def create_external_objects(drill: Drill, stacks: Mapping[str, ComposeFile], man
     for kind, names in (("secret", external.secrets), ("config", external.configs)):
         for name in dict.fromkeys(names):
             # Each has its own content, so that a restore which mixes them up is noticed.
-            _run_docker(manager, kind, "create", "--", name, "-", stdin=f"{PLACEHOLDER}-{name}")
+            _run_docker(manager, kind, "create", "--", name, "-", stdin=f"{PLACEHOLDER_CONTENT}-{name}")
 
 
 def _run_docker(node: Machine, *argv: str, stdin: str = "") -> None:
-    reply = node.engine.typed(shlex.join(argv), why=message("create the stack's external resources"), stdin=stdin)
-    if not reply.done:
+    reply = node.engine.run_in_shell(
+        shlex.join(argv), why=message("create the stack's external resources"), stdin=stdin
+    )
+    if not reply.succeeded:
         raise UsageProblem(message("{name}: {why}", name=shlex.join(["docker", *argv]), why=reply.text))

@@ -89,7 +89,7 @@ def provision(
                     registry.push(publisher)
                 roles.cluster.on_each(registry.remove_images_from, nodes)
         runner = steps.StepRunner(servers.step_variables(spec))
-        steps.require_steps_succeeded(runner.run("provision", spec.provision, roles, only=machines))
+        steps.require_steps_succeeded(runner.run("provision", spec.provision, roles, only_machines=machines))
 
 
 def carried_path(entry: str) -> str:
@@ -143,7 +143,9 @@ def _copy_stack(drill: Drill, compose: ComposeFile, client: Machine, *, host_mod
     unpack_files(client, pack_files(named_absolutely), "/")
     # A missing file gets a placeholder that starts with `#`: secrets must not be empty, and env files ignore it.
     missing = {name: path for path, name in absolute_paths.items() if not path.is_file()}
-    generated = {STACKS_DIRECTORY + name: f"#{prerequisites.PLACEHOLDER}-{path.name}" for name, path in missing.items()}
+    generated = {
+        STACKS_DIRECTORY + name: f"#{prerequisites.PLACEHOLDER_CONTENT}-{path.name}" for name, path in missing.items()
+    }
     files = [STACKS_DIRECTORY + _absolute(each.path) for each in compose.sources]
     model = compose.adaptation.model  # the resolved stack with the lab's changes
     # Deploy the resolved model if the original files would give other settings, bind paths or variables here.

@@ -13,7 +13,7 @@ from swarmdrill._internal.lab.swarm.replies import DaemonError
 from swarmdrill._internal.lab.swarm.views import ManagerView, NodeView, read_manager_view
 from swarmdrill._internal.pipeline.request.fields import On
 
-LEADER_WAIT_SECONDS, ANSWER_SECONDS = 30, 2
+LEADER_WAIT_SECONDS, NODE_LIST_TIMEOUT_SECONDS = 30, 2
 
 
 @dataclass(frozen=True)
@@ -106,7 +106,9 @@ def current_leader(cluster: Cluster) -> str:
 
     def ask_for_leader(machine: Machine) -> str:
         try:
-            nodes = machine.engine.listed(NODES, why=message("find the leader"), timeout=ANSWER_SECONDS).rows()
+            nodes = machine.engine.list_objects(
+                NODES, why=message("find the leader"), timeout=NODE_LIST_TIMEOUT_SECONDS
+            ).rows()
         except DaemonError:
             return ""
         return next((node["Hostname"] for node in nodes if node["ManagerStatus"] == "Leader"), "")

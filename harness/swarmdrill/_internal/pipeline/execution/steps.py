@@ -59,19 +59,19 @@ class StepRunner:
         self._variables, self._hide_commands = variables, hide_commands
 
     def run(
-        self, phase: str, steps: Sequence[Step], roles: MachineRoles, only: Sequence[Machine] | None = None
+        self, phase: str, steps: Sequence[Step], roles: MachineRoles, only_machines: Sequence[Machine] | None = None
     ) -> tuple[StepRun, ...]:
         """Run a phase's steps on the machines in `roles`. A machine on which a step fails skips the remaining steps.
 
-        A failing step raises nothing. `only` limits the steps to some machines.
+        A failing step raises nothing. `only_machines` limits the steps to some machines.
         """
         first_new_index = len(self.runs)
         failed_machines: set[str] = set()
         for step in steps:
             targets = roles.machines_for(step.on)
             machines = [machine for machine in targets if machine.name not in failed_machines]
-            if only is not None:
-                machines = [machine for machine in machines if machine in only]
+            if only_machines is not None:
+                machines = [machine for machine in machines if machine in only_machines]
             elif not machines:
                 self.add_remark(_why_skipped(step, targets))
             if not machines:

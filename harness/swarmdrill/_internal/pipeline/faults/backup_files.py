@@ -25,7 +25,7 @@ def choose_files_to_damage(backup: Sequence[StoredFile], listing: Listing = froz
     return list(sets_by_length.values())
 
 
-def may_displace(good_backup: Sequence[StoredFile], before: Listing, after: Listing) -> bool:
+def has_leftovers_beside_backup(good_backup: Sequence[StoredFile], before: Listing, after: Listing) -> bool:
     """Return whether a failed backup left a new file or directory beside a good backup that is still there.
 
     Retention that counts such leftovers as backups will delete the good one after a few more failures.

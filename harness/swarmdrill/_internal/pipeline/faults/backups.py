@@ -21,7 +21,7 @@ from swarmdrill._internal.pipeline.context import Deployment
 from swarmdrill._internal.pipeline.data.tracker import DataTracker
 from swarmdrill._internal.pipeline.execution.roles import wait_for_leader
 from swarmdrill._internal.pipeline.execution.steps import title_of
-from swarmdrill._internal.pipeline.faults.backup_files import may_displace
+from swarmdrill._internal.pipeline.faults.backup_files import has_leftovers_beside_backup
 from swarmdrill._internal.pipeline.faults.destinations import (
     Destinations,
     Listing,
@@ -192,7 +192,10 @@ class BackupRunner:
                 effect = injection.effect
                 injection.effect = message("{effect}, for {count} backups in a row", effect=effect, count=run_number)
             failed_cleanly = backup.steps.failures and backup.swarm and not backup.swarm.assess().problems
-            if not (failed_cleanly and may_displace(self.good_backups[-1].new_files, previous_listing, self._listing)):
+            if not (
+                failed_cleanly
+                and has_leftovers_beside_backup(self.good_backups[-1].new_files, previous_listing, self._listing)
+            ):
                 break
         return injection, backup
 
@@ -233,7 +236,7 @@ class BackupRunner:
             for each in context.drill.backup
             if node_down in context.roles.machines_for(each.on) and not each.allow_failure
         ]
-        runs = context.step_runner.run("backup", context.drill.backup, context.roles, only=others)
+        runs = context.step_runner.run("backup", context.drill.backup, context.roles, only_machines=others)
         return summarize_steps(runs, not_run)
 
     def _observe_backup(self, steps: StepResults, since: float, *, checks_swarm: bool = True) -> BackupObservation:
@@ -246,7 +249,7 @@ class BackupRunner:
                 swarm = check_running(self._deployment, since)
             if not swarm.assess().problems:
                 self._context.data_tracker.after_backup()
-        if self._destinations.why_unknown:
+        if self._destinations.unknown_files_reason:
             return BackupObservation(steps, swarm=swarm)
         is_unchanged = bool(self.good_backups) and self._listing == self.good_backups[-1].files.listing
         new_files = find_new_files(self._listing, previous_listing)

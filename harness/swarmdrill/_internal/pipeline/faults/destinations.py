@@ -72,13 +72,13 @@ def _resolve_paths(machine: Machine, paths: Sequence[str]) -> list[str]:
 
 
 class Destinations:
-    """The destinations of one drill. If their files cannot be known, `paths` is empty and `why_unknown` says why."""
+    """The destinations of one drill. If their files are unknown, `paths` is empty: see `unknown_files_reason`."""
 
     def __init__(self, context: DrillContext) -> None:
         self._context = context
         self._save_numbers = count(1)
         self._resolved_paths_cache: dict[tuple[str, tuple[str, ...]], list[str]] = {}
-        self.why_unknown = _why_unknown(context)
+        self.unknown_files_reason = _why_unknown(context)
         drill = context.drill
         paths: dict[DestinationKind, Sequence[str]] = {}
         if drill.keep:
@@ -90,7 +90,7 @@ class Destinations:
             paths["sftp"] = directories if directories and drill.servers.sftp.user == "root" else [home, *directories]
         if drill.servers.s3:
             paths["s3"] = [S3_MIRROR]
-        self.paths: Mapping[DestinationKind, Sequence[str]] = {} if self.why_unknown else paths
+        self.paths: Mapping[DestinationKind, Sequence[str]] = {} if self.unknown_files_reason else paths
 
     def paths_on(self, machine: Machine, kind: DestinationKind | None = None) -> list[str]:
         """Return a machine's resolved destination paths, of one `kind` or of all. They need not exist."""
@@ -181,4 +181,4 @@ def _why_unknown(context: DrillContext) -> Message:
 def _run_files_script(machine: Machine, *arguments: str) -> str:
     script = (files("swarmdrill._internal.pipeline") / "on_machines" / "backup-files").read_text(encoding="utf-8")
     command = f"cat > {_SCRIPT_PATH} && python3 -IS {_SCRIPT_PATH} {shlex.join(arguments)}"
-    return machine.shell.run_untraced(command, script, timeout=transfer.COPY_SECONDS)
+    return machine.shell.run_untraced(command, script, timeout=transfer.COPY_TIMEOUT_SECONDS)

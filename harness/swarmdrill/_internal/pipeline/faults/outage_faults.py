@@ -132,7 +132,7 @@ def _node_down(deployment: Deployment, operator: Operator, node: Machine) -> Ite
     undo = (*(f"-D {each}" for each in jumps), f"-F {_CHAIN}", f"-X {_CHAIN}")
     node.run("; ".join(f"iptables -w {each}" for each in undo), why=message("bring the node back"), check=False)
     operator.start_engines([node])
-    operator.restart_abandoned(services)  # those that Swarm may not restart by itself
+    operator.restart_stopped_services(services)  # those that Swarm may not restart by itself
 
 
 @contextmanager
@@ -164,6 +164,6 @@ def _service_down(deployment: Deployment, operator: Operator, service: str) -> I
     yield Injection(effect, stopped_services=[service])
     still_running = [text for text in cluster.on_each(why_running, cluster.machines).values() if text]
     cluster.on_each(lambda machine: machine.shell.run_untraced(f"rm {_RUNC_WRAPPER}"), cluster.machines)
-    operator.restart_abandoned([service])
+    operator.restart_stopped_services([service])
     if still_running:
         raise LabBroken(still_running[0])

@@ -57,7 +57,7 @@ class TrialResult:
             effect=trial.effect,
             findings=tuple(map(FaultFinding.from_reason, judged.violations)),
             not_checked=tuple(dict.fromkeys(skip_reasons)),
-            unknown_causes=judged.doubts,
+            unknown_causes=judged.unknown_causes,
             backup_failed=bool(trial.backup.steps.failures) if trial.backup else None,
         )
 
@@ -87,7 +87,7 @@ class FaultReport:
             disaster,
             trials=tuple(map(TrialResult.from_judgement, judgement.trials)),
             findings=tuple(dict.fromkeys(map(FaultFinding.from_reason, judgement.failures))),
-            unknown_causes=judgement.doubts,
+            unknown_causes=judgement.unknown_causes,
             assumptions=tuple(assumptions),
             not_exercised=judgement.not_exercised,
             unproven=judgement.unproven,

@@ -40,7 +40,7 @@ class Operator:
         with suppress(CommandFailed):
             self.start_engines(self._context.cluster.machines)
 
-    def restart_abandoned(self, services: Collection[str]) -> None:
+    def restart_stopped_services(self, services: Collection[str]) -> None:
         """Restart those `services` whose restart policy may leave them down. Do nothing if there is no leader."""
         cluster = self._context.cluster
         deployed = self._deployment.baseline.services or {}
@@ -74,7 +74,7 @@ class Operator:
                     engine.docker("service", "scale", "--detach", f"{name}={service.wanted}", why=why)
             observed = observation.services or {}
             fully_running = {name for name, each in observed.items() if len(each.running) >= each.wanted > 0}
-            self.restart_abandoned(set(baseline.services or {}) - fully_running)
+            self.restart_stopped_services(set(baseline.services or {}) - fully_running)
 
 
 def _unpause_containers(machine: Machine) -> None:

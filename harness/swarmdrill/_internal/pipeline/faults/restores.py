@@ -115,7 +115,7 @@ class RestoreRunner:
         first_step_index = len(context.step_runner.runs)
         began = time.time()
         steps = self._run_steps()
-        self._operator.restart_abandoned(stopped_services)  # those that Swarm may not restart by itself
+        self._operator.restart_stopped_services(stopped_services)  # those that Swarm may not restart by itself
         return self._add_lab_failures(self._observe(steps, began, expected, accepted), accepted, first_step_index)
 
     def restore_in_place(self, generations: _Generations) -> RestoreObservation:

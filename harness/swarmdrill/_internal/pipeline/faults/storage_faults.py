@@ -15,7 +15,7 @@ from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
 from swarmdrill._internal.lab.servers import s3, units
 from swarmdrill._internal.lab.swarm.machine import Machine
-from swarmdrill._internal.pipeline.backups.transfer import COPY_SECONDS
+from swarmdrill._internal.pipeline.backups.transfer import COPY_TIMEOUT_SECONDS
 from swarmdrill._internal.pipeline.context import DrillContext
 from swarmdrill._internal.pipeline.data.containers import running_containers
 from swarmdrill._internal.pipeline.execution.servers import step_variables
@@ -57,10 +57,10 @@ class _MountTargets(NamedTuple):
 
 
 def plan_full_destinations(
-    context: DrillContext, destinations: Destinations, last_files: Sequence[StoredFile]
+    context: DrillContext, destinations: Destinations, last_backup_files: Sequence[StoredFile]
 ) -> list[Injector]:
-    """Return the injectors that fill each destination. `last_files` are the last backup's. Raises NotApplicable."""
-    free_bytes = _ROOM_BYTES if max((each.size for each in last_files), default=0) > _SMALL_BACKUP_BYTES else 0
+    """Return the injectors that fill each destination. Raises NotApplicable."""
+    free_bytes = _ROOM_BYTES if max((each.size for each in last_backup_files), default=0) > _SMALL_BACKUP_BYTES else 0
     injectors: list[Injector] = []
     for kind in _destination_kinds(destinations):
         if kind == "s3":
@@ -92,8 +92,8 @@ def _raise_not_applicable(reason: Message) -> NoReturn:
 
 
 def _destination_kinds(destinations: Destinations) -> list[DestinationKind]:
-    if destinations.why_unknown:
-        raise NotApplicable(destinations.why_unknown)
+    if destinations.unknown_files_reason:
+        raise NotApplicable(destinations.unknown_files_reason)
     return [*destinations.paths]
 
 
@@ -134,7 +134,7 @@ def _reason_not_to_mount(machine: Machine, path: PurePosixPath, *, has_engine: b
 
 def _run_on_path(machine: Machine, path: str, script: str) -> str:
     with trace.polling():
-        result = machine.run(f"path={shlex.quote(path)}\n{script}", check=False, timeout=COPY_SECONDS)
+        result = machine.run(f"path={shlex.quote(path)}\n{script}", check=False, timeout=COPY_TIMEOUT_SECONDS)
     if result.exit_status:
         why = " ".join(result.stderr.split())
         raise LabBroken(message("{path} on {machine} could not be mounted: {why}", path=path, machine=machine, why=why))

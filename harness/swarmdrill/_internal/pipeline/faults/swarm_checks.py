@@ -59,11 +59,11 @@ def summarize_steps(runs: Sequence[StepRun], not_run: Sequence[Message] = ()) ->
     return StepResults((*failures, *not_run), tuple(dict.fromkeys(lines)))
 
 
-def find_lab_failures(context: DrillContext, failures: Sequence[Reason], first_run: int) -> tuple[Message, ...]:
-    """Return the lab's or Docker's problems that could explain `failures`, given the step runs from `first_run` on."""
+def find_lab_failures(context: DrillContext, failures: Sequence[Reason], first_run_index: int) -> tuple[Message, ...]:
+    """Return the lab's or Docker's problems that could explain `failures`, in the steps from `first_run_index`."""
     if not failures:
         return ()
-    health = read_drill_health(context.cluster, failures, context.step_runner.runs[first_run:])
+    health = read_drill_health(context.cluster, failures, context.step_runner.runs[first_run_index:])
     if not all(map(is_timeout, failures)):  # overload can explain only timeouts
         health = replace(health, machines=tuple(replace(each, overloaded=False) for each in health.machines))
     return find_culprit({each.cause for each in failures}, health).explanation

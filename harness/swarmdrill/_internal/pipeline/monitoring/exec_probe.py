@@ -20,9 +20,9 @@ def run(cluster: Cluster, probe: Probe, services: Collection[str]) -> tuple[str,
                 argv = ("exec", container.container_id, "sh", "-c", str(probe.exec))
                 # Do not record the output, which may be a secret.
                 reply = machine.engine.docker(*argv, why=why, recorded=False)
-                if reply.done and probe.accepts_response(reply.stdout):
+                if reply.succeeded and probe.accepts_response(reply.stdout):
                     return "", True
-                failure = "returned unexpected output" if reply.done else f"says {short_error(reply.stderr)}"
+                failure = "returned unexpected output" if reply.succeeded else f"says {short_error(reply.stderr)}"
                 problem, has_run = f"{container.container_id[:12]} on {machine.name} {failure}", True
         except DaemonError as error:
             problem = f"{machine.name} says {short_error(error.stderr)}"

@@ -36,21 +36,21 @@ MARK_PREFIX = f"{OWN_NAME_PREFIX}mark-"
 DRILL_LABEL = f"{OWN_NAME_PREFIX}drill"
 NOT_OBSERVED = "not observed"  # the error of a sample that the harness could not take, as after losing SSH
 NODE_SEPARATOR = " on "  # between a probe's name and its target machine's
-MANAGEMENT_SECONDS = 0.5  # between leader polls
-EXEC_SECONDS = 2.0  # between two runs of an exec probe, which is a command in a container
+LEADER_POLL_SECONDS = 0.5  # between leader polls
+EXEC_INTERVAL_SECONDS = 2.0  # between two runs of an exec probe, which is a command in a container
 EXEC_POLL_SECONDS = 0.5  # between checks for due exec probes
-MARK_SECONDS = 3.0  # between marks
-TASK_SECONDS = 1.0  # between listings of the running tasks
+MARK_INTERVAL_SECONDS = 3.0  # between marks
+TASK_POLL_SECONDS = 1.0  # between listings of the running tasks
 _MARK_CONTENT = b"a mark of the drill\n"
 _TASK_FILTER = {"label": "com.docker.swarm.task.id"}
 LATE_SECONDS = 1.0  # a slower response is an outage; a healthy manager answers within hundredths of a second
-ANSWER_SECONDS = 2.0  # the timeout of a request
+REQUEST_TIMEOUT_SECONDS = 2.0  # the timeout of a request
 REQUESTS_PER_SECOND = 20  # of all network probes together
 MAX_INTERVAL_SECONDS = 0.5  # between two requests to one target
 # Network probes count as stopped after this long without a sample. A response may take 2 s, or more on a busy client.
 SILENCE_SECONDS = 20
 # The same for exec probes, which try the machines in turn and can hang on one that is being replaced.
-COMMAND_SILENCE_SECONDS = 180
+EXEC_SILENCE_SECONDS = 180
 
 
 @dataclass(frozen=True)
@@ -139,7 +139,7 @@ class Monitor:
     task_samples: list[tuple[float, frozenset[str]]] = field(default_factory=list)
     # For each probe with `status: baseline`, the HTTP statuses that it returned before the first backup.
     baseline_statuses: dict[Probe, list[int]] = field(default_factory=dict)
-    timeout_seconds: float = ANSWER_SECONDS  # for a network probe
+    timeout_seconds: float = REQUEST_TIMEOUT_SECONDS  # for a network probe
     # Separate from `_write_lock`, so that a hanging mark delays no restart of the probe service.
     _restart_lock: threading.Lock = field(default_factory=threading.Lock)
 
@@ -162,7 +162,7 @@ class Monitor:
 
     def _run_probe_restarts(self) -> None:
         restarter = ProbeRestarter()
-        while not self._stop_event.wait(TASK_SECONDS * self.interval_factor):
+        while not self._stop_event.wait(TASK_POLL_SECONDS * self.interval_factor):
             manager = self._write_manager
             if manager and self._restart_lock.acquire(blocking=False):
                 try:
@@ -172,7 +172,7 @@ class Monitor:
                     self._restart_lock.release()
 
     def _poll_tasks(self) -> None:
-        while not self._stop_event.wait(self.cluster.clock.seconds(TASK_SECONDS)):
+        while not self._stop_event.wait(self.cluster.clock.seconds(TASK_POLL_SECONDS)):
             self.sample_tasks()
 
     def sample_tasks(self) -> None:
@@ -181,7 +181,9 @@ class Monitor:
         why = message("list the node's task containers")
         for machine in self.cluster.machines:
             with suppress(LabBroken, DaemonError):
-                rows = machine.engine.listed(CONTAINERS, _TASK_FILTER, why=why, timeout=ANSWER_SECONDS).rows()
+                rows = machine.engine.list_objects(
+                    CONTAINERS, _TASK_FILTER, why=why, timeout=REQUEST_TIMEOUT_SECONDS
+                ).rows()
                 running |= {each["Task"] for each in rows if not each["Service"].startswith(OWN_NAME_PREFIX)}
         self.task_samples.append((time.time(), frozenset(running)))
 
@@ -253,7 +255,7 @@ class Monitor:
         last_activity_at = max([self._network_probes_started_at, *latest_times])
         if self._network_probe_names and last_activity_at < time.time() - SILENCE_SECONDS * self.interval_factor:
             raise LabBroken(message("{machine} has stopped sending HTTP probes", machine=self.client))
-        cutoff = time.time() - COMMAND_SILENCE_SECONDS * self.interval_factor
+        cutoff = time.time() - EXEC_SILENCE_SECONDS * self.interval_factor
         stale = [name for name, answers in self.exec_samples.items() if samples[name] and answers[-1].at < cutoff]
         if stale:
             raise LabBroken(message("{probes:,} can no longer be probed", probes=stale))
@@ -288,7 +290,7 @@ class Monitor:
         return {name: [*answers] for name, answers in {**self._network_samples, **self.exec_samples}.items()}
 
     def _poll_leader(self) -> None:
-        while not self._stop_event.wait(MANAGEMENT_SECONDS * self.interval_factor):
+        while not self._stop_event.wait(LEADER_POLL_SECONDS * self.interval_factor):
             self._write_manager, problem, sent_at = self._find_manager()
             # A starting engine holds requests until its swarm is up. That time is an outage.
             if not problem and time.time() - sent_at > LATE_SECONDS * self.interval_factor:
@@ -299,9 +301,9 @@ class Monitor:
     def _run_timed_writes(self) -> None:
         """Write marks. This has its own thread, because a write hangs when the leader is lost."""
         last_mark_at = 0.0
-        while not self._stop_event.wait(MANAGEMENT_SECONDS * self.interval_factor):
+        while not self._stop_event.wait(LEADER_POLL_SECONDS * self.interval_factor):
             manager = self._write_manager
-            is_due = time.time() - last_mark_at > MARK_SECONDS * self.interval_factor
+            is_due = time.time() - last_mark_at > MARK_INTERVAL_SECONDS * self.interval_factor
             if manager and is_due and self._write_lock.acquire(blocking=False):
                 last_mark_at = time.time()
                 try:
@@ -319,7 +321,7 @@ class Monitor:
             sent_at = time.time()
             why = message("check that the swarm can be managed")
             try:
-                nodes = machine.engine.listed(NODES, why=why, timeout=ANSWER_SECONDS).rows()
+                nodes = machine.engine.list_objects(NODES, why=why, timeout=REQUEST_TIMEOUT_SECONDS).rows()
             except DaemonError as error:
                 problem = str(summarize_error(error))
                 continue
@@ -340,7 +342,7 @@ class Monitor:
         name = f"{MARK_PREFIX}{next(self._mark_numbers)}"
         began = time.time()
         why = message("make a timestamped write")
-        if machine.engine.create_config(name, _MARK_CONTENT, labels={DRILL_LABEL: "mark"}, why=why).done:
+        if machine.engine.create_config(name, _MARK_CONTENT, labels={DRILL_LABEL: "mark"}, why=why).succeeded:
             self.timed_writes.append(TimedWrite(name, began, time.time()))
 
     def _run_exec_probes(self, probes: Sequence[Probe]) -> None:
@@ -354,4 +356,4 @@ class Monitor:
                 with suppress(LabBroken):
                     problem, has_run = exec_probe.run(self.cluster, probe, self.resolve_service(str(probe.service)))
                     self.exec_samples.setdefault(self.probe_names[probe], []).append(Sample(sent_at, problem))
-                due_at[probe] = time.monotonic() + (EXEC_SECONDS * scale if has_run else 0)
+                due_at[probe] = time.monotonic() + (EXEC_INTERVAL_SECONDS * scale if has_run else 0)

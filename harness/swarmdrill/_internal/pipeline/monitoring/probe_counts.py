@@ -32,7 +32,7 @@ def find_published_port(probe: Probe, stacks: Mapping[str, ComposeFile]) -> Publ
     for stack, compose in stacks.items():
         port = compose.tcp_ports_by_number.get(port_of(probe)) if compose.tcp_ports_by_number else None
         if port:
-            return PublishedPort(f"{stack}_{port.service}", port.first, port.last, port.mesh)
+            return PublishedPort(f"{stack}_{port.service}", port.first, port.last, port.uses_routing_mesh)
     return None
 
 
@@ -63,7 +63,7 @@ def find_probe_errors(
             )
         elif port is not None and port_of(probe) == SSH_PORT:
             text = message("Port 22 of a lab node is its own SSH server. Use an exec probe.")
-        elif no_mesh_reason and port is not None and port.mesh:
+        elif no_mesh_reason and port is not None and port.uses_routing_mesh:
             text = message(
                 "port {port} is published through the ingress mesh, which does not work in this lab ({why}). "
                 "Add `publish_as_host: true` under `lab` in drill.yaml, or use --publish-as-host, `mode: host` or "
@@ -110,7 +110,9 @@ def expected_responses(
         if port is None:
             expected[name] = 1
         else:
-            nodes = cluster.machines if port.mesh and not host_mode_ports else running.placement(port.service)
+            nodes = (
+                cluster.machines if port.uses_routing_mesh and not host_mode_ports else running.placement(port.service)
+            )
             expected[name] = max(len(nodes), 1)
     return expected
 

@@ -18,7 +18,7 @@ from swarmdrill._internal.lab.swarm.engine import NO_FILTERS
 from swarmdrill._internal.lab.swarm.machine import Machine
 
 # The longest wait for the user's tasks, in seconds before scaling. Some never get their networks.
-LONGEST_WAIT_SECONDS = 15
+MAX_JOIN_WAIT_SECONDS = 15
 # While tasks keep failing, the pause between restarts doubles from Swarm's default restart delay up to this limit.
 FIRST_PAUSE_SECONDS, LONGEST_PAUSE_SECONDS = 5, 20
 _CALL_SECONDS = 10
@@ -68,7 +68,7 @@ class ProbeRestarter:
         """
         if self._missing_since is None:
             self._missing_since = time.monotonic()
-        if time.monotonic() - self._missing_since >= cluster.clock.seconds(LONGEST_WAIT_SECONDS):
+        if time.monotonic() - self._missing_since >= cluster.clock.seconds(MAX_JOIN_WAIT_SECONDS):
             return True
         were_finished_at_last_poll = self._were_joins_finished
         # A node is unknown from an election until it reconnects, and only then are its tasks replaced.
@@ -93,11 +93,11 @@ def _update_without_change(manager: Machine) -> None:
 
 
 def _list_tasks(manager: Machine, filters: Filters) -> Sequence[Document]:
-    return manager.engine.listed(TASKS.full_documents, filters, why=_WHY, timeout=_CALL_SECONDS).documents()
+    return manager.engine.list_objects(TASKS.full_documents, filters, why=_WHY, timeout=_CALL_SECONDS).documents()
 
 
 def _list_nodes(manager: Machine) -> Sequence[Row]:
-    return manager.engine.listed(NODES, why=_WHY, timeout=_CALL_SECONDS).rows()
+    return manager.engine.list_objects(NODES, why=_WHY, timeout=_CALL_SECONDS).rows()
 
 
 def _is_joining(task: Document) -> bool:

@@ -67,7 +67,7 @@ def failing_content_probes(
     return {name: service for name, service in service_by_probe.items() if name in failing}
 
 
-def pin_statuses(monitor: Monitor) -> list[Message]:
+def pin_baseline_statuses(monitor: Monitor) -> list[Message]:
     """From now on, require the current status of each `status: baseline` probe. Return a note for each."""
 
     def poll_statuses(probe: Probe) -> Answer[list[int]]:

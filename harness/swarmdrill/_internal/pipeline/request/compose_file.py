@@ -20,12 +20,12 @@ _MAX_PORT = 65535
 
 @dataclass(frozen=True)
 class PublishedPort:
-    """A service's port range, `first` to `last`. With `mesh` (the ingress routing mesh), every node listens on it."""
+    """A service's port range, `first` to `last`. With `uses_routing_mesh`, every node listens on it."""
 
     service: str
     first: int
     last: int
-    mesh: bool
+    uses_routing_mesh: bool
     udp: bool = False
 
 
@@ -70,12 +70,16 @@ class ComposeFile:
             if not (first.isdecimal() and (last or first).isdecimal()):
                 return None
             mesh = port.get("mode", "ingress") != "host"
-            return PublishedPort(service, int(first), int(last or first), mesh=mesh, udp=port.get("protocol") == "udp")
+            return PublishedPort(
+                service, int(first), int(last or first), uses_routing_mesh=mesh, udp=port.get("protocol") == "udp"
+            )
         match = _SHORT_PORT.fullmatch(self.expand_variables(port))
         if not match:
             return None
         first, last, _target, protocol = match.groups(default="")
-        return PublishedPort(service, int(first), int(last or first), mesh=True, udp=protocol.lower() == "udp")
+        return PublishedPort(
+            service, int(first), int(last or first), uses_routing_mesh=True, udp=protocol.lower() == "udp"
+        )
 
     def expand_variables(self, value: object) -> str:
         return interpolate(str(value), self.variables)
@@ -140,7 +144,7 @@ def expand_port_entry(port: object) -> list[dict[str, Any]]:
     return [{"published": number, **each} for number, each in zip(parse_port_range(published), cycle(targets))]
 
 
-def read_services(path: Path) -> YamlFile:
+def read_compose_yaml(path: Path) -> YamlFile:
     """Parse a whole Compose file. Raises UsageProblem if it is not YAML, or `services` is missing or malformed."""
     file = read_yaml(path)
     if not isinstance(file.data, dict) or not isinstance(file.data.get("services"), dict) or not file.data["services"]:
@@ -156,7 +160,7 @@ def read_services(path: Path) -> YamlFile:
 
 def read_compose(path: Path, variables: Mapping[str, str]) -> ComposeFile:
     """Load a `ComposeFile`. Raises UsageProblem if it is invalid, or references a file that does not exist."""
-    file = read_services(path)
+    file = read_compose_yaml(path)
     compose = ComposeFile(file, variables)
     try:
         missing = next((each for each in compose.referenced_files() if not each.is_file()), None)

@@ -29,7 +29,7 @@ class ProcedureClass(Protocol):
 ProcedureLoader = Callable[[str], ProcedureClass]
 
 
-def load_python_procedure(drill: LoadedDrill, by_name: ProcedureLoader) -> ProcedureClass | None:
+def load_python_procedure(drill: LoadedDrill, load_by_name: ProcedureLoader) -> ProcedureClass | None:
     """Create the drill's Python procedure; None if the drill has steps. Its module runs on this host.
 
     Raises UsageProblem, with the drill's line, if the class does not exist or cannot be instantiated.
@@ -39,7 +39,7 @@ def load_python_procedure(drill: LoadedDrill, by_name: ProcedureLoader) -> Proce
         return None
     file, _, class_name = name.rpartition(":")
     try:
-        return _load_from_file(drill.resolve_path(file), class_name) if file else by_name(name)
+        return _load_from_file(drill.resolve_path(file), class_name) if file else load_by_name(name)
     except UsageProblem as problem:
         raise drill.file.error_at(("procedure",), problem.message) from None
 

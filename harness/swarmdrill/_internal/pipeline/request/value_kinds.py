@@ -179,7 +179,7 @@ class Slot:
 
 def declared_objects(files: Sequence[YamlFile]) -> dict[str, list[str]]:
     """Return the keys of the top-level networks, volumes, secrets and configs."""
-    paths = [where for file in files for where in file.places if len(where) == 2]
+    paths = [where for file in files for where in file.positions if len(where) == 2]
     keys = {kind: [str(key) for top, key in paths if top == kind] for kind in _OBJECT_KINDS}
     keys["networks"].append("default")
     return keys

@@ -156,7 +156,7 @@ def find_port_conflicts(stacks: Mapping[str, ResolvedStack]) -> Iterator[Message
     """Yield an error for each ingress port that a second service publishes."""
     owners: dict[tuple[int, bool], str] = {}  # service names by (port, is UDP)
     for name, stack in stacks.items():
-        for port in (each for each in stack.ports() if each.mesh):
+        for port in (each for each in stack.ports() if each.uses_routing_mesh):
             service = f"{name}_{port.service}"
             owner = owners.setdefault((port.first, port.udp), service)
             if owner != service:

@@ -18,7 +18,7 @@ from swarmdrill._internal.lab.swarm.cluster import WORKLOAD_IMAGE
 from swarmdrill._internal.pipeline.request.drill_file import Login
 from swarmdrill._internal.pipeline.stacks.placement import MAX_MANAGERS, MAX_WORKERS, lab_nodes
 
-TRANSFER_SECONDS = 1800
+TRANSFER_TIMEOUT_SECONDS = 1800
 JOB_IMAGES_VARIABLE = "SWARMDRILL_JOB_IMAGES"
 _LAB_MACHINES = {"client", *lab_nodes(MAX_MANAGERS, MAX_WORKERS, {})}
 _HUB = "docker.io"
@@ -129,7 +129,7 @@ def name_on_host(image: str, host: Host) -> str:
     return pinned_tag(image) if "@" in image and canonical_image(image) in job_images(host) else image
 
 
-def archived_images(archive: Path) -> dict[str, tuple[str, ...]] | None:
+def read_archived_volume_paths(archive: Path) -> dict[str, tuple[str, ...]] | None:
     """Return the VOLUME paths in a `docker save` archive by image name and id, or None if it cannot be listed."""
     with suppress(tarfile.TarError, OSError, EOFError, ValueError, LookupError, TypeError):
         manifest, volumes = _read_archive(archive)
@@ -176,7 +176,7 @@ def pull(images: Iterable[str], host: Host, logins: Sequence[Login], environment
                 Path(config, "config.json").write_text(json.dumps({"auths": auths}), encoding="utf-8")
             options = [f"--config={config}"] if login else []
             try:
-                host.docker(*options, "pull", "--quiet", "--", image, timeout=TRANSFER_SECONDS)
+                host.docker(*options, "pull", "--quiet", "--", image, timeout=TRANSFER_TIMEOUT_SECONDS)
             except ClientFailed as error:
                 errors[image] = error.stderr
     return errors

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from swarmdrill._internal.base.documents.yaml_file import read_yaml
-from swarmdrill._internal.pipeline.request.compose_file import ComposeFile, read_services
+from swarmdrill._internal.pipeline.request.compose_file import ComposeFile, read_compose_yaml
 from swarmdrill._internal.pipeline.request.drill_file import Drill, External, LoadedDrill, NodeSection, StackFile
 from swarmdrill._internal.pipeline.request.variables import find_uses, interpolate
 from swarmdrill._internal.pipeline.stacks.resolved import ResolvedStack, resolve
@@ -12,7 +12,7 @@ from swarmdrill._internal.pipeline.stacks.resolved import ResolvedStack, resolve
 
 def load_stack(drill: LoadedDrill, entry: StackFile, environment: Mapping[str, str]) -> ResolvedStack:
     """Read and resolve a stack. Only the variables that it uses are taken from `environment`. Raises UsageProblem."""
-    sources = [read_services(drill.resolve_path(entry.file))]
+    sources = [read_compose_yaml(drill.resolve_path(entry.file))]
     sources += [read_yaml(drill.resolve_path(each)) for each in entry.overrides]
     placeholders = drill.drill.external.variables
     exported = {use.name: environment[use.name] for use in find_uses(sources) if use.name in environment}

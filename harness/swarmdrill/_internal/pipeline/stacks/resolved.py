@@ -98,7 +98,7 @@ def _locate(sources: Sequence[YamlFile], key_path: KeyPath, problem: Message) ->
     """Prefix a message with the location of `key_path` in the last file that has it, or else its nearest parent."""
     for length in range(len(key_path), 0, -1):
         for source in reversed(sources):
-            if key_path[:length] in source.places:
+            if key_path[:length] in source.positions:
                 return source.error_at(key_path, problem).message
     return sources[0].error_at(key_path, problem).message
 
@@ -163,7 +163,7 @@ def _absent_env_files(source: YamlFile, variables: Mapping[str, str], directory:
 def _forbidden_keys(sources: Sequence[YamlFile]) -> Iterator[Message]:
     """Locate the keys behind Docker's "forbidden properties" error, which names none."""
     for source in sources:
-        for key_path in source.places:
+        for key_path in source.positions:
             match key_path:
                 case ("services", _, str(key)) if key in _UNSUPPORTED_KEYS:
                     text = message("Stacks do not support {key}. Use {other}.", key=key, other=_UNSUPPORTED_KEYS[key])
@@ -173,7 +173,7 @@ def _forbidden_keys(sources: Sequence[YamlFile]) -> Iterator[Message]:
 def _deepest_key_in_error(sources: Sequence[YamlFile], error: str) -> KeyPath:
     error = error.replace("(root) Additional property ", "").replace(" Additional property ", ".")
     words = {word.strip(":'\"") for word in error.split()}
-    named = (key_path for each in sources for key_path in each.places if ".".join(map(str, key_path)) in words)
+    named = (key_path for each in sources for key_path in each.positions if ".".join(map(str, key_path)) in words)
     return max(named, key=len, default=())
 
 

@@ -57,7 +57,7 @@ class ClusterSubject:
     def names(self) -> tuple[str, ...]:
         return tuple(machine.name for machine in self._cluster.managers)
 
-    def observe_leader(self) -> LeaderState:
+    def look(self) -> LeaderState:
         """Wait until all managers agree, and return the leader and the names of the marker configs.
 
         After a restore of all managers, also check the swarm's objects against the backups.
@@ -72,7 +72,7 @@ class ClusterSubject:
         markers = frozenset(name.split("_")[0] for name in wait_for_same_configs(self._cluster))
         return LeaderState(leader.name, markers)
 
-    def apply_change(self, step: Action) -> None:
+    def make(self, step: Action) -> None:
         """Apply a change: deploy a stack, or create a config, with the name `step.mark`."""
         if step.kind is ActionKind.DEPLOY:
             Stack(step.mark, self._compose_file).deploy(self._cluster)
@@ -90,7 +90,7 @@ class ClusterSubject:
         if running:
             self._cluster.stop_docker(machines)
         self._cluster.on_each(copy, machines)
-        self._backup = Backup.together([self._backup, read_backup_from(BACKUP_DIR, machines)])
+        self._backup = Backup.merge([self._backup, read_backup_from(BACKUP_DIR, machines)])
         if running:
             self._cluster.start_docker(machines)
             self._cluster.leader()  # waits for an election
@@ -110,12 +110,12 @@ class ClusterSubject:
 
     def start(self) -> Mapping[str, LogPosition]:
         """Start Docker on all managers, and return the Raft log positions that they report."""
-        self._logs_at_start = self._cluster.mark(self._cluster.managers)
+        self._logs_at_start = self._cluster.mark_logs(self._cluster.managers)
         self._procedure.steps.start(self._cluster)
         positions = restart_analysis.wait_for_raft_starts(self._cluster, self._logs_at_start).positions
         return {name: position.to_log_position(state_name="") for name, position in positions.items()}
 
-    def read_panics(self) -> str:
+    def panicked(self) -> str:
         """Return the panics in the dockerd logs since all managers were last started."""
         panics = {
             name: [event.message for event in parse_raft_events(text) if event.kind is ElectionKind.PANIC]

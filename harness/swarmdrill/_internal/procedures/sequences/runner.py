@@ -24,10 +24,10 @@ class SequenceSubject(Protocol):
     def names(self) -> tuple[str, ...]:
         """The names of all managers."""
 
-    def observe_leader(self) -> LeaderState:
+    def look(self) -> LeaderState:
         """Wait until all managers are ready and agree; return the leader and the marks in their state."""
 
-    def apply_change(self, step: Action) -> None:
+    def make(self, step: Action) -> None:
         """Create the object named by the step's mark, by deploying a stack or making a simple change."""
 
     def back_up(self, names: Sequence[str], running: bool) -> None:
@@ -42,7 +42,7 @@ class SequenceSubject(Protocol):
     def start(self) -> Mapping[str, LogPosition]:
         """Start all managers without waiting for a leader. Return their log positions, with `state_name` empty."""
 
-    def read_panics(self) -> str:
+    def panicked(self) -> str:
         """Return the managers' panic messages since the start, or an empty string."""
 
     def restart_leader(self) -> None:
@@ -87,7 +87,7 @@ class _StepRunner:
     def __init__(self, subject: SequenceSubject, model: RaftModel) -> None:
         self._subject, self._model = subject, model
         try:
-            self._expected_states = ExpectedStates(subject.names, subject.observe_leader().leader)
+            self._expected_states = ExpectedStates(subject.names, subject.look().leader)
         except ConditionNotMet as problem:  # no step has run yet
             raise LabBroken(message("the cluster is not ready to begin: {problem}", problem=problem)) from problem
         self._is_running = True
@@ -105,13 +105,13 @@ class _StepRunner:
         subject, expected = self._subject, self._expected_states
         match step.kind:
             case ActionKind.CHANGE | ActionKind.DEPLOY:
-                subject.apply_change(step)
-                expected.record_change(step.mark, subject.observe_leader())
+                subject.make(step)
+                expected.record_change(step.mark, subject.look())
             case ActionKind.BACK_UP:
                 expected.record_backup(step.managers)
                 subject.back_up(step.managers, self._is_running)
                 if self._is_running:
-                    expected.check_after_election(subject.observe_leader())
+                    expected.check_after_election(subject.look())
             case ActionKind.STOP:
                 subject.stop()
                 self._is_running = False
@@ -123,16 +123,16 @@ class _StepRunner:
                 self._start()
             case ActionKind.RESTART_LEADER:
                 subject.restart_leader()
-                observed = subject.observe_leader()
+                observed = subject.look()
                 expected.check_after_election(observed, stopped_manager=expected.last_observation.leader)
 
     def _start(self) -> None:
         prediction = self._expected_states.predict(self._subject.start(), self._model)
         trace.observe(message("what the model allows"), prediction.reasoning)
         try:
-            observed = self._subject.observe_leader()
+            observed = self._subject.look()
         except ConditionNotMet as problem:
-            if panic := self._subject.read_panics():
+            if panic := self._subject.panicked():
                 raise ConditionNotMet(quoted(panic), str(problem)) from problem
             # The model may predict that the leader can commit nothing. A timeout is then no contradiction.
             if ReplicaFate.STUCK in {outcome.fate for outcome in prediction.possible_outcomes}:

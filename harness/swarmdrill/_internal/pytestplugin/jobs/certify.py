@@ -84,13 +84,12 @@ def test_disaster(
     """Deploys the user's stack, runs the backup twice, causes the disaster, runs the restore and checks the result."""
     drill_request = _load_request(pytestconfig)
     cluster.lab.mark_not_reusable()  # a procedure can change anything on a machine
-    # `outside` is the client: the machine outside the swarm from which the swarm is managed.
-    assert cluster.outside is not None, "the lab was booted without a client"
+    assert cluster.client_machine is not None, "the lab was booted without a client"
     python_procedure = load_python_procedure(drill_request.drill, loading.load_procedure)
-    drill_request = replace(drill_request, coded=python_procedure, environment=process_environment())
+    drill_request = replace(drill_request, python_procedure=python_procedure, environment=process_environment())
     job = job_of(pytestconfig)  # None if pytest was started directly, not by `swarmdrill certify`
     try:
-        outcome = run_drill(drill_request, disaster, cluster, cluster.outside)
+        outcome = run_drill(drill_request, disaster, cluster, cluster.client_machine)
     except UsageProblem as problem:
         if isinstance(problem, StackRefused) and job:
             job.is_refused = True  # skips the remaining disasters

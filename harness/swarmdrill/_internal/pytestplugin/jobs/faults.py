@@ -24,13 +24,13 @@ def test_faults(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     """Runs the user's backup under each fault, and checks its exit code, the swarm, the next backup and the restore."""
     job = job_of(pytestconfig)
     assert job, "only `swarmdrill certify` starts this scenario"
-    assert cluster.outside is not None, "the lab was booted without a client"
+    assert cluster.client_machine is not None, "the lab was booted without a client"
     cluster.lab.mark_not_reusable()  # a procedure can change anything on a machine, so the lab is never reused
     procedure = load_python_procedure(job.request.drill, loading.load_procedure)
-    request = replace(job.request, coded=procedure, environment=process_environment())
+    request = replace(job.request, python_procedure=procedure, environment=process_environment())
     disaster = choose_disaster(request)
     try:
-        outcome = run_fault_drill(request, disaster, cluster, cluster.outside)
+        outcome = run_fault_drill(request, disaster, cluster, cluster.client_machine)
     except UsageProblem as problem:
         report = FaultReport(DrillVerdict.UNKNOWN, disaster, unknown_causes=(str(problem),))
         job.results.append(FaultOutcome(report, bad_request=str(problem)))

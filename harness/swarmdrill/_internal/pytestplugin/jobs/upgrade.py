@@ -8,7 +8,7 @@ from swarmdrill._internal.base import locations
 from swarmdrill._internal.base.errors import ClaimRefuted, LabBroken
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.settings import process_environment
-from swarmdrill._internal.commands.upgrade.decision import ADVICE, decide
+from swarmdrill._internal.commands.upgrade.decision import ADVICE_BY_CAUSE, decide
 from swarmdrill._internal.commands.upgrade.job import PLUGIN_NAME, UpgradeJob
 from swarmdrill._internal.commands.upgrade.outcome import Decision
 from swarmdrill._internal.commands.upgrade.run import rehearse_upgrade
@@ -31,26 +31,26 @@ def test_upgrade(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     request = job.request
     assert isinstance(request, UpgradeJob)
     cluster.lab.mark_not_reusable()  # a reset cannot undo an upgrade
-    assert cluster.outside is not None, "the lab was booted without a client"
+    assert cluster.client_machine is not None, "the lab was booted without a client"
     python_procedure = load_python_procedure(request.drill, loading.load_procedure)
     drill_request = DrillRequest(
         request.drill,
         request.stacks,
         request.publish_as_host,
-        coded=python_procedure,
+        python_procedure=python_procedure,
         environment=process_environment(),
     )
     # The run fills in these results. Add them first, so that the findings so far survive a lab failure.
     results = request.results
     job.results.append(results)
     try:
-        rehearse_upgrade(drill_request, cluster, cluster.outside, results)
+        rehearse_upgrade(drill_request, cluster, cluster.client_machine, results)
     finally:
         blocked_notes = network.describe_blocked_connections(cluster.lab, drill_request.stacks)
         # A swarm that was restored from a real backup calls production addresses, but has no drill file
         # that could allow them. So drop the advice on how to allow them.
         if results.plan.swarm_copy:
-            blocked_notes = [each for each in blocked_notes if each != network.HOW_TO_ALLOW]
+            blocked_notes = [each for each in blocked_notes if each != network.ALLOW_LIST_ADVICE]
         results.notes.not_covered += blocked_notes
         refusal = results.ending.refusal
         if refusal and blocked_notes:  # the blocked connections may explain the refusal
@@ -63,5 +63,5 @@ def test_upgrade(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     decision = decide(results)
     if decision.verdict is not Decision.GO:
         text = message("{verdict}: {reasons:;}", verdict=decision.verdict.value, reasons=decision.reasons)
-        advice = "\n".join(advice_lines({cause: ADVICE[cause] for cause in decision.causes}))
+        advice = "\n".join(advice_lines({cause: ADVICE_BY_CAUSE[cause] for cause in decision.causes}))
         raise ClaimRefuted(text, advice) if decision.verdict is Decision.NO_GO else LabBroken(text)

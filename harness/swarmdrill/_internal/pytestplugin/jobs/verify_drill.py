@@ -16,9 +16,9 @@ def test_real_backup(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     """Runs the drill's restore steps on a real backup, on empty and isolated machines, and checks the result."""
     job = job_of(pytestconfig)
     assert job, "only `swarmdrill verify --drill` starts this scenario"
-    assert cluster.outside is not None, "the lab was booted without a client"
+    assert cluster.client_machine is not None, "the lab was booted without a client"
     cluster.lab.mark_not_reusable()  # it will hold production data, so it is never reused
-    outcome = restore_real_backup(job.request, cluster, cluster.outside)
+    outcome = restore_real_backup(job.request, cluster, cluster.client_machine)
     job.results.append(outcome)
     if outcome.bad_request:
         raise UsageProblem(outcome.bad_request)

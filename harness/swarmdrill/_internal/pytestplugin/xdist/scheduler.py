@@ -87,7 +87,7 @@ class UnitScheduling(LoadScheduling):
         unfinished = self.node2pending.pop(node)
         if self.collection is None:  # nothing is assigned yet
             return None
-        if unfinished and not self._remote.prepare_restart(node, self.collection[unfinished[0]]):
+        if unfinished and not self._remote.begins_again(node, self.collection[unfinished[0]]):
             del unfinished[0]  # the item that was running already has an outcome
         self.pending[:0] = unfinished  # at the front
         for each in self.nodes:

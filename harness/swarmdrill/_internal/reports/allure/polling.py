@@ -16,7 +16,7 @@ class PendingStep:
     """An Allure step that is kept or omitted once the outcome of its test is known."""
 
     result: Any  # Allure's `TestStepResult`
-    optional: bool  # omit the step from a passing test, unless it has children or attachments
+    is_optional: bool  # omit the step from a passing test, unless it has children or attachments
     attach: Callable[[], None] | None = None  # writes the step's attachment; called only if the step is kept
 
 
@@ -71,7 +71,7 @@ class PollingFilter:
             self._filter(step, keep_all=keep_all)
             pending = self._pending.pop(id(step), None)
             has_content = step.steps or step.attachments
-            if pending and pending.optional and not has_content and not keep_all:
+            if pending and pending.is_optional and not has_content and not keep_all:
                 continue
             if pending and pending.attach:
                 pending.attach()

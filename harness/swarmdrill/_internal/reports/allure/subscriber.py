@@ -99,7 +99,7 @@ class AllureReport:
         result = self._add_step(event.step, _step_name(event.title), event.at)
         if result is not None:
             enclosing = self._open_steps.get(event.step)
-            pending = self._polling_filter.defer(PendingStep(result, optional=False))
+            pending = self._polling_filter.defer(PendingStep(result, is_optional=False))
             root_id = enclosing.root_id if enclosing else event.id
             self._open_steps[event.id] = _OpenStep(result, root_id, pending, is_phase=event.phase)
 
@@ -108,7 +108,7 @@ class AllureReport:
         if wait := self._open_steps.get(event.step):
             wait.has_waited = True
             for command in wait.commands:
-                command.optional = True
+                command.is_optional = True
 
     def _on_step_finished(self, event: events.StepFinished) -> None:
         open_step = self._open_steps.get(event.id)
@@ -122,7 +122,7 @@ class AllureReport:
                 command.result.status = AllureStatus.PASSED
             # If all commands of a plain step are omitted as polling, omit the step too. Phases and waits always stay.
             is_plain = not (open_step.is_phase or open_step.has_waited)
-            open_step.pending.optional = is_plain and bool(open_step.result.steps)
+            open_step.pending.is_optional = is_plain and bool(open_step.result.steps)
         if event.error:
             open_step.result.statusDetails = model2.StatusDetails(message=_printable(event.error))
         # Commands of parallel threads arrive in the order in which they ended.
@@ -136,7 +136,7 @@ class AllureReport:
         previous = enclosing.last_command_by_machine.get(event.machine) if enclosing else None
         if previous is not None and previous.signature == signature:
             previous.repeat_count += 1
-            previous.pending.optional = previous.pending.optional and event.polling
+            previous.pending.is_optional = previous.pending.is_optional and event.polling
             previous.pending.result.name = _command_name(event, previous.repeat_count)
             previous.pending.result.stop = _milliseconds(event.at)
             return
@@ -146,7 +146,7 @@ class AllureReport:
         result.stop = _milliseconds(event.at)
         result.status = _command_status(event.exit_status)
         attach = partial(_attach, result, message("command and output"), _command_text(event))
-        pending = self._polling_filter.defer(PendingStep(result, optional=event.polling, attach=attach))
+        pending = self._polling_filter.defer(PendingStep(result, is_optional=event.polling, attach=attach))
         if enclosing:
             enclosing.commands.append(pending)
             enclosing.last_command_by_machine[event.machine] = _RepeatedCommand(signature, pending)

@@ -18,7 +18,7 @@ from swarmdrill._internal.reports.results.cells import CellFinding, ClaimRow
 from swarmdrill._internal.reports.results.evidence import TrialCounts
 from swarmdrill._internal.reports.results.matrix import Matrix
 
-FILE = "claims-before.toml"  # the snapshot, beside docs/claims.md
+SNAPSHOT_FILE = "claims-before.toml"  # the snapshot, beside docs/claims.md
 _EMPTY_CELL = "\N{EN DASH}"
 
 
@@ -44,7 +44,7 @@ class ClaimsSnapshot:
 
 def read_claims_snapshot(docs: Path) -> ClaimsSnapshot:
     """Read the snapshot in the directory `docs`. Raises UsageProblem if it is invalid."""
-    return read_toml(docs / FILE, TypeAdapter(ClaimsSnapshot))
+    return read_toml(docs / SNAPSHOT_FILE, TypeAdapter(ClaimsSnapshot))
 
 
 def changes_section(matrix: Matrix, snapshot: ClaimsSnapshot) -> list[str]:
@@ -56,9 +56,10 @@ def changes_section(matrix: Matrix, snapshot: ClaimsSnapshot) -> list[str]:
         for id_, earlier in snapshot.claims.items()
         if id_ not in current
     ]
+    added = current.keys() - snapshot.claims.keys()
     introduction = (
         f"Against this page at commit {code(snapshot.commit)} of {escape_text(snapshot.date)}, before the checks were "
-        f"corrected ([{FILE}]({FILE})): {len(current.keys() - snapshot.claims.keys())} added, {len(dropped)} dropped. "
+        f"corrected ([{SNAPSHOT_FILE}]({SNAPSHOT_FILE})): {len(added)} added, {len(dropped)} dropped. "
         "Both sides count all engines and machines together, unless the current results differ consistently by "
         "version. Only current evidence counts as now. A finding can change because its scenario is stricter, its "
         "claim was reworded, or other trials were drilled."
@@ -93,7 +94,7 @@ def _describe_change(row: ClaimRow, earlier: SnapshotClaim | None) -> str:
 def _describe_current(row: ClaimRow) -> str:
     """Describe the current result as one total, or per lab setup if the setup alone determines the result."""
     kind = row.claim.kind
-    tested_cells = [cell for cell in row.cells if cell.counts.seen]
+    tested_cells = [cell for cell in row.cells if cell.counts.evidence_count]
     if row.finding is CellFinding.VARIED and all(cell.counts.is_unanimous for cell in tested_cells):
         lines = [
             f"{_describe_finding(kind, cell.finding, cell.counts)} on {labels.column_name(cell.column)}"
@@ -101,7 +102,7 @@ def _describe_current(row: ClaimRow) -> str:
         ]
     else:
         lines = [_describe_finding(kind, row.finding, sum((cell.counts for cell in tested_cells), TrialCounts()))]
-    return "<br>".join(escape_text(line) for line in (*lines, labels.workarounds(row.workarounds)) if line)
+    return "<br>".join(escape_text(line) for line in (*lines, labels.describe_workarounds(row.workarounds)) if line)
 
 
 def _describe_earlier(earlier: SnapshotClaim) -> str:
@@ -111,4 +112,4 @@ def _describe_earlier(earlier: SnapshotClaim) -> str:
 
 def _describe_finding(kind: str, finding: CellFinding, counts: TrialCounts) -> str:
     word = labels.finding_sign(kind, finding).word  # such as "held" or "reproduced"
-    return f"{word}, {labels.format_counts(kind, counts)}" if counts.seen else word
+    return f"{word}, {labels.format_counts(kind, counts)}" if counts.evidence_count else word

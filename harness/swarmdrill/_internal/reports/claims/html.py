@@ -128,8 +128,8 @@ def explain_row(row: ClaimRow) -> str:
 
 def describe_evidence(row: ClaimRow) -> str:
     """Return e.g. "12 trials in 3 scenarios", or "none yet"."""
-    scenarios = {scenario.name for cell in row.cells for scenario in cell.scenarios if scenario.counts.seen}
-    trials = sum(cell.counts.seen for cell in row.cells)
+    scenarios = {scenario.name for cell in row.cells for scenario in cell.scenarios if scenario.counts.evidence_count}
+    trials = sum(cell.counts.evidence_count for cell in row.cells)
     if not trials:
         return message("none yet")
     scenario_count = pluralize(len(scenarios), "scenario")
@@ -142,8 +142,8 @@ def cells_for_engine(row: ClaimRow, engine: str) -> list[Cell]:
 
 def group_by_finding(cells: list[Cell]) -> list[list[Cell]]:
     """Group the cells with current evidence by finding. Fall back to outdated evidence, then to the first cell."""
-    with_current = [cell for cell in cells if cell.counts.seen]
-    with_outdated = [cell for cell in cells if cell.outdated.seen]
+    with_current = [cell for cell in cells if cell.counts.evidence_count]
+    with_outdated = [cell for cell in cells if cell.outdated_counts.evidence_count]
     groups: dict[tuple[CellFinding, bool], list[Cell]] = {}
     for cell in with_current or with_outdated or cells[:1]:
         groups.setdefault((cell.finding, cell.unexpected), []).append(cell)

@@ -75,7 +75,7 @@ def _cell(cell: Cell) -> json_models.CellEntry:
         counts=_counts(cell.counts),
         held_share_95=_round_interval(cell.interval),
         scenarios=tuple(_scenario(scenario) for scenario in cell.scenarios),
-        outdated=_counts(cell.outdated),
+        outdated=_counts(cell.outdated_counts),
         mended=dict(cell.workarounds),
     )
 
@@ -85,7 +85,7 @@ def _scenario(scenario: ScenarioEvidence) -> json_models.ScenarioEntry:
         name=scenario.name,
         title=scenario.title,
         counts=_counts(scenario.counts),
-        held_share_95=_round_interval(scenario.counts.interval) if scenario.counts.seen else None,
+        held_share_95=_round_interval(scenario.counts.interval) if scenario.counts.evidence_count else None,
         reason=scenario.reason,
         command=scenario.command,
         sightings=tuple(_observation(observation) for observation in scenario.observations),

@@ -71,12 +71,12 @@ def format_counts(kind: str, counts: TrialCounts) -> str:
 
     For a refuted claim, the first number counts the refutations. A known issue always counts its reproductions.
     """
-    if counts.is_unanimous or not counts.seen:
+    if counts.is_unanimous or not counts.evidence_count:
         number = counts.refuted if kind == "claim" and counts.refuted else counts.held
-        return message("{held} of {seen}", held=number, seen=counts.seen)
+        return message("{held} of {seen}", held=number, seen=counts.evidence_count)
     if kind == "claim":
-        return message("held in {held} of {seen}", held=counts.held, seen=counts.seen)
-    return message("seen in {held} of {seen}", held=counts.held, seen=counts.seen)
+        return message("held in {held} of {seen}", held=counts.held, seen=counts.evidence_count)
+    return message("seen in {held} of {seen}", held=counts.held, seen=counts.evidence_count)
 
 
 def format_interval(interval: tuple[float, float]) -> str:
@@ -89,23 +89,23 @@ def format_interval(interval: tuple[float, float]) -> str:
 
 def describe_interval(cell: Cell) -> str:
     """Return a cell's confidence interval, "by scenario" if several scenarios give mixed results, or ""."""
-    if not cell.counts.seen:
+    if not cell.counts.evidence_count:
         return ""
     return format_interval(cell.interval) if cell.interval else message("by scenario")
 
 
-def outdated(kind: str, cell: Cell) -> str:
+def describe_outdated(kind: str, cell: Cell) -> str:
     """Describe the outdated finding if it differs from the current one: "outdated: held, 6 of 6".
 
     Trials are outdated if the scenario or claim has changed since they ran.
     """
     if not cell.differs_from_outdated:
         return ""
-    word = finding_sign(kind, cells.classify_counts(cell.outdated)).word
-    return message("outdated: {word}, {tally}", word=word, tally=format_counts(kind, cell.outdated))
+    word = finding_sign(kind, cells.classify_counts(cell.outdated_counts)).word
+    return message("outdated: {word}, {tally}", word=word, tally=format_counts(kind, cell.outdated_counts))
 
 
-def workarounds(trials_by_issue: Mapping[str, int]) -> str:
+def describe_workarounds(trials_by_issue: Mapping[str, int]) -> str:
     """Describe the trials that needed a workaround: "2 of them after a workaround for libnetwork#1765", or ""."""
     parts = (
         message("{number} of them after a workaround for {trouble}", number=number, trouble=issue)
@@ -123,10 +123,10 @@ def describe_result(kind: str, counts: TrialCounts) -> str:
 
 def describe_unknown(counts: TrialCounts) -> str:
     """Return e.g. "1 unknown" if some trials gave evidence and others no verdict, otherwise ""."""
-    return message("{unknown} unknown", unknown=counts.unknown) if counts.seen and counts.unknown else ""
+    return message("{unknown} unknown", unknown=counts.unknown) if counts.evidence_count and counts.unknown else ""
 
 
-def failures(matrix: Matrix) -> str:
+def describe_failures(matrix: Matrix) -> str:
     """Describe how many current and outdated trials failed or broke.
 
     A scenario is often changed after it fails, which outdates that trial. The current trials alone would look too good.
@@ -152,7 +152,7 @@ def _count_failures(runs: Iterable[StoredRun]) -> Message:
 def describe_uncompared(matrix: Matrix) -> str:
     """Say how many cells that are expected to vary cannot be compared with earlier results; "" if there are none."""
     all_cells = (cell for row in matrix.rows for cell in row.cells)
-    varying = [cell for cell in all_cells if cell.expected is Outcome.VARIED and cell.counts.seen]
+    varying = [cell for cell in all_cells if cell.expected is Outcome.VARIED and cell.counts.evidence_count]
     number = sum(cell.has_too_few_to_compare for cell in varying)
     if not number:
         return ""
@@ -232,7 +232,7 @@ def describe_provenance(row: ClaimRow) -> str:
         parts.append(message("No stored run has that observation."))
     if row.never_varied:
         parts.append(message("Never seen to vary: no stored run has the opposite outcome."))
-        if row.varying_counts.seen:
+        if row.varying_counts.evidence_count:
             result = describe_result(row.claim.kind, row.varying_counts)
             parts.append(message("All stored trials, including outdated ones: {found}.", found=result))
         parts.append(message("The variation is assumed, not observed."))

@@ -74,7 +74,7 @@ def _summary_lines(matrix: Matrix) -> list[str]:
     lines.append(line.rstrip())
     if matrix.runs:
         reasons = " [Current ones, with reasons](#trials-that-failed-or-broke)." if matrix.failures else ""
-        lines.append(f"- **{labels.failures(matrix)}.**{reasons}")
+        lines.append(f"- **{labels.describe_failures(matrix)}.**{reasons}")
     constant = [row for row in matrix.rows if row.never_varied]
     if constant:
         names = ", ".join(claim_link(row.claim.id) for row in constant)
@@ -123,20 +123,20 @@ def _version_change_table(matrix: Matrix, columns: list[Column]) -> list[str]:
 
 
 def _has_evidence(cell: Cell) -> bool:
-    return bool(cell.counts.seen or cell.outdated.seen)
+    return bool(cell.counts.evidence_count or cell.outdated_counts.evidence_count)
 
 
 def _describe_cell(row: ClaimRow, cell: Cell) -> str:
     """Return e.g. "~ varies, held in 7 of 12" with the interval. The symbol links to the evidence."""
     text = claim_link(row.claim.id, text=str(labels.finding_sign(row.claim.kind, cell.finding)))
-    if cell.counts.seen:
+    if cell.counts.evidence_count:
         text += f", {labels.format_counts(row.claim.kind, cell.counts)}"
-    elif not cell.outdated.seen and (reason := labels.short_reason(cell)):
+    elif not cell.outdated_counts.evidence_count and (reason := labels.short_reason(cell)):
         text += f" ({escape_text(reason)})"
     if interval := labels.describe_interval(cell):
         text += f" ({interval})"
-    notes = [labels.workarounds(cell.workarounds), labels.describe_unknown(cell.counts)]
-    notes.append(labels.outdated(row.claim.kind, cell))
+    notes = [labels.describe_workarounds(cell.workarounds), labels.describe_unknown(cell.counts)]
+    notes.append(labels.describe_outdated(row.claim.kind, cell))
     for note in filter(None, notes):
         text += f"; {escape_text(note)}"
     return text + (" **unexpected**" if cell.unexpected else "")
@@ -157,7 +157,7 @@ def _evidence_section(matrix: Matrix, row: ClaimRow) -> list[str]:
     if uncompared:
         where = escape_text("; ".join(uncompared))
         lines += ["", f"Not compared on {where}: the trials are too few, or are the reference for later ones."]
-    evidence = [(cell, scenario) for cell in row.cells for scenario in cell.scenarios if scenario.counts.seen]
+    evidence = [(cell, scenario) for cell in row.cells for scenario in cell.scenarios if scenario.counts.evidence_count]
     head = ["on", "scenario", "found", "observed, newest first"]
     if evidence:
         lines += ["", *table(head, [_evidence_row(row, cell, scenario) for cell, scenario in evidence])]
@@ -166,12 +166,19 @@ def _evidence_section(matrix: Matrix, row: ClaimRow) -> list[str]:
         commands = {scenario.name: best_commands[scenario.name] for _, scenario in evidence}
         lines += ["", "Repeat it:", "", "```sh", *commands.values(), "```"]
     outdated = ((cell, scenario) for cell in row.cells for scenario in cell.outdated_scenarios)
-    outdated_rows = [_evidence_row(row, cell, scenario) for cell, scenario in outdated if scenario.counts.seen]
+    outdated_rows = [
+        _evidence_row(row, cell, scenario) for cell, scenario in outdated if scenario.counts.evidence_count
+    ]
     if outdated_rows:
         lines += ["", "Outdated, from an earlier revision:", "", *table(head, outdated_rows)]
     columns_by_reason: dict[str, list[str]] = {}
     for cell in row.cells:
-        if cell.reason and not claim.out_of_reach and not cell.column.is_version_change and not cell.outdated.seen:
+        if (
+            cell.reason
+            and not claim.out_of_reach
+            and not cell.column.is_version_change
+            and not cell.outdated_counts.evidence_count
+        ):
             columns_by_reason.setdefault(cell.reason, []).append(labels.column_name(cell.column))
     for reason, columns in columns_by_reason.items():
         lines += ["", f"Not checked on {escape_text('; '.join(columns))}: {escape_prose(reason)}."]
@@ -189,6 +196,6 @@ def _evidence_row(row: ClaimRow, cell: Cell, scenario: ScenarioEvidence) -> list
             date = escape_text(labels.run_date(observation.run))
             newest_by_outcome.setdefault(observation.outcome, f"{word}: {observed} ({date})")
     name = f"{escape_text(scenario.title or scenario.name)}<br>{code(scenario.name)}"
-    notes = labels.workarounds(scenario.workarounds), labels.describe_unknown(scenario.counts)
+    notes = labels.describe_workarounds(scenario.workarounds), labels.describe_unknown(scenario.counts)
     result = "; ".join(filter(None, [labels.describe_result(kind, scenario.counts), *notes]))
     return [escape_text(labels.column_name(cell.column)), name, result, "<br>".join(newest_by_outcome.values())]

@@ -18,7 +18,7 @@ _LEGEND = (
 
 def as_markdown(matrix: Matrix) -> str:
     """Return one row per claim, with the same anchors as the full page."""
-    lines = ["# Claims", "", GENERATED_NOTICE, "", _LEGEND, "", f"{labels.failures(matrix)}."]
+    lines = ["# Claims", "", GENERATED_NOTICE, "", _LEGEND, "", f"{labels.describe_failures(matrix)}."]
     lab_setups = [escape_text(labels.column_name(column)) for column in matrix.columns if not column.is_version_change]
     if lab_setups:
         lines.append(f"Stored runs cover: {'; '.join(lab_setups)}.")
@@ -31,7 +31,7 @@ def as_markdown(matrix: Matrix) -> str:
 def _table_row(row: ClaimRow) -> list[str]:
     claim = row.claim
     held = sum(cell.counts.held for cell in row.cells)
-    trials = sum(cell.counts.seen for cell in row.cells)  # only those with a verdict
+    trials = sum(cell.counts.evidence_count for cell in row.cells)  # only those with a verdict
     exception_ids = claim.written.narrowed  # the claims that cover this one's counterexamples
     exceptions = f" (Exceptions: {escape_text(', '.join(exception_ids))}.)" if exception_ids else ""
     result = str(labels.finding_sign(claim.kind, row.finding)) + (" †" if claim.written.hindsight else "")

@@ -46,13 +46,13 @@ def as_markdown(matrix: Matrix) -> str:
 def _user_case_row(row: ClaimRow) -> list[str]:
     """Return the row of a user-reported case. Either "held" or "refuted" may confirm the user's report."""
     id_ = row.claim.id
-    findings = [_describe_finding(cell, cell.counts) for cell in row.cells if cell.counts.seen]
+    findings = [_describe_finding(cell, cell.counts) for cell in row.cells if cell.counts.evidence_count]
     outdated = (cell for cell in row.cells if cell.differs_from_outdated)
-    findings += [f"outdated: {_describe_finding(cell, cell.outdated)}" for cell in outdated]
+    findings += [f"outdated: {_describe_finding(cell, cell.outdated_counts)}" for cell in outdated]
     case = f"{claim_link(id_, 'claims.md')} {USER_REPORTED_CASES[id_]}: {escape_prose(row.claim.text)}"
     scenarios = [scenario for cell in row.cells for scenario in (*cell.scenarios, *cell.outdated_scenarios)]
-    with_verdicts = [scenario for scenario in scenarios if scenario.counts.seen]
-    most_tried = max(with_verdicts, key=lambda scenario: scenario.counts.seen, default=None)
+    with_verdicts = [scenario for scenario in scenarios if scenario.counts.evidence_count]
+    most_tried = max(with_verdicts, key=lambda scenario: scenario.counts.evidence_count, default=None)
     results = "<br>".join(findings) or _explain_not_tried(row)
     return [case, results, code(most_tried.command) if most_tried else "\N{EN DASH}"]
 
@@ -69,7 +69,7 @@ def _describe_issue(row: ClaimRow) -> str:
 def _describe_results(row: ClaimRow) -> str:
     """Describe where an issue was reproduced and where not, outdated results last, or else why it was not tried."""
     current = [(cell, cell.counts) for cell in row.cells]
-    outdated = [(cell, cell.outdated) for cell in row.cells if cell.differs_from_outdated]
+    outdated = [(cell, cell.outdated_counts) for cell in row.cells if cell.differs_from_outdated]
     parts = [*_describe_reproductions(current), *(f"outdated: {line}" for line in _describe_reproductions(outdated))]
     return "<br>".join(parts) or _explain_not_tried(row)
 
@@ -83,11 +83,13 @@ def _explain_not_tried(row: ClaimRow) -> str:
 
 def _describe_reproductions(cells: list[tuple[Cell, TrialCounts]]) -> list[str]:
     """List the lab setups that reproduced the issue (its claim `held`), with counts, and those that did not."""
-    reproduced = [f"{_column_name(cell)} ({counts.held} of {counts.seen})" for cell, counts in cells if counts.held]
+    reproduced = [
+        f"{_column_name(cell)} ({counts.held} of {counts.evidence_count})" for cell, counts in cells if counts.held
+    ]
     not_reproduced = [
-        f"{_column_name(cell)} ({pluralize(counts.seen, 'trial')})"
+        f"{_column_name(cell)} ({pluralize(counts.evidence_count, 'trial')})"
         for cell, counts in cells
-        if counts.seen and not counts.held
+        if counts.evidence_count and not counts.held
     ]
     columns_by_result = {"**reproduced**": reproduced, "**not reproduced**": not_reproduced}
     return [f"{result} on {'; '.join(columns)}" for result, columns in columns_by_result.items() if columns]

@@ -28,7 +28,7 @@ class CellFinding(StrEnum):
 
 
 def classify_counts(counts: TrialCounts) -> CellFinding:
-    if not counts.seen:
+    if not counts.evidence_count:
         return CellFinding.NOT_CHECKED
     if not counts.is_unanimous:
         return CellFinding.VARIED
@@ -91,7 +91,7 @@ class Cell:
         return sum((scenario.counts for scenario in self.scenarios), TrialCounts())
 
     @property
-    def outdated(self) -> TrialCounts:
+    def outdated_counts(self) -> TrialCounts:
         return sum((scenario.counts for scenario in self.outdated_scenarios), TrialCounts())
 
     @property
@@ -106,7 +106,7 @@ class Cell:
     @property
     def differs_from_outdated(self) -> bool:
         """Whether outdated evidence exists and its finding differs from the current one, which may be "not checked"."""
-        return self.outdated.seen > 0 and classify_counts(self.outdated) is not self.finding
+        return self.outdated_counts.evidence_count > 0 and classify_counts(self.outdated_counts) is not self.finding
 
     @property
     def depends_on_scenario(self) -> bool:
@@ -114,7 +114,7 @@ class Cell:
 
         Such variation comes from the circumstances, not from chance, so there is no share of trials to estimate.
         """
-        with_evidence = [scenario.counts for scenario in self.scenarios if scenario.counts.seen]
+        with_evidence = [scenario.counts for scenario in self.scenarios if scenario.counts.evidence_count]
         return self.finding is CellFinding.VARIED and all(counts.is_unanimous for counts in with_evidence)
 
     @property
@@ -123,13 +123,13 @@ class Cell:
 
         None if the result varies and comes from several scenarios: different experiments have no common share.
         """
-        with_evidence = [scenario.counts for scenario in self.scenarios if scenario.counts.seen]
+        with_evidence = [scenario.counts for scenario in self.scenarios if scenario.counts.evidence_count]
         return self.counts.interval if len(with_evidence) == 1 or self.counts.is_unanimous else None
 
     @property
     def has_too_few_to_compare(self) -> bool:
         """Whether the claim is expected to vary, and has trials but too few to test them against that expectation."""
-        return self.expected is Outcome.VARIED and self.counts.seen > 0 and not self.compared_scenarios
+        return self.expected is Outcome.VARIED and self.counts.evidence_count > 0 and not self.compared_scenarios
 
     @property
     def unexpected(self) -> bool:
@@ -185,8 +185,8 @@ class ClaimRow:
         outdated = [cell.outdated_scenarios for cell in reversed(self.cells)]
         candidates: list[ScenarioEvidence] = []
         for scenarios in current + outdated:
-            with_evidence = [each for each in scenarios if each.counts.seen]
-            candidates += sorted(with_evidence, key=lambda each: -each.counts.held / each.counts.seen)
+            with_evidence = [each for each in scenarios if each.counts.evidence_count]
+            candidates += sorted(with_evidence, key=lambda each: -each.counts.held / each.counts.evidence_count)
         if self.claim.kind == "trouble":  # a known issue, for which "held" means reproduced
             candidates.sort(key=lambda each: each.counts.held == 0)
         return candidates
@@ -195,7 +195,7 @@ class ClaimRow:
     def varying_counts(self) -> TrialCounts:
         """The counts of all trials, current or outdated, in the columns where the claim is expected to vary."""
         varying = (cell for cell in self.cells if cell.expected is Outcome.VARIED)
-        return sum((cell.counts + cell.outdated for cell in varying), TrialCounts())
+        return sum((cell.counts + cell.outdated_counts for cell in varying), TrialCounts())
 
     @property
     def never_varied(self) -> bool:

@@ -15,7 +15,7 @@ from swarmdrill._internal.reports.results.precedence import find_workarounds_use
 from swarmdrill._internal.reports.results.records import RunRecord, ScenarioRecord
 
 MAX_OBSERVATIONS_SHOWN = 3  # distinct ones per outcome, newest first; the rest are only counted
-SIGNIFICANCE_LEVEL = 0.05  # for each of the two comparisons in `share_differs`
+SIGNIFICANCE_LEVEL = 0.05  # for each of the two comparisons in `outcome_rate_differs`
 # A fixed reference set, the "first campaign": all runs that started between these times, whatever they found.
 REFERENCE_FROM, REFERENCE_UNTIL = "2026-12-25T18:00:00Z", "2026-12-27T00:00:00Z"
 RunRecordPairs = Sequence[tuple[RunRecord, ScenarioRecord]]
@@ -37,19 +37,19 @@ class TrialCounts:
         return TrialCounts(*(getattr(self, field.name) + getattr(other, field.name) for field in fields(TrialCounts)))
 
     @property
-    def seen(self) -> int:
+    def evidence_count(self) -> int:
         """The number of trials that count as evidence."""
         return self.held + self.refuted + self.varied
 
     @property
     def is_unanimous(self) -> bool:
         """Whether there is evidence, and it is either all "held" or all "refuted"."""
-        return self.seen > 0 and self.seen in (self.held, self.refuted)
+        return self.evidence_count > 0 and self.evidence_count in (self.held, self.refuted)
 
     @property
     def interval(self) -> tuple[float, float]:
         """The 95 % confidence interval of the share of trials in which the claim holds."""
-        return wilson_interval(self.held, self.seen)
+        return wilson_interval(self.held, self.evidence_count)
 
 
 @dataclass(frozen=True)
@@ -84,7 +84,7 @@ class ScenarioEvidence:
     workarounds: Mapping[str, int] = field(default_factory=dict)
 
 
-def share_differs(
+def outcome_rate_differs(
     claim: str, current: RunRecordPairs, stored: RunRecordPairs, reference_ids: Sequence[str]
 ) -> bool | None:
     """Whether the claim's share in the `current` trials differs significantly from its share in earlier trials.
@@ -110,13 +110,13 @@ def _compare_shares(claim: str, earlier: RunRecordPairs, later: RunRecordPairs) 
     if not earlier or not later:
         return None
     before, after = collect_evidence(claim, earlier).counts, collect_evidence(claim, later).counts
-    if not before.seen or not after.seen:
+    if not before.evidence_count or not after.evidence_count:
         return None
 
     def is_significant(held: int) -> bool:
-        return fisher_p_value(before.held, before.seen, held, after.seen) < SIGNIFICANCE_LEVEL
+        return fisher_p_value(before.held, before.evidence_count, held, after.evidence_count) < SIGNIFICANCE_LEVEL
 
-    has_enough_trials = is_significant(held=0) or is_significant(held=after.seen)
+    has_enough_trials = is_significant(held=0) or is_significant(held=after.evidence_count)
     return is_significant(after.held) if has_enough_trials else None
 
 
@@ -156,7 +156,7 @@ def collect_evidence(claim: str, records: RunRecordPairs) -> ScenarioEvidence:
         counts=counts,
         observations=shown,
         unlisted_trials=sum(each.trial_count for each in observations.values() if each not in shown),
-        reason="" if counts.seen else newest_reason,
+        reason="" if counts.evidence_count else newest_reason,
         command=rerun_command(newest_run, newest.name, newest.procedure),
         workarounds=dict(sorted(workarounds.items())),
     )

@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from swarmdrill._internal.base.settings import PROCEDURES
 from swarmdrill._internal.reports.results.cells import Cell, ClaimRow, Column
 from swarmdrill._internal.reports.results.claims import Claim
-from swarmdrill._internal.reports.results.evidence import RunRecordPairs, collect_evidence, share_differs
+from swarmdrill._internal.reports.results.evidence import RunRecordPairs, collect_evidence, outcome_rate_differs
 from swarmdrill._internal.reports.results.ledger import EvidenceStatus, LedgerEntry
 from swarmdrill._internal.reports.results.precedence import trial_verdict
 from swarmdrill._internal.reports.results.records import RunRecord, ScenarioRecord, StoredRun
@@ -69,7 +69,7 @@ def build_matrix(claims: Iterable[Claim], ledger: Iterable[LedgerEntry], procedu
         current = _records_by_scenario(claim, records, scenario_names)
         outdated = _records_by_scenario(claim, outdated_by_column.get(column, ()), outdated_names)
         result = _build_cell(claim, column, current, outdated)
-        if result.counts.seen:
+        if result.counts.evidence_count:
             return result
         passed = sum(record.name in scenario_names and record.status == "passed" for _, record in records)
         return replace(result, reason=_explain_not_checked(claim, result, passed))
@@ -140,7 +140,7 @@ def _build_cell(
 ) -> Cell:
     # Compare how often the claim holds with earlier runs. None means that there are too few trials.
     differs_by_scenario = {
-        name: share_differs(claim.id, records, [*outdated.get(name, ()), *records], claim.written.runs)
+        name: outcome_rate_differs(claim.id, records, [*outdated.get(name, ()), *records], claim.written.runs)
         for name, records in current.items()
     }
     return Cell(
@@ -170,6 +170,6 @@ def _explain_not_checked(claim: Claim, cell: Cell, passed_count: int) -> str:
     if passed_count:
         times = "time" if passed_count == 1 else "times"
         return f"did not arise: its scenarios passed {passed_count} {times} without reaching it"
-    if cell.outdated.seen:
+    if cell.outdated_counts.evidence_count:
         return "outdated evidence only: its scenarios changed since"
     return "no scenario that checks it was run here"

@@ -21,7 +21,7 @@ def shipped_durations(provider: str) -> Mapping[str, float]:
     return by_provider.get(provider, {})
 
 
-def as_json(runs_dir: Path) -> str:
+def generate_durations_json(runs_dir: Path) -> str:
     """Generate the content of `DURATIONS_FILE` from the runs in `runs_dir`."""
     by_provider = {}
     for provider in PROVIDERS:

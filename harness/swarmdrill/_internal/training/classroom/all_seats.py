@@ -24,7 +24,7 @@ from swarmdrill._internal.training.classroom.roster import SWARMDRILL_COMMAND, C
 MIB_PER_MACHINE = 128
 SEAT_TIMEOUT_SECONDS = 1800
 # Boots already queue for CPUs. This only limits the number of waiting processes.
-MAX_PARALLEL = 4
+MAX_PARALLEL_SEATS = 4
 
 
 def prepare_host(settings: Settings, seat_count: int, labs_to_start: int) -> None:
@@ -44,7 +44,7 @@ def run_for_each_seat(
     class_roster: ClassRoster, seats: Sequence[Seat], *argv: str
 ) -> Iterator[tuple[Seat, ProgramResult]]:
     """Run `swarmdrill` with these arguments for each seat, a few at a time. A failure does not stop the others."""
-    with ThreadPoolExecutor(MAX_PARALLEL) as pool:
+    with ThreadPoolExecutor(MAX_PARALLEL_SEATS) as pool:
         yield from pool.map(lambda seat: (seat, _run_for(class_roster, seat, *argv)), seats)
 
 
@@ -70,7 +70,7 @@ def start_for_each_seat(
         for name in pending_seats:
             notices.post_notice(name, "starting", notice_seconds)
         time.sleep(notice_seconds)
-        with ThreadPoolExecutor(MAX_PARALLEL) as pool:
+        with ThreadPoolExecutor(MAX_PARALLEL_SEATS) as pool:
             yield from pool.map(start, class_roster.seats)
     finally:
         for name in pending_seats:
@@ -87,7 +87,7 @@ def remove_class() -> int:
         roster.roster_file().unlink()
         terminate_marked_processes(mark)
     labs = [lab for lab in list_labs() if lab.belongs_to_trainee]
-    with ThreadPoolExecutor(MAX_PARALLEL) as pool:
+    with ThreadPoolExecutor(MAX_PARALLEL_SEATS) as pool:
         for future in [pool.submit(_remove_lab, lab) for lab in labs]:
             future.result()
     remove_if_owned(locations.classroom_directory())

@@ -25,7 +25,7 @@ from swarmdrill._internal.training.demo.narration import EXPLANATIONS
 from swarmdrill._internal.training.demo.pages import Page
 from swarmdrill._internal.training.demo.recordings import RecordedRun
 
-SCRIPT = Path(__file__).with_name("page") / "scrubber.js"
+SLIDER_SCRIPT = Path(__file__).with_name("page") / "scrubber.js"
 # The total size of the pictures, chosen to keep a lesson below 2 MB.
 MAX_PICTURE_BYTES = 1_300_000
 _ANSWERS: Mapping[Outcome, Message] = {
@@ -56,7 +56,7 @@ class LessonScene:
 def render_lesson(run: RecordedRun, pages: Sequence[Page], claims: Mapping[str, Claim], language: str) -> str:
     """Render the lesson in the language of `pages`. The output is deterministic."""
     timeline = ScenarioTimeline(run.events)
-    script = SCRIPT.read_text(encoding="utf-8")
+    script = SLIDER_SCRIPT.read_text(encoding="utf-8")
     environment = templates.create_environment("swarmdrill._internal.training.demo", "page", language)
     return environment.get_template("lesson.html").render(
         run=run,

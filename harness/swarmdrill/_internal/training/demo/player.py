@@ -64,7 +64,7 @@ class PageCursor:
             self._choice_by_page_index[self.position] = number
         return is_option
 
-    def text(self, page_index: int, width: int) -> list[str]:
+    def render_page(self, page_index: int, width: int) -> list[str]:
         """Return the lines of the page at index `page_index`. An answer page also says whether the viewer was right."""
         page = self.pages[page_index]
         choice = None
@@ -83,7 +83,7 @@ def play(cursor: PageCursor, seconds_per_page: float | None, first_step: int = 0
     has_page = cursor.seek(first_step)
     while has_page:
         width = shutil.get_terminal_size(fallback=(110, 30)).columns
-        print(*cursor.text(cursor.position, width), sep="\n", flush=True)
+        print(*cursor.render_page(cursor.position, width), sep="\n", flush=True)
         if seconds_per_page is None:
             has_page = _handle_input(cursor)
         else:

@@ -142,7 +142,7 @@ class DemoScreen(App[None]):
         for index in range(max(cursor.position - SHOWN_PAGES, 0), cursor.position + 1):
             highlight = "bold #f0e442" if cursor.pages[index].kind is PageKind.QUESTION else "bold"
             # The machine table has its own widget.
-            lines = [line for line in cursor.text(index, self.size.width) if not line.startswith(TABLE_PREFIX)]
+            lines = [line for line in cursor.render_page(index, self.size.width) if not line.startswith(TABLE_PREFIX)]
             story.append("".join(f"{line}\n" for line in lines), highlight if index == cursor.position else "")
         story.append(localized(self._shell_notice), _ALERT_STYLE)
         explanation = Text("\n".join(map(localized, self._explanation())))

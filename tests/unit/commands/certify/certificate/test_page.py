@@ -19,7 +19,7 @@ from swarmdrill._internal.commands.certify.certificate.document import (
 )
 from swarmdrill._internal.judge.reasons import DrillVerdict, Severity
 from swarmdrill._internal.judge.results import BeforeAfter, NotChecked
-from swarmdrill._internal.pipeline.measurements import Measurement, Spread, median_and_range
+from swarmdrill._internal.pipeline.measurements import Measurement, MedianAndRange, median_and_range
 from swarmdrill._internal.pipeline.outcome import Costs, DrillOutcome, Outage, StoredPhase, StoredReason
 from swarmdrill._internal.pipeline.request.drill_file import Disaster, read_drill
 
@@ -143,7 +143,7 @@ def test_measurement_ended_by_a_timeout_is_a_lower_bound(figures: str, expected:
     def parse(text: str) -> list[Measurement]:
         return [Measurement(float(each.lstrip(">")), is_lower_bound=each.startswith(">")) for each in text.split()]
 
-    assert median_and_range(parse(figures), len(figures.split())) == Spread(*parse(expected))
+    assert median_and_range(parse(figures), len(figures.split())) == MedianAndRange(*parse(expected))
 
 
 def test_trial_that_lost_every_write_has_an_unbounded_rpo(certify: Certify) -> None:

@@ -25,7 +25,7 @@ def shim(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Shim:
     monkeypatch.setenv(locations.STATE_VARIABLE, str(tmp_path / "state"))
     boot = tmp_path / "boot_id"
     boot.write_text("this-boot\n")
-    monkeypatch.setattr(privilege_probe, "BOOT_ID", boot)
+    monkeypatch.setattr(privilege_probe, "BOOT_ID_FILE", boot)
     return only_shims(tmp_path / "bin", monkeypatch)
 
 
@@ -77,7 +77,7 @@ def test_probe_is_repeated_for_another_engine(shim: Shim) -> None:
 def test_probe_is_repeated_after_a_reboot(shim: Shim) -> None:
     calls = install_fake_client(shim, privileged=True, own_disk=True)
     privilege_probe.probe_privileges("image", host())
-    privilege_probe.BOOT_ID.write_text("the next boot\n")
+    privilege_probe.BOOT_ID_FILE.write_text("the next boot\n")
     assert privilege_probe.cached_privileges(host()) is None
     privilege_probe.probe_privileges("image", host())
     assert len(calls.read_text().splitlines()) == 2 * CONTAINERS_PER_PROBE

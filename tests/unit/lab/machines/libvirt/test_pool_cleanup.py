@@ -94,4 +94,4 @@ def test_state_directory_is_left_alone(monkeypatch: pytest.MonkeyPatch, tmp_path
 
 def test_every_uploaded_volume_matches_the_name_pattern() -> None:
     volume_names = Libvirt(host())._box_volumes(box.Box("28.5.2.1", Path("/box")))
-    assert all(provider.OWN_VOLUME.fullmatch(name) for name in volume_names)
+    assert all(provider.OWN_VOLUME_PATTERN.fullmatch(name) for name in volume_names)

@@ -16,7 +16,7 @@ def explain_findings(reasons: Iterable[StoredReason], step_errors: Sequence[Step
     warnings = [group for group in groups if group[0].severity is Severity.WARNING]
     yield from (sentences.describe_reason(each) for group in failures for each in group)
     for errors in step_errors:
-        yield sentences.introduce_step_errors(errors)
+        yield sentences.step_errors_heading(errors)
         yield from (message("  | {line}", line=line) for line in errors.lines)
     yield from advice_lines({group[0].id: group[0].advice for group in failures})
     for group in warnings:

@@ -12,11 +12,15 @@ _PREFIX = "swarmdrill_certificate"
 
 
 def write(
-    certificates: Sequence[Certificate], last_passes: Mapping[str, Certificate | None], file: Path, *, problems: int
+    certificates: Sequence[Certificate],
+    last_passes: Mapping[str, Certificate | None],
+    file: Path,
+    *,
+    problem_count: int,
 ) -> None:
     """Write each drill's latest verdict and time, the time of its last pass, and its RTO and RPO.
 
-    `certificates` are oldest first. `problems` is the number of changed or missing certificates.
+    `certificates` are oldest first. `problem_count` is the number of changed or missing certificates.
     """
     registry = CollectorRegistry()
 
@@ -34,7 +38,7 @@ def write(
     )
     rto = gauge("rto_seconds", "Time from the first restore step until users were served", "disaster")
     rpo = gauge("rpo_seconds", "Age of the last restored change", "disaster")
-    Gauge(f"{_PREFIX}_problems", "Certificates that were changed or are missing", registry=registry).set(problems)
+    Gauge(f"{_PREFIX}_problems", "Certificates that were changed or are missing", registry=registry).set(problem_count)
     for each in certificates:
         last_run.labels(each.name).set(each.issued.timestamp())
         for possible in DrillVerdict:

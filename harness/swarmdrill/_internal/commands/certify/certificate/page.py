@@ -58,7 +58,7 @@ def render(certificate: Certificate, language: str = "en") -> str:
             *sentences.describe_recovery_times(certificate),
             *sentences.describe_backup_outages(certificate.disasters),
         ],
-        introduce_errors=sentences.introduce_step_errors,
+        introduce_errors=sentences.step_errors_heading,
         quorum_notes=partial(_quorum_notes, certificate),
         cells=_measurement_cells,
         of_trials=sentences.trial_summary,

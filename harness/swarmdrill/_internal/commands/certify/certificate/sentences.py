@@ -77,7 +77,7 @@ def append_omitted_count(text: Message, count: int) -> Message:
     return message("{text} (and {count} more)", text=text, count=count) if count else text
 
 
-def introduce_step_errors(errors: StepErrors) -> Message:
+def step_errors_heading(errors: StepErrors) -> Message:
     return message(
         "possible cause: the {phase} step `{step}` printed these errors on {machines:,}:",
         phase=errors.phase,

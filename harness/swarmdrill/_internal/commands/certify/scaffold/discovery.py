@@ -9,7 +9,7 @@ from swarmdrill._internal.base.documents.text_file import read_text
 from swarmdrill._internal.base.documents.yaml_file import YamlFile
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
-from swarmdrill._internal.pipeline.request.compose_file import read_services
+from swarmdrill._internal.pipeline.request.compose_file import read_compose_yaml
 from swarmdrill._internal.pipeline.stacks.resolved import section
 
 # Conventional names, in order of preference among files that are otherwise equally likely.
@@ -71,7 +71,7 @@ def _read_if_stack(path: Path, project: Path) -> YamlFile | None:
         text = read_text(path)
         if not re.search(r"""(?m)^services\s*:|["']services["']\s*:""", text):
             return None
-        file = read_services(path)
+        file = read_compose_yaml(path)
     except UsageProblem:
         if is_conventional:
             raise

@@ -10,7 +10,7 @@ from swarmdrill._internal.base.documents.yaml_file import read_yaml
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.certify.scaffold.discovery import STACK_FILE_NAMES
 from swarmdrill._internal.commands.certify.scaffold.draft import Draft, data_section, is_data_path, probe_for
-from swarmdrill._internal.pipeline.request.compose_file import read_services
+from swarmdrill._internal.pipeline.request.compose_file import read_compose_yaml
 from swarmdrill._internal.pipeline.request.variables import VariableUse, choose_placeholders, find_uses, interpolate
 from swarmdrill._internal.pipeline.stacks import binds, checks, placement
 from swarmdrill._internal.pipeline.stacks.needs import Need, find_needs, objects_created_by
@@ -25,7 +25,7 @@ _MAX_NAME_LENGTH = 24
 
 def draft_from_files(file_groups: Sequence[Sequence[Path]], environment: Mapping[str, str]) -> Draft:
     """Return a drill for the working directory. Each group is a stack file with its overrides. Raises UsageProblem."""
-    sources = [[read_services(first), *map(read_yaml, overrides)] for first, *overrides in file_groups]
+    sources = [[read_compose_yaml(first), *map(read_yaml, overrides)] for first, *overrides in file_groups]
     files = [file for group in sources for file in group]
     exported = {use.name: environment[use.name] for use in find_uses(files) if use.name in environment}
     placeholders = choose_placeholders(files, exported)

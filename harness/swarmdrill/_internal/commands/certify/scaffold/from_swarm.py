@@ -10,7 +10,7 @@ from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.commands.certify.scaffold.discovery import find_stack
 from swarmdrill._internal.commands.certify.scaffold.draft import Draft, data_section, probe_for
-from swarmdrill._internal.pipeline.request.compose_file import read_services
+from swarmdrill._internal.pipeline.request.compose_file import read_compose_yaml
 from swarmdrill._internal.pipeline.request.drill_file import is_node_address
 from swarmdrill._internal.pipeline.request.variables import find_uses
 from swarmdrill._internal.pipeline.stacks.needs import is_bound_volume
@@ -85,7 +85,7 @@ def _resolve_stacks(
     """Yield the stacks whose files exist and are valid. `certify --check` reports the others."""
     for name, (file, *overrides) in files.items():
         with suppress(UsageProblem):
-            sources = [read_services(Path(file)), *(read_yaml(Path(each)) for each in overrides)]
+            sources = [read_compose_yaml(Path(file)), *(read_yaml(Path(each)) for each in overrides)]
             exported = {use.name: environment[use.name] for use in find_uses(sources) if use.name in environment}
             yield name, resolve(sources, exported)
 

@@ -11,7 +11,7 @@ from swarmdrill._internal.base.redaction import redact
 from swarmdrill._internal.commands.upgrade.preflight.checks import Check, CheckResult, RiskMatch
 from swarmdrill._internal.commands.upgrade.risks.matching import COVERAGE_CHECK_ID
 
-MARKS = {CheckResult.PASSING: "✓", CheckResult.UNKNOWN: "?", CheckResult.WARNING: "!", CheckResult.ERROR: "✗"}
+RESULT_SYMBOLS = {CheckResult.PASSING: "✓", CheckResult.UNKNOWN: "?", CheckResult.WARNING: "!", CheckResult.ERROR: "✗"}
 _MAX_COLUMNS = 100
 _MUST_FIX, _AFFECTED = message("Must be fixed:"), message("May be affected:")
 _WHOLE_SWARM = message("For the whole swarm:")
@@ -95,7 +95,9 @@ def _format_risk(check: Check, risk: RiskMatch) -> Iterator[str]:
 
 
 def _format_title(check: Check, title: str) -> list[str]:
-    return _wrap(f"{MARKS[check.result]} {localized(title)} ({check.id}, {localized(check.source)})", "  ", "    ")
+    return _wrap(
+        f"{RESULT_SYMBOLS[check.result]} {localized(title)} ({check.id}, {localized(check.source)})", "  ", "    "
+    )
 
 
 def _wrap(text: str, first_indent: str = "      ", indent: str = "      ") -> list[str]:

@@ -16,7 +16,7 @@ from swarmdrill._internal.commands.upgrade.outcome import (
     UpgradeStep,
 )
 from swarmdrill._internal.commands.upgrade.preflight.checks import CheckResult
-from swarmdrill._internal.commands.upgrade.report.checks import MARKS
+from swarmdrill._internal.commands.upgrade.report.checks import RESULT_SYMBOLS
 from swarmdrill._internal.commands.upgrade.risks.matching import KNOWN_RISKS_CHECK_ID
 from swarmdrill._internal.judge.results import Coverage
 from swarmdrill._internal.judge.wording import advice_lines, coverage_lines, not_checked_lines
@@ -42,7 +42,7 @@ ROLLBACK_METHOD_LABELS = {
 }
 
 
-def remove(directory: Path) -> str:
+def remove_previous_report(directory: Path) -> str:
     """Remove the previous report, so that a failed run cannot leave it behind. Return its SHA-256, if any.
 
     Raises UsageProblem if a file with one of the report's file names was not written by swarmdrill.
@@ -52,7 +52,7 @@ def remove(directory: Path) -> str:
     return hashlib.sha256(previous_report).hexdigest() if previous_report else ""
 
 
-def write(outcome: UpgradeOutcome, directory: Path, signing_key: Path) -> None:
+def write_report(outcome: UpgradeOutcome, directory: Path, signing_key: Path) -> None:
     """Write the report as JSON, HTML and Markdown, with a signature that covers all three."""
     package = "swarmdrill._internal.commands.upgrade.report"
     environment = templates.create_environment(package, "page", current_language())
@@ -60,7 +60,7 @@ def write(outcome: UpgradeOutcome, directory: Path, signing_key: Path) -> None:
     style = certificate_templates.get_template("style.css")
     variables = {
         "verdict": verdict_line(outcome),
-        "marks": MARKS,
+        "marks": RESULT_SYMBOLS,
         "results": CHECK_RESULT_LABELS,
         "rollbacks": ROLLBACK_METHOD_LABELS,
         "who": step_title,
@@ -134,7 +134,7 @@ def describe_step_impact(step: UpgradeStep) -> str:
 
 def format_check(check: StoredCheck) -> str:
     advice = f" ({localized(check.advice)})" if check.advice and check.result is not CheckResult.PASSING else ""
-    return f"{MARKS[check.result]} {check.id}, {localized(check.of)}: {localized(check.found)}{advice}"
+    return f"{RESULT_SYMBOLS[check.result]} {check.id}, {localized(check.of)}: {localized(check.found)}{advice}"
 
 
 def _step_lines(outcome: UpgradeOutcome) -> Iterator[str]:

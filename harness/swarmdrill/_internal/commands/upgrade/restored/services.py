@@ -71,7 +71,7 @@ def restart_services(cluster: Cluster, names: Collection[str]) -> None:
 
 def _list_services(cluster: Cluster, **filters: str) -> dict[str, Document]:
     with trace.hiding_command_output():
-        documents = cluster.client.listed(SERVICES.full_documents, filters, why=_TRACE_REASON).documents()
+        documents = cluster.client.list_objects(SERVICES.full_documents, filters, why=_TRACE_REASON).documents()
     by_name = {each["Spec"]["Name"]: each for each in documents}
     return {name: by_name[name] for name in sorted(by_name) if not name.startswith(OWN_PREFIX)}
 
@@ -101,7 +101,7 @@ def _read_lab_resources(cluster: Cluster, swarm_copy: SwarmCopy, services: Seque
     list_existing = f'for path in {shlex.join(paths)}; do [ ! -e "$path" ] || printf "%s\\n" "$path"; done'
     return specs.LabResources(
         nodes=swarm_copy.nodes,
-        images=[name for name in image_names if inspect_image(name).done],
+        images=[name for name in image_names if inspect_image(name).succeeded],
         bind_paths=manager.shell.run_untraced(list_existing).splitlines(),
         network_ids={each.id for each in swarm_copy.restore_plan.objects if each.details.get("driver") in _LAB_DRIVERS},
     )

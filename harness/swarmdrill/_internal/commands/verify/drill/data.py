@@ -114,19 +114,21 @@ class DataReader:
         self._outcomes: dict[tuple[int, str], QueryOutcome] = {}  # by query number and container id
 
     def read(
-        self, machines: Collection[str], stand_ins: Collection[str]
+        self, machines: Collection[str], placeholder_services: Collection[str]
     ) -> tuple[tuple[RestoredVolume, ...], tuple[RestoredQuery, ...]]:
         """Return the state of the listed volumes, and the results of the queries, for the tasks on these machines.
 
-        `stand_ins` are the services that run a placeholder image, whose tasks are skipped. Raises LabBroken or
-        DaemonError.
+        `placeholder_services` are the services that run a placeholder image, whose tasks are skipped. Raises LabBroken
+        or DaemonError.
         """
         containers = (each for name in machines for each in running_containers(self._cluster.machine(name)))
-        tasks = [each for each in containers if each.service not in stand_ins]
+        tasks = [each for each in containers if each.service not in placeholder_services]
         mounts = listed_mounts(self._declared)
         volumes: list[RestoredVolume] = []
         for name in dict.fromkeys(each.name for each in mounts):
-            volumes += self._read_volume([each for each in mounts if each.name == name], tasks, machines, stand_ins)
+            volumes += self._read_volume(
+                [each for each in mounts if each.name == name], tasks, machines, placeholder_services
+            )
         queries: list[RestoredQuery] = []
         for number in range(len(self._declared.data.queries)):
             queries += self._run_query(number, tasks)
@@ -213,7 +215,7 @@ class DataReader:
         keep_start = f"{{ head --bytes={_MAX_OUTPUT_BYTES} > {_QUERY_FILE}.out; cat > /dev/null; }}"
         line = f'exec {task.id} sh -c "$(cat)" 2>{_QUERY_FILE}.err | {keep_start}; echo "${{PIPESTATUS[0]}}"'
         why = message("read the data")
-        reply = machine.engine.typed(line, why=why, timeout=_QUERY_TIMEOUT_SECONDS, stdin=query.exec)
+        reply = machine.engine.run_in_shell(line, why=why, timeout=_QUERY_TIMEOUT_SECONDS, stdin=query.exec)
         output = machine.shell.run_untraced(f"cat {_QUERY_FILE}.out")
         error = machine.shell.run_untraced(f"head --bytes={_MAX_OUTPUT_BYTES} {_QUERY_FILE}.err")
         self._log.write(f"{name} on {task.machine} (exit {reply.stdout.strip()})", output + error)

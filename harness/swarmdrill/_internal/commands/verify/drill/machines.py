@@ -56,7 +56,7 @@ def create_empty_machines(request: RealBackupRequest, cluster: Cluster, client: 
     with trace.phase("empty the nodes, and give them their production names and addresses"):
         cluster.on_each(prepare, (*cluster.machines, client))
         cluster.wait_engines(cluster.machines)
-    readdressed = cluster.at({name: each.address for name, each in identities.items() if each.address})
+    readdressed = cluster.with_addresses({name: each.address for name, each in identities.items() if each.address})
     leader, follower = _choose_leader_and_follower(request, [each.name for each in cluster.managers])
     hostnames = {name: each.hostname for name, each in identities.items()}
     return ProductionRoles(readdressed, client, leader=leader, any_follower=follower, hostnames=hostnames)

@@ -60,7 +60,7 @@ class RealBackupObserver(Observer):
             interval_factor=_PROBE_SLOWDOWN,
             timeout_seconds=_PROBE_TIMEOUT_SECONDS,
         )
-        self._concealer.publish(*self._monitor.probe_names.values())
+        self._concealer.declare_public(*self._monitor.probe_names.values())
         self._monitor.start_network_probes()
 
     @property
@@ -74,7 +74,7 @@ class RealBackupObserver(Observer):
         observation = super().observe_basics()
         if observation.services is None:
             return replace(observation, probes=None)
-        self._concealer.publish(*observation.services, *self._images.stand_ins.values())
+        self._concealer.declare_public(*observation.services, *self._images.stand_ins.values())
         with trace.hiding_command_output(), trace.polling():
             expectations = self._read_section("expectations", partial(self._read_expectations, observation))
             observation = replace(observation, expectations=expectations)
@@ -153,7 +153,7 @@ class RealBackupObserver(Observer):
         for mount in (spec["TaskTemplate"].get("ContainerSpec") or {}).get("Mounts") or ():
             is_missing = task_error.endswith(f"{_MISSING_BIND_ERROR}{mount.get('Source')}")
             if is_missing and mount["Target"].rstrip("/") not in listed:
-                self._concealer.publish(mount["Source"])
+                self._concealer.declare_public(mount["Source"])
                 return message("the bind path {path} does not exist in the lab", path=mount["Source"])
         return NO_MESSAGE
 
@@ -169,7 +169,7 @@ class RealBackupObserver(Observer):
             constraints = service_needs(service).constraints
             if any(each.lower().startswith("engine.labels.") and "==" in each for each in constraints):
                 missing.append(message("The lab's engines have no labels"))
-            self._concealer.publish(*missing)
+            self._concealer.declare_public(*missing)
             blockers[service["Spec"]["Name"]] = join_messages(missing) if missing else NO_MESSAGE
         return blockers
 
@@ -213,12 +213,12 @@ class RealBackupObserver(Observer):
 
 def _read_nodes_and_networks(manager: Machine) -> Iterator[StoredObject]:
     why = message("check which services can run in the lab")
-    for node in manager.engine.listed(NODES.full_documents, why=why).documents():
+    for node in manager.engine.list_objects(NODES.full_documents, why=why).documents():
         spec, address = node["Spec"], node["Status"].get("Addr", "")
         hostname = (node.get("Description") or {}).get("Hostname", "")
         details = {"role": spec["Role"], "availability": spec["Availability"], "address": address}
         labels = spec.get("Labels") or {}
         yield StoredObject(ObjectKind.NODE, node["ID"], hostname, version=0, labels=labels, details=details)
-    for network in manager.engine.listed(NETWORKS.full_documents, why=why).documents():
+    for network in manager.engine.list_objects(NETWORKS.full_documents, why=why).documents():
         details = {"driver": network["Driver"]}
         yield StoredObject(ObjectKind.NETWORK, network["Id"], network["Name"], version=0, details=details)

@@ -73,13 +73,13 @@ class Concealer:
     def __init__(self, public_texts: Iterable[str] = ()) -> None:
         self._public = {*_VOCABULARY, *public_texts}
 
-    def publish(self, *values: Value) -> None:
+    def declare_public(self, *values: Value) -> None:
         """Allow these texts to appear in reports. For a message, allow its arguments."""
         for value in values:
             if isinstance(value, Message):
-                self.publish(*value.args.values())
+                self.declare_public(*value.args.values())
             elif isinstance(value, tuple):
-                self.publish(*value)
+                self.declare_public(*value)
             elif isinstance(value, str):
                 self._public.add(value)
 

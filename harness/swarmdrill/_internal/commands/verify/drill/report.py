@@ -18,7 +18,7 @@ from swarmdrill._internal.judge.wording import advice_lines, not_checked_lines
 from swarmdrill._internal.pipeline import signature
 
 RESULT_FILE = "verification.json"
-ENVELOPE = "verification.dsse.json"
+ENVELOPE_FILE = "verification.dsse.json"
 _FORBID_EXTRA = ConfigDict(extra="forbid")
 
 
@@ -90,7 +90,7 @@ def write_signed(result: DrillVerification, directory: Path, key: Path) -> None:
     envelope = signature.sign_envelope(json.loads(content), {RESULT_FILE: content}, private_key, predicate)
     directory.mkdir(parents=True, exist_ok=True)
     (directory / RESULT_FILE).write_bytes(content)
-    (directory / ENVELOPE).write_bytes(envelope)
+    (directory / ENVELOPE_FILE).write_bytes(envelope)
 
 
 def format_result(result: DrillVerification, reports_dir: Path) -> Iterator[str]:

@@ -20,7 +20,12 @@ from swarmdrill._internal.pipeline.preflight import Preflight, find_unknown_step
 from swarmdrill._internal.pipeline.request.compose_file import Adaptation, ComposeFile
 from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill
 from swarmdrill._internal.pipeline.request.image_archives import require_loadable
-from swarmdrill._internal.pipeline.stacks.images import ImageSources, Source, archived_images, canonical_image
+from swarmdrill._internal.pipeline.stacks.images import (
+    ImageSources,
+    Source,
+    canonical_image,
+    read_archived_volume_paths,
+)
 from swarmdrill._internal.pipeline.stacks.loading import load_stack
 
 
@@ -98,7 +103,7 @@ def load_checked_stacks(
         if spec.lab.packages:
             packages.require_apt()
     checks.raise_if_problems()
-    archived = {name for each in archives for name in archived_images(each) or ()}
+    archived = {name for each in archives for name in read_archived_volume_paths(each) or ()}
     sources = ImageSources(archived, registry.selected_provider(settings).host)
     for name, stack in checks.stacks.items():
         images = {f"{name}_{key}": str(each.get("image")) for key, each in stack.services.items()}

@@ -125,7 +125,7 @@ def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome:
             outcome.restored_bytes = observer.data.measure_bytes()
         limitations += _find_service_limitations(checkpoint.observation, observer)
         _log_failed_tasks(request, cluster, checkpoint)
-    concealer.publish(*images.stand_ins.values(), *images.unpinned.values())
+    concealer.declare_public(*images.stand_ins.values(), *images.unpinned.values())
     limitations += (
         message("{service} has a stand-in for {name}", service=service, name=name)
         for service, name in images.stand_ins.items()
@@ -151,7 +151,7 @@ def _run_restore_steps(request: RealBackupRequest, roles: MachineRoles, notes: l
         if not all(run.succeeded or step.allow_failure for run in runs):
             trace.fail_step(next(each.text for each in check_steps(runner.runs) if not each.allowed))
             break
-    request.private_log.concealer.publish(*(step.on for step in request.drill.drill.restore))
+    request.private_log.concealer.declare_public(*(step.on for step in request.drill.drill.restore))
     notes += runner.remarks
     return runner.runs
 

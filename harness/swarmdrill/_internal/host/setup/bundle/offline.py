@@ -18,7 +18,7 @@ from swarmdrill._internal.host.tools import ToolStatus
 
 # Python and its environment already exist, no image is built (mmdebstrap), and no unit tests are run (bubblewrap).
 UNNEEDED_REQUIREMENTS = ("Python", "Python environment", "mmdebstrap", "bubblewrap")
-LOAD_SECONDS = 900
+LOAD_TIMEOUT_SECONDS = 900
 # apt sees only the given files, caches nothing about them, and may not remove packages.
 _NO_SOURCES_OPTIONS = (
     *("-oDir::Etc::SourceList=/dev/null", "-oDir::Etc::SourceParts=-"),
@@ -95,7 +95,7 @@ def _install_debs(file: Path, index: BundleIndex, requirement: Requirement) -> N
         debs = "".join(f'"{each}";\n' for each in contents.extract_files(file, contents.DEBS, directory))
         (directory / "apt.conf").write_text(f"APT::Sources::With {{\n{debs}}};\n", encoding="utf-8")
         options = (*_NO_SOURCES_OPTIONS, f"--config-file={directory / 'apt.conf'}")
-        steps.run(apt.install_command(names, sudo_prefix, options), timeout=apt.INSTALL_SECONDS)
+        steps.run(apt.install_command(names, sudo_prefix, options), timeout=apt.INSTALL_TIMEOUT_SECONDS)
         if problem := requirement.check().problem:
             raise steps.StepFailed(message("{name}: {error}", name=requirement.name, error=problem))
 
@@ -104,7 +104,7 @@ def _install_allure(file: Path) -> None:
     target = locations.state_directory() / allure_install.TARGET_SUBDIRECTORY
     with contents.work_directory() as directory, steps.step("install the Allure generator"):
         (archive,) = contents.extract_files(file, contents.ALLURE_DIRECTORY, directory)
-        steps.run(["tar", "--no-same-owner", "-xf", str(archive), "-C", str(directory)], timeout=LOAD_SECONDS)
+        steps.run(["tar", "--no-same-owner", "-xf", str(archive), "-C", str(directory)], timeout=LOAD_TIMEOUT_SECONDS)
         shutil.rmtree(target, ignore_errors=True)
         (directory / allure_install.TARGET_SUBDIRECTORY).rename(target)
 
@@ -132,4 +132,4 @@ def _check_image(tag: str, docker_host: str) -> ToolStatus:
 def _load_image(file: Path, engine: str, docker_host: str) -> None:
     with contents.work_directory() as directory, steps.step("load the node image for Docker {version}", version=engine):
         (archive,) = contents.extract_files(file, f"{contents.IMAGES}/{engine}.tar", directory)
-        steps.run(this_host(docker_host).docker_command("load", f"--input={archive}"), timeout=LOAD_SECONDS)
+        steps.run(this_host(docker_host).docker_command("load", f"--input={archive}"), timeout=LOAD_TIMEOUT_SECONDS)

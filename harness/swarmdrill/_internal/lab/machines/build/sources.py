@@ -20,7 +20,7 @@ from swarmdrill._internal.lab.machines.build.releases import EngineRelease
 _DEBIAN_PACKAGE = "docker.io"  # Debian's own build of Docker Engine
 _NO_SUITE_ERROR = "does not have a Release file"
 _MAX_SUGGESTIONS = 3
-APT_SECONDS = 600
+APT_TIMEOUT_SECONDS = 600
 _SIGNATURE_ERRORS = ("is not signed", "NO_PUBKEY", "Missing key", "BADSIG")
 # Behind a firewall that drops packets, apt's defaults take minutes to fail.
 _FAIL_FAST = (
@@ -84,7 +84,7 @@ class Apt:
         }
         option_arguments = (f"--option={name}={value}" for name, value in options.items())
         result = programs.run(
-            [program, *option_arguments, *arguments], timeout=APT_SECONDS, cwd=cwd, more={"LC_ALL": "C"}
+            [program, *option_arguments, *arguments], timeout=APT_TIMEOUT_SECONDS, cwd=cwd, more={"LC_ALL": "C"}
         )
         if not result.ok:
             text = message("the Docker {version} packages are unavailable", version=self.release.version)

@@ -11,7 +11,7 @@ from swarmdrill._internal.host.host import Host
 from swarmdrill._internal.lab.machines.isolation import BlockedAttempt, Destination
 from swarmdrill._internal.lab.machines.plan import Plan
 
-PROGRAM = Path(__file__).with_name("lab-firewall")
+FIREWALL_SCRIPT = Path(__file__).with_name("lab-firewall")
 # The script's text is passed in the container's environment, so that no file has to be mounted.
 _RUN_SCRIPT = ("python3", "-Ic", "import os; exec(os.environ['PROGRAM'])")
 _PRIVILEGES = ("--network=host", "--cap-drop=ALL", "--cap-add=NET_ADMIN", "--cap-add=NET_RAW")
@@ -27,7 +27,7 @@ def start(host: Host, plan: Plan, labels: Sequence[str], allowed_destinations: S
     allow = [(each.host, each.port) for each in allowed_destinations]
     lab_config = {"bridge": f"br-{network_id[:12]}", "subnet": plan.subnet, "allow": allow}
     name = container_name(plan.id)
-    variables = (f"--env=PROGRAM={PROGRAM.read_text(encoding='utf-8')}", f"--env=LAB={json.dumps(lab_config)}")
+    variables = (f"--env=PROGRAM={FIREWALL_SCRIPT.read_text(encoding='utf-8')}", f"--env=LAB={json.dumps(lab_config)}")
     options = ("--detach", f"--name={name}", *_PRIVILEGES, *labels, *variables)
     try:
         host.docker("run", *options, plan.machine["image"], *_RUN_SCRIPT)

@@ -11,7 +11,7 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.serialization import FORBID_UNKNOWN_FIELDS, describe_validation_error
 from swarmdrill._internal.lab.machines.lab import Lab
 
-FILE = "limits.json"
+LIMITS_FILE = "limits.json"
 MAX_PROCESSES = 1024  # per machine; threads count as processes
 # Enough for the workload image and a dozen copies of a manager's state directory.
 DISK_BYTES = 2_000_000_000
@@ -32,7 +32,7 @@ class MachineLimits:
 
     def save(self) -> None:
         """Save the limits. They apply to all machines that trainees boot from now on."""
-        (locations.classroom_directory() / FILE).write_bytes(_ADAPTER.dump_json(self))
+        (locations.classroom_directory() / LIMITS_FILE).write_bytes(_ADAPTER.dump_json(self))
 
 
 _ADAPTER = TypeAdapter(MachineLimits)
@@ -40,7 +40,7 @@ _ADAPTER = TypeAdapter(MachineLimits)
 
 def load_class_limits() -> MachineLimits:
     """Return the class's saved limits, or the defaults. Raises UsageProblem if the file is invalid."""
-    file = locations.classroom_directory() / FILE
+    file = locations.classroom_directory() / LIMITS_FILE
     try:
         return _ADAPTER.validate_json(file.read_bytes()) if file.exists() else MachineLimits()
     except ValidationError as error:

@@ -13,8 +13,8 @@ from swarmdrill._internal.base.programs import CALL_TIMEOUT_SECONDS
 from swarmdrill._internal.host import kernel
 from swarmdrill._internal.host.host import Host
 
-LABELS = ("--label", "swarmdrill.lab=probe")  # probe containers belong to no lab
-BOOT_ID = Path("/proc/sys/kernel/random/boot_id")
+PROBE_LABEL_ARGS = ("--label", "swarmdrill.lab=probe")  # probe containers belong to no lab
+BOOT_ID_FILE = Path("/proc/sys/kernel/random/boot_id")
 # The equivalent of --privileged without CAP_SYS_RESOURCE (a sandboxed host lacks it) or CAP_SYS_TIME, and with only the
 # loop devices (numbers from the kernel's admin-guide/devices.txt).
 UNPRIVILEGED_RUN_ARGS = (
@@ -24,7 +24,7 @@ UNPRIVILEGED_RUN_ARGS = (
     *("--security-opt", "apparmor=unconfined"),
     *("--security-opt", "systempaths=unconfined"),
 )
-VOLUME = "/var/lib/swarmdrill"  # the mount point of the volume that holds a node's disk
+DISK_MOUNT_POINT = "/var/lib/swarmdrill"  # the mount point of the volume that holds a node's disk
 PROBE_DISK_BYTES = 64_000_000
 
 
@@ -47,10 +47,10 @@ def probe_privileges(image: str, host: Host) -> ContainerPrivileges:
     if cache.get("engine") == engine_id:
         return ContainerPrivileges(cache["privileged"], cache["own_disk"])
     run_arguments = node_run_arguments(image, host)
-    create_disk = ("node-disk", VOLUME, str(PROBE_DISK_BYTES))
+    create_disk = ("node-disk", DISK_MOUNT_POINT, str(PROBE_DISK_BYTES))
     privileges = ContainerPrivileges(
         privileged="--privileged" in run_arguments,
-        own_disk=_container_succeeds(host, *run_arguments, f"--volume={VOLUME}", image, *create_disk),
+        own_disk=_container_succeeds(host, *run_arguments, f"--volume={DISK_MOUNT_POINT}", image, *create_disk),
     )
     _cache_file(host).parent.mkdir(parents=True, exist_ok=True)
     write_atomically(_cache_file(host), json.dumps({"boot": _boot_id(), "engine": engine_id, **asdict(privileges)}))
@@ -66,7 +66,7 @@ def load_modules(image: str, host: Host) -> None:
     def try_load(module: str) -> bool:
         # Looking up a network interface of that name loads the module (`host.setup.requirements.load_kernel_module`).
         script = f"""python3 -ISc 'import socket; socket.if_nametoindex("{module}")'; ls {kernel.proc_file(module)}"""
-        run = ("run", "--rm", "--network=none", "--cap-add=SYS_MODULE", *LABELS)
+        run = ("run", "--rm", "--network=none", "--cap-add=SYS_MODULE", *PROBE_LABEL_ARGS)
         return bool(host.docker(*run, image, "sh", "-c", f"{script} || true"))
 
     if not kernel.is_loaded(kernel.BR_NETFILTER) and not try_load(kernel.BR_NETFILTER):
@@ -100,9 +100,9 @@ def _cache_file(host: Host) -> Path:
 
 
 def _boot_id() -> str:
-    return BOOT_ID.read_text(encoding="ascii").strip()
+    return BOOT_ID_FILE.read_text(encoding="ascii").strip()
 
 
 def _container_succeeds(host: Host, *arguments: str) -> bool:
-    command = host.docker_command("run", "--rm", "--network=none", *LABELS, *arguments)
+    command = host.docker_command("run", "--rm", "--network=none", *PROBE_LABEL_ARGS, *arguments)
     return host.run(command, timeout=CALL_TIMEOUT_SECONDS).ok

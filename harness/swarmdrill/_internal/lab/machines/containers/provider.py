@@ -24,9 +24,9 @@ from swarmdrill._internal.lab.machines.isolation import BlockedAttempt, Destinat
 from swarmdrill._internal.lab.machines.plan import Plan
 from swarmdrill._internal.lab.machines.provider import Hypervisor, Label
 
-LABEL = "swarmdrill.lab"
+LAB_LABEL = "swarmdrill.lab"
 DIRECTORY_LABEL = "swarmdrill.directory"
-IPVS = kernel.proc_file(kernel.IP_VS)
+IPVS_PROC_FILE = kernel.proc_file(kernel.IP_VS)
 LOOP_CONTROL = Path("/dev/loop-control")
 # Per machine: two copies of a raft directory (2 x 128 MB preallocated), the unpacked workload image, logs.
 BYTES_PER_MACHINE = 600_000_000
@@ -78,11 +78,11 @@ class Containers:
 
     def _ipvs_capability(self) -> tuple[bool, str]:
         """Return whether IPVS is available. An installed module is assumed to work until a lab has tried to load it."""
-        if IPVS.exists():
+        if IPVS_PROC_FILE.exists():
             return True, message("kernel has IPVS")
         if kernel.is_installed(kernel.IP_VS) and not privilege_probe.cached_privileges(self.host):
             return True, message("the first lab will load the kernel module ip_vs")
-        return False, message("the kernel has no IPVS ({ipvs} is missing)", ipvs=IPVS)
+        return False, message("the kernel has no IPVS ({ipvs} is missing)", ipvs=IPVS_PROC_FILE)
 
     def _own_disk_capability(self) -> tuple[bool, str]:
         """Return whether a node can have its own disk. Before the first probe, assume so if loop devices exist."""
@@ -164,7 +164,7 @@ class Containers:
     def claim_network(self, lab: str, directory: Path, subnet: str) -> tuple[str, str]:
         """Create the lab's network and return its name and subnet. The engine settles races by rejecting overlaps."""
         name = f"swarmdrill-{lab}"
-        labels = ("--label", f"{LABEL}={lab}", "--label", f"{DIRECTORY_LABEL}={directory}")
+        labels = ("--label", f"{LAB_LABEL}={lab}", "--label", f"{DIRECTORY_LABEL}={directory}")
 
         def create(candidate: str) -> None:
             self.host.docker("network", "create", "--subnet", candidate, *labels, name)
@@ -173,7 +173,7 @@ class Containers:
 
     def isolate(self, plan: Plan, directory: Path, allowed: Sequence[Destination]) -> None:
         """Confine the lab's bridge in the host's firewall. Raises LabBroken."""
-        labels = (f"--label={LABEL}={plan.id}", f"--label={DIRECTORY_LABEL}={directory}")
+        labels = (f"--label={LAB_LABEL}={plan.id}", f"--label={DIRECTORY_LABEL}={directory}")
         firewall.start(self.host, plan, labels, allowed)
 
     def blocked(self, plan: Plan) -> Sequence[BlockedAttempt]:
@@ -195,7 +195,7 @@ class Containers:
                 *privileges.run_arguments(),
                 *CGROUP_RUN_ARGS,
                 *(machine_limits.run_arguments() if machine_limits else ()),
-                *("--label", f"{LABEL}={lab}", "--label", f"{DIRECTORY_LABEL}={directory}"),
+                *("--label", f"{LAB_LABEL}={lab}", "--label", f"{DIRECTORY_LABEL}={directory}"),
             ],
             "volume": self._volume_mount(lab, directory),
             "disk": min(self._disk_bytes(), disk_limit) if privileges.own_disk else 0,
@@ -225,9 +225,13 @@ class Containers:
 
     def _volume_mount(self, lab: str, directory: Path) -> str:
         """Return the value for `docker run --mount`, which Docker parses as CSV (RFC 4180)."""
-        labels = (f"{LABEL}={lab}", f"{DIRECTORY_LABEL}={directory}")
+        labels = (f"{LAB_LABEL}={lab}", f"{DIRECTORY_LABEL}={directory}")
         line = io.StringIO()
-        fields = ("type=volume", f"destination={privilege_probe.VOLUME}", *(f"volume-label={each}" for each in labels))
+        fields = (
+            "type=volume",
+            f"destination={privilege_probe.DISK_MOUNT_POINT}",
+            *(f"volume-label={each}" for each in labels),
+        )
         csv.writer(line, lineterminator="").writerow(fields)
         return line.getvalue()
 
@@ -239,7 +243,7 @@ class Containers:
             ("network", "Name", ("network", "ls")),
             ("volume", "Name", ("volume", "ls")),
         ):
-            values = (f".{name_column}", f'(.Label "{LABEL}")', f'(.Label "{DIRECTORY_LABEL}")')
+            values = (f".{name_column}", f'(.Label "{LAB_LABEL}")', f'(.Label "{DIRECTORY_LABEL}")')
             json_values = ",".join("{{json " + value + "}}" for value in values)
             row = f"[{json_values}]"  # a Go template that prints a JSON array
             output = self.host.docker(*list_command, "--format", row, "--filter", f"label={DIRECTORY_LABEL}")
@@ -248,12 +252,12 @@ class Containers:
                 doubt = NO_MESSAGE
                 if kind == "container" and not resource_name.startswith(_name_prefix(lab)):
                     doubt = message("it is not a lab node; it only inherited the labels from a node's image")
-                labels.append(Label(lab, directory, f"{kind} {resource_name}", doubt=doubt))
+                labels.append(Label(lab, directory, f"{kind} {resource_name}", exclusion_reason=doubt))
         return labels
 
     def last_words(self, lab: str) -> dict[str, str]:
         """Return the last ten log lines of each of the lab's exited containers, by name."""
-        filters = ("--filter", f"label={LABEL}={lab}", "--filter", "status=exited", "--format", "{{.Names}}")
+        filters = ("--filter", f"label={LAB_LABEL}={lab}", "--filter", "status=exited", "--format", "{{.Names}}")
         logs = {}
         for name in self.host.docker("ps", "--all", *filters).split():
             log = self.host.run(self.host.docker_command("logs", "--tail=10", name), timeout=CALL_TIMEOUT_SECONDS)
@@ -262,7 +266,7 @@ class Containers:
 
     def remove_lab(self, lab: str, directory: str | None) -> None:
         """Remove the lab's containers, networks and volumes, in dependency order."""
-        filters = ["--filter", f"label={LABEL}={lab}"]
+        filters = ["--filter", f"label={LAB_LABEL}={lab}"]
         if directory is not None:
             filters += ["--filter", f"label={DIRECTORY_LABEL}={directory}"]
         names = self.host.docker("ps", "--all", "--format", "{{.Names}}", *filters).split()

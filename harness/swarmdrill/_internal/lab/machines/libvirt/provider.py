@@ -47,7 +47,7 @@ _BOX_DISK = re.escape(BOX_DISK_VOLUME).replace(re.escape("{version}"), _VERSION)
 _BOX_FILE = rf"{_BOX_DISK}|(vmlinuz|initrd)-{_VERSION}"
 _MACHINE_DISK = rf"{PREFIX}.+-[0-9a-f]{{8}}-{MACHINE_NAME_PATTERN}[.-].+"  # a lab's id ends in eight hex digits
 # Matches the volumes that swarmdrill creates: complete or partial box files, and machine disks.
-OWN_VOLUME = re.compile(rf"({PARTIAL_UPLOAD.pattern})?({_BOX_FILE})|{_MACHINE_DISK}")
+OWN_VOLUME_PATTERN = re.compile(rf"({PARTIAL_UPLOAD.pattern})?({_BOX_FILE})|{_MACHINE_DISK}")
 
 
 @dataclass(frozen=True)
@@ -329,7 +329,7 @@ class Libvirt:
             with trace.phase("remove the boxes"):
                 self._ensure_pool()
                 for name in self._pool_volumes():
-                    if OWN_VOLUME.fullmatch(name) and not is_being_uploaded(name):
+                    if OWN_VOLUME_PATTERN.fullmatch(name) and not is_being_uploaded(name):
                         self._virsh("vol-delete", name, "--pool", POOL)
                     else:
                         kept_volumes.append(name)

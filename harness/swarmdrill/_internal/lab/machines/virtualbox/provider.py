@@ -30,7 +30,7 @@ from swarmdrill._internal.lab.machines.virtualbox.vboxmanage import SLOW_COMMAND
 LAB_MACHINE_NAME = re.compile(rf"{PREFIX}(?P<lab>.+-[0-9a-f]{{8}})-(?P<node>{MACHINE_NAME_PATTERN})")
 # Vagrant's temporary name for a machine during its import, with the start time (Vagrant's version_5_0.rb, `import`).
 IMPORT_NAME = re.compile(r"swarmdrill-node_(?P<milliseconds>\d{13})_\d+")
-IMPORT_SECONDS = 900  # an older import counts as interrupted
+MAX_IMPORT_SECONDS = 900  # an older import counts as interrupted
 # The key in a machine's extra data that holds its lab's directory.
 DIRECTORY_KEY = "swarmdrill/directory"
 VAGRANT_HOME = "vagrant-home-virtualbox"
@@ -48,7 +48,7 @@ class VirtualBoxHypervisor:
     client: VBoxManage
 
     def snapshots(self, lab: str, machine: str) -> list[str]:
-        return self.client.snapshots(full_name(lab, machine))
+        return self.client.list_snapshots(full_name(lab, machine))
 
     def save(self, lab: str, name: str, machines: Sequence[str]) -> None:
         try:
@@ -193,7 +193,7 @@ class VirtualBox:
     def labels(self) -> list[Label]:
         """Return each machine's lab label. A machine still being created has none; its lab is found by directory."""
         labels = []
-        for machine in self._client.machines():
+        for machine in self._client.list_machines():
             if match := LAB_MACHINE_NAME.fullmatch(machine):
                 with suppress(ClientFailed):  # it was removed meanwhile
                     if directory := self._client.extra_data(machine, DIRECTORY_KEY):
@@ -209,7 +209,7 @@ class VirtualBox:
 
     def remove_lab(self, lab: str, directory: str | None) -> None:
         """Remove the lab's machines, whatever their state, with disks and snapshots. Its network goes with them."""
-        for machine in self._client.machines():
+        for machine in self._client.list_machines():
             match = LAB_MACHINE_NAME.fullmatch(machine)
             if not match or match["lab"] != lab:
                 continue
@@ -223,8 +223,8 @@ class VirtualBox:
 
     def remove_built(self) -> list[Message]:
         """Remove the machines that interrupted imports left. The boxes themselves are in the state directory."""
-        for machine in self._client.machines():
+        for machine in self._client.list_machines():
             match = IMPORT_NAME.fullmatch(machine)
-            if match and time.time() - int(match["milliseconds"]) / 1000 > IMPORT_SECONDS:
+            if match and time.time() - int(match["milliseconds"]) / 1000 > MAX_IMPORT_SECONDS:
                 self._remove(machine)
         return []

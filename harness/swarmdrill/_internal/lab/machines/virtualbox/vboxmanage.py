@@ -42,7 +42,7 @@ class VBoxManage:
         except ClientFailed:
             return ""
 
-    def machines(self) -> list[str]:
+    def list_machines(self) -> list[str]:
         """Return the names of the user's machines, except those whose files are missing."""
         return re.findall(r'^"(.+)" \{[0-9a-f-]+\}$', self("list", "vms"), re.MULTILINE)
 
@@ -50,7 +50,7 @@ class VBoxManage:
         """Return VirtualBox's name for the machine's state, such as running, paused, saved, poweroff or aborted."""
         return _first_capture(r'^VMState="(.*)"$', self("showvminfo", machine, "--machinereadable"))
 
-    def snapshots(self, machine: str) -> list[str]:
+    def list_snapshots(self, machine: str) -> list[str]:
         info = self("showvminfo", machine, "--machinereadable")
         return re.findall(r'^SnapshotName[-0-9]*="(.*)"$', info, re.MULTILINE)
 
