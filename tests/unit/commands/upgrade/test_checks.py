@@ -217,7 +217,7 @@ def swarm_with_backup(*, hours: float = 1, days_left: float = 80, fatal: tuple[s
     now = datetime.now(UTC)
     identity = SimpleNamespace(valid_until=now + timedelta(days=days_left))
     backup: Any = SimpleNamespace(
-        name="m1.tar", node="m1", fatal=fatal, locked=False, state="read", modified_at=now - timedelta(hours=hours)
+        name="m1.tar", node="m1", fatal=fatal, locked=False, state="read", written=now - timedelta(hours=hours)
     )
     backup.identity = identity
     return replace(SwarmFacts(**HEALTHY), backups=[backup])

@@ -54,7 +54,7 @@ class Inspection:
 
     name: str
     digest: str
-    modified_at: datetime
+    written: datetime
     identity: Identity | None
     engine: str
     address: str
@@ -102,7 +102,7 @@ def inspect(files: StateFiles, now: datetime, *, unlock_keys: Sequence[bytes] = 
     return Inspection(
         name=files.name,
         digest=_hash_files(files),
-        modified_at=files.modified_at,
+        written=files.modified_at,
         identity=inspector.identity,
         engine=identity.infer_docker_version(inspector.settings),
         address=identity.advertised_address(inspector.settings),

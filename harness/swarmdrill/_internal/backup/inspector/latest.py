@@ -85,7 +85,7 @@ def select_latest(results: Iterable[ScanResult], now: datetime, unlock_keys: Seq
             identity = inspection.identity
             same_swarm = identity and newest.identity and identity.cluster_id == newest.identity.cluster_id
             # A non-member that was backed up in the same night suggests a split cluster, so it is not skipped.
-            if same_swarm and node not in manager_ids and newest.modified_at - files.modified_at > SAME_RUN_WINDOW:
+            if same_swarm and node not in manager_ids and newest.written - files.modified_at > SAME_RUN_WINDOW:
                 note = message("Skipped the backup of a former manager: {file}", file=files.name)
                 yield SkippedFile(files.name, note)
             else:

@@ -116,12 +116,12 @@ def _check_backup(policy: Policy, backup: Inspection, now: datetime) -> Iterator
     if policy.cold and backup.hot:  # hot: copied while Docker was running, or after a crash
         yield message("it was not copied while Docker was stopped")
     if policy.max_age_hours is not None:
-        age = now - backup.modified_at
+        age = now - backup.written
         if age > timedelta(hours=policy.max_age_hours):
             hours = age / timedelta(hours=1)
             yield message("it is {hours:.1f} hours old; the limit is {most:g}", hours=hours, most=policy.max_age_hours)
-        if backup.modified_at > now + _MAX_CLOCK_SKEW:
-            written = f"{backup.modified_at:%Y-%m-%d %H:%M}"
+        if backup.written > now + _MAX_CLOCK_SKEW:
+            written = f"{backup.written:%Y-%m-%d %H:%M}"
             yield message("its newest file is dated {time}, which is in the future", time=written)
     if policy.min_certificate_days is not None:
         days_left = (backup.identity.valid_until - now) / timedelta(days=1) if backup.identity else 0.0

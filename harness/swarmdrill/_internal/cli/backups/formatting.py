@@ -68,7 +68,7 @@ def _summary_rows(
     backup: Inspection, now: datetime, earlier_backups: Sequence[Inspection]
 ) -> Iterator[tuple[str, str]]:
     """Yield the (label, value) rows that describe a backup."""
-    written = f"{backup.modified_at:%Y-%m-%d %H:%M} UTC"
+    written = f"{backup.written:%Y-%m-%d %H:%M} UTC"
     if backup.hot:
         written = message("{written}, while Docker was running", written=written)
     yield message("written"), written

@@ -199,7 +199,7 @@ def _describe_backup(backup: Inspection) -> InspectedBackup:
         backup=backup.name,
         node=backup.node,
         address=backup.address,
-        written=backup.modified_at,
+        written=backup.written,
         hot=backup.hot,
         locked=backup.locked,
         objects=len(backup.state.objects) if backup.state else None,

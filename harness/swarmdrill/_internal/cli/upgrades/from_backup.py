@@ -92,6 +92,6 @@ def describe_backup(swarm_copy: SwarmCopy) -> dict[str, str]:
     inspection = swarm_copy.restore_plan.members[0].inspection
     cluster_id = inspection.identity.cluster_id if inspection.identity else ""
     return {
-        "backup": f"{cluster_id} ({inspection.modified_at:%Y-%m-%d %H:%M UTC})",
+        "backup": f"{cluster_id} ({inspection.written:%Y-%m-%d %H:%M UTC})",
         "nodes": swarm_copy.describe_nodes(),
     }
