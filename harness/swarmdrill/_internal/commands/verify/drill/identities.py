@@ -40,7 +40,7 @@ def read_backed_up_nodes(parts: Sequence[BackupPart], unlock_keys: Sequence[byte
     node_ids_by_machine: dict[str, set[str]] = {}
     for part in parts:
         for each in _inspect_states(part, unlock_keys):
-            if newest is None or each.modified_at > newest.modified_at:
+            if newest is None or each.written > newest.written:
                 newest = each
             if each.identity and part.machine != CLIENT:
                 node_ids_by_machine.setdefault(part.machine, set()).add(each.identity.node_id)
