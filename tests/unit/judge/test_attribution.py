@@ -51,6 +51,7 @@ def raises_lab_broken(call, cluster):
 
 def lab_blamed_by_mode(cluster):
     """Return, for scenarios, certify, verify and upgrade, whether each reports a lab failure."""
+    # Certify asks about the lab when it explains a failed drill, so give it one failure.
     context = SimpleNamespace(journal=Journal())
     findings = [Reason(Cause.NODES_LOST, NO_MESSAGE)]
     return {
@@ -117,6 +118,7 @@ def test_only_a_user_script_may_leave_an_engine_stopped(simulation, cluster):
 def test_killed_engine_in_training_is_a_lab_failure_only_if_the_host_caused_it(
     simulation, cluster, last_log_line, is_lab_failure
 ):
+    """A trainee may kill an engine on purpose, but cannot be blamed for the host's lack of memory."""
     kill_engine(simulation, last_log_line)
     assert raises_lab_broken(_require_working_host, cluster) is is_lab_failure
 
@@ -124,6 +126,7 @@ def test_killed_engine_in_training_is_a_lab_failure_only_if_the_host_caused_it(
 @pytest.mark.parametrize(
     ("last_log_line", "culprit"),
     [
+        # dockerd maps its databases into memory, and crashes with this line if a procedure has truncated one.
         pytest.param("fatal error: fault", Culprit.PROCEDURE, id="truncated database"),
         pytest.param("fatal error: concurrent map writes", Culprit.DOCKER, id="Docker bug"),
     ],
@@ -135,6 +138,7 @@ def test_crash_on_a_truncated_database_is_blamed_on_the_procedure(simulation, cl
 
 @pytest.mark.parametrize("restarted", [False, True], ids=["still down", "restarted"])
 def test_runtime_panic_is_blamed_on_docker_but_excuses_no_bad_backup(simulation, cluster, restarted):
+    """`find_culprit` gets the causes of a drill's failures. A crash explains lost nodes, but not a stale backup."""
     kill_engine(simulation, "panic: runtime error: invalid memory address", restarted)
     health = read_drill_health(cluster)
     assert find_culprit([Cause.NODES_LOST], health).culprit is Culprit.DOCKER

@@ -92,7 +92,6 @@ USAGES = {name: usage for commands in COMMAND_GROUPS.values() for name, usage in
 
 
 def exit_codes(command: str) -> Iterator[tuple[str, Message]]:
-    """Yield each exit code of a command with its meaning."""
     yield "0", message("success")
     if failure := USAGES[command].failure_meaning:
         yield "1", failure

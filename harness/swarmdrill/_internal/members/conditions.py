@@ -165,7 +165,6 @@ def poll_new_leader(via_manager: Machine, former_leader: Machine) -> Answer[Mess
 
 
 def poll_no_other_leader(cluster: Cluster, leader: Machine, machines: Sequence[Machine]) -> Answer[Message]:
-    """Check that each of `machines` reports either `leader` or no leader."""
     views = cluster.on_each(lambda machine: read_manager_view(machine.engine), machines).values()
     summary = join_messages(view.describe() for view in views)
     return done_if(summary, holds=all(view.leader in (None, leader.name) for view in views))

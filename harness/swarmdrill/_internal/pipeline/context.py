@@ -147,7 +147,6 @@ class Deployment:
     canaries: CanaryObjects | None = None  # a secret and a config with known content; None if objects are recreated
 
     def read_probes(self) -> dict[str, ProbeResult]:
-        """Return each probe's result from fresh monitor samples, given the response counts in `required_responses`."""
         return probe_counts.probe_results(self.context.monitor.fresh_samples(), self.required_responses)
 
     def wait_for_probes(self, seconds: float = PROBE_WAIT_SECONDS) -> None:

@@ -100,7 +100,6 @@ def preauth_encoding(payload: bytes) -> bytes:
 
 
 def canonical_json(document: object) -> bytes:
-    """Return JSON with sorted keys and no whitespace."""
     return json.dumps(document, sort_keys=True, separators=(",", ":"), ensure_ascii=False).encode()
 
 

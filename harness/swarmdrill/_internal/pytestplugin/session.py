@@ -71,7 +71,6 @@ def usage_error(text: Message) -> pytest.UsageError:
 
 @contextmanager
 def converting_usage_problems() -> Iterator[None]:
-    """Re-raise a UsageProblem from the block as a pytest usage error."""
     try:
         yield
     except UsageProblem as problem:

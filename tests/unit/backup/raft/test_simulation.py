@@ -4,6 +4,10 @@ model calls usual. An outcome says whose state wins, and whether the managers' l
 By default, a `RestoreCase` has one election between backup and restore. `backup_length_step` is the number of entries
 by which the restored managers' backups differ. A `ReplicaFate` says how the followers' logs end up: ALIKE (the same as
 the leader's), DIVERGED (other content at the same index and term) or FROZEN (behind, or in another term).
+STUCK means that the leader can commit nothing.
+
+The odds follow from Raft's voting rule: a manager votes only for a candidate whose log is at least as recent as its
+own, and whose term is not behind its own. The lowest-numbered managers are the restored ones.
 """
 
 import random
@@ -90,7 +94,9 @@ class TestAgainstTheModel:
 
     def test_a_committed_empty_entry_is_written_again_by_another_leader_of_its_term(self) -> None:
         """The newest log has committed only a leader's empty entry beyond the backup, so the logs can converge."""
-        entries = [*(Entry(1, f"entry {n}") for n in range(14)), Entry(2), Entry(3), Entry(3, "a"), Entry(3, "b")]
+        backed_up_entries = [Entry(1, f"entry {n}") for n in range(14)]
+        # Entries 15 and 16 are the empty first entries of the leaders of terms 2 and 3. Entries 17 and 18 have data.
+        entries = [*backed_up_entries, Entry(2), Entry(3), Entry(3, "a"), Entry(3, "b")]
         positions = [
             LogPosition(term=3, last_term=3, last_index=18, commit=15, state_name=NEWEST),
             *[LogPosition(term=1, last_term=1, last_index=1, commit=1, state_name="oldest")] * 3,
@@ -103,9 +109,10 @@ class TestAgainstTheModel:
             random.Random(1),
             SimulationTiming(start_skew_seconds=0.5, network_seconds=0.001, disk_seconds=0.001, write_count=0),
         )
+        # A restored manager wins term 2, and writes an empty entry 15 that equals the one already committed.
         assert run.outcome == StartOutcome(BACKED_UP, ReplicaFate.ALIKE)
         assert predict(logs).allows(run.outcome)
-        # With a real entry committed too, they cannot.
+        # If entry 17, which has data, is committed too, the logs cannot converge on the backed-up state.
         committed_further = LogPosition(term=3, last_term=3, last_index=18, commit=17, state_name=NEWEST)
         assert not predict(logs | {"manager0": committed_further}).allows(run.outcome)
 
@@ -128,22 +135,26 @@ class TestAgainstTheModel:
 
 class TestOdds:
     def test_first_candidate_wins_after_one_election(self) -> None:
+        """The two restored managers are a majority, so they can elect one of themselves if they are first."""
         runs = simulate_restarts(RestoreCase(managers=3, restored=2), trials=100, timing=IDEAL_TIMING)
         # manager3 is the one that was not restored.
         assert {run.outcome.state_name for run in runs if run.first_candidate == "manager3"} == {NEWEST}
         assert {run.outcome.state_name for run in runs if run.first_candidate != "manager3"} == {BACKED_UP}
 
     def test_newest_state_wins_a_third_of_trials_with_two_of_three_restored(self) -> None:
+        """Each of the three managers is equally likely to be the first candidate, and one has the newest state."""
         counts = count_outcomes(RestoreCase(managers=3, restored=2), trials=600)
         # A third of 600 trials is 200, with a standard deviation of about 12.
         assert counts[StartOutcome(NEWEST, ReplicaFate.ALIKE)] == pytest.approx(200, abs=40)
 
     def test_newest_state_always_wins_after_two_elections(self) -> None:
+        """The manager that was not restored is two terms ahead, which ends a restored one's candidacy."""
         counts = count_outcomes(RestoreCase(managers=3, restored=2, elections=2), trials=100, timing=IDEAL_TIMING)
         assert counts == Counter({StartOutcome(NEWEST, ReplicaFate.ALIKE): 100})
 
     @pytest.mark.nightly
     def test_newest_state_wins_two_thirds_of_trials_with_uneven_backups(self) -> None:
+        """The backup wins only if the longer backup's manager is the first candidate: the shorter gets no vote."""
         counts = count_outcomes(RestoreCase(managers=3, restored=2, backup_length_step=1), trials=600)
         assert counts[StartOutcome(NEWEST, ReplicaFate.ALIKE)] == pytest.approx(400, abs=40)
 
@@ -186,7 +197,7 @@ class TestOdds:
 class TestTime:
     def test_manager_receives_no_messages_before_its_start(self) -> None:
         case = RestoreCase(managers=3, restored=0)
-        late = SimulationTiming(start_skew_seconds=300)
+        late = SimulationTiming(start_skew_seconds=300)  # the others start long after the first manager
         cluster = SimulatedCluster.from_logs(case.newest_entries(), case.log_positions(), random.Random(1), late)
         cluster.run(lambda: cluster.first_candidate != "")
         until = cluster.now + 5
@@ -220,7 +231,11 @@ class TestFate:
 
 
 class TestWhileTheOthersRun:
-    """Simulate the cases that `predict_live_restore` predicts."""
+    """Restore one manager while the other two keep running. The backup has the log's first 20 entries.
+
+    These are the cases of `predict_live_restore`. A leader remembers how long each follower's log was, and a follower
+    panics when told to commit entries that it no longer has. A new leader has no such memory.
+    """
 
     def start_cluster(self) -> tuple[SimulatedCluster, str]:
         """Return a settled cluster of three managers, and the name of its leader."""

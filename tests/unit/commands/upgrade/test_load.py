@@ -62,7 +62,8 @@ class TestRequests:
         requests = load.summarize_requests(monitor, TWO_NODES, since=0, until=1)
         assert requests.late == 0.001
         assert requests.gap == 0.1
-        # Latency covers only successes, plus 1 ms of lag.
+        # Latency covers only the 12 successes, with the indexes 0, 0, 1, 1, 2, 3, 6, 7, 8, 8, 9 and 9. The sixth takes
+        # 3 ms and the last 9 ms, each plus 1 ms of lag.
         assert requests.median == 0.004
         assert requests.slow == 0.01
 
@@ -72,15 +73,18 @@ class TestRequests:
         monitor.samples()["http://{node}/ on one"][0] = Sample(0, "", delay_seconds=2.0, duration_seconds=0.001)
         requests = load.summarize_requests(monitor, ONE_NODE, since=0, until=1)
         assert requests.slow == pytest.approx(2.001, rel=0.001)
-        assert HdrHistogram.decode(requests.histogram).get_total_count() == 2
+        assert HdrHistogram.decode(requests.histogram).get_total_count() == 2  # the two successes
         assert requests.failures == {"http://{node}/": 1}
 
     def test_node_without_a_task_has_no_failed_requests(self) -> None:
-        """One task in host mode moves from the first machine to the second."""
+        """One task in host mode moves from the first machine to the second.
+
+        A node's failures count only after it has answered once, and only until another node answers instead.
+        """
         requests = load.summarize_requests(fake_monitor(one="...xxxxxxx", two="xxxxx....."), ONE_NODE, since=0, until=1)
-        assert requests.sent == 11
-        assert requests.failed == 3
-        assert requests.longest_outage_seconds == 0.2
+        assert requests.sent == 11  # the 8 successes and the 3 failures that count
+        assert requests.failed == 3  # those of machine one at the indexes 3 to 5; machine two then answers
+        assert requests.longest_outage_seconds == 0.2  # no machine answers at the indexes 3 and 4
         # If the task then fails on the second machine, those two requests count too.
         failing_again = fake_monitor(one="...xxxxxxx", two="xxxxx...xx")
         assert load.summarize_requests(failing_again, ONE_NODE, since=0, until=1).failed == 3 + 2

@@ -44,8 +44,8 @@ def test_a_paused_update_is_reported_with_the_task_error_and_the_drill_goes_on()
     )
     (failed_call,) = [each for each in calls if each.problem]
     assert KNOWN_RACE_ERROR in failed_call.problem
-    assert calls[-1].name == "remove the network"
-    # Put these calls into the results of an otherwise successful upgrade.
+    assert calls[-1].name == "remove the network"  # the final command was still run
+    # The task error is a known race, so an otherwise successful upgrade with these calls is still a GO.
     upgrade = successful_upgrade()
     upgrade.steps[-1] = replace(upgrade.steps[-1], calls=calls)
     assert decide_outcome(upgrade).verdict == "go"

@@ -31,7 +31,8 @@ def test_restored_manager_rolls_back_and_then_catches_up() -> None:
     later_states = [each.machines[restore.machine].state_letter for each in timeline.scenes if each.at > restore.at]
     # After the restore, the manager first holds the state of its backup, and then the newest state again.
     known_states = [state for state in later_states if state]
-    old, new, *_ = (state for state, _repeats in groupby(known_states))
+    old, new, *_ = (state for state, _repeats in groupby(known_states))  # without consecutive repeats
+    # `after` is the machine just after the scene. The recorded run created the config `newest` after the backup.
     assert restore.after.backup_letters == (old,)
     assert "config/newest" in timeline.state_descriptions[new]
 
@@ -60,6 +61,7 @@ def test_unreachable_machine_has_unknown_role_and_state() -> None:
 
 def test_failed_probe_is_drawn_and_title_is_escaped() -> None:
     timeline = load_timeline(PANIC_RECORDING)
+    # Repeat the last sample, but with only 1 of 2 probed tasks answering.
     timeline.add_event(replace(timeline.samples[-1], probes=(1, 2), moments=()))
     title, description, *elements = ET.fromstring(lanes.as_svg(timeline, quoted("<b> & c")))
     assert title.text == "<b> & c"

@@ -1,4 +1,7 @@
-"""Test rollbacks: a downgrade alone, and a downgrade followed by a restore."""
+"""Test rollbacks: a downgrade alone, and a downgrade followed by a restore.
+
+A `timeout_finding` is a failure that an overloaded host could explain. A `difference_finding` is one that it cannot.
+"""
 
 import time
 from collections.abc import Callable, Mapping, Sequence
@@ -63,7 +66,7 @@ class RollbackTester:
         """Test a downgrade alone after a step, and then a restore. Return whether `restore_point` was recovered."""
         self._old_engine_read_state = None
         self._run_and_record(RollbackMethod.ENGINES, step_number, lambda: self._test_downgrade(restore_point.state))
-        # The action above has set `_old_engine_read_state`. Add that to its result.
+        # `_test_downgrade` has set `_old_engine_read_state`. Add that to the result that was just recorded.
         self.results[-1] = replace(self.results[-1], read=self._old_engine_read_state)
         return self._run_and_record(RollbackMethod.BACKUP, step_number, lambda: self._test_restore(restore_point))
 
@@ -100,21 +103,21 @@ class RollbackTester:
     def _downgrade(self) -> Message:
         """Put every node back on the original engine. Return why the nodes did not recover; empty if they did."""
         cluster, engine_by_node = self.installer.cluster, self.installer.engine_by_node
-        changed = [each for each in cluster.machines if engine_by_node[each.name] != self.original_engine]
-        return self.installer.change_engine(changed, self.original_engine).problem
+        upgraded = [each for each in cluster.machines if engine_by_node[each.name] != self.original_engine]
+        return self.installer.change_engine(upgraded, self.original_engine).problem
 
     def _test_downgrade(self, before: ClusterState) -> Problems:
         """Downgrade and compare with `before`. Fields that the upgraded engine's API omitted must be back."""
         if problem := self._downgrade():
             # The old engine has provably rejected the state only if it is installed everywhere and has exited.
             is_downgraded = {*self.installer.engine_by_node.values()} == {self.original_engine}
-            has_exited = is_downgraded and not all(map(dockerd_pids, self.installer.cluster.managers))
+            has_exited = is_downgraded and not all(dockerd_pids(each) for each in self.installer.cluster.managers)
             self._old_engine_read_state = False if has_exited else None
             return [timeout_finding(problem)]
-        changes = list(find_changes(self._deployment, before))
-        # Timeouts only show that something did not recover. Any other change means that state was lost or altered.
-        self._old_engine_read_state = all(map(is_timeout, changes))
-        return changes
+        differences = list(find_changes(self._deployment, before))
+        # Timeouts only show that something did not recover. Any other difference means lost or altered state.
+        self._old_engine_read_state = all(map(is_timeout, differences))
+        return differences
 
     def _test_restore(self, restore_point: RestorePoint) -> Problems:
         """Restore on the original engine; return the failures. Raises LabBroken if the lab or Docker explains them."""
@@ -125,7 +128,7 @@ class RollbackTester:
         context = self._deployment.context
         monitor, backup = context.monitor, context.journal.backups[-1]
         earlier_run_count = len(context.step_runner.runs)
-        # The monitor writes to the swarm continuously, and records when it does (`timed_writes`).
+        # The monitor keeps writing to the swarm (`timed_writes`). A restore must undo the writes after the backup.
         writes_after_backup = {each.name for each in monitor.timed_writes if backup.ended_at < each.requested_at}
         # Without a leader, keep the previous roles: a restore stops all managers anyway.
         if current_leader(context.cluster):
@@ -135,7 +138,7 @@ class RollbackTester:
                 target = DisasterTarget(context.roles, tuple(context.request.stacks), restore_point.state)
                 context.assign_roles(cause_disaster(Disaster.STACK_REMOVED, target))
         restored = run_restore(self._deployment, restore_point, managers_run_newer_state=True)
-        # Forget the writes that the restore has rightly undone.
+        # Tell the monitor to stop expecting the writes that the restore has rightly undone.
         recent_writes = {each.name for each in monitor.timed_writes if each.acknowledged_at >= backup.started_at}
         monitor.discard_writes(recent_writes - restored.surviving_writes)
         # An upgrade leaves the user's objects unchanged, so only the loss of the later writes can prove a restore.

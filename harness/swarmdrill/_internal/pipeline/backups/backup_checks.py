@@ -133,7 +133,6 @@ def check_hot_copies(
 
 
 def _min_running_managers(activity: EngineActivity, managers: Sequence[str], started_at: float, ended_at: float) -> int:
-    """Return the fewest managers that were running at any moment from `started_at` to `ended_at`."""
     events = ((at, name, event) for name in managers for at, event in activity.get(name, ()))
     changes = sorted((at, name, event == "up") for at, name, event in events if event in ("up", "down"))
     is_running = dict.fromkeys(managers, True)

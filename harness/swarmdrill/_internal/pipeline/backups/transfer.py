@@ -28,8 +28,6 @@ _PACK = "nice tar --create --sparse --gzip"
 
 @dataclass(frozen=True)
 class BackupFile:
-    """A file written by a backup."""
-
     path: str
     size_bytes: int
     written_at: float  # its ctime, by the machine's clock; a copy can keep an older mtime
@@ -111,17 +109,17 @@ def changed_paths(
     unchanged = in_backup & {(each.path, each.identity) for each in current_files}
     changed = {each for each in all_files if (each.path, each.identity) not in unchanged}
     changed -= files_below(excluded_paths, changed)
-    result = [path for path in paths if files_below([path], changed)]
+    paths_with_changes = [path for path in paths if files_below([path], changed)]
     # Files have resolved paths, so a changed file outside all `paths` was reached through a symbolic link. Any path
     # that seems to have no files may be that link.
-    if changed - files_below(paths, changed):
-        result += [path for path in paths if not files_below([path], all_files)]
-    return result
+    changed_behind_links = changed - files_below(paths, changed)
+    possible_links = [path for path in paths if not files_below([path], all_files)]
+    return paths_with_changes + possible_links if changed_behind_links else paths_with_changes
 
 
 def upload(machine: Machine, backup: MachineBackup, paths: Sequence[str], excluded_paths: Sequence[str] = ()) -> None:
     """Replace a machine's files, except below `excluded_paths`, with its backup. Keeps owners, modes and times."""
-    # Remove each path, or empty it if it is a mount point.
+    # Remove each path that contains no excluded one. A mount point cannot be removed, so it is emptied.
     for path in paths:
         if not any(PurePosixPath(each).is_relative_to(path) for each in excluded_paths):
             quoted = shlex.quote(path)
@@ -154,7 +152,7 @@ def inspect_copy(backup: MachineBackup) -> BackupContents:
     ):
         with suppress(UsageProblem):  # it holds no plain state directory
             states += [inspect(each, datetime.now(UTC)) for each in read_backup(backup.archive, unread=[])]
-        with tarfile.open(backup.archive) as tar:
+        with tarfile.open(backup.archive) as tar:  # look inside each new archive that the user's backup wrote
             for member in tar:
                 # Replace invalid UTF-8, as `Shell` does.
                 name = member.name.encode(errors="surrogateescape").decode(errors="replace").removeprefix("./")

@@ -134,7 +134,6 @@ def _enclosing_mount(mount: Mount, mounts: Collection[Mount]) -> Mount | None:
 
 
 def _volumes_at_system_paths(declared: DeclaredData) -> set[str]:
-    """Return the named volumes that are bound to a system path."""
     names = (
         f"{name}_{key}"
         for name, stack in declared.stacks.items()

@@ -64,8 +64,7 @@ def never_runs(service: Model, nodes: Nodes) -> bool:
 def design_lab(services: Iterable[Model], managers: int, workers: int) -> Nodes:
     """Label the nodes, and add as few as it takes, to place each service. Services that can never fit are skipped."""
     nodes = lab_nodes(managers, workers, declared={})
-    # By constraint key: the services placed so far, each with the number of eligible nodes that it must keep.
-    placed_by_key: dict[str, list[tuple[Model, int]]] = {}
+    placed_by_key: dict[str, list[tuple[Model, int]]] = {}  # by constraint key: (service, eligible nodes it must keep)
     # The nodes that can be added, workers first.
     addable = sorted(lab_nodes(MAX_MANAGERS, MAX_WORKERS, declared={}), key=lambda name: name.startswith("manager"))
     # Place the most constrained first: a service that names a host and its role decides which node that host is.
@@ -73,16 +72,15 @@ def design_lab(services: Iterable[Model], managers: int, workers: int) -> Nodes:
         # Try unlabelled nodes first, because differently labelled services usually run apart.
         existing = sorted(nodes, key=lambda each: len(nodes[each]))
         for name in existing + [each for each in addable if each not in existing]:
-            eligible_count = len(eligible_nodes(service, nodes))
-            if eligible_count >= required_node_count(service):
+            if len(eligible_nodes(service, nodes)) >= required_node_count(service):
                 break
-            # Keep the change only if it gives this service one more node, and no placed service loses one it needs.
-            changed_nodes = {**nodes, name: _with_required_attributes(name, nodes, service)}
-            minimums = [(service, eligible_count + 1)]
-            for added_key in changed_nodes[name].keys() - nodes.get(name, {}).keys():
-                minimums += placed_by_key.get(added_key, ())
-            if all(len(eligible_nodes(each, changed_nodes)) >= minimum for each, minimum in minimums):
-                nodes = changed_nodes
+            proposed = {**nodes, name: _with_required_attributes(name, nodes, service)}
+            gains_node = len(eligible_nodes(service, proposed)) > len(eligible_nodes(service, nodes))
+            # A new attribute can shut out a service that was placed earlier, through a `!=` constraint on that key.
+            added_keys = proposed[name].keys() - nodes.get(name, {}).keys()
+            affected = [placed for key in added_keys for placed in placed_by_key.get(key, ())]
+            if gains_node and all(len(eligible_nodes(other, proposed)) >= needed for other, needed in affected):
+                nodes = proposed
         nodes_to_keep = min(len(eligible_nodes(service, nodes)), required_node_count(service))
         for key in {each.key for each in constraints_of(service)}:
             placed_by_key.setdefault(key, []).append((service, nodes_to_keep))
@@ -90,13 +88,13 @@ def design_lab(services: Iterable[Model], managers: int, workers: int) -> Nodes:
 
 
 def _with_required_attributes(name: str, nodes: Nodes, service: Model) -> dict[str, str]:
-    """Return the node with the attributes that the service asks for, as far as it can have them."""
+    """Return the node's attributes, plus the missing ones that the service's `==` constraints require."""
     node = dict(nodes.get(name, {}))
     for each in constraints_of(service):
         if each.operator == "==" and SETTABLE_KEYS.fullmatch(each.key) and not each.is_satisfied_by(name, node):
             is_unique = each.key in (HOSTNAME, "node.id")
-            is_in_use = is_unique and any(each.is_satisfied_by(other, nodes[other]) for other in nodes)
-            if not is_in_use:
+            is_taken_by_other_node = is_unique and any(each.is_satisfied_by(other, nodes[other]) for other in nodes)
+            if not is_taken_by_other_node:
                 node.setdefault(each.key, each.value)
     return node
 
@@ -105,9 +103,9 @@ def rewrite_constraint(text: str, nodes: Nodes) -> str:
     """Rewrite a constraint on a host name or an emulated attribute so that it selects the same nodes in the lab."""
     constraint = Constraint.parse(text)
     value = constraint.value.casefold()
-    names = [name for name, node in nodes.items() if value and node.get(constraint.key, "").casefold() == value]
-    if not names or constraint.key.startswith(LABEL_PREFIX):
+    matching = [name for name, node in nodes.items() if value and node.get(constraint.key, "").casefold() == value]
+    if not matching or constraint.key.startswith(LABEL_PREFIX):
         return text
     if constraint.key == HOSTNAME:
-        return f"{HOSTNAME} {constraint.operator} {names[0]}"
+        return f"{HOSTNAME} {constraint.operator} {matching[0]}"
     return f"{LABEL_PREFIX}{EMULATED_LABEL_PREFIX}{constraint.key} {constraint.operator} {constraint.value}"

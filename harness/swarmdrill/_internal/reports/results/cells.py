@@ -1,6 +1,6 @@
 """Define the claims matrix: a row per claim (a public statement about Swarm), a column per lab setup, and cells that
 combine trials. A trial is one run of a scenario that checks the claim. It is outdated if the scenario or the claim has
-changed since. `counts.seen` is the number of trials that reached a verdict.
+changed since. `counts.evidence_count` is the number of trials that reached a verdict.
 """
 
 import re

@@ -45,7 +45,7 @@ class Matrix:
 
     @property
     def engines(self) -> tuple[str, ...]:
-        """The engine versions, oldest first, followed by `VERSION_CHANGE` if any scenario changed versions."""
+        """The engine versions, oldest first, followed by `VERSION_CHANGE_HEADING` if a scenario changed versions."""
         return tuple(dict.fromkeys(column.heading for column in self.columns))
 
 
@@ -54,7 +54,7 @@ def build_matrix(claims: Iterable[Claim], ledger: Iterable[LedgerEntry], procedu
     entries = tuple(ledger)
     runs = _select_runs(entries, procedure, EvidenceStatus.TODAY)  # current evidence
     outdated_runs = _select_runs(entries, procedure, EvidenceStatus.OUTDATED, EvidenceStatus.UNKNOWN)
-    custom_procedure = procedure if procedure != PROCEDURES[0] else ""
+    custom_procedure = procedure if procedure != PROCEDURES[0] else ""  # a column names no default procedure
     current_by_column = _records_by_column(runs, custom_procedure)
     outdated_by_column = _records_by_column(outdated_runs, custom_procedure)
     sorted_claims = sorted(claims, key=lambda claim: claim.kind != "claim")  # known issues last
@@ -63,16 +63,11 @@ def build_matrix(claims: Iterable[Claim], ledger: Iterable[LedgerEntry], procedu
     columns = tuple(sorted({*current_by_column, *outdated_by_column}, key=lambda column: column.sort_key))
 
     def cell(claim: Claim, column: Column) -> Cell:
-        scenario_names = current_scenarios.get(claim.id, set())
+        names = current_scenarios.get(claim.id, set())
         outdated_names = outdated_scenarios.get(claim.id, set())
-        records = current_by_column.get(column, ())
-        current = _records_by_scenario(claim, records, scenario_names)
-        outdated = _records_by_scenario(claim, outdated_by_column.get(column, ()), outdated_names)
-        result = _build_cell(claim, column, current, outdated)
-        if result.counts.evidence_count:
-            return result
-        passed = sum(record.name in scenario_names and record.status == "passed" for _, record in records)
-        return replace(result, reason=_explain_not_checked(claim, result, passed))
+        current = [(run, trial) for run, trial in current_by_column.get(column, ()) if trial.name in names]
+        outdated = [(run, trial) for run, trial in outdated_by_column.get(column, ()) if trial.name in outdated_names]
+        return _build_cell(claim, column, current, outdated)
 
     rows = tuple(ClaimRow(claim, tuple(cell(claim, column) for column in columns)) for claim in sorted_claims)
     unregistered = tuple(sorted({*current_scenarios, *outdated_scenarios} - {claim.id for claim in sorted_claims}))
@@ -105,7 +100,7 @@ def _scenarios_by_claim(records: Iterable[ScenarioRecord]) -> Mapping[str, set[s
     """
     with_verdict: Mapping[str, set[str]] = defaultdict(set)
     declared: Mapping[str, set[str]] = defaultdict(set)
-    passed: set[tuple[str, str]] = set()
+    passed: set[tuple[str, str]] = set()  # (declared claim, scenario) of each trial that passed
     for record in records:
         for verdict in record.verdicts:
             with_verdict[verdict.claim].add(record.name)
@@ -119,41 +114,38 @@ def _scenarios_by_claim(records: Iterable[ScenarioRecord]) -> Mapping[str, set[s
     }
 
 
-def _records_by_scenario(
-    claim: Claim, records: RunRecordPairs, scenario_names: set[str]
-) -> Mapping[str, RunRecordPairs]:
-    """Group by scenario the records that have a verdict on the claim, or the reason why there is none.
-
-    `scenario_names` check the claim in some column. Their broken, skipped and early-failing trials are that reason.
-    """
+def _records_by_scenario(claim: Claim, records: RunRecordPairs) -> Mapping[str, RunRecordPairs]:
+    """Group by scenario the trials with a verdict on the claim, and the broken or skipped ones, which explain a gap."""
     by_name: Mapping[str, list[tuple[RunRecord, ScenarioRecord]]] = defaultdict(list)
     for run, record in records:
-        if record.name in scenario_names:
-            has_no_verdict = record.status in ("broken", "skipped")
-            if has_no_verdict or trial_verdict(claim.id, record, run.engine) is not None:
-                by_name[record.name].append((run, record))
+        if record.status in ("broken", "skipped") or trial_verdict(claim.id, record, run.engine) is not None:
+            by_name[record.name].append((run, record))
     return dict(sorted(by_name.items()))
 
 
-def _build_cell(
-    claim: Claim, column: Column, current: Mapping[str, RunRecordPairs], outdated: Mapping[str, RunRecordPairs]
-) -> Cell:
-    # Compare how often the claim holds with earlier runs. None means that there are too few trials.
-    differs_by_scenario = {
-        name: outcome_rate_differs(claim.id, records, [*outdated.get(name, ()), *records], claim.written.runs)
+def _build_cell(claim: Claim, column: Column, current_trials: RunRecordPairs, outdated_trials: RunRecordPairs) -> Cell:
+    """Build a cell from the column's trials of the scenarios that check the claim."""
+    current = _records_by_scenario(claim, current_trials)
+    outdated = _records_by_scenario(claim, outdated_trials)
+    reference_run_ids = claim.written.runs  # the runs on which the claim's expected outcome is based
+    # By scenario: whether the claim now holds more or less often than in those runs; None if trials are too few.
+    rate_differs = {
+        name: outcome_rate_differs(claim.id, records, [*outdated.get(name, ()), *records], reference_run_ids)
         for name, records in current.items()
     }
-    return Cell(
+    cell = Cell(
         column,
         scenarios=tuple(collect_evidence(claim.id, records) for records in current.values()),
         expected=claim.expected_outcome(column.engine),
-        reason="",  # the caller fills it in if the claim is not checked
+        reason="",
         outdated_scenarios=tuple(collect_evidence(claim.id, records) for records in outdated.values()),
-        deviating_scenarios=tuple(name for name, is_different in differs_by_scenario.items() if is_different),
-        compared_scenarios=tuple(
-            name for name, is_different in differs_by_scenario.items() if is_different is not None
-        ),
+        deviating_scenarios=tuple(name for name, differs in rate_differs.items() if differs),
+        compared_scenarios=tuple(name for name, differs in rate_differs.items() if differs is not None),
     )
+    if cell.counts.evidence_count:
+        return cell
+    passed_count = sum(record.status == "passed" for _, record in current_trials)
+    return replace(cell, reason=_explain_not_checked(claim, cell, passed_count))
 
 
 def _explain_not_checked(claim: Claim, cell: Cell, passed_count: int) -> str:

@@ -92,8 +92,9 @@ def step_title(step: UpgradeStep) -> str:
 
 def rollback_summary(outcome: UpgradeOutcome) -> str:
     """Say after which steps a rollback works, or name the first step after which none does. Empty if unknown."""
-    tested_steps = {rollback.after for rollback in outcome.way_back}  # `way_back` has the tested rollbacks
-    number = outcome.point_of_no_return  # a step number, counted from 1
+    rollbacks = outcome.way_back  # each was tested after the step with the number `after`
+    tested_steps = {rollback.after for rollback in rollbacks}
+    number = outcome.point_of_no_return  # a step number, counted from 1; step 0 has no title
     if number is not None:
         step = message("step {number}", number=number)
         if number:
@@ -101,7 +102,7 @@ def rollback_summary(outcome: UpgradeOutcome) -> str:
         if not tested_steps.issuperset(range(1, number)):
             step = message("{step} or earlier (not all earlier steps were tested)", step=step)
         return message("Point of no return: {when}. No tested rollback works after it.", when=step)
-    reversible_steps = {rollback.after for rollback in outcome.way_back if rollback.works}
+    reversible_steps = {rollback.after for rollback in rollbacks if rollback.works}
     if not reversible_steps:
         return ""
     if len(reversible_steps) >= len(outcome.steps):
@@ -122,7 +123,7 @@ def describe_step_impact(step: UpgradeStep) -> str:
     if step.unmanaged:
         parts.append(message("management outage {unmanaged:.1f} s", unmanaged=step.unmanaged))
     failed = message("{failed} of {sent} requests failed", failed=step.requests.failed, sent=step.requests.sent)
-    if elsewhere := step.requests.elsewhere:
+    if elsewhere := step.requests.elsewhere:  # failures on nodes that were not being upgraded
         failed = message("{failed}, {elsewhere} of them on other nodes", failed=failed, elsewhere=elsewhere)
     parts.append(failed)
     if step.requests.longest_outage_seconds:
@@ -133,6 +134,7 @@ def describe_step_impact(step: UpgradeStep) -> str:
 
 
 def format_check(check: StoredCheck) -> str:
+    """Return the check's symbol, id, source (`of`) and finding (`found`), with its advice unless it passed."""
     advice = f" ({localized(check.advice)})" if check.advice and check.result is not CheckResult.PASSING else ""
     return f"{RESULT_SYMBOLS[check.result]} {check.id}, {localized(check.of)}: {localized(check.found)}{advice}"
 
@@ -168,7 +170,7 @@ def _failed_call_lines(outcome: UpgradeOutcome) -> Iterator[str]:
 
 
 def _comparison_lines(outcome: UpgradeOutcome) -> Iterator[str]:
-    yield from (f"✗ {localized(each)}" for each in outcome.changes)
+    yield from (f"✗ {localized(each)}" for each in outcome.changes)  # the differences from the baseline
     if not outcome.changes and outcome.compared:
         yield message("✓ all objects and nodes match the baseline")
     elif not outcome.changes:

@@ -57,7 +57,7 @@ def match_fields(value: object, tests: _PatternsByPath) -> bool | None:
         return any_of(match_fields(each, tests) for each in value)
     document = value if isinstance(value, Mapping) else {}
     tests_by_key = defaultdict[str, dict[str, Sequence[str]]](dict)
-    for path in filter(None, tests):
+    for path in filter(None, tests):  # group the paths by their first key, which is removed from each
         key = _first_key(path, document)
         tests_by_key[key][path.removeprefix(key).removeprefix(".")] = tests[path]
     results = [_match_child(document, key, each) for key, each in tests_by_key.items()]

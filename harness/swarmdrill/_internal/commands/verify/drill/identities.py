@@ -49,7 +49,7 @@ def read_backed_up_nodes(parts: Sequence[BackupPart], unlock_keys: Sequence[byte
     # A manager's status may have 0.0.0.0 or 127.0.0.1. The Raft member list has its advertised address.
     advertised = {each.node_id: each.address.rpartition(":")[0] for each in newest.state.members}
     # Match a machine to a node only if the machine's part of the backup holds exactly one node's state.
-    machine_by_node_id = {min(ids): machine for machine, ids in node_ids_by_machine.items() if len(ids) == 1}
+    machine_by_node_id = {ids.pop(): machine for machine, ids in node_ids_by_machine.items() if len(ids) == 1}
     return [
         BackedUpNode(
             role=str(node.details["role"]),

@@ -14,7 +14,7 @@ from swarmdrill._internal.commands.verify.report import RequirementKind
 from swarmdrill._internal.commands.verify.requirements import service_needs
 from swarmdrill._internal.commands.verify.service_startup import find_startup_blockers
 from swarmdrill._internal.judge.expectation_model import Expectations, ExpectedService
-from swarmdrill._internal.judge.observation import Observation, ProbeResult
+from swarmdrill._internal.judge.observation import Observation, ProbeResult, Service
 from swarmdrill._internal.lab.swarm.api.lists import NETWORKS, NODES, Document
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.observe.observer import Observer
@@ -37,8 +37,9 @@ _NOT_LAB_LIMITS = (RequirementKind.AVAILABILITY, RequirementKind.CONSTRAINT_IN_B
 class RealBackupObserver(Observer):
     """An observer that also fills in `expectations` and runs the drill's probes.
 
+    The inherited `_services` and `_tasks` are the Engine API's documents from the latest observation.
     A blocker is something that a service needs and no lab has, such as a volume plugin. A stand-in is the lab's own
-    image in place of a missing one. `_concealer.publish` allows a text to appear in reports (see `privacy`).
+    image in place of a missing one. `declare_public` allows a text to appear in reports (see `privacy`).
     """
 
     def __init__(
@@ -117,23 +118,16 @@ class RealBackupObserver(Observer):
 
     def _expect_service(self, model: Model, service: Document, observation: Observation) -> ExpectedService:
         """Return what to expect of a service, given its definition in the stack file (`model`) and the lab's limits."""
-        name, spec = service["Spec"]["Name"], service["Spec"]
+        spec = service["Spec"]
         tasks = [each for each in self._tasks if each["ServiceID"] == service["ID"]]
         waiting = [each for each in tasks if each["Status"]["State"] == "pending" and each["DesiredState"] == "running"]
         errors = [each["Status"].get("Err", "") for each in waiting]
+        # A waiting task is excused if the lab has fewer resources or nodes than the swarm that was backed up.
         lacks_nodes = len({each.hostname for each in observation.members or ()}) > len(observation.hosts)
         placement_errors = [
             text for text in errors if "insufficient resources" in text or (lacks_nodes and "no suitable node" in text)
         ]
-        state = (observation.services or {})[name]
-        blocker = self._blockers.get(name, NO_MESSAGE)
-        if name in self._images.stand_ins:
-            image = self._images.stand_ins[name]
-            blocker = message("The lab does not have the image {name}. Supply it with --images.", name=image)
-        elif not blocker and not state.running:
-            blocker = self._describe_missing_bind(spec, state.error)
-        if not blocker and "failed to initialize logging driver" in state.error and not state.running:
-            blocker = message("Its log driver cannot reach its server from the lab")
+        blocker = self._describe_blocker(spec, (observation.services or {})[spec["Name"]])
         container = spec["TaskTemplate"].get("ContainerSpec") or {}
         is_server = bool(container.get("Healthcheck") or (spec.get("EndpointSpec") or {}).get("Ports"))
         return ExpectedService(
@@ -144,11 +138,22 @@ class RealBackupObserver(Observer):
             has_completed=any(each["Status"]["State"] == "complete" for each in tasks),
         )
 
-    def _describe_missing_bind(self, spec: Document, task_error: str) -> Message:
-        """Return a message if a task failed because the lab lacks a bind path; otherwise an empty message.
+    def _describe_blocker(self, spec: Document, state: Service) -> Message:
+        """Return why the service cannot run in the lab; empty if it can."""
+        name = spec["Name"]
+        if name in self._images.stand_ins:
+            image = self._images.stand_ins[name]
+            return message("The lab does not have the image {name}. Supply it with --images.", name=image)
+        known_blocker = self._blockers.get(name, NO_MESSAGE)
+        if known_blocker or state.running:
+            return known_blocker
+        missing_bind = self._describe_missing_bind(spec, state.error)
+        if not missing_bind and "failed to initialize logging driver" in state.error:
+            return message("Its log driver cannot reach its server from the lab")
+        return missing_bind
 
-        A path that `data` lists is not the lab's fault, because the restore had to create it.
-        """
+    def _describe_missing_bind(self, spec: Document, task_error: str) -> Message:
+        """Name the bind path that the lab lacks, if any. One listed under `data` is the restore's job to create."""
         listed = {each.target for each in listed_mounts(self._declared) if each.service == spec["Name"]}
         for mount in (spec["TaskTemplate"].get("ContainerSpec") or {}).get("Mounts") or ():
             is_missing = task_error.endswith(f"{_MISSING_BIND_ERROR}{mount.get('Source')}")
@@ -184,19 +189,19 @@ class RealBackupObserver(Observer):
         return "", False
 
     def _why_probe_cannot_run(self, probe: Probe, services: Mapping[str, ExpectedService], now: Observation) -> str:
-        service, is_mesh = self._find_probed_service(probe)
+        service, is_ingress_port = self._find_probed_service(probe)
         service = service or min(self._declared.resolve_services(probe.service or ""), default="")
         if service in services and services[service].lacks:
             return services[service].lacks
-        return message("The lab's kernel has no IPVS") if is_mesh and not now.has_ipvs else ""
+        return message("The lab's kernel has no IPVS") if is_ingress_port and not now.has_ipvs else ""
 
     def _read_probes(self, observation: Observation, expectations: Expectations) -> dict[str, ProbeResult]:
         skipped = expectations.skipped_probes
         names = {probe: name for probe, name in self._monitor.probe_names.items() if name not in skipped}
-        wanted = {name: self._count_required_responses(each, observation) for each, name in names.items() if each.url}
-        results = probe_counts.probe_results(self._monitor.fresh_samples(), wanted)
+        needed = {name: self._count_required_responses(each, observation) for each, name in names.items() if each.url}
+        results = probe_counts.probe_results(self._monitor.fresh_samples(), needed)
         for probe, name in names.items():
-            if probe.service:
+            if probe.service:  # an exec probe, which runs a command in the service's container
                 problem, _ = exec_probe.run(self.cluster, probe, self._monitor.resolve_service(probe.service))
                 problems = {"": problem} if problem else {}  # an exec probe's error has no machine name
                 results[name] = ProbeResult(good=0 if problem else 1, wanted=1, problems=problems)
@@ -204,11 +209,11 @@ class RealBackupObserver(Observer):
 
     def _count_required_responses(self, probe: Probe, observation: Observation) -> int:
         """Return how many machines must answer: for a URL with `{node}`, all that serve its port, otherwise one."""
-        service, is_mesh = self._find_probed_service(probe)
+        service, is_ingress_port = self._find_probed_service(probe)
         if not service or "{node}" not in probe.url:
             return 1
         hosts: Sequence[str] = [task.machine for task in (observation.services or {})[service].running]
-        return max(len(set(observation.eligible_machines if is_mesh else hosts)), 1)
+        return max(len(set(observation.eligible_machines if is_ingress_port else hosts)), 1)
 
 
 def _read_nodes_and_networks(manager: Machine) -> Iterator[StoredObject]:

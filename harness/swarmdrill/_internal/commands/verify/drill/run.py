@@ -1,7 +1,7 @@
 """Restore a real backup on empty machines with the drill's own steps, and judge the result.
 
 Nothing that `restore_real_backup` returns or raises contains data from the backup (see `privacy`). Such text goes
-to the private log. Its `concealer` hides all foreign text in a result, except the names that were passed to `publish`.
+to the private log. Its `concealer` hides all foreign text in a result, except names passed to `declare_public`.
 """
 
 import time
@@ -110,13 +110,13 @@ def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome:
         runs = _run_restore_steps(request, roles, outcome.notes)
         outcome.restore_seconds = time.time() - restore_began
     step_findings = [*check_steps(runs)]
-    outcome.judgement = Judgement(step_findings)
+    outcome.judgement = Judgement(step_findings)  # provisional, in case the lab fails during the checks
+
     checkpoints: list[Checkpoint] = []  # the final observation of the swarm; none if a restore step failed
     limitations: list[Message] = []  # the ways in which the lab differs from production, which may explain a failure
     if without_address := [each.name for each in cluster.managers if not request.identities[each.name].address]:
         limitations.append(message("lab.nodes has no address for {machines:,}", machines=without_address))
-    step_failures = without_warnings(step_findings)
-    if not step_failures:
+    if not without_warnings(step_findings):  # every restore step succeeded, or was allowed to fail
         observer = RealBackupObserver(request, roles, images, copy_began)
         checkpoint = _check_restored_swarm(observer, drill.judge.stable_for or 0)
         checkpoints.append(checkpoint)
@@ -125,6 +125,8 @@ def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome:
             outcome.restored_bytes = observer.data.measure_bytes()
         limitations += _find_service_limitations(checkpoint.observation, observer)
         _log_failed_tasks(request, cluster, checkpoint)
+
+    # Both map a service to its image: one that the lab replaced, or one that runs without its pinned digest.
     concealer.declare_public(*images.stand_ins.values(), *images.unpinned.values())
     limitations += (
         message("{service} has a stand-in for {name}", service=service, name=name)
@@ -137,10 +139,14 @@ def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome:
     judgement = judge_restore(recording, step_findings, limitations)
     not_covered = (item for each in checkpoints for item in _list_not_checked(declared, each.observation))
     outcome.judgement = replace(judgement, not_checked=[*judgement.not_checked, *not_covered])
-    # This also confirms that the firewall stayed in place. Blocked names are private: one can be a customer's domain.
+    _note_blocked_connections(request, cluster, outcome.notes)
+
+
+def _note_blocked_connections(request: RealBackupRequest, cluster: Cluster, notes: list[Message]) -> None:
+    """Confirm that the firewall stayed in place, and log blocked names privately: one can be a customer's domain."""
     if blocked := network.describe_blocked_connections(cluster.lab, request.stacks):
         request.private_log.write("blocked connections", "\n".join(blocked[:-1]))  # omit the advice in the last line
-        outcome.notes.append(message("The lab blocked outgoing connections, which the private log lists."))
+        notes.append(message("The lab blocked outgoing connections, which the private log lists."))
 
 
 def _run_restore_steps(request: RealBackupRequest, roles: MachineRoles, notes: list[Message]) -> Sequence[StepRun]:
@@ -196,7 +202,6 @@ def _log_failed_tasks(request: RealBackupRequest, cluster: Cluster, checkpoint: 
 
 
 def _list_not_checked(declared: DeclaredData, observation: Observation) -> Iterator[NotChecked]:
-    """Yield what the verdict does not cover."""
     yield NotChecked(message("Overlay traffic"), message("A backup does not record which network paths worked"))
     data = declared.data
     listed = declared.resolve_stores(*data.volumes, *data.binds, *data.exclude)  # a store is a volume or a bind mount
