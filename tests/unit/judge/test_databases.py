@@ -1,6 +1,11 @@
 """Replaying drills on real databases gives the expected verdicts. `nightly.databases --fixtures` records them.
 
 A case lists the ids of the findings that must be reported (`expect`), may be (`also`) and must not be (`absent`).
+It also has the drill's exit code (`status`), the volumes whose data the drill cannot prove to be restored (`unproven`),
+and statuses in the report's table of what was checked (`coverage`).
+
+A recording has a checkpoint, which is an observation of the swarm with its baseline, after each backup and after the
+restore. A finding is a `Reason`, and its id is its `cause`.
 """
 
 import gzip
@@ -17,23 +22,25 @@ from swarmdrill._internal.judge.reasons import Cause, Reason, Severity
 from swarmdrill._internal.judge.recording import read_recordings
 from swarmdrill._internal.pipeline.backup import findings_after_backup
 
-# Exit codes of steps and engine logs are not part of a recording.
+# A replay cannot give these findings, because exit codes of steps and engine logs are not part of a recording.
 NOT_RECORDED = {"step-failed", "step-timed-out", "hot-copy", "quorum-lost-in-backup", "keep-path-empty"}
 
 
 def replay_findings(recording):
     """Return the findings that `certify` derives from a recording's checkpoints."""
     checkpoints = recording.checkpoints
-    reasons = [Reason(cause, NO_MESSAGE) for cause in recording.backup_flaws]
-    for number, checkpoint in enumerate(checkpoints, 1):
+    reasons = [Reason(cause, NO_MESSAGE) for cause in recording.backup_flaws]  # found in the backup's files
+    for backup_number, checkpoint in enumerate(checkpoints, 1):
         if checkpoint.stage == "restore":
             reasons += checkpoint.assess().failures
             continue
-        reasons += findings_after_backup(checkpoint, number)
-        if checkpoint.observation.state:
-            reasons += find_backup_side_effects(checkpoint.baseline.seen.state, checkpoint.observation.state, number)
+        reasons += findings_after_backup(checkpoint, backup_number)
+        state_after_backup = checkpoint.observation.state  # the swarm's objects, if they could be read
+        if state_after_backup:
+            state_before_backup = checkpoint.baseline.seen.state
+            reasons += find_backup_side_effects(state_before_backup, state_after_backup, backup_number)
     return [
-        *downgrade_disproved_findings(reasons, checkpoints),
+        *downgrade_disproved_findings(reasons, checkpoints),  # a good restore disproves "empty backup", for example
         *find_unlisted_losses(checkpoints),
         *find_unproven_data(checkpoints),
     ]
@@ -45,9 +52,9 @@ def test_replay_gives_the_expected_verdict(case):
     reasons = replay_findings(recording)
     causes = {each.cause for each in reasons}
     failures = {each.cause for each in reasons if each.severity is not Severity.WARNING}
-    failed_steps = {*case.expect} & {"step-failed", "step-timed-out"}
+    failed_steps = {*case.expect} & {"step-failed", "step-timed-out"}  # not recorded, but they fail the drill too
     required_causes = set(case.expect) - NOT_RECORDED
-    assert required_causes <= causes - set(case.absent), "every expected cause is reported"
+    assert required_causes <= causes - set(case.absent), "every expected cause is reported, and not listed as absent"
     assert failures <= {*case.expect, *case.also}, "no failure is reported that the case does not allow"
     assert bool(failures | failed_steps) == (case.status == 1), "the drill fails if the case expects exit code 1"
     unproven = {each.subject for each in reasons if each.cause is Cause.DATA_NOT_PROVEN}

@@ -2,6 +2,9 @@
 
 `drill` runs the sample scenarios of fakes/drilled/scenarios.py as `test_it.py`; `-k some` selects two that pass.
 `Session.scenarios()` is keyed by name and trial number, which is None without `--repeat`.
+
+The samples are `some[leader]` and `some[follower]`, `left-out` (skipped), `broken` (a lab failure) and `dies`, which
+ends its process if DIE is set. A checkpoint is a file with the results so far, which outlasts a killed session.
 """
 
 import re
@@ -70,6 +73,21 @@ def test_second():
 @scenario(id="killed", title="The kernel ends the session")
 def test_killed():
     os.kill(os.getpid(), signal.SIGKILL)
+"""
+
+# The first scenario fails, and pytest is killed in its teardown. The checkpoint interval is the normal one.
+KILLED_AFTER_FIRST_FAILURE = """
+import os, signal
+from swarmdrill._internal.pytestplugin.markers import scenario
+
+@scenario(id="first", title="It ends")
+def test_first(request):
+    request.addfinalizer(lambda: os.kill(os.getpid(), signal.SIGKILL))
+    assert False
+
+@scenario(id="second", title="It never starts")
+def test_second():
+    pass
 """
 
 
@@ -273,10 +291,7 @@ def test_killed_session_leaves_a_checkpoint_that_cannot_be_merged(tmp_path: Path
 
 
 def test_first_failure_is_stored_at_once_and_survives_a_kill_in_teardown(tmp_path: Path) -> None:
-    # Keep the normal checkpoint interval, and make the first scenario fail and then kill pytest in its teardown.
-    failing = KILLED_IN_THIRD_SCENARIO.replace(CHECKPOINT_ALWAYS, "").replace("test_first()", "test_first(request)")
-    failing = failing.replace("pass", "request.addfinalizer(test_killed); assert False", 1)
-    (tmp_path / "test_killed.py").write_text(failing)
+    (tmp_path / "test_killed.py").write_text(KILLED_AFTER_FIRST_FAILURE)
     session = drill(tmp_path, "test_killed.py", "--deselect=test_it.py")
     assert session.status == -signal.SIGKILL, session.text
     (failure,) = merging.merge([session.reports]).failures

@@ -5,7 +5,13 @@ other by name as soon as all of them run. The restore claim says that a backup h
 
 `swarm.can_resolve` decides which tasks resolve each other, and `swarm.can_reach` which get answers. With `same_role`,
 managers and workers are cut off from each other. A trial is one run of a scenario. Its outcome is "whole at once" if
-every task found all others at once.
+every task found all others at once, "cut in two at first" if that took a while, "an engine without its network" if
+stale interfaces had to be removed, and "not served in time" if the service did not recover.
+
+The restore scenario restarts the managers twice, for the backup and for the restore. After each restart it gives a
+verdict on the discovery claim, on the stale interfaces, and on whether the service recovers eventually. That last
+verdict belongs to the restore claim after the restore, and to no claim otherwise. The discovery claim is unknown if
+tasks were rejected. A verdict that Docker is known to give, such as slow discovery, does not fail the scenario.
 """
 
 from collections.abc import Callable, Iterator
@@ -31,8 +37,8 @@ FULL_RESTART_CLAIM = "R11"  # the discovery claim after a restart of all nodes
 RESTORE_CLAIM = "D1"
 # A known issue: overlay interfaces are stale after a restart. HELD means that it occurred, and REFUTED that it did not.
 STALE_INTERFACES_ISSUE = "libnetwork#1765"
-# The key of the expectations that belong to no claim.
-WITHOUT_CLAIM = ""
+# The key of the verdict without a claim: that the service recovers after the backup, or after a restart of all nodes.
+SERVICE_RECOVERS = ""
 
 
 class RestartingProcedure:
@@ -71,7 +77,7 @@ class SimulatedLab:
                 self.swarm.cluster, cast(DocumentProcedure, RestartingProcedure(after_restart))
             )
 
-    def restart_all(self, after_restart: Any) -> None:
+    def run_full_restart(self, after_restart: Any) -> None:
         """Run the scenario that also restarts the workers, and call `after_restart` after the restart."""
         start = self.swarm.cluster.start_docker
 
@@ -83,11 +89,16 @@ class SimulatedLab:
         with use_judgement(self.judgement):
             discovery.test_served_after_a_restart_of_all_machines(self.swarm.cluster)
 
+    def partition_name_resolution(self, seconds: float) -> None:
+        """Keep managers and workers from resolving each other's tasks for the next `seconds`."""
+        heals_at = self.time.now + seconds
+        self.swarm.can_resolve = lambda asker, other: same_role(asker, other) or self.time.now >= heals_at
+
     @property
     def verdicts(self) -> dict[str, Outcome]:
         """The last outcome of each claim."""
         given = [event for event in self.events if isinstance(event, VerdictGiven)]
-        return {claim: event.outcome for event in given for claim in event.claims or (WITHOUT_CLAIM,)}
+        return {claim: event.outcome for event in given for claim in event.claims or (SERVICE_RECOVERS,)}
 
     @property
     def trials(self) -> list[str]:
@@ -107,28 +118,26 @@ def test_immediate_name_resolution_confirms_the_discovery_claim(lab: SimulatedLa
     assert lab.verdicts == {
         DISCOVERY_CLAIM: Outcome.HELD,
         STALE_INTERFACES_ISSUE: Outcome.REFUTED,
-        WITHOUT_CLAIM: Outcome.HELD,
+        SERVICE_RECOVERS: Outcome.HELD,
         RESTORE_CLAIM: Outcome.HELD,
     }
     assert lab.trials == ["whole at once"]
 
 
 def test_temporary_partition_refutes_the_discovery_claim(lab: SimulatedLab) -> None:
-    def partition() -> None:
-        heals_at = lab.time.now + 40
-        lab.swarm.can_resolve = lambda asker, other: same_role(asker, other) or lab.time.now >= heals_at
-
-    lab.run_backup_and_restore(partition)
+    lab.run_backup_and_restore(lambda: lab.partition_name_resolution(seconds=40))
     assert lab.verdicts == {
         DISCOVERY_CLAIM: Outcome.REFUTED,
         STALE_INTERFACES_ISSUE: Outcome.REFUTED,
-        WITHOUT_CLAIM: Outcome.HELD,
+        SERVICE_RECOVERS: Outcome.HELD,
         RESTORE_CLAIM: Outcome.HELD,
     }
     assert lab.trials == ["cut in two at first"]
 
 
 def test_permanent_partition_refutes_the_discovery_claim_and_fails(lab: SimulatedLab) -> None:
+    """The service never recovers from the backup, so the scenario ends without a verdict on the restore."""
+
     def partition() -> None:
         lab.swarm.can_resolve = same_role
 
@@ -139,7 +148,7 @@ def test_permanent_partition_refutes_the_discovery_claim_and_fails(lab: Simulate
     assert lab.verdicts == {
         DISCOVERY_CLAIM: Outcome.REFUTED,
         STALE_INTERFACES_ISSUE: Outcome.REFUTED,
-        WITHOUT_CLAIM: Outcome.REFUTED,
+        SERVICE_RECOVERS: Outcome.REFUTED,
     }
     assert lab.trials == ["not served in time"]
 
@@ -155,7 +164,7 @@ def test_tasks_that_resolve_but_do_not_respond_refute_the_restore_claim(lab: Sim
     assert lab.verdicts == {
         DISCOVERY_CLAIM: Outcome.HELD,
         STALE_INTERFACES_ISSUE: Outcome.REFUTED,
-        WITHOUT_CLAIM: Outcome.HELD,
+        SERVICE_RECOVERS: Outcome.HELD,
         RESTORE_CLAIM: Outcome.REFUTED,
     }
 
@@ -185,7 +194,7 @@ def test_tasks_that_never_run_after_the_restore_refute_the_restore_claim(lab: Si
     assert lab.verdicts == {
         DISCOVERY_CLAIM: Outcome.UNKNOWN,
         STALE_INTERFACES_ISSUE: Outcome.REFUTED,
-        WITHOUT_CLAIM: Outcome.HELD,
+        SERVICE_RECOVERS: Outcome.HELD,
         RESTORE_CLAIM: Outcome.REFUTED,
     }
     assert lab.trials == ["not served in time"]
@@ -202,18 +211,21 @@ def test_unready_node_after_the_restore_refutes_the_restore_claim(lab: Simulated
     assert lab.verdicts == {
         DISCOVERY_CLAIM: Outcome.HELD,  # given after the backup; reports discard it, because the scenario fails early
         STALE_INTERFACES_ISSUE: Outcome.REFUTED,
-        WITHOUT_CLAIM: Outcome.HELD,
+        SERVICE_RECOVERS: Outcome.HELD,
         RESTORE_CLAIM: Outcome.REFUTED,
     }
 
 
 def test_stale_network_does_not_refute_the_restore_claim(lab: SimulatedLab) -> None:
-    """The stale interfaces are removed, as an operator would do, and then the service recovers."""
+    """By default, `reject_tasks_on` gives the error of stale interfaces (`NO_NETWORK`).
+
+    The scenario removes them, as an operator would do, and then the service recovers.
+    """
     lab.run_backup_and_restore(after_the_restore(lambda: lab.swarm.reject_tasks_on("worker1")))
     assert lab.verdicts == {
         DISCOVERY_CLAIM: Outcome.UNKNOWN,
         STALE_INTERFACES_ISSUE: Outcome.HELD,
-        WITHOUT_CLAIM: Outcome.HELD,
+        SERVICE_RECOVERS: Outcome.HELD,
         RESTORE_CLAIM: Outcome.HELD,
     }
     assert lab.trials == ["an engine without its network"]
@@ -221,11 +233,11 @@ def test_stale_network_does_not_refute_the_restore_claim(lab: SimulatedLab) -> N
 
 def test_immediate_name_resolution_after_restarting_all_nodes_confirms_the_discovery_claim(lab: SimulatedLab) -> None:
     """Tasks resolve each other at once, as in docs/results/20261218T165233Z-docker-26.1.5-7d84a3.json."""
-    lab.restart_all(lambda: None)
+    lab.run_full_restart(lambda: None)
     assert lab.verdicts == {
         FULL_RESTART_CLAIM: Outcome.HELD,
         STALE_INTERFACES_ISSUE: Outcome.REFUTED,
-        WITHOUT_CLAIM: Outcome.HELD,
+        SERVICE_RECOVERS: Outcome.HELD,
     }
 
 
@@ -234,11 +246,11 @@ def test_endless_recovery_fails_with_engine_errors_and_leaves_the_discovery_clai
     # Removing the stale interfaces does not help.
     lab.swarm.interface_removal_helps = False
     with pytest.raises(ClaimRefuted, match="every node resolves and reaches each task"):
-        lab.restart_all(lambda: lab.swarm.reject_tasks_on("manager1", "worker1"))
+        lab.run_full_restart(lambda: lab.swarm.reject_tasks_on("manager1", "worker1"))
     assert lab.verdicts == {
         FULL_RESTART_CLAIM: Outcome.UNKNOWN,
         STALE_INTERFACES_ISSUE: Outcome.HELD,
-        WITHOUT_CLAIM: Outcome.REFUTED,
+        SERVICE_RECOVERS: Outcome.REFUTED,
     }
     *_, observed = [str(event.observed) for event in lab.events if isinstance(event, VerdictGiven)]
     # The first wait ends early, once the stale interfaces have kept rejecting tasks.
@@ -250,32 +262,32 @@ def test_endless_recovery_fails_with_engine_errors_and_leaves_the_discovery_clai
     )
 
 
-@pytest.mark.parametrize("dead", [["worker2"], ["manager2", "manager3"], ["manager1", "manager2", "manager3"]])
+@pytest.mark.parametrize(
+    "dead",
+    [["worker2"], ["manager2", "manager3"], ["manager1", "manager2", "manager3"]],
+    ids=["one worker", "most managers", "all managers"],
+)
 def test_recovery_blocked_by_dead_nodes_is_a_lab_failure(lab: SimulatedLab, dead: list[str]) -> None:
     """A dead node is either noticed at once, or a phase times out because the managers have no leader."""
 
-    def die() -> None:
+    def kill_nodes() -> None:
         lab.swarm.kill_machines(*dead)
-        if len(dead) > 1:
+        if len(dead) > 1:  # the managers have lost their quorum
             no_leader = (1, "Error response from daemon: The swarm does not have a leader.")
             lab.swarm.engines["manager1"].set_reply("node ls", no_leader)
 
     with pytest.raises(LabBroken):
-        lab.restart_all(die)
+        lab.run_full_restart(kill_nodes)
     assert Outcome.REFUTED not in lab.verdicts.values()
     assert Outcome.HELD not in lab.verdicts.values()
 
 
 def test_partition_after_restarting_all_nodes_refutes_the_discovery_claim(lab: SimulatedLab) -> None:
-    def partition() -> None:
-        heals_at = lab.time.now + 40
-        lab.swarm.can_resolve = lambda asker, other: same_role(asker, other) or lab.time.now >= heals_at
-
-    lab.restart_all(partition)
+    lab.run_full_restart(lambda: lab.partition_name_resolution(seconds=40))
     assert lab.verdicts == {
         FULL_RESTART_CLAIM: Outcome.REFUTED,
         STALE_INTERFACES_ISSUE: Outcome.REFUTED,
-        WITHOUT_CLAIM: Outcome.HELD,
+        SERVICE_RECOVERS: Outcome.HELD,
     }
 
 

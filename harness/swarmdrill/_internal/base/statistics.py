@@ -111,14 +111,11 @@ class Proportion:
 
 @dataclass(frozen=True)
 class Distribution:
-    """The outcomes of all trials of `scenario`.
-
-    `counts` maps outcomes to their counts, most frequent first. `tables[factor][value][outcome]` is a count too.
-    """
+    """The outcomes of all trials of `scenario`."""
 
     scenario: str
-    counts: Mapping[str, int]
-    tables: Mapping[str, Mapping[str, Mapping[str, int]]]
+    counts: Mapping[str, int]  # by outcome, most frequent first
+    tables: Mapping[str, Mapping[str, Mapping[str, int]]]  # `tables[factor][value][outcome]` is a count
 
     @property
     def trials(self) -> int:

@@ -141,13 +141,10 @@ class QueryResult:
 
 @dataclass(frozen=True)
 class DataState:
-    """The data at one moment: each node's copy of each store, and the result of each query in each task.
-
-    A key of `queries` combines the query's key in drill.yaml with its task.
-    """
+    """The data at one moment: each node's copy of each store, and the result of each query in each task."""
 
     copies: tuple[NodeCopy, ...] = ()
-    queries: Mapping[str, QueryResult] = field(default_factory=dict)
+    queries: Mapping[str, QueryResult] = field(default_factory=dict)  # by the query's key in drill.yaml plus its task
 
 
 @dataclass(frozen=True)

@@ -15,13 +15,10 @@ _CONTEXT_CHARACTERS = 12
 
 @dataclass(frozen=True)
 class Difference:
-    """A field whose value changed from `before` to `after` (None if absent). `path` is dotted, with indexes for lists.
+    """A field whose value changed from `before` to `after` (None if absent)."""
 
-    `subject` is the object, such as `service/web`. An empty `path` means that it was added or removed.
-    """
-
-    subject: str
-    path: str
+    subject: str  # the object, such as `service/web`
+    path: str  # dotted, with indexes for lists; empty if the whole object was added or removed
     before: Any
     after: Any
 

@@ -4,7 +4,8 @@ service, because each task may have its own copy of the store.
 
 A slot is a task's replica number. A result in the baseline is `trivial` if the query prints the same without the
 restored data, and has a `problem` if it cannot serve for comparison. Its `candidates` are the stores that it may have
-read. `baseline.old_name` maps a replacement machine to the one that it replaced.
+read. A result's `status` is the exit code, or None without a task to run in. Its `query` is its name in drill.yaml,
+and its key in the results adds the task. `baseline.old_name` maps a replacement machine to the one that it replaced.
 """
 
 from collections.abc import Iterator, Mapping
@@ -34,9 +35,9 @@ def find_counterpart(key: str, results: Mapping[str, QueryResult], baseline: Bas
         return next(iter(same_node), None)
     same_slot = next((each for each in same_query if each.slot == old.slot), None)
     nodes_with_copy = {each.machine for each in baseline.data.queries.values() if _reads_same_store(each, old)}
-    # The slot's task reads another copy only if it moved to a node that had its own copy of the same volume.
     if same_slot and (same_slot in same_node or baseline.old_name(same_slot.machine) not in nodes_with_copy):
-        return same_slot
+        return same_slot  # its task stayed on its node, or moved to a node that had no copy of its own
+    # The slot's task is gone, or now mounts another node's copy. Prefer the task that took over the original node.
     return next((each for each in same_node if _reads_same_store(each, old)), same_slot)
 
 
@@ -77,8 +78,9 @@ def _check_query(key: str, store: Store | None, baseline: Baseline, now: Observa
         yield NotChecked(name, old.problem)
         return
     result = find_counterpart(key, now.data.queries if now.data else {}, baseline)
-    without_replacements = Baseline(now, data=baseline.data)  # no machine had been replaced at the previous backup
-    at_previous_backup = find_counterpart(key, baseline.data.earlier, without_replacements)
+    # The result at the backup before the last reveals an outdated dump. No machine had been replaced by then.
+    without_replacements = Baseline(now, data=baseline.data)
+    earlier_result = find_counterpart(key, baseline.data.earlier, without_replacements)
 
     def failure(cause: Cause, text: Message, machine: str) -> Reason:
         return Reason(cause, text, machine, evidence=(text,), subject=subject, final_after=QUERY_SETTLE_SECONDS)
@@ -88,15 +90,16 @@ def _check_query(key: str, store: Store | None, baseline: Baseline, now: Observa
         needs_task = not is_global or old.machine in map(baseline.old_name, now.eligible_machines)
         yield NotChecked(name, message("{service} has no running task", service=old.service), required=needs_task)
     elif matches_baseline(old, result):
+        is_only_evidence = store is None or store.policy == "query"  # no comparison of files shows the data's age
         if len(old.candidates) > 1:
             text = message("{service} has several mounts. Name the one that it reads in volume.", service=old.service)
             yield NotChecked(message("The volume behind {query}", query=old.query), text)
         if old.trivial and store is None:
             yield NotChecked(name, message("It gives the same output without the backup. Query what data.seed writes."))
-        elif matches_baseline(old, at_previous_backup) and (store is None or store.policy == "query"):
+        elif matches_baseline(old, earlier_result) and is_only_evidence:
             age = message("The age of the data behind {query}", query=name)
             yield NotChecked(age, message("An outdated dump would pass. Alter the query's output in data.change."))
-    elif at_previous_backup and at_previous_backup.digest and matches_baseline(at_previous_backup, result):
+    elif earlier_result and earlier_result.digest and matches_baseline(earlier_result, result):
         text = message("{query} returns the data of an earlier backup", query=name)
         yield failure(Cause.DATA_STALE, text, result.machine)
     elif store and _is_left_behind(store, old, baseline) and baseline.old_name(result.machine) != old.machine:

@@ -71,9 +71,8 @@ def median_and_range(measurements: Sequence[Measurement | None], trial_count: in
         return Measurement((ordered[first_index].seconds + ordered[last_index].seconds) / 2, is_lower_bound)
 
     last = trial_count - 1
-    return MedianAndRange(
-        median=mean_of(last // 2, trial_count // 2), lowest=mean_of(0, 0), highest=mean_of(last, last)
-    )
+    median = mean_of(last // 2, trial_count // 2)  # the two middle positions, which coincide for an odd count
+    return MedianAndRange(median, lowest=mean_of(0, 0), highest=mean_of(last, last))
 
 
 def format_size(size: int) -> str:

@@ -185,10 +185,7 @@ class ScenarioWrapper:
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_call(self, item: pytest.Item) -> Generator[None, None, None]:
-        """Run the scenario under a `Judgement`, which compares its verdicts on claims with the expected ones.
-
-        If the scenario fails, collect diagnostics from every machine before anything is cleaned up.
-        """
+        """Run the scenario under a `Judgement`, which compares its verdicts on claims with the expected ones."""
         cluster = getattr(item, "funcargs", {}).get("cluster")
         judgement = Judgement(self._settings.engine)
         if info := scenario_info_of(item):
@@ -212,6 +209,7 @@ class ScenarioWrapper:
             raise
         except Exception:
             item.stash[session.FAILED] = True
+            # Collect diagnostics from every machine now, before anything is cleaned up.
             if cluster is not None and session.LOG_MARK in item.stash:
                 diagnostics.collect_diagnostics(cluster, item.stash[session.LOG_MARK])
             raise

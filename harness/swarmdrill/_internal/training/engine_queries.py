@@ -73,15 +73,11 @@ _SWARM = _SingleResource("info", "/info", {}, list_key="Swarm")
 
 @dataclass(frozen=True)
 class EngineStatus:
-    """One engine's version and swarm state, each empty if Docker did not answer.
+    """One engine's version and swarm state, each empty if Docker did not answer."""
 
-    The version query needs no leader, so it distinguishes an engine that waits for a leader from one that hangs.
-    `manager_view` has the members, if the node is a manager with a leader.
-    """
-
-    version: str
+    version: str  # its query needs no leader, so it distinguishes an engine that waits for a leader from one that hangs
     swarm: SwarmState
-    manager_view: ManagerView
+    manager_view: ManagerView  # has the members, if the node is a manager with a leader
 
     @property
     def reports_no_leader(self) -> bool:

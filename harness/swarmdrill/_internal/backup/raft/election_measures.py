@@ -70,13 +70,11 @@ def start_skew_seconds(timeline: ElectionTimeline) -> float:
 
 
 def first_election_delay(timeline: ElectionTimeline) -> float | None:
-    """Return the seconds from the first candidate's start to its candidacy; None if there was no candidate.
-
-    Later candidates are left out, because a vote request can reset their time-outs.
-    """
+    """Return the seconds from the first candidate's start to its candidacy; None if there was no candidate."""
     candidacies = seconds_to_first_event(timeline, ElectionKind.CANDIDATE)
     if not candidacies:
         return None
+    # Later candidates are left out, because a vote request can reset their time-outs.
     first = min(candidacies, key=lambda name: candidacies[name])
     return candidacies[first] - seconds_to_first_event(timeline, ElectionKind.START)[first]
 

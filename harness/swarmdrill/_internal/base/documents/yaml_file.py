@@ -44,13 +44,14 @@ class _Loader(yaml.SafeLoader):
     def scan_to_next_token(self) -> None:
         """Accept tabs as white space, except as indentation."""
         super().scan_to_next_token()
+        # In PyYAML's scanner, `pointer` is the position in `buffer`, and `flow_level` the depth of `[...]` and `{...}`.
         while self.buffer[self.pointer] == "\t":
             end = self.pointer
             while self.buffer[end] in " \t":
                 end += 1
-            is_indentation = self.allow_simple_key and not self.flow_level and self.buffer[end] not in "#\n\0"
-            if is_indentation:  # no value precedes it on the line, and more than a comment follows
-                return
+            precedes_first_value = self.allow_simple_key and not self.flow_level  # on its line: a key could start here
+            if precedes_first_value and self.buffer[end] not in "#\n\0":
+                return  # the tab indents more than a comment, so leave it for PyYAML to reject
             self.forward(end - self.pointer)
             super().scan_to_next_token()
 
@@ -59,10 +60,10 @@ class _Loader(yaml.SafeLoader):
         blanks = self._skip_blanks()
         if self.peek() not in _LINE_BREAKS:
             return [blanks] if blanks else []
-        folded: list[str] | None = super().scan_plain_spaces(indent, start_mark)
-        if folded and (self.flow_level or self.column >= indent):
+        folded_line_breaks: list[str] | None = super().scan_plain_spaces(indent, start_mark)
+        if folded_line_breaks and (self.flow_level or self.column >= indent):
             self._skip_blanks()
-        return folded
+        return folded_line_breaks
 
     def scan_tag(self) -> yaml.TagToken:
         """Accept a tab after a tag."""
@@ -94,14 +95,14 @@ class _Loader(yaml.SafeLoader):
 
 # The core schema of YAML 1.2.2 (section 10.3.2). Every other scalar is a string.
 _Loader.yaml_implicit_resolvers = {}
-for _tag, _pattern, _initials in (
+for _tag, _pattern, _first_chars in (
     ("bool", r"true|True|TRUE|false|False|FALSE", "tTfF"),
     ("null", r"~|null|Null|NULL|", ["~", "n", "N", ""]),
     ("int", r"[-+]?[0-9]+|0o[0-7]+|0x[0-9a-fA-F]+", "-+0123456789"),
     ("float", r"[-+]?(?:\.[0-9]+|[0-9]+(?:\.[0-9]*)?)(?:[eE][-+]?[0-9]+)?|[-+]?\.(?:inf|Inf|INF)", "-+0123456789."),
     ("merge", r"<<", "<"),
 ):
-    _Loader.add_implicit_resolver(f"tag:yaml.org,2002:{_tag}", re.compile(rf"(?:{_pattern})\Z"), list(_initials))
+    _Loader.add_implicit_resolver(f"tag:yaml.org,2002:{_tag}", re.compile(rf"(?:{_pattern})\Z"), list(_first_chars))
 
 
 def _construct_integer(loader: _Loader, node: ScalarNode) -> int:
@@ -232,8 +233,8 @@ def _load(path: Path, loader: _Loader) -> YamlFile:
     # Construction has resolved the merge keys, so inherited values are now found at their own paths.
     nodes = {key_path: node for key_path, node, _ in _walk(root)}
     texts = {key_path: node.value for key_path, node in nodes.items() if isinstance(node, ScalarNode)}
-    places = {key_path: _line_and_column(node) for key_path, node in nodes.items()}
-    return YamlFile(path, data, places, texts, root)
+    positions = {key_path: _line_and_column(node) for key_path, node in nodes.items()}
+    return YamlFile(path, data, positions, texts, root)
 
 
 def _line_and_column(node: Node) -> LineAndColumn:
@@ -243,7 +244,7 @@ def _line_and_column(node: Node) -> LineAndColumn:
 def _walk(
     node: Node, key_path: _KeyPath = (), ancestors: tuple[Node, ...] = ()
 ) -> Iterator[tuple[_KeyPath, Node, bool]]:
-    """Yield every node with its path, and whether its key is a duplicate."""
+    """Yield (key path, node, False) for every value, and also (key path, key's node, True) for a duplicate key."""
     if node in ancestors:
         raise yaml.MarkedYAMLError(problem="this value contains an alias of itself", problem_mark=node.start_mark)
     yield key_path, node, False
@@ -286,6 +287,7 @@ def suggest_fix(error: yaml.MarkedYAMLError) -> Message:
     for phrase, indicator in (("scanning an alias", "*"), ("scanning an anchor", "&"), ("for the tag", "!")):
         if phrase in f"{error.context or ''} {problem}":
             return _suggest_quotes(indicator)
+    # An unquoted `{` starts a mapping, which then fails to parse or is used as a key.
     is_misparsed = isinstance(error, yaml.parser.ParserError) or "unhashable key" in problem
     braces = re.search(r"\{+ ?\.?\w[\w.]*(:?[-?][^\s{}]*)? ?\}+", line)  # such as {{.ID}} or ${NAME:-default}
     if is_misparsed and braces:

@@ -45,6 +45,7 @@ from swarmdrill._internal.pipeline.request.fields import MACHINE_NAME, On
 from swarmdrill._internal.pipeline.stacks import placement
 from swarmdrill._internal.reports.fleet import batch, job_durations
 
+_CertifyJob = Job[DrillRequest, DrillOutcome | FaultOutcome]
 DEFAULT_DRILL_FILE = "drill.yaml"
 DISASTER_SCENARIO = launcher.JOB_SCENARIOS_DIRECTORY / "certify.py"  # the pytest module that runs each disaster
 FAULT_SCENARIO = launcher.JOB_SCENARIOS_DIRECTORY / "faults.py"
@@ -69,10 +70,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add_option(parser, "--side-by-side", "N", parallel_help, default="auto")
     add_flag(parser, "--publish-as-host", message("publish all ports in host mode, for labs without an ingress mesh"))
     add_flag(parser, "--stand-in", message("run a stand-in for every service whose image is not in `images`"))
-    help_text = message(
-        "return no `keep` path or bind content from a lost disk, and exit 3 if listed data is not proven"
-    )
-    add_flag(parser, "--strict", help_text)
+    text = message("return no `keep` path or bind content from a lost disk, and exit 3 if listed data is not proven")
+    add_flag(parser, "--strict", text)
     add_flag(parser, "--check", message("only validate the drill and its stacks; boot no lab"))
     add_path(parser, "--key", "FILE", message("private signing key (see `keygen`)"))
     command_result.add_output_options(parser)
@@ -131,6 +130,7 @@ def _batch_job(path: str, drill: LoadedDrill, arguments: argparse.Namespace, set
     words_after_command = batches.strip_options(arguments.command_line)[1:]
     options = [word for word in words_after_command if word not in arguments.drills]
     title = os.path.relpath(drill.file.path.with_suffix("")).removesuffix("/drill")
+    # The fingerprint identifies the request. A custom engine enters it by name, which depends on its files' content.
     engine = with_custom_engine(settings, arguments).engine if arguments.engine_from else arguments.engine_from
     fingerprint = batches.fingerprint_request(
         drill, job_settings, arguments, drills=None, disaster=disasters, engine_from=engine
@@ -204,14 +204,8 @@ def _certify(drill: LoadedDrill, arguments: argparse.Namespace) -> ExitStatus:
     output.print_warnings([] if arguments.key else default_key.warn_of_key_change(settings))
     key = files.ensure_signing_key(arguments.key, default_key.find_key_directory(settings))
     previous_digest = files.latest_certificate_digest(settings.reports_dir)
-    job = Job[DrillRequest, DrillOutcome | FaultOutcome](
-        DrillRequest(drill, checks.stacks, arguments.publish_as_host, disasters=disasters, faults=faults)
-    )
-    lab_count = (len(disasters) + (1 if faults else 0)) * arguments.trials  # all faults share one lab
-    xdist_workers = "0" if lab_count == 1 else arguments.side_by_side  # a single lab runs in this process
-    cases_by_scenario = {FAULT_SCENARIO: faults, DISASTER_SCENARIO: disasters}
-    scenario, *more_scenarios = (path for path, cases in cases_by_scenario.items() if cases)
-    status = launcher.run_job(job, scenario, settings, arguments, workers=xdist_workers, more_scenarios=more_scenarios)
+    job = _CertifyJob(DrillRequest(drill, checks.stacks, arguments.publish_as_host, disasters=disasters, faults=faults))
+    status = _run_labs(job, settings, arguments)
     # Reject the request only if every lab did: a single lab may just have been too slow for the stack.
     if job.results and all(each.bad_request for each in job.results):
         raise UsageProblem(quoted(job.results[0].bad_request))
@@ -244,7 +238,17 @@ def _certify(drill: LoadedDrill, arguments: argparse.Namespace) -> ExitStatus:
     return ExitStatus.FAILED if removed_disasters and status is ExitStatus.GOOD else status
 
 
-def _combine_fault_reports(job: Job[DrillRequest, DrillOutcome | FaultOutcome], trials: int) -> FaultReport | None:
+def _run_labs(job: _CertifyJob, settings: Settings, arguments: argparse.Namespace) -> ExitStatus:
+    """Run the job's faults and disasters in a pytest session, which fills `job.results`."""
+    disasters, faults = job.request.disasters, job.request.faults
+    lab_count = (len(disasters) + (1 if faults else 0)) * arguments.trials  # all faults share one lab
+    xdist_workers = "0" if lab_count == 1 else arguments.side_by_side  # a single lab runs in this process
+    cases_by_scenario = {FAULT_SCENARIO: faults, DISASTER_SCENARIO: disasters}
+    scenario, *more_scenarios = (path for path, cases in cases_by_scenario.items() if cases)
+    return launcher.run_job(job, scenario, settings, arguments, workers=xdist_workers, more_scenarios=more_scenarios)
+
+
+def _combine_fault_reports(job: _CertifyJob, trials: int) -> FaultReport | None:
     reports = [each.report for each in job.results if isinstance(each, FaultOutcome)]
     disaster = choose_disaster(job.request)
     return combine_reports(reports, job.request.faults, disaster, trials, job.errors) if job.request.faults else None

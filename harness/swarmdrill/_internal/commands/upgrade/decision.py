@@ -1,4 +1,8 @@
-"""Derive the GO, NO-GO or UNKNOWN decision from the results of a rehearsal (a trial upgrade in a lab)."""
+"""Derive the GO, NO-GO or UNKNOWN decision from the results of a rehearsal (a trial upgrade in a lab).
+
+A load generator sends requests on a fixed schedule, and its lag is how far it falls behind. `requests.late` is the
+lag's 99th percentile: a high one means an overloaded host. `speed.pace` is the factor by which the lab is slow.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -80,17 +84,15 @@ class RunMetadata:
 
 
 def decide(results: UpgradeResults, lab_failure: Message = NO_MESSAGE) -> UpgradeVerdict:
-    """Return NO-GO if there is a finding, else UNKNOWN if there is a doubt about the run, else GO.
-
-    `lab_failure` is the lab failure that ended the drill, if any.
-    """
-    doubts = [lab_failure] if lab_failure else list(_unknown_causes(results))
+    """Return NO-GO if there is a finding, else UNKNOWN if the run is in doubt (as after a `lab_failure`), else GO."""
+    doubts = [lab_failure] if lab_failure else list(_find_doubts(results))
     findings: list[Reason] = []
     causes: set[str] = set()
-    for cause, finding, lag_seconds in _no_go_reasons(results):
-        # On an overloaded host, a timeout is a doubt instead of a finding. Overload shows as lag: how far behind
-        # schedule the load generator sent its requests. `requests.late` is the lag's 99th percentile.
-        if is_timeout(finding) and is_overloaded(max(lag_seconds, results.load.requests.late), results.speed.pace):
+    for cause, finding, lag_seconds in _find_no_go_reasons(results):
+        worst_lag_seconds = max(lag_seconds, results.load.requests.late)  # of this finding's step, or of the whole run
+        if is_timeout(finding) and is_overloaded(worst_lag_seconds, results.speed.pace):
+            # The host may have caused the timeout, so it is only a doubt. `_find_doubts` reports overload of the whole
+            # run; overload of one step is reported here.
             if not _was_host_overloaded(results) and _overload_message(lag_seconds) not in doubts:
                 doubts.append(_overload_message(lag_seconds))
             doubts.append(finding.text)
@@ -168,7 +170,7 @@ def _coverage_gaps(results: UpgradeResults) -> Iterator[Message]:
     yield from daemon_json.adapt_for_lab(request.daemon_json, request.versions[0]).dropped_keys_message
 
 
-def _no_go_reasons(results: UpgradeResults) -> Iterator[tuple[str, Reason, float]]:
+def _find_no_go_reasons(results: UpgradeResults) -> Iterator[tuple[str, Reason, float]]:
     """Yield each NO-GO reason as its id, the finding, and the load generator's lag in seconds (0 if irrelevant).
 
     An overloaded host can explain a `timeout_finding`, but never a `difference_finding`.
@@ -188,7 +190,9 @@ def _no_go_reasons(results: UpgradeResults) -> Iterator[tuple[str, Reason, float
             yield "quorum-lost", timeout_finding(text), lag_seconds
     # Skip timeouts that a step has already reported. Keep conclusive failures, which overload cannot excuse.
     reported = {text for step in results.steps for text in step.findings.values()}
-    yield from (("changed", each, 0) for each in results.changes if not (is_timeout(each) and each.text in reported))
+    for change in results.changes:  # the differences from the baseline after the upgrade, including timeouts
+        if not (is_timeout(change) and change.text in reported):
+            yield "changed", change, 0
     # Failed rollbacks and repairs are conclusive: if the lab could explain one, the drill would have ended there.
     for rollback in results.rollbacks:
         if rollback.way is RollbackMethod.BACKUP and not rollback.works:
@@ -199,48 +203,46 @@ def _no_go_reasons(results: UpgradeResults) -> Iterator[tuple[str, Reason, float
         if each.problem:
             text = message("{case}, and the repair failed: {why}", case=each.name, why=each.problem)
             yield "not-repaired", difference_finding(text), 0
-    if _is_load_reliable(results):
+    if not results.load.unmonitored_targets and not _was_host_overloaded(results):  # the measurements are reliable
         lag_seconds = max((step.requests.late for step in results.steps), default=0)
         yield from (("over-limit", timeout_finding(each), lag_seconds) for each in _exceeded_limits(results))
 
 
 def _exceeded_limits(results: UpgradeResults) -> Iterator[Message]:
-    request, requests = results.plan.request, results.load.requests
+    limits, requests = results.plan.request, results.load.requests
     # Count only the part of the outage during which requests were really sent.
     measured_outage = requests.longest_outage_seconds - _unmeasured_seconds(results)
-    if request.max_outage is not None and measured_outage > request.max_outage:
-        outage, limit = requests.longest_outage_seconds, request.max_outage
+    if limits.max_outage is not None and measured_outage > limits.max_outage:
+        outage, limit = requests.longest_outage_seconds, limits.max_outage
         yield message("a service outage of {seconds:.1f} s exceeds the limit of {most:g} s", seconds=outage, most=limit)
-    if request.max_failed is not None and requests.failed > request.max_failed:
-        yield message("{number} requests failed; the limit is {most}", number=requests.failed, most=request.max_failed)
+    if limits.max_failed is not None and requests.failed > limits.max_failed:
+        yield message("{number} requests failed; the limit is {most}", number=requests.failed, most=limits.max_failed)
 
 
 def _unmeasured_seconds(results: UpgradeResults) -> float:
-    """Return the longest stall plus the longest gap between requests. Each counts only above the resolution."""
+    """Return the margin of error of a measured outage: the longest stall plus the longest gap between two requests."""
     gap = results.load.requests.gap
     return _longest_stall_seconds(results) + (gap if gap > RESOLUTION_SECONDS else 0.0)
 
 
 def _longest_stall_seconds(results: UpgradeResults) -> float:
+    """Return the load generator's maximum lag, or 0 if that is within the measurement's resolution."""
     max_lag = results.load.requests.latest
     return max_lag if max_lag > RESOLUTION_SECONDS else 0.0
 
 
 def _is_near_a_limit(results: UpgradeResults) -> bool:
     """Whether a gap in the measurement could change the result of --max-outage or --max-failed."""
-    request, requests = results.plan.request, results.load.requests
+    limits, requests = results.plan.request, results.load.requests
     unmeasured = _unmeasured_seconds(results)
+    if not unmeasured:
+        return False
+    if limits.max_outage is not None and abs(requests.longest_outage_seconds - limits.max_outage) <= unmeasured:
+        return True
+    # --max-failed may be met now, but be exceeded if the requests that a stall held back had failed.
     requests_per_second = REQUESTS_PER_SECOND / rate_divisor(results.speed.pace)
-    is_near_max_outage = (
-        request.max_outage is not None and abs(requests.longest_outage_seconds - request.max_outage) <= unmeasured
-    )
     unsent_requests = _longest_stall_seconds(results) * requests_per_second
-    is_near_max_failed = request.max_failed is not None and 0 <= request.max_failed - requests.failed < unsent_requests
-    return bool(unmeasured) and (is_near_max_outage or is_near_max_failed)
-
-
-def _is_load_reliable(results: UpgradeResults) -> bool:
-    return not results.load.unmonitored_targets and not _was_host_overloaded(results)
+    return limits.max_failed is not None and 0 <= limits.max_failed - requests.failed < unsent_requests
 
 
 def _was_host_overloaded(results: UpgradeResults) -> bool:
@@ -251,7 +253,7 @@ def _overload_message(lag_seconds: float) -> Message:
     return message("requests were late by {seconds:.2f} s: this host is overloaded", seconds=lag_seconds)
 
 
-def _unknown_causes(results: UpgradeResults) -> Iterator[Message]:
+def _find_doubts(results: UpgradeResults) -> Iterator[Message]:
     """Yield each reason why the run cannot give a GO, even if nothing failed."""
     moves = results.plan.request.moves
     if len(results.steps) < len(moves):

@@ -77,16 +77,13 @@ def _too_old_reason(requirement: Requirement) -> Message:
 
 
 def _install_packages(missing: Sequence[Requirement], skipped: dict[str, Message]) -> None:
-    """Install the requirements' Debian packages, and add the optional ones that fail to `skipped`.
-
-    A mandatory requirement comes from backports if apt's usual version is too old.
-    """
+    """Install the requirements' Debian packages, and add the optional ones that fail to `skipped`."""
     if not missing:
         return
     mandatory = [each for each in missing if not each.optional]
     sudo_prefix = _require_root_prefix(missing)
     apt.update(sudo_prefix)
-    backported = [each for each in mandatory if _too_old_reason(each)]
+    backported = [each for each in mandatory if _too_old_reason(each)]  # these come from Debian's backports
     ordinary_packages = _list_packages(each for each in mandatory if each not in backported)
     if ordinary_packages:
         apt.install(ordinary_packages, sudo_prefix)

@@ -1,4 +1,8 @@
-"""Watch a backup or restore on every machine, and signal a backup at a point that an earlier backup reached."""
+"""Watch a backup or restore on every machine, and signal a backup at a point that an earlier backup reached.
+
+The watcher is the script `on_machines/watch-backup`. It logs an event for each `TriggerPoint`, "triggered" at the
+chosen one, "signalled" once it has sent the signal, and a "summary" on request.
+"""
 
 import json
 import signal
@@ -40,7 +44,7 @@ class Trigger:
 
 @dataclass
 class Activity:
-    """The events that the watchers logged, each with its `machine`. See `on_machines/watch-backup`."""
+    """The events that the watchers logged, each with its `machine`."""
 
     events: list[Mapping[str, Any]] = field(default_factory=list)
 
@@ -82,7 +86,7 @@ def watching(deployment: Deployment, destinations: Destinations, trigger: Trigge
     long_running = {name for name, each in services.items() if each.mode != "job" and not each.completed}
 
     def start(machine: Machine) -> None:
-        is_client = machine == roles.client
+        is_client = machine == roles.client  # the machine outside the swarm, which hosts the S3 server
         containers = []
         with suppress(DaemonError):  # an earlier backup may have left the engine stopping
             containers = [] if is_client else running_containers(machine)
@@ -103,11 +107,13 @@ def watching(deployment: Deployment, destinations: Destinations, trigger: Trigge
         stop_watcher(machine, _WATCHER)
         return [{**each, "machine": machine.name, "address": machine.address} for each in events]
 
-    def describe_leftovers(machine: Machine) -> Message:
+    def describe_if_busy(machine: Machine) -> Message:
         text = message("the backup's processes still run on {machine}", machine=machine)
         is_docker_changing_state = machine.shell.run_untraced("systemctl list-jobs --no-legend docker.service").strip()
-        is_busy = is_docker_changing_state or _events_with_summary(machine)[-1].get("survivors")
-        return text if is_busy else NO_MESSAGE
+        if is_docker_changing_state:
+            return text
+        *_, summary = _events_with_summary(machine)
+        return text if summary.get("survivors") else NO_MESSAGE  # the number of the backup's remaining processes
 
     roles.cluster.on_each(start, roles.all_machines)
     activity = Activity()
@@ -115,9 +121,7 @@ def watching(deployment: Deployment, destinations: Destinations, trigger: Trigge
     if trigger:
         with suppress(ConditionNotMet):
             what = message("the signalled backup has ended")
-            roles.cluster.wait_for_each(
-                what, describe_leftovers, seconds=_SURVIVOR_SECONDS, machines=roles.all_machines
-            )
+            roles.cluster.wait_for_each(what, describe_if_busy, seconds=_SURVIVOR_SECONDS, machines=roles.all_machines)
     for events in roles.cluster.on_each(finish, roles.all_machines).values():
         activity.events += events
 
@@ -168,7 +172,7 @@ def _signal_at_point(
     injection = Injection()
     with watching(deployment, destinations, replace(triggers[point], signal=signal_to_send.value)) as activity:
         yield injection
-    triggered, signalled = activity.of_kind("triggered"), activity.of_kind("signalled")
+    triggered, signalled = activity.of_kind("triggered"), activity.of_kind("signalled")  # earliest first
     if triggered and signalled:
         injection.effect = message(
             "{signal} reached the backup on {machines:,}, {delay:.0f} ms after {event}",
@@ -180,6 +184,7 @@ def _signal_at_point(
     elif triggered:
         event = _describe_event(point, triggered[0])
         injection.miss_reason = message("The backup ended too soon after {event} to be signalled", event=event)
+        # A file `is_complete` if it appeared all at once, as by a rename. No retry could interrupt that write.
         injection.missed_a_write = point == "write" and not triggered[0]["is_complete"]
     else:
         injection.miss_reason = message("The backup did not reach the point `{point}` again", point=point)

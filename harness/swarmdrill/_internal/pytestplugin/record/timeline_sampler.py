@@ -12,7 +12,7 @@ from dataclasses import replace
 from datetime import datetime
 from itertools import groupby
 from queue import SimpleQueue
-from threading import Event as Flag, Lock, Thread
+from threading import Event as ThreadEvent, Lock, Thread
 
 import allure
 import pytest
@@ -80,7 +80,7 @@ class TimelineSampler:
     @contextmanager
     def sampling_continuously(self) -> Iterator[None]:
         """Sample before the block, after each of its phases, and every two seconds."""
-        stop = Flag()
+        stop = ThreadEvent()
 
         def sample_periodically() -> None:
             while not stop.wait(SAMPLE_INTERVAL_SECONDS):
@@ -131,17 +131,7 @@ class TimelineSampler:
         is_off = InjectedFault.POWER in machine.injected_faults
         status = NodeStatus(machine.name, SwarmRole.UNREACHABLE) if is_off else self._pollers[machine].poll()
         now = time.time()
-        # A scenario can set a machine's clock ahead, so convert times in the future to the host's clock.
-        latest_plausible = now + node_status.POLL_TIMEOUT_SECONDS
-        engine_events = [
-            replace(each, at=each.at - (status.machine_time - now)) if each.at > latest_plausible else each
-            for each in parse_engine_events(status.new_log_lines)
-        ]
-        # The log also covers earlier scenarios, so drop the events before the engine's last start in one of those.
-        earlier_starts = [
-            index for index, each in enumerate(engine_events) if each.kind == "up" and each.at < self.start_event.at
-        ]
-        relevant_events = engine_events[max(earlier_starts, default=0) :]
+        engine_events = self._extract_engine_events(status, now)
         logs = {name: _summarize_log(log, status.objects[name]) for name, log in status.logs.items() if log}
         return Looked(
             at=now,
@@ -152,14 +142,27 @@ class TimelineSampler:
             copies=tuple(logs.values()),
             tasks=status.container_count,
             probes=status.probe_counts,
-            moments=tuple(sorted([*relevant_events, *actions], key=lambda each: each.at)),
+            moments=tuple(sorted([*engine_events, *actions], key=lambda each: each.at)),
         )
+
+    def _extract_engine_events(self, status: NodeStatus, now: float) -> list[EngineMoment]:
+        """Return the events in the engine's new log lines, from its last start before this scenario onwards."""
+        events: list[EngineMoment] = []
+        for logged in parse_engine_events(status.new_log_lines):
+            # A scenario can set a machine's clock ahead, so convert times in the future to the host's clock.
+            is_in_future = logged.at > now + node_status.POLL_TIMEOUT_SECONDS
+            event = replace(logged, at=logged.at - (status.machine_time - now)) if is_in_future else logged
+            if event.kind == "up" and event.at < self.start_event.at:
+                events.clear()  # they belong to earlier scenarios
+            events.append(event)
+        return events
 
 
 def _is_worth_emitting(sample: Looked, previous: Looked | None, *, after_step: bool) -> bool:
     if previous is None or sample.moments:
         return True
-    has_state_changed = sample != replace(previous, at=sample.at, moments=(), after_step=True)  # ignore these fields
+    # A new sample always has the default `after_step=True`. Equalize the fields that are not the machine's state.
+    has_state_changed = sample != replace(previous, at=sample.at, moments=(), after_step=True)
     # Repeat an unchanged sample once, to show that the state still held when the step ended.
     return has_state_changed or (after_step and not previous.after_step)
 

@@ -58,21 +58,19 @@ def generate(
         raise ReportError(message("no test left a result in {results}, so there is nothing to report", results=results))
     generator = generator or locations.tool_path(str(GENERATOR))
     if shutil.which("node") is None:
-        raise ReportError(
-            message(
-                "Node.js is missing: install Node.js 20.19 or later for the HTML report; the results are in {results}",
-                results=results,
-            )
+        problem = message(
+            "Node.js is missing: install Node.js 20.19 or later for the HTML report; the results are in {results}",
+            results=results,
         )
+        raise ReportError(problem)
     if not generator.exists():
-        raise ReportError(
-            message(
-                "the Allure generator is missing at {generator}: run `{setup}`; the results are in {results}",
-                generator=generator,
-                setup=suggest_command("setup"),
-                results=results,
-            )
+        problem = message(
+            "the Allure generator is missing at {generator}: run `{setup}`; the results are in {results}",
+            generator=generator,
+            setup=suggest_command("setup"),
+            results=results,
         )
+        raise ReportError(problem)
     out.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="swarmdrill-report-") as work_dir:
         # Run outside any repository: the generator would write the URL of a git remote into the report.

@@ -1,7 +1,4 @@
-"""Caption the scenes of a timeline. A scene is one event on one machine, such as a won election.
-
-A machine's state is a letter (A, B, ...) that stands for the swarm objects in its Raft log.
-"""
+"""Caption the scenes of a timeline. A scene is one event on one machine, such as a won election."""
 
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.reports.timeline import scenes
@@ -35,6 +32,7 @@ def _describe_action(scene: RunScene) -> Message | None:
 
 
 def _describe_state_change(scene: RunScene) -> Message | None:
+    """Describe a new state: a letter (A, B, ...) that stands for the swarm objects in the machine's Raft log."""
     before, after = scene.before, scene.after
     if before.log and not after.log:
         return message("has no readable log")

@@ -94,7 +94,7 @@ def _read_lab_resources(cluster: Cluster, swarm_copy: SwarmCopy, services: Seque
     cluster.on_each(partial(load_archives, archives=swarm_copy.image_archives), cluster.machines)
     # The lab's own nginx is not the user's image of that name.
     ignored = {"", WORKLOAD_IMAGE, WORKLOAD_IMAGE.partition(":")[0]}
-    image_names = {*map(specs.image_name, services)} - ignored if swarm_copy.image_archives else ()
+    image_names = ({*map(specs.image_name, services)} - ignored) if swarm_copy.image_archives else ()
     inspect_image = partial(manager.engine.docker, "image", "inspect", "--format={{.Id}}", "--", why=_TRACE_REASON)
     mounts = (mount for each in services for mount in lookup(each, "Spec.TaskTemplate.ContainerSpec.Mounts") or ())
     paths = {each["Source"] for each in mounts if each.get("Type", "bind") == "bind"}

@@ -1,4 +1,7 @@
-"""Reduce services, networks, volumes and daemons to the attributes and fields that a risk rule can test."""
+"""Reduce services, networks, volumes and daemons to the attributes and fields that a risk rule can test.
+
+An attribute of None is unknown, so a rule possibly matches it. An empty one matches nothing.
+"""
 
 import posixpath
 from collections.abc import Iterator, Mapping, Sequence
@@ -79,13 +82,14 @@ def node_attributes(nodes: Sequence[Document], target_version: str, previous_ver
     """Return the attributes that depend on the nodes. `previous_version`, if given, overrides what they run."""
     versions = [previous_version] if previous_version else sorted({*map(engine_version, nodes)})
     target = parse_version(target_version)
-    current = [parse_version(each)[: len(target)] for each in versions if each]  # cut to the target's precision
+    node_versions = [parse_version(each)[: len(target)] for each in versions if each]  # cut to the target's precision
+    architectures = [lookup(each, "Description.Platform.Architecture") for each in nodes]
     return {
         "current_version": versions or None,
         "target_version": target_version,
-        # Without nodes, `direction` and `architecture` are empty (no match) rather than None (possible match).
-        "direction": ["upgrade" if each < target else "downgrade" for each in current if each != target],
-        "architecture": [*filter(None, (lookup(each, "Description.Platform.Architecture") for each in nodes))],
+        # Without nodes, `direction` and `architecture` are empty rather than unknown.
+        "direction": ["upgrade" if each < target else "downgrade" for each in node_versions if each != target],
+        "architecture": [each for each in architectures if each],
         "multi_node": len(nodes) > 1 if nodes else None,
     }
 
@@ -100,8 +104,9 @@ def config_attributes(config: Document, prefix: str = CONFIG_PREFIX) -> dict[str
         elif isinstance(value, list):
             # In a list of objects, collect each key's values: [{"base": "a"}, {"base": "b"}] gives base = [a, b].
             objects = [each for each in value if isinstance(each, dict)]
-            columns = {name: [each[name] for each in objects if name in each] for item in objects for name in item}
-            attributes |= config_attributes(columns, f"{prefix}{key}.")
+            names = [name for each in objects for name in each]
+            values_by_name = {name: [each[name] for each in objects if name in each] for name in names}
+            attributes |= config_attributes(values_by_name, f"{prefix}{key}.")
     return attributes
 
 
@@ -160,7 +165,7 @@ def _service_attributes(spec: Document, min_api: str) -> dict[str, Value]:
         "log_driver": lookup(spec, "TaskTemplate.LogDriver.Name") or (),
         "ulimits": [each["Name"] for each in container.get("Ulimits") or ()],
         "docker_socket": any(map(_exposes_docker_socket, binds)),
-        "api_too_old": matches(api_version or (), [f"<{min_api}"]),
+        "api_too_old": matches(api_version or (), [f"<{min_api}"]),  # its Docker client is fixed to an old API
         "local_volume": any(map(_is_local, volumes)),
         "anonymous_volume": any(each.get("Type") == "volume" and _is_local(each) for each in anonymous_mounts),
         "writable_bind": any(not each.get("ReadOnly") and not _is_system_path(each["Source"]) for each in binds),

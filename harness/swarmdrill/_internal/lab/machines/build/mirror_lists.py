@@ -10,12 +10,10 @@ _LOCAL_LIST = re.compile(r"mirror\+(?:file|copy):/*(?P<path>/.*)")
 
 
 def resolve_mirror(uri: str) -> str | None:
-    """Return the URI itself, or the preferred entry of the mirror list that it names; None if there is no usable one.
-
-    mmdebstrap refuses a URI without `://`, which is how apt prints local ones such as `file:/srv/debian`.
-    """
+    """Return the URI itself, or the preferred entry of the mirror list that it names; None if none is usable."""
     list_match = _LOCAL_LIST.fullmatch(uri)
     if not list_match:
+        # mmdebstrap refuses a URI without `://`, which is how apt prints local ones such as `file:/srv/debian`.
         return uri if "://" in uri else None
     try:
         text = Path(unquote(list_match["path"]).rstrip("/")).read_text(encoding="utf-8-sig", errors="replace")
