@@ -44,6 +44,7 @@ def test_wilson_matches_published_intervals(
     [
         # R 4.2: binom.test(682, 925, p = 0.75), which is the example of its manual.
         (682, 925, 0.75, 0.3825),
+        # Ten tosses of a fair coin: 2 of the 1024 sequences are as extreme as no heads, or all heads.
         (5, 10, 0.5, 1.0),
         (0, 10, 0.5, 2 / 1024),
         (10, 10, 0.5, 2 / 1024),
@@ -53,7 +54,11 @@ def test_exact_p_matches_binom_test(successes: int, trials: int, share: float, p
     assert exact_p_value(successes, [share] * trials) == pytest.approx(p, abs=5e-5)
 
 
-@pytest.mark.parametrize(("successes", "trials", "share"), [(2, 1, 0.5), (-1, 1, 0.5), (1, 2, 0), (1, 2, 1)])
+@pytest.mark.parametrize(
+    ("successes", "trials", "share"),
+    [(2, 1, 0.5), (-1, 1, 0.5), (1, 2, 0), (1, 2, 1)],
+    ids=["more successes than trials", "negative successes", "share of 0", "share of 1"],
+)
 def test_exact_p_rejects_invalid_arguments(successes: int, trials: int, share: float) -> None:
     with pytest.raises(ValueError, match="cannot be tested"):
         exact_p_value(successes, [share] * trials)

@@ -156,7 +156,7 @@ class TestEngineChange:
         upgrade_to_28_5_2(fake_cluster, machine)
         assert fake_cluster.calls == ["stop manager2", "disconnect", "recreate manager2 with manager2 28.5.2", "wait"]
         assert machine.log == "log of manager2"
-        assert machine.taken == set(), "the new engine is subject to health checks again"
+        assert machine.injected_faults == set(), "the new engine is subject to health checks again"
         # `made_from` is the image of a node that was replaced.
         assert [node.made_from for node in fake_cluster.lab.plan().nodes] == [None, "node:28.5.2", None]
 

@@ -45,6 +45,7 @@ def service(*constraints, replicas=1, **placement_options):
     ],
 )
 def test_the_smallest_lab_places_every_service(services, node_count):
+    """The lab starts with three managers, and gets more nodes only if the constraints need them."""
     nodes = placement.design_lab(services, managers=3, workers=0)
     assert len(nodes) == node_count
     assert all(len(placement.eligible_nodes(each, nodes)) >= placement.required_node_count(each) for each in services)
@@ -107,7 +108,7 @@ def test_probes_are_simplified_or_dropped_only_for_stand_in_services(tmp_path):
     requested = [https_on_stand_in, exec_in_stand_in, on_real_service]
     # The HTTPS probe becomes a plain request to the same port, and the exec probe is dropped.
     assert probes.adapt_probes(requested, {"app": stack}) == [Probe(http="http://{node}:443/"), on_real_service]
-    assert len(list(probes.list_unchecked_probes(requested, {"app": stack}))) == 2
+    assert len(list(probes.list_unchecked_probes(requested, {"app": stack}))) == 2  # the stand-in's two probes
 
 
 @pytest.mark.parametrize(
@@ -122,5 +123,6 @@ def test_probes_are_simplified_or_dropped_only_for_stand_in_services(tmp_path):
     ids=["no node matches", "a node is unavailable", "invalid mount", "missing image", "task exits"],
 )
 def test_only_permanent_errors_end_the_deployment(error, permanent_if_nodes_alike, permanent_if_nodes_differ):
+    """If the nodes differ, a retry on another node may find the image that this one lacks."""
     assert is_permanent_task_error(error, nodes_differ=False) == permanent_if_nodes_alike
     assert is_permanent_task_error(error, nodes_differ=True) == permanent_if_nodes_differ

@@ -17,5 +17,5 @@ def show_progress() -> Callable[[], None]:
 
 def reap_dead_labs(settings: Settings) -> None:
     """Remove the labs of dead processes, and explain each one that has to stay."""
-    for foreign_lab in removal.remove_dead_labs(hosts.selected_host(settings)):
-        print_to_stderr(foreign_lab.describe())
+    for skipped_lab in removal.remove_dead_labs(hosts.selected_host(settings)):
+        print_to_stderr(skipped_lab.describe())

@@ -1,11 +1,15 @@
 """Check that the tasks' volumes and bind mounts (stores) hold the same data as at the last backup.
 
-A copy is the live store on one node, not a backup of it. Each copy is compared with an original, which is a copy as it
-was observed before the disaster, in the baseline. The drill puts a marker, a file with random content, in each copy.
+A copy is the live store on one node, not a backup of it. An original is a copy as the baseline recorded it, before the
+disaster. The drill puts a marker, a file with random content, in each copy. A query is a command from drill.yaml that
+prints application data.
 
-Files with the same comparison result form a group. `inherited` files existed before their tasks were created, `busy`
-ones changed during the backup, and `access` is set if their owner or mode differs. `copy.files[original.machine]` holds
-the groups from comparing a copy with that original. A query is a command from drill.yaml that prints application data.
+`copy.files[original.machine]` is the comparison of a copy with an original: groups of files with the same result.
+- `content` is `same`, `absent`, `emptied`, `earlier` (as in the previous backup), `shrunk` (an append-only file is now
+  shorter), `shorter` (smaller than in any scan) or `other`. `access` is the old and new owner and mode, if they differ.
+- `busy` files changed during the backup.
+- `inherited` files existed before the tasks that mount them were created, and `rewritten` ones were modified since.
+- `replaced` files were rotated, or rewritten with content that is in neither backup.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -19,7 +23,7 @@ from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.results import NotChecked
 from swarmdrill._internal.judge.services import SETTLE_SECONDS
 
-# The first kind that applies becomes the cause. Stale and truncated come first, as such copies also lack files.
+# A finding gets the first cause that applies. Stale and truncated come first, as such copies also lack files.
 _DAMAGE_DESCRIPTIONS = {
     Cause.DATA_STALE: message("from an earlier backup"),
     Cause.DATA_TRUNCATED: message("truncated"),
@@ -57,19 +61,21 @@ def compare_store(store: Store, baseline: Baseline, now: Observation) -> Iterato
         return
     yield from compare_queries(store, baseline, now)
     originals = baseline.data.original_copies(store)
-    if not store.compares_files or (store.inside and not originals):  # `inside`: an anonymous volume in a listed store
+    # `inside` marks an anonymous volume that lies within a listed store. Such a volume need not have an original.
+    if not store.compares_files or (store.inside and not originals):
         return
     if not originals or not all(each.exists for each in originals):
         yield NotChecked(str(store), message("It was not found on its nodes before the backup"), required=True)
     for original, service, copy in copies_in_use(store, baseline, now):
         if not original.written:  # an anonymous volume that the application never wrote to
             continue
-        if original.error or original.machine not in copy.files:
+        if original.error or original.machine not in copy.files:  # one of the two could not be read
             yield NotChecked(str(store), original.error or copy.error, required=True)
         elif not _is_intact(copy, original, baseline):
-            others = (each for each in now.data.copies if each.store == store.name and service not in each.services)
-            if intact_on := [each.machine for each in others if _is_intact(each, original, baseline)]:
-                text = describe_task_move(store, service, copy.machine, intact_on)
+            # If a copy that the service does not mount has the data, the task has moved away from that node.
+            unused = (each for each in now.data.copies if each.store == store.name and service not in each.services)
+            if nodes_with_data := [each.machine for each in unused if _is_intact(each, original, baseline)]:
+                text = describe_task_move(store, service, copy.machine, nodes_with_data)
                 yield _make_finding(Cause.DATA_WRONG_NODE, text, store, copy.machine)
             else:
                 yield _describe_damage(store, copy, original)
@@ -83,13 +89,15 @@ def copies_in_use(store: Store, baseline: Baseline, now: Observation) -> Iterato
         why = message("No running task mounts it")
     unread_placeholder = NodeCopy(store.name, machine="", error=why)
     for original in baseline.data.original_copies(store):
+        # If a query proves that the data is back, files that the application has replaced since are not damage.
         if baseline.data.restore_has_begun and is_confirmed_by_query(store, original, baseline, now):
             copies = [_ignore_replaced_files(each, original) for each in copies]
         on_original_node = [each for each in copies if baseline.old_name(each.machine) == original.machine]
         for service in original.services or [""]:  # "" if no service mounted it
             candidates = _find_candidate_copies(service, copies, on_original_node)
             intact = [each for each in candidates if _is_intact(each, original, baseline)]
-            yield original, service, next(iter(intact or candidates), unread_placeholder)
+            best_copies = intact or candidates or [unread_placeholder]
+            yield original, service, best_copies[0]
 
 
 def _find_candidate_copies(service: str, copies: list[NodeCopy], on_original_node: list[NodeCopy]) -> list[NodeCopy]:
@@ -123,7 +131,7 @@ def is_volatile(group: FileGroup) -> bool:
 
 
 def damage_kind(group: FileGroup) -> Cause | None:
-    """Return the kind of damage to a group of files, or None if the files are intact."""
+    """Return the kind of damage to a group of files, or None. Volatile files may differ, but not vanish or shrink."""
     if group.content == "absent":
         return Cause.DATA_MISSING
     if group.content in ("emptied", "shrunk"):
@@ -138,7 +146,6 @@ def count_files(groups: Iterable[FileGroup]) -> int:
 
 
 def _is_intact(copy: NodeCopy, original: NodeCopy, baseline: Baseline) -> bool:
-    """Whether a copy holds the data of an original copy."""
     groups = copy.files.get(original.machine)
     if groups is None:
         return False
@@ -149,11 +156,11 @@ def _is_intact(copy: NodeCopy, original: NodeCopy, baseline: Baseline) -> bool:
         if copy.volume != original.volume:  # an anonymous volume was replaced
             return all(each.content == "same" for each in groups if each.kind == "file")
         if copy.machine == original.machine:
-            return not _is_empty(groups)
-    return not count_files(groups) or not any(map(damage_kind, groups))
+            return not _has_lost_all_files(groups)
+    return count_files(groups) == 0 or not any(map(damage_kind, groups))  # directories alone are not data
 
 
-def _is_empty(groups: Sequence[FileGroup]) -> bool:
+def _has_lost_all_files(groups: Sequence[FileGroup]) -> bool:
     """Whether all the original files are gone, apart from those that an image or application recreates by itself."""
     present = [each for each in groups if each.kind != "directory" and each.content != "absent"]
     lost_kinds = {each.kind for each in groups if each.kind != "directory" and each.content == "absent"}
@@ -162,7 +169,7 @@ def _is_empty(groups: Sequence[FileGroup]) -> bool:
     return bool(lost_kinds) and (not present or is_recreated)
 
 
-def _has_no_original_file(groups: Sequence[FileGroup]) -> bool:
+def _has_only_recreated_files(groups: Sequence[FileGroup]) -> bool:
     """Return whether the marker is missing, and every file is missing or was recreated with different content."""
     lacks_marker = any(each.kind == "marker" and each.content == "absent" for each in groups)
     present = [each for each in groups if each.kind == "file" and each.content != "absent"]
@@ -173,7 +180,7 @@ def _has_no_original_file(groups: Sequence[FileGroup]) -> bool:
 def _describe_damage(store: Store, copy: NodeCopy, original: NodeCopy) -> Reason:
     """Return the finding for a copy that is not intact, with the most specific cause that applies."""
     groups = copy.files[original.machine]
-    if copy.volume != original.volume:
+    if copy.volume != original.volume:  # only anonymous volumes have this name, which changes with each task
         text = message(
             "The files that {service} wrote to {path} are lost. That is an anonymous volume, and the new task has "
             "a new one.",
@@ -181,12 +188,12 @@ def _describe_damage(store: Store, copy: NodeCopy, original: NodeCopy) -> Reason
             path=store.target,
         )
         return _make_finding(Cause.DATA_DETACHED, text, store, copy.machine)
-    if _is_empty(groups):
+    if _has_lost_all_files(groups):
         text = message("{store} has lost all its data", store=str(store))
         return _make_finding(Cause.DATA_EMPTY, text, store, copy.machine)
     by_cause = {cause: [each for each in groups if damage_kind(each) is cause] for cause in _DAMAGE_DESCRIPTIONS}
     damage = {cause: affected for cause, affected in by_cause.items() if affected}
-    if [*damage] == [Cause.DATA_MISSING] and all(each.kind == "marker" for each in damage[Cause.DATA_MISSING]):
+    if damage.keys() == {Cause.DATA_MISSING} and all(each.kind == "marker" for each in damage[Cause.DATA_MISSING]):
         text = message(
             "{store} lacks the file {marker}, which the drill wrote before the backup. Either it was not restored "
             "and its image filled it again, or hidden files were skipped.",
@@ -195,7 +202,7 @@ def _describe_damage(store: Store, copy: NodeCopy, original: NodeCopy) -> Reason
         )
         return _make_finding(Cause.DATA_MISSING, text, store, copy.machine)
     lines = [line for cause, affected in damage.items() for line in _describe_damage_kind(cause, affected)]
-    if _has_no_original_file(groups):
+    if _has_only_recreated_files(groups):
         text = message(
             "None of the files of {store} came back; its image or application may have filled it again ({details:;})",
             store=str(store),
@@ -203,7 +210,7 @@ def _describe_damage(store: Store, copy: NodeCopy, original: NodeCopy) -> Reason
         )
     else:
         text = message("{store} differs from the baseline: {details:;}", store=str(store), details=lines)
-    main_cause = next(iter(damage))
+    main_cause = next(iter(damage))  # in the order of `_DAMAGE_DESCRIPTIONS`
     return _make_finding(main_cause, text, store, copy.machine)
 
 

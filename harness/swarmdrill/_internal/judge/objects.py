@@ -59,13 +59,12 @@ def _comparable_fields(state: ClusterState, *, same_ids: bool) -> Mapping[str, M
     }
 
 
-def _replace_ids(value: Any, names: Mapping[str, str]) -> Any:
-    """Replace every object id inside `value` with that object's name."""
+def _replace_ids(value: Any, names_by_id: Mapping[str, str]) -> Any:
     if isinstance(value, Mapping):
-        return {key: _replace_ids(each, names) for key, each in value.items()}
+        return {key: _replace_ids(each, names_by_id) for key, each in value.items()}
     if isinstance(value, list):
-        return [_replace_ids(each, names) for each in value]
-    return names.get(value, value) if isinstance(value, str) else value
+        return [_replace_ids(each, names_by_id) for each in value]
+    return names_by_id.get(value, value) if isinstance(value, str) else value
 
 
 def _describe_changes(name: str, before: Mapping[str, Any], now: Mapping[str, Any]) -> Message | None:

@@ -82,9 +82,7 @@ def change_engine(cluster: Cluster, machines: Sequence[Machine], version: str) -
     image = prepare_engine_image(cluster, version)
     with trace.phase("{names:,}: switch to Docker {version}", names=names, version=version):
         cluster.stop_docker(machines)
-        logs = cluster.on_each(
-            lambda machine: machine.read_whole_engine_log(), machines
-        )  # to carry over to the new machines
+        logs = cluster.on_each(lambda machine: machine.read_whole_engine_log(), machines)  # for the new machines
         cluster.disconnect(machines)
         cluster.lab.plan_engine_change(names, version, image)  # tells Vagrant which image to boot
         vagrant.recreate_machines(cluster.lab, names, cluster.clock)

@@ -38,7 +38,7 @@ class AllureLabels:
             title = items.title_of(item)
             title = message("{title}, trial {trial}", title=title, trial=trial) if trial else title
             allure.dynamic.title(localized(title))
-            allure.dynamic.description(_description(item, checked_claims))
+            allure.dynamic.description(_markdown_description(item, checked_claims))
             _set_history_id(info.id, item)
 
     def _set_labels(self, item: pytest.Item, info: ScenarioInfo, checked_claims: list[claims.Claim]) -> None:
@@ -66,8 +66,7 @@ def _set_history_id(id_: str, item: pytest.Item) -> None:
     result.testCaseId = md5(result.fullName.encode(), usedforsecurity=False).hexdigest()
 
 
-def _description(item: pytest.Item, checked_claims: list[claims.Claim]) -> str:
-    """Return the scenario's docstring, and the text and source of each claim that it checks, as Markdown."""
+def _markdown_description(item: pytest.Item, checked_claims: list[claims.Claim]) -> str:
     docstring = getattr(getattr(item, "function", None), "__doc__", None) or ""
     paragraphs = [inspect.cleandoc(docstring)]
     if checked_claims:

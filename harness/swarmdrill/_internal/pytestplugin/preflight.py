@@ -32,8 +32,8 @@ def check_host(settings: Settings, *, lab_count: int) -> None:
         registry.provider_for_run(default_lab(), settings) if settings.reuse else registry.selected_provider(settings)
     )
     provider.require()
-    for foreign_lab in removal.remove_dead_labs(provider.host):
-        print(localized(foreign_lab.describe()), file=sys.stderr)
+    for skipped_lab in removal.remove_dead_labs(provider.host):
+        print(localized(skipped_lab.describe()), file=sys.stderr)
     for line in check_daemon_json(settings):
         print(localized(message("warning: {reason}", reason=line)), file=sys.stderr)
     if settings.reuse:

@@ -3,7 +3,8 @@ in one command; it can be split into shards, whose results are then merged.
 
 There are three drills (`DRILLS`): blog, shop and wiki. `run_shard(n)` runs shard n of 2 into the directory `n`, and
 returns its exit status. Shard 1 has shop, and shard 2 the others. The status LAB_BROKE stands for any lack of a
-verdict. `fake_pytest_main(verdict)` makes a fake lab session that gives this verdict.
+verdict. `fake_pytest_main(verdict)` makes a fake lab session that gives this verdict. Setting `verdicts[drill]`
+changes the verdict that a drill gets in a shard. `DrillVerdict.DOES_NOT` means "does not restore".
 """
 
 import argparse
@@ -71,6 +72,7 @@ def reported_failures() -> list[str]:
     ids=["kept by the shards", "kept by the merge", "shard 1 has no history"],
 )
 def test_disaster_removed_from_a_drill_fails_the_merge_even_after_changing_shard(removed: list[str]) -> None:
+    """A drill that tests less than its last certificate did fails once. Being shorter, shop also moves to shard 2."""
     run_and_merge_passing_shards()
     for directory in removed:
         shutil.rmtree(directory)
@@ -99,7 +101,7 @@ def test_disaster_removed_from_a_drill_fails_in_junit_and_allure(
     drop_a_disaster()
     assert main(command) == ExitStatus.FAILED
     assert len(reported_failures()) == 1
-    assert main(command) == ExitStatus.GOOD
+    assert main(command) == ExitStatus.GOOD  # the next run accepts the smaller drill
     assert reported_failures() == []
 
 
@@ -112,7 +114,7 @@ def test_rejected_or_interrupted_command_leaves_no_old_verdict(
     argv: Sequence[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     assert run_shard(1) == ExitStatus.GOOD
-    assert main(["merge", "1"]) == ExitStatus.LAB_BROKE
+    assert main(["merge", "1"]) == ExitStatus.LAB_BROKE  # shard 2 is missing, but the reports are written
     # Add more reports of an earlier run, and a JUnit file of the user's own, which must stay.
     Path("reports/html").mkdir()
     Path("reports/html/index.html").write_text("<title>swarmdrill</title>")
@@ -278,12 +280,13 @@ def test_a_damaged_shard_is_reported_and_hides_no_failure(
 def test_certificates_reports_a_failed_merge(
     verdict: DrillVerdict, merged_shards: str, warning: str, verdicts: Verdicts, capsys: Capture
 ) -> None:
-    strict = [*CHECK_AGE, "--require-latest"]
+    """A recent pass satisfies `--max-age`, so a later failure is only a warning, unless `--require-latest` is set."""
+    check_age_and_latest = [*CHECK_AGE, "--require-latest"]
     run_and_merge_passing_shards()
-    assert main(strict) == ExitStatus.GOOD
+    assert main(check_age_and_latest) == ExitStatus.GOOD
     verdicts["shop"] = verdict
     run_shard(1)
     assert main(["merge", *merged_shards.split()]) != ExitStatus.GOOD
     assert main(CHECK_AGE) == ExitStatus.GOOD
     assert f"warning: {warning}" in capsys.readouterr().err
-    assert main(strict) == ExitStatus.FAILED
+    assert main(check_age_and_latest) == ExitStatus.FAILED

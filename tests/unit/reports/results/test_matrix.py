@@ -3,6 +3,8 @@ results that contradict a claim's expected outcome.
 
 A claim is a statement about Docker, and a trial is one run of a scenario. `build` makes a matrix from claims and runs.
 `trials` takes one tuple per scenario, with the outcome of claim D1 in each of its trials.
+`record` makes one trial: its verdicts, and in `claims` the ids that its scenario declares. The registry lists all
+claims with their expected outcomes. Intervals are 95 % Wilson intervals.
 """
 
 import shlex
@@ -108,9 +110,10 @@ class TestCell:
 
     @pytest.mark.parametrize("status", ["failed", "broken", "skipped"])
     def test_scenario_that_once_passed_without_a_verdict_on_a_claim_does_not_count_for_it(self, status: str) -> None:
+        """A case that can pass without a verdict on D1 does not test D1, so its failed trials say nothing about it."""
         without_verdict = [
             record(claims=("D1",), status=status, reason="timed out"),
-            record(make_verdict("D2", HELD), claims=("D1",)),
+            record(make_verdict("D2", HELD), claims=("D1",)),  # the same case passes with no verdict on D1
         ]
         with_verdict = record(make_verdict("D1", HELD), claims=("D1",), name="drill-a[other]")
         cell = cell_for_trials(*without_verdict, with_verdict)
@@ -178,6 +181,7 @@ class TestNotChecked:
             make_run(record(make_verdict("D1", HELD)), engine="20.10.24"),
             make_run(record(), record(), id=run_id(2)),
         ]
+        # The first column is 20.10.24. On the default engine, the same scenario passes twice without a verdict.
         _, cell = build([make_claim()], runs).rows[0].cells
         assert cell.reason == "did not arise: its scenarios passed 2 times without reaching it"
 
@@ -267,6 +271,7 @@ class TestQuotedObservations:
         assert scenario.unlisted_trials == 2
 
     def test_only_deciding_verdicts_are_shown(self) -> None:
+        """One refutation decides the trial, so the verdict that held is left out."""
         cell = cell_for_trials(record(make_verdict("D1", HELD, "a"), make_verdict("D1", REFUTED, "b")))
         (observation,) = cell.scenarios[0].observations
         assert [pair.observed for pair in observation.comparisons] == ["b"]

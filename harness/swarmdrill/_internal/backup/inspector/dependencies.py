@@ -54,9 +54,9 @@ def _find_replica_nodes(tasks: Iterable[StoredObject]) -> Iterable[str]:
 
     def rank(task: StoredObject) -> tuple[bool, bool, float]:
         state = task.details["state"]
-        # A stopped engine's backup can also hold tasks that never ran.
-        has_ended = state in ("complete", "shutdown", "failed", "orphaned")
-        return state == "running", has_ended, task.created.timestamp() if task.created else 0
+        has_ended = state in ("complete", "shutdown", "failed", "orphaned")  # a cold backup also has unstarted tasks
+        created_at = task.created.timestamp() if task.created else 0
+        return state == "running", has_ended, created_at
 
     # All tasks of one replica have the same name, so the highest-ranking one overwrites the others.
     return {task.name: str(task.details["node"]) for task in sorted(tasks, key=rank)}.values()

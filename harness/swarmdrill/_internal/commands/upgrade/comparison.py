@@ -66,9 +66,11 @@ def check_workload(
 ) -> dict[str, str]:
     """Wait until the workload runs as in the baseline. Return the failures by reason id.
 
-    With `after_failure`, do not wait again for the failures that the previous checkpoint has already reported.
+    Each wait adds a checkpoint (its last observation) to the journal. With `after_failure`, the wait stops early
+    instead of waiting again for the failures that the previous checkpoint has already reported.
     """
-    context, checkpoints = deployment.context, deployment.context.journal.checkpoints
+    context = deployment.context
+    checkpoints = context.journal.checkpoints
     known_keys = {each.key for each in checkpoints[-1].assess().failures} if after_failure else set()
     baseline = Baseline(deployment.baseline, data=context.data_tracker.baseline)
     observer = create_observer(deployment, since)

@@ -30,8 +30,7 @@ class _RunMetrics:
 
 
 def write(result: Verification, file: Path) -> None:
-    """Write the verdict, the run's time and each backup's times."""
-    metrics = _RunMetrics(result.looked, result.verdict, offline=result.offline)
+    metrics = _RunMetrics(result.looked, result.verdict, offline=result.offline)  # `looked` is the run's time
     certificate_expiry = metrics.add_gauge(
         "certificate_end_timestamp_seconds", "When the certificate in a backup expires", "backup", "node"
     )
@@ -43,7 +42,6 @@ def write(result: Verification, file: Path) -> None:
 
 
 def write_for_drill(result: DrillVerification, file: Path) -> None:
-    """Write the verdict and the run's time, and the sizes and durations that were measured."""
     metrics = _RunMetrics(result.issued, result.verdict, offline=False)
     if result.backup_written:
         metrics.backup_time.labels(result.backup, "").set(result.backup_written.timestamp())

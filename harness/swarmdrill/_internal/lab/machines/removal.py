@@ -1,6 +1,7 @@
 """Remove labs: this process's own, those of dead processes, and those that the user names.
 
 A lab is "kept" if it is meant to outlive its process. Its resources are its containers or VMs, networks and volumes.
+Each resource has labels with its lab's id and directory. A lab is "verified" if that directory is this user's lab.
 """
 
 import os
@@ -63,9 +64,7 @@ class SkippedLab:
 
 @dataclass(frozen=True)
 class LabInventory:
-    """The labs on all known hosts: this user's verified `labs`, and the `unverified` rest."""
-
-    labs: tuple[Lab, ...]
+    labs: tuple[Lab, ...]  # the verified ones
     unverified: tuple[SkippedLab, ...]
 
 
@@ -120,13 +119,11 @@ def discover_labs(host: Host) -> LabInventory:
     labs: dict[str, Lab] = {}
     skipped: list[SkippedLab] = []
     for label in _list_labels(host):
-        # Skip a resource that only claims to belong to one of this user's labs. The next loop skips unverified labs.
+        # `exclusion_reason` says why a resource is not part of the lab on its label. If that lab is verified, skip just
+        # this resource. Otherwise the next loop skips the whole lab.
         if label.exclusion_reason and not ownership.find_ownership_problem(label.lab, label.directory):
-            skipped.append(
-                SkippedLab(
-                    label.lab, label.directory, resources=(label.resource_name,), reason=str(label.exclusion_reason)
-                )
-            )
+            exclusion = str(label.exclusion_reason)
+            skipped.append(SkippedLab(label.lab, label.directory, resources=(label.resource_name,), reason=exclusion))
         else:
             resources.setdefault((label.lab, label.directory), []).append(label.resource_name)
     for (lab_id, directory), names in resources.items():
@@ -182,7 +179,7 @@ def _remove_stale_locks() -> None:
 
 
 def _remove_call_records(lab: Lab) -> None:
-    """Remove the Docker call records of dead processes, because they may contain tokens."""
+    """Remove the records of Docker calls (a directory per PID) that dead processes left. They may contain tokens."""
     with suppress(OSError):
         if lab.socket_directory.lstat().st_uid != os.geteuid() or lab.socket_directory.is_symlink():
             return
@@ -213,7 +210,8 @@ def remove_labelled_resources(lab_id: str, host: Host, *, include_kept_by_others
             if lab.in_use():
                 problem = message("lab '{lab}' is in use: wait for it, or end the process that uses it", lab=lab_id)
                 raise UsageProblem(problem)
-            if _is_kept_or_unreadable(lab) and lab.directory.parent != labs_dir() and not include_kept_by_others:
+            is_kept_by_others = _is_kept_or_unreadable(lab) and lab.directory.parent != labs_dir()
+            if is_kept_by_others and not include_kept_by_others:
                 problem = message("{directory} is a kept lab; add `--everybody` to remove it", directory=lab.directory)
                 raise UsageProblem(problem)
             if ownership.find_ownership_problem(lab_id, str(lab.directory)):
@@ -227,6 +225,5 @@ def remove_labelled_resources(lab_id: str, host: Host, *, include_kept_by_others
 
 @contextmanager
 def removal_lock() -> Iterator[None]:
-    """Wait for other lab removals to finish, and hold the state directory's lock during the block."""
     with locks.wait_for_lock(locations.state_directory(), message("other lab removals finish"), timeout=LOCK_SECONDS):
         yield

@@ -1,6 +1,7 @@
 """Run steps and watchers on the machines as systemd units, so that they survive a lost SSH connection.
 
 A step is one of the user's shell commands. A watcher is a long-running program from the `on_machines` directory.
+A step leaves the files NAME.sh (its script), NAME.started, NAME.output and NAME.status, from which its state is read.
 """
 
 import shlex
@@ -82,19 +83,19 @@ def search_output(machine: Machine, name: str, pattern: str) -> str:
 
 def _wait_for_step(machine: Machine, unit: str, name: str, timeout: float) -> tuple[int, Message]:
     """Start a step and wait for it, reconnecting if needed. Raises CommandTimeout or ConditionNotMet on a timeout."""
-    line = f"systemctl start {unit} 2>/dev/null; {_state_command(unit, name)}"
+    start_and_report = f"systemctl start {unit} 2>/dev/null; {_state_command(unit, name)}"  # blocks until it ends
+    connection_error = None
     try:
-        state_words = machine.shell.run_untraced(line, timeout=timeout).split()
+        state_words = machine.shell.run_untraced(start_and_report, timeout=timeout).split()
         has_exit_status = bool(state_words) and state_words[-1].isdigit()
-        if has_exit_status and _STOPPING not in state_words:
+        if has_exit_status and _STOPPING not in state_words:  # the usual case: it ended and began no reboot
             return _parse_result(state_words)
-        connection_error = None
     except MachineUnreachable as error:
         connection_error = error
     what = message("the step finishes in the background")
     poll = partial(_poll_step_end, machine, unit, name)
     final_words = wait_until(what, poll, timeout=timeout, clock=machine.shell.clock)
-    if "uploaded" in final_words and "started" not in final_words:
+    if "uploaded" in final_words and "started" not in final_words:  # the script is there, but never ran
         raise connection_error or LabBroken(message("systemd did not start {unit}", unit=unit))
     return _parse_result(final_words)
 
@@ -124,13 +125,10 @@ def _poll_step_end(machine: Machine, unit: str, name: str) -> Answer[list[str]]:
 
 
 def _parse_result(state_words: Sequence[str]) -> tuple[int, Message]:
-    """Return the exit status and any interruption, given the words that `_state_command` printed.
-
-    Without a status, the step was interrupted. Its script is in memory, so a missing `uploaded` means a reboot.
-    """
+    """Return the exit status and any interruption, given the words that `_state_command` printed."""
     if state_words[-1].isdigit():
         return int(state_words[-1]), NO_MESSAGE
-    if "uploaded" in state_words:
+    if "uploaded" in state_words:  # the script is in memory, so a reboot would have removed it
         return 1, message("its shell was killed")
     return 1, message("the machine rebooted while it ran")
 
@@ -161,4 +159,4 @@ def run_watcher_once(machine: Machine, name: str, stdin: str) -> str:
 def read_watcher_log(machine: Machine, name: str, skip_lines: int = 0) -> list[str]:
     """Return a watcher's complete output lines after the first `skip_lines`; none if it never ran."""
     text = machine.shell.run_untraced(f"tail --lines=+{skip_lines + 1} {_DISK_DIR}/{name}.output 2>/dev/null || true")
-    return text.split("\n")[:-1]
+    return text.split("\n")[:-1]  # the last part is empty or an unfinished line

@@ -119,7 +119,6 @@ def _start_servers(drill: Drill, roles: MachineRoles, addresses: Mapping[str, st
 
 
 def read_server_failures(cluster: Cluster) -> tuple[Message, ...]:
-    """Describe the failures of the lab's servers, which run on the client machine."""
     if cluster.client_machine is None or not (cluster.lab.directory / _SERVERS_STARTED_MARKER).exists():
         return ()
     return tuple(units.find_server_failures(cluster.client_machine))

@@ -1,9 +1,12 @@
 """Take a node or a service down for the time of a backup, without changing the swarm's objects.
 
 The outage must not make Swarm move a task away from its data, because the procedure would be blamed for that loss.
+So each affected data service must be pinned: its tasks can run nowhere else. A data service has a store (a volume
+or bind mount) or a query (a command in drill.yaml that prints its data). Data is "listed" if it is under `data:` there.
 """
 
 import shlex
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
@@ -19,11 +22,11 @@ from swarmdrill._internal.pipeline.faults.injection import Injection, Injector, 
 from swarmdrill._internal.pipeline.faults.repair import Operator
 from swarmdrill._internal.pipeline.stacks.constraints import LABEL_PREFIX, Constraint
 
-_DOWN_SECONDS = 90
+_DOWN_SECONDS = 90  # how long to wait for an outage to take effect
 _MIN_MANAGERS_TO_LOSE_ONE = 3
-_CHAIN = "SWARMDRILL-NODE-DOWN"
+_CHAIN = "SWARMDRILL-NODE-DOWN"  # the iptables chain that isolates a node
 # A wrapper that refuses to create the containers of one service. containerd looks runc up in PATH for every container,
-# so the wrapper comes first, also after Docker has restarted.
+# so the wrapper comes first, also after Docker has restarted. The `for` loop gets the last argument: the container id.
 _RUNC_WRAPPER = "/usr/local/sbin/runc"
 _RUNC_SCRIPT = """#!/bin/sh
 for container; do :; done
@@ -41,16 +44,19 @@ def plan_node_outage(deployment: Deployment, operator: Operator) -> list[Injecto
     """Plan the outage of the worker or follower that runs the most services with data. Raises NotApplicable."""
     roles = deployment.context.roles
     followers = roles.machines_for("followers") if len(roles.cluster.managers) >= _MIN_MANAGERS_TO_LOSE_ONE else ()
+    # Spare the leader, and the follower that runs the backup's steps with `on: any-follower`.
     dispensable = [*roles.cluster.workers, *(each for each in followers if each.name != roles.any_follower)]
     if not dispensable:
         raise NotApplicable(message("It needs a worker, or three managers"))
     nodes_by_service = _nodes_by_data_service(deployment, listed_only=True)
-    services = {node: [name for name, nodes in nodes_by_service.items() if node.name in nodes] for node in dispensable}
-    candidates = [node for node in dispensable if all(_is_pinned(deployment, each) for each in services[node])]
+    services_on: dict[Machine, list[str]] = {}
+    for node in dispensable:
+        services_on[node] = [service for service, node_names in nodes_by_service.items() if node.name in node_names]
+    candidates = [node for node in dispensable if all(_is_pinned(deployment, each) for each in services_on[node])]
     if not candidates:
         raise NotApplicable(message("Swarm would move a service away from its data. Pin the service to its node."))
-    # Without data, a manager is the better test: it has a state to back up.
-    node = max(candidates, key=lambda each: (len(services[each]), each in followers))
+    # In a tie, a manager is the better test: it has a swarm state to back up.
+    node = max(candidates, key=lambda each: (len(services_on[each]), each in followers))
     return [partial(_node_down, deployment, operator, node)]
 
 
@@ -74,10 +80,7 @@ def plan_service_outage(deployment: Deployment, operator: Operator) -> list[Inje
 
 
 def _nodes_by_data_service(deployment: Deployment, *, listed_only: bool) -> dict[str, set[str]]:
-    """Return the nodes of each long-running service that is queried or mounts a store (a volume or bind mount).
-
-    Stores count if drill.yaml lists them under `data:`. Without `listed_only`, unlisted volumes count too.
-    """
+    """Return the nodes of each long-running data service. Without `listed_only`, unlisted volumes count too."""
     data = deployment.context.data_tracker.baseline
     services = deployment.baseline.services or {}
     stores = {
@@ -85,14 +88,17 @@ def _nodes_by_data_service(deployment: Deployment, *, listed_only: bool) -> dict
         for each in data.stores
         if each.is_listed or (not listed_only and each.policy == "unlisted" and each.kind == "volume")
     }
-    places = [(service, copy.machine) for copy in data.originals if copy.store in stores for service in copy.services]
-    places += [(each.service, each.machine) for each in data.queries.values()]
-    running = sorted({name for name, _ in places if name in services and not services[name].completed})
-    return {name: {machine for service, machine in places if service == name} for name in running}
+    nodes: defaultdict[str, set[str]] = defaultdict(set)
+    for copy in data.originals:  # each is a store on one node
+        if copy.store in stores:
+            for service in copy.services:
+                nodes[service].add(copy.machine)
+    for query in data.queries.values():
+        nodes[query.service].add(query.machine)
+    return {name: nodes[name] for name in sorted(nodes) if name in services and not services[name].completed}
 
 
 def _is_pinned(deployment: Deployment, service: str) -> bool:
-    """Whether a service's tasks can only run where they run now."""
     state = deployment.baseline.state
     assert state, "a baseline is complete"
     spec = next(each for each in state.objects_with_prefix("service/") if each.name == service).fields["Spec"]
@@ -113,6 +119,7 @@ def _node_down(deployment: Deployment, operator: Operator, node: Machine) -> Ite
     peers = ",".join(each.address for each in roles.all_machines if each != node)
     jumps = (f"INPUT -s {peers} -j {_CHAIN}", f"OUTPUT -d {peers} -j {_CHAIN}")
     # Reject, as the network does when a host is off. Dropping would only make every client wait for its timeout.
+    # Let TCP resets pass, or the chain would also block its own rejections.
     rules = [f"-N {_CHAIN}", f"-A {_CHAIN} -p tcp --tcp-flags RST RST -j ACCEPT"]
     rules += [f"-A {_CHAIN} -p tcp -j REJECT --reject-with tcp-reset", f"-A {_CHAIN} -j DROP"]
     rules += [f"-I {jump}" for jump in jumps]
@@ -128,7 +135,7 @@ def _node_down(deployment: Deployment, operator: Operator, node: Machine) -> Ite
     if roles.client.run(f"ssh -o ConnectTimeout=5 {node.name} true", why=why, check=False).exit_status == 0:
         raise LabBroken(message("{machine} can still be reached", machine=node))
     effect = message("{machine} refused connections, and the managers listed it as down", machine=node)
-    yield Injection(effect, node_down=node, stopped_services=services)
+    yield Injection(effect, node_down=node, stopped_services=services)  # the backup runs here
     undo = (*(f"-D {each}" for each in jumps), f"-F {_CHAIN}", f"-X {_CHAIN}")
     node.run("; ".join(f"iptables -w {each}" for each in undo), why=message("bring the node back"), check=False)
     operator.start_engines([node])
@@ -150,7 +157,7 @@ def _service_down(deployment: Deployment, operator: Operator, service: str) -> I
         script = _RUNC_SCRIPT.format(label=label, data_root=machine.data_root(), runc=shlex.quote(runc))
         machine.shell.run_untraced(f"cat | install /dev/stdin {_RUNC_WRAPPER}", script)
         if containers := containers_on(machine):
-            # A task that exits 0 would count as finished work, and no longer be checked.
+            # Kill, not stop: a task that exits 0 would count as finished work, and no longer be checked.
             machine.engine.docker("kill", *containers, why=message("take the service down"))
 
     def why_running(machine: Machine) -> Message:
@@ -161,7 +168,7 @@ def _service_down(deployment: Deployment, operator: Operator, service: str) -> I
     what = message("{service} has no running task", service=service)
     cluster.wait_for_each(what, why_running, seconds=_DOWN_SECONDS, machines=cluster.machines)
     effect = message("{service} had no running task before and after the backup", service=service)
-    yield Injection(effect, stopped_services=[service])
+    yield Injection(effect, stopped_services=[service])  # the backup runs here
     still_running = [text for text in cluster.on_each(why_running, cluster.machines).values() if text]
     cluster.on_each(lambda machine: machine.shell.run_untraced(f"rm {_RUNC_WRAPPER}"), cluster.machines)
     operator.restart_stopped_services([service])

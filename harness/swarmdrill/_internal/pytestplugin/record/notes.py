@@ -1,6 +1,7 @@
 """Attach a scenario's verdicts and timings to pytest's reports as "notes": a dict of `ScenarioRecord` fields.
 
-The xdist controller, which stores the results, receives these reports but no events.
+The xdist controller, which stores the results, receives these reports but no events. A claim is a statement about
+Docker, and a verdict says whether it held. A scenario is "broken" if the lab or the harness failed, not a claim.
 """
 
 from collections.abc import Callable, Mapping
@@ -25,9 +26,8 @@ from swarmdrill._internal.reports.results.overhead import DockerTimeTracker
 from swarmdrill._internal.reports.results.precedence import worst_status
 from swarmdrill._internal.reports.results.records import ScenarioRecord, ScenarioStatus, Timing, Verdict
 
-# The report attribute with these results (the "notes"), as dicts, lists, strings and numbers that xdist can send.
-NOTES_ATTRIBUTE = "swarmdrill"
-# A second attribute, with the keys of the messages in the first, so that the controller can translate its summary.
+NOTES_ATTRIBUTE = "swarmdrill"  # the report attribute with the notes, in JSON types so that xdist can send them
+# The attribute with the translation keys of the notes' texts, so that the controller can translate its summary.
 _MESSAGE_KEYS_ATTRIBUTE = "swarmdrill_sentences"
 # For a scenario that ended before its call phase.
 _DEFAULT_NOTES: Mapping[str, Any] = {"verdicts": (), "trial_outcome": None, "claims": (), "times": ()}
@@ -50,11 +50,10 @@ class ResultCollector:
         match event:
             case VerdictGiven():
                 claims = all_claims()
-                texts = {claim: claims[claim].text if claim in claims else "" for claim in event.claims}
-                self._verdicts += [
-                    Verdict(claim, event.outcome, expected=event.expected, observed=event.observed, text=text)
-                    for claim, text in texts.items()
-                ]
+                for id_ in dict.fromkeys(event.claims):  # without duplicates
+                    text = claims[id_].text if id_ in claims else ""
+                    verdict = Verdict(id_, event.outcome, expected=event.expected, observed=event.observed, text=text)
+                    self._verdicts.append(verdict)
             case TrialObserved():
                 factors = {str(name): str(value) for name, value in event.factors.items()}
                 self._trial = Trial(event.outcome, factors, event.details)
@@ -70,8 +69,8 @@ class ResultCollector:
             if report.failed:
                 notes["status"] = step_status_for_error(call.excinfo.value).value
         if report.when == "call":
-            notes["through"] = item.stash.get(RAN_TO_END, False)
-            notes["waited"] = self._docker_time.pop_seconds(call.start, call.stop)  # in commands and waits
+            notes["through"] = item.stash.get(RAN_TO_END, False)  # whether it reached all its verdicts
+            notes["waited"] = self._docker_time.pop_seconds(call.start, call.stop)  # seconds in commands and waits
         # Also on the call report, because an interrupted session has no teardown reports.
         if report.when != "setup":
             notes["verdicts"] = [asdict(verdict) for verdict in self._verdicts]
@@ -102,7 +101,7 @@ def _metadata(item: pytest.Item) -> dict[str, Any]:
     }
     if info := items.scenario_info_of(item):
         if info.revision and not source_digests.is_edited_copy(info.id, item.path):
-            notes["revision"] = info.revision
+            notes["revision"] = info.revision  # the scenario's version number, which an edited copy may not claim
         notes["claims"] = list(items.claims_of(item))
         notes["source"] = source_digests.file_digest(item.path)
         settings = settings_of(item.config)
@@ -123,7 +122,6 @@ def _failure_reason(problem: BaseException) -> str:
 
 
 def is_broken_report(report: Any) -> bool:
-    """Whether the phase ended because the lab or the harness failed, not the claim."""
     return bool(report.failed) and _read_notes(report, stored_name_of=lambda _: None).get("status") == "broken"
 
 
@@ -136,9 +134,9 @@ def build_scenario_record(phases: Mapping[str, Any], stored_name_of: Callable[[s
     for report in phases.values():
         message_keys = getattr(report, _MESSAGE_KEYS_ATTRIBUTE, ())
         phase_notes = restore_messages(_read_notes(report, stored_name_of), message_keys)
-        accumulated = {name: phase_notes[name] for name in _ACCUMULATING_FIELDS if name in phase_notes}
+        latest_values = {name: phase_notes[name] for name in _ACCUMULATING_FIELDS if name in phase_notes}
         # For the other fields the earliest value wins, because a teardown that also fails is usually a consequence.
-        notes = {**phase_notes, **notes, **accumulated}
+        notes = {**phase_notes, **notes, **latest_values}
     call = phases.get("call")
     data = {
         **_DEFAULT_NOTES,

@@ -31,7 +31,7 @@ class PollingFilter:
         register_with_allure(config, self)
 
     def defer(self, step: PendingStep) -> PendingStep:
-        """Register `step` to be kept or omitted when its test or fixture is written. `optional` may still change."""
+        """Register `step` to be kept or omitted when its test or fixture is written. `is_optional` may still change."""
         self._pending[id(step.result)] = step
         return step
 

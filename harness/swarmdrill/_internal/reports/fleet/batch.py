@@ -174,7 +174,6 @@ def remove_last_batch(reports: Path) -> None:
 
 
 def document_digests(directory: Path) -> dict[str, str]:
-    """Return the SHA-256 of each certificate or upgrade report file in a directory, by name."""
     documents = (path for path in sorted(directory.glob("*")) if _DOCUMENT.fullmatch(path.name))
     return {path.name: sha256(path.read_bytes()).hexdigest() for path in documents}
 

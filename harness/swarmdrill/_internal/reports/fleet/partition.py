@@ -19,9 +19,10 @@ def split_scenarios(
     that stay together. The split is deterministic and independent of the input order, so that every shard computes its
     own part without contacting the others.
     """
-    order = sorted(range(len(labels)), key=lambda index: (labels[index], index))  # the indices, sorted by label
-    units_of_positions = group_into_units([estimates[index] for index in order], shard_count, boot_seconds)
-    units = [[order[position] for position in unit] for unit in units_of_positions]
+    sorted_indices = sorted(range(len(labels)), key=lambda index: (labels[index], index))
+    # `group_into_units` returns positions in the sorted list. Convert them back to indices of `labels`.
+    units_of_positions = group_into_units([estimates[index] for index in sorted_indices], shard_count, boot_seconds)
+    units = [[sorted_indices[position] for position in unit] for unit in units_of_positions]
     shard_seconds = [0.0] * shard_count
     shard_shapes: list[set[str]] = [set() for _ in range(shard_count)]
     shards: list[list[int]] = [[] for _ in range(shard_count)]
@@ -52,25 +53,24 @@ def split_jobs(seconds_by_job: Mapping[str, int], shard_count: int) -> tuple[tup
     estimates = [ScenarioEstimate(seconds=seconds_by_job[name]) for name in names]
     assignment = split_scenarios(names, estimates, shard_count, boot_seconds=0)
     shards = [{names[index]: seconds_by_job[names[index]] for index in part} for part in assignment]
-    # Try every pair of shards, until a whole round makes no swap.
     has_swapped = True
-    while has_swapped:
+    while has_swapped:  # try every pair of shards, until a whole round makes no swap
         swap_results = [_swap_jobs(one, other) for one, other in combinations(shards, 2)]
         has_swapped = any(swap_results)
     return tuple(tuple(sorted(part)) for part in shards)
 
 
 def _swap_jobs(one: dict[str, int], other: dict[str, int]) -> bool:
-    """Swap the jobs that best balance two shards. Returns False if no swap improves the balance."""
+    """Swap or move the jobs that best balance two shards (seconds by job). Return False if nothing would help."""
     gap = sum(one.values()) - sum(other.values())
-    ours, theirs = _swap_candidates(one), _swap_candidates(other)
+    outgoing, incoming = _swap_candidates(one), _swap_candidates(other)
     # Moving n seconds from one shard to the other changes the gap by 2n.
-    swaps = ((abs(gap - 2 * (sent - received)), sent, received) for sent, received in product(ours, theirs))
-    new_gap, our_seconds, their_seconds = min(swaps)
-    if new_gap == abs(gap):
+    swaps = ((abs(gap - 2 * (sent - received)), sent, received) for sent, received in product(outgoing, incoming))
+    smallest_gap, sent_seconds, received_seconds = min(swaps)
+    if smallest_gap == abs(gap):  # no better than swapping nothing, which is one of the candidates
         return False
-    other.update({name: one.pop(name) for name in ours[our_seconds]})
-    one.update({name: other.pop(name) for name in theirs[their_seconds]})
+    other.update({name: one.pop(name) for name in outgoing[sent_seconds]})
+    one.update({name: other.pop(name) for name in incoming[received_seconds]})
     return True
 
 

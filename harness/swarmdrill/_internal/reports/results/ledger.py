@@ -44,7 +44,7 @@ class CurrentSources:
         digest = record.source or self.digests_by_commit.get(run.commit, {}).get(scenario, "")
         revision = record.revision
         if not revision and digest == first_revision.FIRST_REVISION_DIGESTS.get(scenario):
-            revision = 1  # the record is from before revisions existed
+            revision = 1  # the record predates revision numbers, but ran the code that became revision 1
         if revision and scenario in self.revisions:
             is_current = revision == self.revisions[scenario]
         elif digest:
@@ -58,7 +58,7 @@ class CurrentSources:
         return EvidenceStatus.TODAY if is_source_known else EvidenceStatus.UNKNOWN
 
     def _has_changed_claim(self, record: ScenarioRecord) -> bool:
-        """Whether the text of a claim in the record has changed since, other than by a listed rewording."""
+        """Whether the text of a claim in the record has changed since, apart from rewordings that keep its meaning."""
         return any(
             self.claim_texts[verdict.claim] not in (verdict.text, current_wording(verdict.text))
             for verdict in record.verdicts
@@ -68,17 +68,15 @@ class CurrentSources:
 
 @dataclass(frozen=True)
 class LedgerEntry:
-    """A stored run, and the evidence status of each of its records, in the same order."""
-
     stored: StoredRun
-    evidence_statuses: tuple[EvidenceStatus, ...]
+    evidence_statuses: tuple[EvidenceStatus, ...]  # one for each record in `stored.scenarios`, in the same order
 
     @cached_property
     def counts(self) -> Mapping[EvidenceStatus, int]:
         return Counter(self.evidence_statuses)
 
     def count_with_status(self, status: str) -> int:
-        return sum(record.status == status for record in self.stored.scenarios)
+        return sum(record.status == status for record in self.stored.scenarios)  # such as "passed" or "broken"
 
     def count_other_procedures(self, procedure: str) -> Counter[str]:
         """Count the records that tested a procedure other than `procedure`, by procedure name."""
@@ -86,7 +84,6 @@ class LedgerEntry:
         return Counter(each for each in procedures if each not in ("", procedure))
 
     def filter_by_evidence(self, *statuses: EvidenceStatus) -> StoredRun:
-        """Return the run with only the records that have one of these evidence statuses."""
         pairs = zip(self.stored.scenarios, self.evidence_statuses, strict=True)
         return replace(self.stored, scenarios=tuple(record for record, status in pairs if status in statuses))
 
@@ -120,6 +117,5 @@ def newest_revisions(stored: Iterable[StoredRun]) -> dict[str, int]:
 
 
 def read_commit_digests(directory: Path) -> dict[str, dict[str, str]]:
-    """Read the digests in the `COMMIT_DIGESTS_DIR` subdirectory, by commit. Returns an empty dict if it is absent."""
     files = sorted((directory / COMMIT_DIGESTS_DIR).glob("*.json"))
     return {file.stem: json.loads(file.read_text(encoding="utf-8")) for file in files}

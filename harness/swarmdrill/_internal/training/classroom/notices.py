@@ -22,8 +22,6 @@ NoticeKind = Literal["starting", "ready", "failed"]
 
 @dataclass(frozen=True)
 class Notice:
-    """The latest news on a seat's next challenge."""
-
     kind: NoticeKind
     posted_at: float  # in seconds since the epoch
     delay_seconds: int = 0  # with "starting", the time left until the trainee's current lab is replaced
@@ -45,7 +43,6 @@ def post_notice(seat: str, kind: NoticeKind, delay_seconds: int = 0) -> None:
 
 
 def read_notice(seat: str) -> Notice | None:
-    """Return the seat's latest notice, or None if there is no readable one."""
     try:
         return _ADAPTER.validate_json(_notice_file(seat).read_bytes())
     except (OSError, ValidationError):

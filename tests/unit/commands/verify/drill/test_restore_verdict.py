@@ -1,4 +1,9 @@
-"""The verdict of `verify --drill` on a real backup: when it fails, when it is unknown, and when the lab is blamed."""
+"""The verdict of `verify --drill` on a real backup: when it fails, when it is unknown, and when the lab is blamed.
+
+A limitation is something that production has and the lab lacks, such as an image. The verdict is unknown if a
+limitation could explain every failure, or if nothing failed but nothing proves that the data came from the backup.
+A query is a command that reads the restored data, and may have limits (`min`, `max_age`) for its output.
+"""
 
 import gzip
 from dataclasses import replace
@@ -28,14 +33,23 @@ from swarmdrill._internal.judge.recording import Checkpoint, Recording, read_rec
 from swarmdrill._internal.pipeline.execution.steps import CommandExit, StepRun
 from swarmdrill._internal.pipeline.request.drill_file import Step
 
-TASK = TaskRun(id="t1", slot="1", machine="manager1", seconds=30)
+TASK = TaskRun(id="t1", slot="1", machine="manager1", seconds=30)  # has run long enough to count as stable
 # Observed states of the service `db`.
 RUNNING = Service("replicated", wanted=1, running=(TASK,))
 DOWN = Service("replicated", wanted=1)
+SCALED_TO_ZERO = Service("replicated", wanted=0)
+ONE_OF_TWO_RUNNING = replace(RUNNING, wanted=2)
+JUST_STARTED = replace(RUNNING, running=(replace(TASK, seconds=2),))
+EXITED_ZERO = replace(DOWN, completed=(TASK,))
+EXITED_ZERO_AND_CRASHED = replace(DOWN, completed=(TASK,), crashed=(TASK,))
+IDLE_ONE_SHOT = replace(DOWN, may_finish=True)  # its spec looks like that of a task that runs only once
+WAITING_TO_START = replace(DOWN, scheduled=1)  # the managers still intend to run a task
 # Requirements that a stack file can place on it.
 MUST_RUN = ExpectedService()
 MAY_EXIT = ExpectedService(may_exit=True)
 NO_IMAGE = message("no image")  # something that the lab could not provide
+LACKS_IMAGE = ExpectedService(lacks=NO_IMAGE)
+COMPLETED_EARLIER = replace(MAY_EXIT, has_completed=True)  # the managers list an old task that exited 0
 
 
 def judge(
@@ -66,50 +80,58 @@ def judge(
     return " ".join([judgement.verdict, *(each.cause for each in judgement.findings)])
 
 
+def case(name, result, **situation):
+    """Return a test case: `judge(**situation)` must give `result`, the verdict and the cause of any finding."""
+    return pytest.param(situation, result, id=name)
+
+
+SERVICE_CASES = [
+    case("service is missing", "failed objects-lost", service=None),
+    case("service has no task", "failed not-serving", service=DOWN),
+    case("scaled to zero against its stack", "failed not-serving", service=SCALED_TO_ZERO, expected=MAY_EXIT),
+    case("scaled to zero by its stack", "good", service=SCALED_TO_ZERO, expected=ExpectedService(has_replicas=False)),
+    case("replica is missing", "failed service-degraded", service=ONE_OF_TWO_RUNNING),
+    case("lab has no room for a replica", "good", service=ONE_OF_TWO_RUNNING, expected=ExpectedService(unplaceable=1)),
+    case("task is not stable yet", "failed service-degraded", service=JUST_STARTED),
+]
+# A service without a running task passes only if it may exit, has completed a task, and has no crashed or pending one.
+EXITING_SERVICE_CASES = [
+    case("exited as allowed", "good", service=EXITED_ZERO, expected=MAY_EXIT),
+    case("one-shot never completed", "failed not-serving", service=IDLE_ONE_SHOT, expected=MAY_EXIT),
+    case("one-shot completed earlier", "good", service=IDLE_ONE_SHOT, expected=COMPLETED_EARLIER),
+    case("next task does not start", "failed not-serving", service=WAITING_TO_START, expected=COMPLETED_EARLIER),
+    case("exited but must run", "failed not-serving", service=EXITED_ZERO),
+    case("exited but also crashed", "failed service-degraded", service=EXITED_ZERO_AND_CRASHED, expected=MAY_EXIT),
+]
+# A limitation can explain a service that is down or a query that exits with an error, but not wrong or missing data.
+LIMITED_LAB_CASES = [
+    case("service without its image is skipped", "good", service=DOWN, expected=LACKS_IMAGE),
+    case("skipped service has a volume", "unknown", service=DOWN, expected=LACKS_IMAGE, volume="no-task"),
+    case("skipped service has a query", "unknown", service=DOWN, expected=LACKS_IMAGE, query="no-task"),
+    case("limited lab, service is down", "unknown not-serving", service=DOWN, limitations=[NO_IMAGE]),
+    case("limited lab, volume is empty", "failed data-empty", volume="empty", limitations=[NO_IMAGE]),
+    case("limited lab, too few rows", "failed query-mismatch", query="below-minimum", limitations=[NO_IMAGE]),
+    case("limited lab, query fails", "unknown query-mismatch", query="failed", limitations=[NO_IMAGE]),
+    case("limited lab, table is missing", "failed query-mismatch", query="no-table", limitations=[NO_IMAGE]),
+    case("probe cannot run in the lab", "unknown", skipped_probes={"http://{node}/": NO_IMAGE}),
+]
+# Only restored files, or a query that meets its limits, prove a restore. "own-files" may come from the image instead.
+DATA_CASES = [
+    case("files restored and query met", "good", volume="restored-files", query="met"),
+    case("volume is not mounted", "failed data-empty", volume="not-mounted"),
+    case("files of unknown origin", "unknown", volume="own-files"),
+    case("query confirms such files", "good", volume="own-files", is_queried=True, query="met"),
+    case("query shows old data", "failed data-stale", volume="own-files", query="too-old"),
+    case("query fails", "failed query-mismatch", query="failed"),
+    case("query without limits", "unknown", query="no-expectation"),
+    case("query without limits, files restored", "good", query="no-expectation", volume="restored-files"),
+    case("query prints a time after the restore began", "unknown", query="after-restore"),
+    case("volumes were not read", "unknown", volumes=None),
+]
+
+
 @pytest.mark.parametrize(
-    # `situation` has the arguments of `judge`. `result` is the verdict, followed by the cause of any finding.
-    ("situation", "result"),
-    [
-        ({"volume": "restored-files", "query": "met"}, "good"),
-        ({"service": None}, "failed objects-lost"),
-        ({"service": DOWN}, "failed not-serving"),
-        ({"service": Service("replicated", wanted=0), "expected": MAY_EXIT}, "failed not-serving"),
-        ({"service": Service("replicated", wanted=0), "expected": ExpectedService(has_replicas=False)}, "good"),
-        ({"service": replace(RUNNING, wanted=2)}, "failed service-degraded"),
-        ({"service": replace(RUNNING, wanted=2), "expected": ExpectedService(unplaceable=1)}, "good"),
-        ({"service": replace(RUNNING, running=(replace(TASK, seconds=2),))}, "failed service-degraded"),
-        ({"service": replace(DOWN, completed=(TASK,)), "expected": MAY_EXIT}, "good"),
-        ({"service": replace(DOWN, may_finish=True), "expected": MAY_EXIT}, "failed not-serving"),
-        ({"service": replace(DOWN, may_finish=True), "expected": replace(MAY_EXIT, has_completed=True)}, "good"),
-        (
-            {"service": replace(DOWN, scheduled=1), "expected": replace(MAY_EXIT, has_completed=True)},
-            "failed not-serving",
-        ),
-        ({"service": replace(DOWN, completed=(TASK,))}, "failed not-serving"),
-        (
-            {"service": replace(DOWN, completed=(TASK,), crashed=(TASK,)), "expected": MAY_EXIT},
-            "failed service-degraded",
-        ),
-        ({"service": DOWN, "expected": ExpectedService(lacks=NO_IMAGE)}, "good"),
-        ({"service": DOWN, "expected": ExpectedService(lacks=NO_IMAGE), "volume": "no-task"}, "unknown"),
-        ({"service": DOWN, "expected": ExpectedService(lacks=NO_IMAGE), "query": "no-task"}, "unknown"),
-        ({"service": DOWN, "limitations": [NO_IMAGE]}, "unknown not-serving"),
-        ({"volume": "empty", "limitations": [NO_IMAGE]}, "failed data-empty"),
-        ({"volume": "not-mounted"}, "failed data-empty"),
-        ({"volume": "own-files"}, "unknown"),
-        ({"volume": "own-files", "is_queried": True, "query": "met"}, "good"),
-        ({"volume": "own-files", "query": "too-old"}, "failed data-stale"),
-        ({"query": "below-minimum", "limitations": [NO_IMAGE]}, "failed query-mismatch"),
-        ({"query": "failed"}, "failed query-mismatch"),
-        ({"query": "failed", "limitations": [NO_IMAGE]}, "unknown query-mismatch"),
-        ({"query": "no-table", "limitations": [NO_IMAGE]}, "failed query-mismatch"),
-        ({"query": "no-expectation"}, "unknown"),
-        ({"query": "no-expectation", "volume": "restored-files"}, "good"),
-        ({"query": "after-restore"}, "unknown"),
-        ({"volumes": None}, "unknown"),
-        ({"skipped_probes": {"http://{node}/": NO_IMAGE}}, "unknown"),
-    ],
-    ids=str,
+    ("situation", "result"), [*SERVICE_CASES, *EXITING_SERVICE_CASES, *LIMITED_LAB_CASES, *DATA_CASES]
 )
 def test_verdict_follows_from_the_observation(situation, result):
     assert judge(**situation) == result
@@ -136,6 +158,7 @@ def test_verdict_follows_from_the_observation(situation, result):
     ],
 )
 def test_failed_step_counts_unless_the_lab_may_be_its_cause(output, limitations, server_failures, verdict):
+    """A limitation excuses only an unrecognized error. A crashed lab server excuses even a damaged backup."""
     failure = CommandExit(exit_code=1, interruption=NO_MESSAGE, output_tail=output)
     run = StepRun("restore", "manager1", Step(run="./restore.sh"), failure, started_at=0, ended_at=1)
     judgement = judge_restore(Recording((), LabHealth((), servers=server_failures)), [*check_steps([run])], limitations)
@@ -149,12 +172,12 @@ def test_verdict_is_unknown_without_an_observation():
 
 @pytest.mark.parametrize("file", sorted(RECORDINGS.glob("*.json.gz")), ids=lambda each: each.name)
 def test_recorded_case_gets_its_expected_findings(file):
-    case = read_cases()[file.name.removesuffix(".json.gz")]
+    recorded_case = read_cases()[file.name.removesuffix(".json.gz")]
     (recording,) = read_recordings(gzip.decompress(file.read_bytes()))
     judgement = judge_restore(recording, step_findings=[], limitations=[])
     findings = [{"id": each.cause.value, "text": each.text} for each in judgement.findings]
     result = {"verdict": judgement.verdict, "findings": findings, "unknown_causes": judgement.unknown_causes}
-    assert [*case.find_problems(result)] == []
+    assert [*recorded_case.find_problems(result)] == []
 
 
 @pytest.mark.parametrize(

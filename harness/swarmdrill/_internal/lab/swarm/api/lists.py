@@ -46,7 +46,6 @@ class ListEndpoint:
         return f"{self.resource}?{urlencode({'filters': json.dumps(values)})}"
 
     def extract_documents(self, response: Any) -> list[Document]:
-        """Return the objects in an API response that satisfy `predicate`."""
         documents = (response[self.list_key] or ()) if self.list_key else response
         documents = [documents] if isinstance(documents, Mapping) else documents
         return [each for each in documents if self.predicate(each)]
