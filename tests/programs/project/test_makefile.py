@@ -17,18 +17,21 @@ from swarmdrill._internal.base.settings import OPTIONS
 # The call that most targets make first.
 SETUP_CALL = "python -m swarmdrill._internal.host.setup"
 ALL_SUITES = "lint,types,images,unit,sessions,package,programs,lab,judge,chosen"
-# A fake tox that logs its arguments and settings, and fails for the environments in $FAIL.
+# The fake tools append a line to the file $CALLS, and fail if their command is in the comma-separated list $FAIL.
+# A setting is a make variable such as N=2 (the number of clusters), which the Makefile exports as SWARMDRILL_N=2.
+# The fake tox logs "tox ENVIRONMENTS ARGUMENTS SETTINGS". Without arguments, two spaces precede the settings.
 TOX = """#!/bin/sh
 while [ "$1" != -e ]; do shift; done
 env=$2; shift 2
 echo "tox $env $*" "$(env | grep ^SWARMDRILL_ | sort | tr '\\n' ' ')" >> "$CALLS"
 case ,$FAIL, in *,$env,*) exit 7;; esac
 """
-# A fake Python and a fake swarmdrill, which log their arguments and fail for the commands in $FAIL.
+# The fake Python's commands are "setup" (SETUP_CALL) and "remove" (`-m fresh --remove`, a part of `make clean`).
 PYTHON = """#!/bin/sh
 echo "python $*" >> "$CALLS"
 case ",$FAIL, $*" in *,setup,*setup | *,remove,*--remove) exit 2;; esac
 """
+# The fake swarmdrill's command is its first argument.
 SWARMDRILL = '#!/bin/sh\necho "swarmdrill $*" >> "$CALLS"\ncase ,$FAIL, in *,$1,*) exit 9;; esac\n'
 
 
@@ -235,11 +238,13 @@ def run_ci(checkout: Path, after_tox: str = "", **variables: str) -> Result:
     (checkout / "reports" / "junit").mkdir(parents=True)
     (checkout / "reports" / "junit" / "old.xml").write_text(PASSING_JUNIT)  # a leftover, which must not be counted
     (checkout / "tmp").mkdir()
+    # `exec` keeps the shell's pid, so `after_tox` can signal .ci/run through $CI_PID.
     return run(checkout, "sh", "-c", "CI_PID=$$ exec bash .ci/run", TMPDIR=str(checkout / "tmp"), **variables)
 
 
 @pytest.mark.parametrize("fail", ["", ALL_SUITES, "fresh", "setup", "remove", "clean"])
 def test_ci_always_cleans_up_and_ends_with_the_number_of_passed_tests(checkout: Path, fail: str) -> None:
+    """.ci/run makes the stages `setup`, `test` (ALL_SUITES), `fresh` and `clean`. Each case fails one call, or none."""
     status, calls, output = run_ci(checkout, FAIL=fail)
     should_pass = fail == ""
     assert (status == 0) is should_pass, output

@@ -1,7 +1,11 @@
 """Each known Docker bug explains only the failures that it can cause.
 
 The bugs are recognized by errors in the engine logs or in a step's output. If they explain all of a drill's failures
-(`Cause`), Docker is blamed instead of the user's procedure.
+(`Cause`), Docker is blamed instead of the user's procedure. The bugs are:
+
+- stale interface: a leftover VXLAN interface keeps an engine from creating a network, until it is removed
+- inactive swarm: an engine wrongly says "swarm is not active" and rejects tasks, until it restarts
+- lost leadership: a command fails because the leader changed while it ran
 """
 
 from collections.abc import Sequence
@@ -26,7 +30,8 @@ from swarmdrill._internal.pipeline.execution.steps import CommandExit, StepRun
 from swarmdrill._internal.pipeline.outcome import Costs, Outage
 from swarmdrill._internal.pipeline.request.drill_file import Step, Targets
 
-# Errors logged after time 1000 are recent when the log is read. Times beyond READ_AT mean that the clock went back.
+# The Unix time at which the log is read. An error is recent if it was logged between time 1000 and READ_AT. A later
+# time means that the machine's clock has since gone back.
 READ_AT = 1000 + NETWORK_RECOVERY_SECONDS
 
 
@@ -41,6 +46,7 @@ def logs_of_manager2(text: str) -> dict[str, EngineLog]:
 
 
 @pytest.mark.parametrize(
+    # The log, whether a bug is found in it, and whether that bug explains a service that is not serving.
     ("log_text", "is_reported", "explains"),
     [
         pytest.param(engine_log(STALE_INTERFACE_ERROR, at=[900, 1001]), True, True, id="stale interface, recent"),
@@ -63,7 +69,7 @@ def test_network_failure_explains_findings_only_while_it_lasts(
     """A stale interface explains failures only if its last error is recent.
 
     "Swarm is not active" counts only if it was logged for longer than NETWORK_RECOVERY_SECONDS since the engine last
-    started.
+    started. Its age then does not matter, because the engine stays broken.
     """
     bugs = [*find_bugs_in_logs(logs_of_manager2(log_text))]
     reported_machines = [str(bug.line).partition(":")[0] for bug in bugs]
@@ -76,6 +82,7 @@ def test_network_failure_explains_findings_only_while_it_lasts(
 
 
 def failed_step_run(phase: str, output: str) -> StepRun:
+    """Return the record of a "backup" or "restore" step that printed `output` and exited with 1."""
     result = CommandExit(exit_code=1, interruption=NO_MESSAGE, output_tail=output)
     return StepRun(phase, "manager1", Step(run="./x"), result, started_at=0, ended_at=1)
 
@@ -112,6 +119,7 @@ def test_lost_leadership_explains_a_restore_that_failed_on_it(runs: list[StepRun
 def test_unfinished_outage_below_its_target_leaves_the_target_undecided(
     ended: bool, target: int | None, undecided_count: int
 ) -> None:
+    """An outage of 130 s has not missed a target of 300 s. If it has not ended, it still might."""
     costs = Costs(services=Outage(total=130, longest=130, ended=ended))
     targets = Targets(service_outage=target) if target else Targets()
     assert [*measure.find_missed_targets(costs, targets)] == []
@@ -129,6 +137,7 @@ def test_unfinished_outage_below_its_target_leaves_the_target_undecided(
 def test_lasting_inactive_swarm_explains_only_restore_steps(
     times: tuple[int, ...], failed_phases: list[str], explains: bool
 ) -> None:
+    """A restore step may have waited for a task that the broken engine rejected. `times` are those of its errors."""
     logs = logs_of_manager2(engine_log(SWARM_INACTIVE_ERROR, at=times))
     bugs = [*find_bugs_in_logs(logs, [failed_step_run(each, "no running task") for each in failed_phases])]
     assert is_explained_by_docker({Cause.STEP_FAILED, Cause.NOT_SERVING}, bugs) is explains
@@ -145,6 +154,7 @@ def test_lasting_inactive_swarm_explains_only_restore_steps(
     ],
 )
 def test_inactive_swarm_explains_what_an_aborted_restore_left_undone(failed_phases, cause, explains) -> None:
+    """A restore that stops at a failed step skips the later ones, so nodes and data may be missing, but not damaged."""
     logs = logs_of_manager2(engine_log(SWARM_INACTIVE_ERROR, at=[700, 825]))
     bugs = [*find_bugs_in_logs(logs, [failed_step_run(each, "no running task") for each in failed_phases])]
     assert is_explained_by_docker({Cause.NOT_SERVING, cause}, bugs) is explains

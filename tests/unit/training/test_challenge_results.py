@@ -29,7 +29,7 @@ from swarmdrill._internal.training.classroom import scores
 from swarmdrill._internal.training.debrief import GameDay
 from swarmdrill._internal.training.node_facts import NodeFacts
 
-DONE_STEPS = 13
+DONE_STEPS = 13  # the later steps of the challenge `document` remain to be done
 
 
 class HalfSolvedChallenge:
@@ -53,6 +53,7 @@ class HalfSolvedChallenge:
         )
         self.calls: list[str] = []
         done_step_numbers = frozenset(range(1, DONE_STEPS + 1))
+        # `at` is the start time, and `held` the swarm's objects before the fault.
         challenge_state.ChallengeState("document", at=1, held=(), done=done_step_numbers).save(self.lab)
         monkeypatch.setattr(challenge, "default_lab", lambda: self.lab)
         monkeypatch.setattr(challenge, "_connect_to_lab", lambda *_: nullcontext(self.cluster))
@@ -74,7 +75,7 @@ def half_solved(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> HalfSolvedCh
 
 def test_unanswered_step_is_healing_at_first_and_a_lab_failure_later(half_solved: HalfSolvedChallenge) -> None:
     assert half_solved.run("check") is ExitStatus.HEALING
-    # Backdate the first appearance of the finding, so that the time allowed for healing is over.
+    # `passing_since` is when the transient finding first appeared. Backdate it, so that the time for healing is over.
     replace(challenge_state.load_challenge_state(half_solved.lab), passing_since=1).save(half_solved.lab)
     with pytest.raises(LabBroken, match="does not answer"):
         half_solved.run("check")
@@ -97,7 +98,8 @@ def test_solve_is_recorded_first_and_runs_only_the_remaining_steps(
     half_solved: HalfSolvedChallenge, capsys: pytest.CaptureFixture[str]
 ) -> None:
     half_solved.run("solve")
-    assert half_solved.calls == ["shown", *(each.run for each in load_challenge("document").solve[DONE_STEPS:])]
+    remaining_scripts = [each.run for each in load_challenge("document").solve[DONE_STEPS:]]
+    assert half_solved.calls == ["shown", *remaining_scripts]
     assert "`swarmdrill challenge check` once more" in capsys.readouterr().out
 
 
@@ -117,13 +119,14 @@ def test_game_day_result_follows_its_last_check(
     exit_status: int,
     text: str,
 ) -> None:
+    """The last check is faked to end with `repair_status`. Only a repair is recorded on the scoreboard."""
     state = challenge_state.load_challenge_state(half_solved.lab)
-    day = GameDay(1, fault_at=2)
-    monkeypatch.setattr(trace.TRACE, "emit", day.record_event)
+    day = GameDay(started_at=1, fault_at=2)
+    monkeypatch.setattr(trace.TRACE, "emit", day.record_event)  # `day` learns the result from the check's events
     findings = (RepairFinding(machine="", problem=message("what"), impact=message("why")),)
     verdict = judging.ChallengeVerdict(state, repair_status, findings, healing_seconds=0)
     monkeypatch.setattr(gameday, "judge_challenge", lambda *_: verdict)
-    # With no time left, the first check is also the last.
+    # `_GameDayOver` is the condition that a game day polls. With no time left, its first check is also the last.
     plan = gameday.FaultPlan(challenge="", delay_seconds=0)
     check_game_day_over = gameday._GameDayOver(
         half_solved.cluster, half_solved.lab, state, plan, minutes=0, on_tick=lambda _: None, fault_injected=True
@@ -138,9 +141,9 @@ def test_game_day_result_follows_its_last_check(
 @pytest.mark.parametrize(
     ("day", "text"),
     [
-        (GameDay(1, fault_at=2, lab_failure=message("gone")), "the team's response cannot be judged"),
+        (GameDay(started_at=1, fault_at=2, lab_failure=message("gone")), "the team's response cannot be judged"),
         (
-            GameDay(1, fault_at=2, repaired_at=3, machines_with_unread_history=["manager2"]),
+            GameDay(started_at=1, fault_at=2, repaired_at=3, machines_with_unread_history=["manager2"]),
             "history of manager2 is unavailable",
         ),
     ],

@@ -23,6 +23,8 @@ from swarmdrill._internal.pipeline.request.compose_file import Adaptation
 from swarmdrill._internal.pipeline.stacks.substitutes import STAND_IN_IMAGE
 
 NODE = machine("manager1")
+# nginx is the lab's built-in image. The lab reloads it when Docker restarts, which hides its loss from a listing. The
+# loss then shows only as `builtin_image_reloaded`.
 BOTH_IMAGES = frozenset({"nginx:latest", "shop:1"})
 OLD = NodeImages(version="26.1.5", image_store="containerd", data_root="/var/lib/docker", names=BOTH_IMAGES)
 NEW = replace(OLD, version="28.5.2")
@@ -46,7 +48,9 @@ def start_tracker(
 
 
 @pytest.mark.parametrize(
-    # `after` is the node's listing after the change. With a `registry`, Swarm may have pulled lost images again.
+    # The node's listing after the change (before it: OLD), whether it can pull from a registry, the images that count
+    # as lost, and part of the reported cause. With a registry, Swarm may already have pulled lost images again, so
+    # after a change of image store even the listed ones count as lost.
     ("after", "registry", "lost", "cause"),
     [
         pytest.param(NEW, True, NO_IMAGES, "", id="all-kept"),
@@ -96,9 +100,9 @@ def test_images_lost_in_an_engine_change_are_reported_with_the_cause(
 
 def test_switching_back_to_the_earlier_image_store_loses_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
     tracker = start_tracker(monkeypatch, OLD, NEW_WITH_OTHER_STORE, OLD, registry=True)
-    tracker.note_engine_change([NODE])
+    tracker.note_engine_change([NODE])  # the upgrade, whose losses are not the subject here
     tracker.missing.clear()
-    tracker.note_engine_change([NODE])
+    tracker.note_engine_change([NODE])  # the downgrade: the earlier store still has its images
     assert tracker.missing == []
 
 
@@ -121,7 +125,9 @@ def test_replacement_node_is_reported_to_need_the_stacks_original_images(monkeyp
     only_stand_in = replace(OLD, names=frozenset({STAND_IN_IMAGE}))  # the lab's own image, which replaced postgres
     tracker = start_tracker(monkeypatch, only_stand_in, only_stand_in, app=stack)
     tracker.note_replacement(NODE)
-    assert [(each.image, each.lost) for each in tracker.missing] == [("postgres:16", False)]
+    (missing,) = tracker.missing
+    assert missing.image == "postgres:16"
+    assert missing.lost is False, "a new node never had the image"
 
 
 def test_an_untagged_image_is_named_by_its_digest() -> None:

@@ -36,7 +36,8 @@ def node(name: str, role: str, address: str, availability: str = "active", **lab
     return StoredObject(ObjectKind.NODE, f"id-{name}", name, 1, labels=labels, details=details)
 
 
-# Only m1 and m2 are restored in the lab. w1's engine runs on Windows, and has the label zone=b.
+# The nodes in the backup. Only m1 and m2 are restored in the lab, which overwrites the description of their original
+# engines. So only w1's engine is known: it runs on Windows, and has the label zone=b.
 NODES = BackedUpNodes(
     [
         node("m1", "manager", "10.0.0.1"),
@@ -136,7 +137,10 @@ def test_unmet_constraint_names_the_matching_nodes(constraints: list[str], kind:
 
 
 def task(state: str, error: str = "", **others: str) -> dict[str, str]:
-    """Return a row of `docker service ps`: by default, for the new task t2 on the restored node."""
+    """Return a row of `docker service ps`: by default, for the new task t2 on the restored node n1.
+
+    Task t1 comes from the backup, and other tasks were created after the restore.
+    """
     defaults = {"ID": "t2", "ServiceID": "s1", "NodeID": "n1", "DesiredState": "Running"}
     return {**defaults, "CurrentState": state, "Error": error, **others}
 
@@ -144,10 +148,12 @@ def task(state: str, error: str = "", **others: str) -> dict[str, str]:
 def idle_reasons(
     engine: FakeEngine, stand_ins: list[str], tasks_with_container: tuple[str, ...] = ("t2",)
 ) -> list[str]:
-    """Return the kind of reason for each service that does not run. The only service is s1."""
+    """Return why the only service, s1, does not run: one kind of reason, or none if it runs.
+
+    `stand_ins` are the ids of the services that run a stand-in. The kind "other" is an error without a kind of its own.
+    """
     engine.set_rows("ps", *({"ID": f"c-{each}", "Service": "web", "Task": each} for each in tasks_with_container))
     cluster = managers({"manager1": engine})
-    # Task t1 comes from the backup; other tasks are new.
     startup = ServiceStartup({"s1": "web"}, stand_ins, restored_node_ids=["n1"], stale_task_ids=["t1"])
     unmet = startup.find_idle_services(cluster, cluster.managers[0])
     return [each.kind for each in unmet.values()]
@@ -181,6 +187,11 @@ def idle_reasons(
 def test_task_errors_explain_the_remaining_idle_services(
     row: dict[str, str], stand_ins: list[str], kinds: list[str], waits: bool, fake_time: FakeClock
 ) -> None:
+    """`verify` stops waiting at a failure that a retry would repeat.
+
+    Such failures are a missing command, a failing log driver, and the exit of a stand-in. A service's own image that
+    exits may still start at the next attempt.
+    """
     engine = FakeEngine("manager1")
     engine.set_rows("service ps", row)
     assert idle_reasons(engine, stand_ins) == kinds
@@ -205,10 +216,12 @@ def test_task_counts_as_running_only_if_its_node_has_a_container_for_it(
 
 def test_short_lived_task_does_not_count_as_running(fake_time: FakeClock) -> None:
     engine = FakeEngine("manager1")
-    # The task is running in the first listing, and has exited in all later ones.
-    engine.set_reply(
-        "service ps", lambda _: json.dumps(task("Failed", EXITED) if engine.client_calls[1:] else task("Running"))
-    )
+
+    def list_tasks(_command_line: str) -> str:
+        is_first_call = len(engine.client_calls) <= 1
+        return json.dumps(task("Running") if is_first_call else task("Failed", EXITED))
+
+    engine.set_reply("service ps", list_tasks)
     assert idle_reasons(engine, stand_ins=["s1"]) == ["stand-in"]
 
 
@@ -232,6 +245,7 @@ def service(image: str) -> StoredObject:
 
 
 def test_only_a_missing_image_is_replaced_by_a_stand_in_image() -> None:
+    """The lab has "exact" with its digest, and "named" only by name. It lacks "gone" and the image id sha256:4."""
     engine = FakeEngine("manager1")
     present = ("exact@sha256:1", "named")
     engine.set_reply("image inspect", lambda line: "id" if line.split()[-1] in present else (1, "No such image"))

@@ -1,7 +1,11 @@
 """Tests for grouping scenarios into work units (lists of scenario indices) by shape, the lab layout they need.
 
-A unit needs one boot for each shape in it. Its duration, with boots, is limited to three quarters of a worker's share
-of the total time, or to the longest scenario plus one boot if that is more. The default shape is "".
+Each scenario of the default shape, "", is a unit of its own. These units come last. The other scenarios are packed into
+as few units as possible, and a unit needs one boot for each shape in it. A unit's duration, with its boots, may not
+exceed "the limit", which is the larger of:
+
+- three quarters of a worker's share: 0.75 * the sum of all scenarios' seconds / workers
+- the longest scenario plus one boot
 """
 
 from itertools import groupby
@@ -22,12 +26,16 @@ def default_shape_scenarios(*seconds: float) -> list[ScenarioEstimate]:
 
 
 def test_custom_shape_is_grouped_and_default_scenarios_follow_longest_first() -> None:
+    """The limit is 400 s, so scenarios 3 to 5 (180 s and one boot) fit into one unit, also longest first."""
     estimates = [*default_shape_scenarios(20, 300, 50), *five_manager_scenarios(30, 90, 60)]
     assert group_into_units(estimates, workers=2, boot_seconds=BOOT_SECONDS) == [[4, 5, 3], [1], [2], [0]]
 
 
 def test_unit_with_boot_is_limited_to_three_quarters_of_a_workers_share() -> None:
-    """The total is 1,650 s, so the limit is 619 s for two workers and 413 s for three."""
+    """The total is 1,650 s, so the limit is 619 s for two workers and 413 s for three.
+
+    After a boot, that leaves room for three and for two scenarios of 130 s.
+    """
     estimates = [*five_manager_scenarios(*[130] * 5), *default_shape_scenarios(*[100] * 10)]
     # The units of the five-manager scenarios come first.
     units_for_two = group_into_units(estimates, workers=2, boot_seconds=BOOT_SECONDS)
@@ -37,7 +45,7 @@ def test_unit_with_boot_is_limited_to_three_quarters_of_a_workers_share() -> Non
 
 
 def test_unit_may_be_as_long_as_the_longest_scenario() -> None:
-    """Even with one worker per scenario, the run lasts as long as the 600 s scenario."""
+    """The run lasts 600 s plus a boot anyway, so a unit of 300 s and a boot is not split for the idle workers."""
     estimates = [*five_manager_scenarios(100, 100, 100), *default_shape_scenarios(600)]
     assert group_into_units(estimates, workers=10, boot_seconds=BOOT_SECONDS)[0] == [0, 1, 2]
 
@@ -55,6 +63,7 @@ def test_shapes_get_separate_units_if_both_boots_do_not_fit() -> None:
 
 
 def test_scenario_joins_its_shape_even_if_an_earlier_unit_has_room() -> None:
+    """The limit is 400 s. Scenario 0 and its boot fill one unit, and the two of the other shape share the next."""
     one_worker_scenarios = [ScenarioEstimate("workers=1", 200), ScenarioEstimate("workers=1", 50)]
     estimates = [*five_manager_scenarios(300), *one_worker_scenarios, *default_shape_scenarios(225, 225)]
     assert group_into_units(estimates, workers=2, boot_seconds=BOOT_SECONDS)[:2] == [[0], [1, 2]]
@@ -68,11 +77,12 @@ def test_scenarios_of_one_shape_are_adjacent_within_a_unit() -> None:
     ]
     for unit in group_into_units(estimates, workers=2, boot_seconds=10):
         shapes = [estimates[index].shape for index in unit]
-        blocks = [shape for shape, _ in groupby(shapes)]
-        assert len(blocks) == len(set(shapes))
+        booted_shapes = [shape for shape, _ in groupby(shapes)]  # each change of shape needs a boot
+        assert len(booted_shapes) == len(set(shapes))
 
 
 def test_longest_unit_comes_first() -> None:
+    """The limit is 300 s. With their boots, the units take 300 s, 300 s and 200 s."""
     estimates = [*five_manager_scenarios(100, 100, 100), ScenarioEstimate("workers=1", 200)]
     assert group_into_units(estimates, workers=9, boot_seconds=BOOT_SECONDS) == [[0, 1], [3], [2]]
 

@@ -80,38 +80,33 @@ _POSITION = re.compile(
 _NODE, _OTHER, _TERM = "(?P<node>[0-9a-f]+)", "(?P<other>[0-9a-f]+)", r"(?P<term>\d+)"
 # etcd raft 3.2 to 3.6 log the same text in raft.go, log.go and node.go (run), except for the case of message names in
 # vote counts, which are not parsed. SwarmKit's own line is from manager/state/raft/raft.go processEntry.
-_PATTERNS = tuple(
-    (kind, re.compile(pattern))
-    for kind, pattern in (
-        (ElectionKind.START, rf"newRaft {_NODE} \[peers: .*?term: {_TERM},"),
-        (ElectionKind.CAMPAIGN, rf"{_NODE} is starting a new election at term {_TERM}"),
-        (ElectionKind.CANDIDATE, rf"{_NODE} became candidate at term {_TERM}"),
-        (ElectionKind.LEADER, rf"{_NODE} became leader at term {_TERM}"),
-        (ElectionKind.FOLLOWER, rf"{_NODE} became follower at term {_TERM}"),
-        (ElectionKind.ELECTED, rf"raft\.node: {_NODE} elected leader {_OTHER} at term {_TERM}"),
-        (
-            ElectionKind.LEADER_CHANGED,
-            rf"raft\.node: {_NODE} changed leader from [0-9a-f]+ to {_OTHER} at term {_TERM}",
-        ),
-        (ElectionKind.LEADER_LOST, rf"raft\.node: {_NODE} lost leader {_OTHER} at term {_TERM}"),
-        (ElectionKind.VOTED, rf"{_NODE} \[logterm: .*\] cast MsgVote for {_OTHER} \[.*\] at term {_TERM}"),
-        (ElectionKind.REFUSED, rf"{_NODE} \[logterm: .*\] rejected MsgVote from {_OTHER} \[.*\] at term {_TERM}"),
-        (ElectionKind.IGNORED, rf"{_NODE} \[logterm: .*\] ignored MsgVote from {_OTHER} \[.*\] at term {_TERM}"),
-        (
-            ElectionKind.IGNORED,
-            rf"{_NODE} \[term: \d+\] ignored a MsgVote message with lower term from {_OTHER} \[term: {_TERM}\]",
-        ),
-        (ElectionKind.GRANTED, rf"{_NODE} received MsgVoteResp from {_OTHER} at term {_TERM}"),
-        (ElectionKind.REFUSAL, rf"{_NODE} received MsgVoteResp rejection from {_OTHER} at term {_TERM}"),
-        (
-            ElectionKind.HIGHER_TERM,
-            rf"{_NODE} \[term: \d+\] received a \w+ message with higher term from {_OTHER} \[term: {_TERM}\]",
-        ),
-        (ElectionKind.STEPPED_DOWN, rf"{_NODE} stepped down to follower since quorum is not active"),
-        (ElectionKind.CONFLICT, rf"found conflict at index \d+ \[existing term: \d+, conflicting term: {_TERM}\]"),
-        (ElectionKind.MISAPPLIED, "failed to apply actions from raft"),
-    )
+_PATTERN_TEXTS = (
+    (ElectionKind.START, rf"newRaft {_NODE} \[peers: .*?term: {_TERM},"),
+    (ElectionKind.CAMPAIGN, rf"{_NODE} is starting a new election at term {_TERM}"),
+    (ElectionKind.CANDIDATE, rf"{_NODE} became candidate at term {_TERM}"),
+    (ElectionKind.LEADER, rf"{_NODE} became leader at term {_TERM}"),
+    (ElectionKind.FOLLOWER, rf"{_NODE} became follower at term {_TERM}"),
+    (ElectionKind.ELECTED, rf"raft\.node: {_NODE} elected leader {_OTHER} at term {_TERM}"),
+    (ElectionKind.LEADER_CHANGED, rf"raft\.node: {_NODE} changed leader from [0-9a-f]+ to {_OTHER} at term {_TERM}"),
+    (ElectionKind.LEADER_LOST, rf"raft\.node: {_NODE} lost leader {_OTHER} at term {_TERM}"),
+    (ElectionKind.VOTED, rf"{_NODE} \[logterm: .*\] cast MsgVote for {_OTHER} \[.*\] at term {_TERM}"),
+    (ElectionKind.REFUSED, rf"{_NODE} \[logterm: .*\] rejected MsgVote from {_OTHER} \[.*\] at term {_TERM}"),
+    (ElectionKind.IGNORED, rf"{_NODE} \[logterm: .*\] ignored MsgVote from {_OTHER} \[.*\] at term {_TERM}"),
+    (
+        ElectionKind.IGNORED,
+        rf"{_NODE} \[term: \d+\] ignored a MsgVote message with lower term from {_OTHER} \[term: {_TERM}\]",
+    ),
+    (ElectionKind.GRANTED, rf"{_NODE} received MsgVoteResp from {_OTHER} at term {_TERM}"),
+    (ElectionKind.REFUSAL, rf"{_NODE} received MsgVoteResp rejection from {_OTHER} at term {_TERM}"),
+    (
+        ElectionKind.HIGHER_TERM,
+        rf"{_NODE} \[term: \d+\] received a \w+ message with higher term from {_OTHER} \[term: {_TERM}\]",
+    ),
+    (ElectionKind.STEPPED_DOWN, rf"{_NODE} stepped down to follower since quorum is not active"),
+    (ElectionKind.CONFLICT, rf"found conflict at index \d+ \[existing term: \d+, conflicting term: {_TERM}\]"),
+    (ElectionKind.MISAPPLIED, "failed to apply actions from raft"),
 )
+_PATTERNS = tuple((kind, re.compile(text)) for kind, text in _PATTERN_TEXTS)
 
 
 def parse_raft_events(text: str) -> tuple[ElectionEvent, ...]:

@@ -18,18 +18,20 @@ def summarize_pass(certificate: Certificate) -> list[Message]:
     """Return at most `MAX_LINES` lines. Every assumption and substitution is shown, and the id of every warning."""
     results = [*sentences.describe_recovery_times(certificate), *_describe_passed_faults(certificate)]
     gaps = [*_describe_gaps(certificate)]
+    # A substitution is a change that lets a stack run in the lab, such as a stand-in: a stub in place of an image.
     substituted = join_messages(map(quoted, certificate.substitutions))
     substitutions = [message("substituted: {what}", what=substituted)] if certificate.substitutions else []
     assumptions = [*map(quoted, certificate.assumptions)]
     warnings = [*_list_warnings(certificate)]
-    # These always get a line. Any spare lines go to outages first, then to more warnings, then to more assumptions.
+    # The first assumption and the first warning have a reserved line, which the others share if they get no spare one.
     reserved_lines = [*results, *gaps, *substitutions, *assumptions[:1], *warnings[:1]]
+    # Spare lines go to outages first, then to more warnings, then to more assumptions.
     spare_lines = MAX_LINES - len(reserved_lines)
     outages = [*sentences.describe_backup_outages(certificate.disasters)][:spare_lines]
     spare_lines -= len(outages)
     warning_lines = _fit_warnings(warnings, max_lines=spare_lines + 1)
-    spare_lines -= len(warning_lines[1:])  # the first one had a reserved line
-    if len(assumptions) > spare_lines + 1:  # those without a spare line share the reserved one
+    spare_lines -= len(warning_lines[1:])
+    if len(assumptions) > spare_lines + 1:
         assumptions = [*assumptions[:spare_lines], join_messages(assumptions[spare_lines:])]
     return [*results, *outages, *assumptions, *substitutions, *warning_lines, *gaps]
 
@@ -62,7 +64,7 @@ def _fit_warnings(warnings: list[tuple[Message, Message]], max_lines: int) -> li
 
 
 def _describe_gaps(certificate: Certificate) -> Iterator[Message]:
-    """Yield one line with whatever this run did not test or could not check."""
+    """Yield one line with what was not tested (left out), checked (result unknown) or exercised (never relied on)."""
     # A coverage row says how well one item, such as a volume, was tested. Keep each item's worst row of all disasters.
     rows = worst_rows(row for each in certificate.disasters for row in each.coverage)
     unchecked = [message("your own programs (stand-ins ran)")] if STAND_IN_CAVEAT in certificate.does_not_prove else []
@@ -70,7 +72,7 @@ def _describe_gaps(certificate: Certificate) -> Iterator[Message]:
     unchecked_rows = [row for row in rows if row.status is Coverage.NOT_CHECKED]
     unchecked += (message("{kind} {name}", kind=row.kind, name=row.name) for row in unchecked_rows)
     if report := certificate.faults:
-        for fault, status_by_property in report.table().items():
+        for fault, status_by_property in report.table().items():  # a property is a promise, such as a safe restore
             has_passed = faults.overall_status(report, fault) is CheckStatus.HOLDS
             if not has_passed or CheckStatus.NOT_CHECKED in status_by_property.values():
                 unchecked.append(message("fault {fault}", fault=fault.value))
@@ -79,7 +81,6 @@ def _describe_gaps(certificate: Certificate) -> Iterator[Message]:
     not_exercised = [f"{row.kind} {row.name}" for row in non_image_rows if row.status is Coverage.NOT_EXERCISED]
     not_exercised += report.not_exercised if report else ()
     left_out = [each.value for each in (*certificate.left_out, *certificate.faults_left_out)]
-    # Not tested: left out of this run. Not checked: the result is unknown. Not exercised: the run never relied on it.
     parts = [message("not tested in this run: {names}", names=_abbreviate(left_out))] if left_out else []
     parts += [message("not checked: {names}", names=_abbreviate(unchecked))] if unchecked else []
     parts += [message("not exercised: {names}", names=_abbreviate(not_exercised))] if not_exercised else []

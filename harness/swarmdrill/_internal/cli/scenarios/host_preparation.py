@@ -51,9 +51,8 @@ def build_worker_options(
     if unsupported:
         raise UsageProblem(message("{option} cannot be used with remote hosts", option=unsupported[0]))
     if settings.profile and selection:
-        raise UsageProblem(
-            message("--scenario cannot be combined with --profile on remote hosts: list the scenario in the profile")
-        )
+        text = message("--scenario cannot be combined with --profile on remote hosts: list the scenario in the profile")
+        raise UsageProblem(text)
     if settings.profile:
         # The hosts lack the profile file, so select its scenarios by id. This host checks that enough trials ran.
         origin = settings.origin["profile"]

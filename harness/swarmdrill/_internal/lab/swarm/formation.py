@@ -24,9 +24,8 @@ def ensure_swarm_formed(cluster: Cluster) -> None:
     if view.error or {node.hostname for node in view.nodes} != {machine.name for machine in cluster.machines}:
         with trace.step("form the swarm"):
             why = message("initialise the swarm")
-            first_manager.engine.call_with_client(
-                lambda client: client.swarm.init(advertise_address=first_manager.address), why=why
-            )
+            address = first_manager.address
+            first_manager.engine.call_with_client(lambda client: client.swarm.init(advertise_address=address), why=why)
             join(cluster, "manager", cluster.managers[1:], via_manager=first_manager)
             join(cluster, "worker", cluster.workers, via_manager=first_manager)
     cluster.wait_ready()
@@ -50,9 +49,8 @@ def recreate_swarm(cluster: Cluster, options: Sequence[str]) -> None:
 def join_token(via_manager: Machine, role: str, *, rotate: bool = False) -> str:
     """Return the secret join token for `role`. Raises EngineRefused if the manager has no leader."""
     why = message("rotate the {role} token", role=role) if rotate else message("read the {role} token", role=role)
-    return via_manager.engine.call_with_client(
-        lambda client: str(client.swarm.join_token(role, rotate=rotate)), why=why
-    )
+    engine = via_manager.engine
+    return engine.call_with_client(lambda client: str(client.swarm.join_token(role, rotate=rotate)), why=why)
 
 
 def join(cluster: Cluster, role: str, machines: Sequence[Machine], *, via_manager: Machine) -> None:

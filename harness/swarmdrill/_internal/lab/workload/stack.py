@@ -107,9 +107,8 @@ class Stack:
 
     def remove(self, cluster: Cluster) -> None:
         """Run `docker stack rm` on the first manager, without waiting for the objects to disappear."""
-        cluster.client.call_with_client(
-            lambda client: client.stack.remove(self.name), why=message("remove the stack"), timeout=60
-        )
+        why = message("remove the stack")
+        cluster.client.call_with_client(lambda client: client.stack.remove(self.name), why=why, timeout=60)
 
     def bring_up(self, cluster: Cluster) -> None:
         """Deploy the stack and wait until it runs, as one phase. Raises ConditionNotMet."""

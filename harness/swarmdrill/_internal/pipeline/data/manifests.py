@@ -29,21 +29,17 @@ class _Entry(NamedTuple):
     size: int
     modified_at: float
     created_at: float
-    family: str = ""  # a hash of the name without numbers, which rotated files share
+    family: str = ""  # a hash of the name without numbers, which rotated files share: app.log.1, app.log.2
 
 
 @dataclass(frozen=True)
 class ReferenceManifests:
-    """The manifests that a restored volume is compared with, from earlier scans of that volume on one node.
-
-    `later_scans` are the later scans of the intact volume, which show the files that the application changes.
-    `after_damage` is the scan after a custom disaster.
-    """
+    """The manifests that a restored volume is compared with, from earlier scans of that volume on one node."""
 
     before_last_backup: Path
     before_previous_backup: Path | None = None
-    later_scans: tuple[Path, ...] = ()
-    after_damage: Path | None = None
+    later_scans: tuple[Path, ...] = ()  # of the intact volume; they show the files that the application changes
+    after_damage: Path | None = None  # after a custom disaster
 
     def linked_into(self, directory: Path) -> "ReferenceManifests":
         """Return the same manifests as hard links in `directory`, where they outlive the originals."""
@@ -87,7 +83,7 @@ def compare(reference: ReferenceManifests, manifest: Path, tasks_created_at: flo
     """
     counts = Counter[FileGroup]()
     example_sizes: dict[FileGroup, int] = {}
-    absent_by_family, added_by_family = Counter[str](), Counter[str]()  # to recognise rotated files, such as app.log.1
+    absent_by_family, added_by_family = Counter[str](), Counter[str]()
     columns = [reference.before_last_backup, manifest, reference.before_previous_backup, reference.after_damage]
     rows = _join_by_name([*columns, *reference.later_scans])
     for backed_up, current, previous_backup, after_damage, *later_scans in rows:
@@ -99,27 +95,14 @@ def compare(reference: ReferenceManifests, manifest: Path, tasks_created_at: flo
             continue  # the application deleted the file during the backup, so the backup need not contain it
         if current:
             versions = [backed_up, *filter(None, later_scans)]
-            content = _classify_content(versions, previous_backup, current)
-            # A file that still has the disaster's content was not rewritten by the application.
-            is_damaged = after_damage is not None and current.checksum == after_damage.checksum
-            is_rewritten = current.modified_at >= tasks_created_at and not is_damaged
-            has_known_access = any(current.access == each.access for each in versions)
-            group = FileGroup(
-                backed_up.kind,
-                content,
-                busy=_changed_between_scans(versions),
-                inherited=current.created_at < tasks_created_at,  # older than the tasks
-                rewritten=is_rewritten,
-                access=None if has_known_access else (backed_up.access, current.access),  # old and new owner and mode
-                replaced=is_rewritten and backed_up.kind == "file" and content not in ("same", "earlier", "absent"),
-            )
+            group = _classify_existing_file(current, versions, previous_backup, after_damage, tasks_created_at)
         else:
             group = FileGroup(backed_up.kind, "absent")
             if backed_up.kind == "file" and backed_up.family:
                 absent_by_family[backed_up.family] += 1
         counts[group] += 1
         example_sizes.setdefault(group, backed_up.size)
-    # A family's missing files were rotated, not lost, if it has at least as many new files.
+    # A family's absent files were rotated (`replaced`), not lost, if it has at least as many new files.
     if rotated_count := sum(count for family, count in absent_by_family.items() if added_by_family[family] >= count):
         lost, rotated = FileGroup("file", "absent"), FileGroup("file", "absent", replaced=True)
         counts[lost] -= rotated_count
@@ -128,14 +111,40 @@ def compare(reference: ReferenceManifests, manifest: Path, tasks_created_at: flo
     return tuple(replace(group, count=count, size=example_sizes[group]) for group, count in counts.items() if count)
 
 
-def _changed_between_scans(entries: Sequence[_Entry]) -> bool:
-    return len({(each.checksum, each.modified_at) for each in entries}) > 1
+def _classify_existing_file(
+    current: _Entry, versions: Sequence[_Entry], previous_backup: _Entry | None, damaged: _Entry | None, since: float
+) -> FileGroup:
+    """Return the group of a backed-up file that still exists. `since` is when the volume's tasks were created.
+
+    `versions` are its entries from just before the last backup until the disaster, and `damaged` the one after that.
+    """
+    backed_up = versions[0]
+    content = _classify_content(versions, previous_backup, current)
+    # A file that still has the disaster's content was not rewritten by the application.
+    is_still_damaged = damaged is not None and current.checksum == damaged.checksum
+    is_rewritten = current.modified_at >= since and not is_still_damaged
+    has_new_content = content not in ("same", "earlier", "absent")
+    has_known_access = any(current.access == each.access for each in versions)
+    return FileGroup(
+        backed_up.kind,
+        content,
+        busy=_is_busy(versions),
+        inherited=current.created_at < since,  # older than the tasks
+        rewritten=is_rewritten,
+        access=None if has_known_access else (backed_up.access, current.access),  # old and new owner and mode
+        replaced=is_rewritten and backed_up.kind == "file" and has_new_content,
+    )
+
+
+def _is_busy(versions: Sequence[_Entry]) -> bool:
+    return len({(each.checksum, each.modified_at) for each in versions}) > 1
 
 
 def _classify_content(versions: Sequence[_Entry], previous_backup: _Entry | None, current: _Entry) -> Content:
-    """Classify how `current` differs from the backed-up file. "earlier" means as in the previous backup.
+    """Classify how `current` differs from the backed-up file, which is the first of `versions`.
 
-    `versions` are the file's entries from just before the last backup until the disaster.
+    "earlier": as in the previous backup. "shrunk": it only ever grew, but is now clearly smaller. "shorter": smaller
+    than all `versions`, without that evidence. "absent": another kind of entry, such as a directory, has its name.
     """
     backed_up = versions[0]
     if current.kind != backed_up.kind:
@@ -146,7 +155,7 @@ def _classify_content(versions: Sequence[_Entry], previous_backup: _Entry | None
     never_shrank_before = sizes == sorted(sizes)
     has_shrunk = never_shrank_before and 0 < current.size < backed_up.size - _SHRINK_TOLERANCE_BYTES
     # Report a busy file that shrank as "shrunk": "earlier" is tolerated in busy files, and would hide the loss.
-    is_busy_and_shrunk = has_shrunk and _changed_between_scans(versions)
+    is_busy_and_shrunk = has_shrunk and _is_busy(versions)
     if previous_backup and current.checksum == previous_backup.checksum and not is_busy_and_shrunk:
         return "earlier"
     if has_shrunk:

@@ -62,7 +62,7 @@ def provision(
             unpack_files(machine, carried_files, steps.PROCEDURE_DIRECTORY)
             network.configure_name_resolution(roles.cluster.lab, machine)
             if machine != roles.client:
-                for watcher in WATCHERS:
+                for watcher in WATCHERS:  # scripts that run in the background on every swarm node
                     start_watcher(machine, watcher)
 
         roles.cluster.on_each(prepare, machines)
@@ -71,18 +71,20 @@ def provision(
         roles.cluster.on_each(lambda machine: machine.shell.run_untraced(write_hosts), roles.all_machines)
         _configure_client(roles)
         spec = drill.drill  # the contents of drill.yaml
+        is_first_call = roles.client in machines
         nodes = [each for each in machines if each != roles.client]
         registry = servers.registry_of(spec, roles.client)
         if spec.lab.packages:
             # If the client hosts a registry, it needs the backup tools too.
             prerequisites.install_packages(spec.lab.packages, roles.cluster, machines if registry else nodes)
-        if roles.client in machines and spec.client.packages and not spec.client_image_packages:
+        # `client_image_packages` is set if the client's packages are already built into its image.
+        if is_first_call and spec.client.packages and not spec.client_image_packages:
             prerequisites.install_packages(spec.client.packages, roles.cluster, [roles.client])
         servers.provide_servers(spec, roles, machines)
         prerequisites.create_binds(drill, stacks or {}, roles.cluster, nodes, excluded_paths)
         if load_images:
-            # Images are pushed once. After that, nodes get them only from the registry.
-            publisher = nodes[0] if roles.client in machines else None
+            # In the first call, one node pushes the images to the lab's registry. Nodes must then pull them from there.
+            publisher = nodes[0] if is_first_call else None
             prerequisites.load_images_and_volumes(drill, stacks or {}, roles.cluster, nodes, publisher)
             if registry:
                 if publisher:
@@ -99,7 +101,7 @@ def carried_path(entry: str) -> str:
 
 
 def _configure_client(roles: MachineRoles) -> None:
-    """Give the client a key to all machines, and an inventory for Ansible."""
+    """Give the client an SSH key to all machines, and an inventory for Ansible."""
     inventory = []
     for name, machines in (("managers", roles.cluster.managers), ("workers", roles.cluster.workers)):
         inventory += [f"[{name}]", *(f"{each.name} ansible_host={each.address}" for each in machines), ""]
@@ -143,20 +145,20 @@ def _copy_stack(drill: Drill, compose: ComposeFile, client: Machine, *, host_mod
     unpack_files(client, pack_files(named_absolutely), "/")
     # A missing file gets a placeholder that starts with `#`: secrets must not be empty, and env files ignore it.
     missing = {name: path for path, name in absolute_paths.items() if not path.is_file()}
-    generated = {
+    texts_to_write = {
         STACKS_DIRECTORY + name: f"#{prerequisites.PLACEHOLDER_CONTENT}-{path.name}" for name, path in missing.items()
     }
     files = [STACKS_DIRECTORY + _absolute(each.path) for each in compose.sources]
     model = compose.adaptation.model  # the resolved stack with the lab's changes
     # Deploy the resolved model if the original files would give other settings, bind paths or variables here.
     uses_shell_variables = _SHELL_VARIABLES & {*compose.variables}
-    if model and (model != compose.file.data or drill.external.binds or generated or uses_shell_variables):
+    if model and (model != compose.file.data or drill.external.binds or missing or uses_shell_variables):
         # The model includes the override files, so it overwrites the first file and is deployed alone.
-        generated[files[0]] = render(model, STACKS_DIRECTORY)
+        texts_to_write[files[0]] = render(model, STACKS_DIRECTORY)
         files = files[:1]
     elif host_mode_ports and not model:
-        generated[files[0]] = compose.to_host_mode_yaml()
-    for name, text in generated.items():
+        texts_to_write[files[0]] = compose.to_host_mode_yaml()
+    for name, text in texts_to_write.items():
         directory = shlex.quote(str(PurePosixPath(name).parent))
         client.shell.run_untraced(f"mkdir -p {directory}; cat > {shlex.quote(name)}", text)
     return files

@@ -32,9 +32,9 @@ _WHY = message("restart the tasks of {name}", name=PROBE_SERVICE)
 class ProbeRestarter:
     """Replaces the missing tasks of a probe service whose restart condition is `none`. Times are monotonic."""
 
-    _missing_since: float | None = None
-    _were_joins_finished: bool = False
-    _is_rolling_back: bool = False
+    _missing_since: float | None = None  # the start of the current wait for joins
+    _was_quiet_at_last_poll: bool = False  # quiet: all nodes are connected, and no task is joining a network
+    _is_rolling_back: bool = False  # tasks are replaced by a service rollback; see `_replace_ended_tasks`
     _next_restart_at: float = 0.0
     _pause_seconds: float = FIRST_PAUSE_SECONDS
 
@@ -43,11 +43,11 @@ class ProbeRestarter:
         tasks = _list_tasks(manager, {"service": PROBE_SERVICE})
         active_tasks = [each for each in tasks if each["DesiredState"] in _ACTIVE_DESIRED_STATES]
         nodes_with_task = {each.get("NodeID") for each in active_tasks}
-        # Usually every machine has a task, which saves listing the nodes.
+        # The service needs a task on each ready node. Usually every machine has one, which saves listing the nodes.
         nodes = _list_nodes(manager) if len(nodes_with_task) < len(cluster.machines) else ()
         ready_nodes = {each["ID"] for each in nodes if each["Status"] == "Ready" and each["Availability"] == "Active"}
         if ready_nodes <= nodes_with_task:  # no task is missing
-            self._missing_since, self._were_joins_finished = None, False
+            self._missing_since, self._was_quiet_at_last_poll = None, False
             if self._is_rolling_back:
                 # Until the rollback has ended, Swarm would restart the tasks itself. An update ends the rollback.
                 _update_without_change(manager)
@@ -57,7 +57,7 @@ class ProbeRestarter:
         elif time.monotonic() >= self._next_restart_at and self._has_waited_for_joins(cluster, manager, nodes):
             self._is_rolling_back = True
             _replace_ended_tasks(manager)
-            self._missing_since, self._were_joins_finished = None, False
+            self._missing_since, self._was_quiet_at_last_poll = None, False
             self._next_restart_at = time.monotonic() + cluster.clock.seconds(self._pause_seconds)
             self._pause_seconds = min(2 * self._pause_seconds, LONGEST_PAUSE_SECONDS)
 
@@ -70,11 +70,11 @@ class ProbeRestarter:
             self._missing_since = time.monotonic()
         if time.monotonic() - self._missing_since >= cluster.clock.seconds(MAX_JOIN_WAIT_SECONDS):
             return True
-        were_finished_at_last_poll = self._were_joins_finished
         # A node is unknown from an election until it reconnects, and only then are its tasks replaced.
         are_connected = all(each["Status"] != "Unknown" for each in nodes)
-        self._were_joins_finished = are_connected and not any(map(_is_joining, _list_tasks(manager, NO_FILTERS)))
-        return were_finished_at_last_poll and self._were_joins_finished
+        is_quiet = are_connected and not any(map(_is_joining, _list_tasks(manager, NO_FILTERS)))
+        was_quiet, self._was_quiet_at_last_poll = self._was_quiet_at_last_poll, is_quiet
+        return was_quiet and is_quiet
 
 
 def _replace_ended_tasks(manager: Machine) -> None:
@@ -83,7 +83,7 @@ def _replace_ended_tasks(manager: Machine) -> None:
     A forced update would replace the running ones too. It would also leave outdated tasks in the history, which make
     Swarm start new ones by itself after the next engine restart.
     """
-    _update_without_change(manager)
+    _update_without_change(manager)  # makes the previous spec, the rollback's target, equal to the current one
     manager.engine.docker("service", "rollback", "--detach", PROBE_SERVICE, why=_WHY, timeout=_CALL_SECONDS).or_raise()
 
 

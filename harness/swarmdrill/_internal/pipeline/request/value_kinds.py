@@ -8,7 +8,7 @@ from pathlib import Path
 
 from swarmdrill._internal.base.documents.yaml_file import YamlFile
 
-# SwarmKit's manager/controlapi/common.go sets the first three. A local volume's name is a directory name.
+# SwarmKit's manager/controlapi/common.go sets the first three limits. A local volume's name is a directory name.
 MAX_NAME_LENGTHS = {"networks": 63, "secrets": 64, "configs": 64, "volumes": 255}
 _OBJECT_KINDS = tuple(MAX_NAME_LENGTHS)
 SHORTEST_PLACEHOLDER = "1"  # valid as a name, a tag and a number
@@ -19,8 +19,8 @@ _CONSTRAINT = (
     r"(?i)\s*(node\.role\s*[=!]=\s*(manager|worker)\s*|"
     r"((node|engine)\.labels\.[\w.-]+|node\.(id|ip|hostname|platform\.(os|arch)))\s*[=!]=\s*\S.*)"
 )
-# Each row has Compose keys, the pattern of a valid value, and placeholders to try. The later placeholders are for a
-# variable that is only part of the value: `256` for `${SIZE}M`.
+# Each row has space-separated Compose keys, the pattern of a valid value, and placeholders to try. The later
+# placeholders are for a variable that is only part of the value: `256` for `${SIZE}M`.
 _VALUE_RULES: tuple[tuple[str, str, tuple[str, ...]], ...] = (
     ("replicas parallelism max_attempts retries max_replicas_per_node soft hard nofile nproc", r"-?\d+", ("1",)),
     ("cpus max_failure_ratio", r"\d*\.?\d+", ("1",)),
@@ -57,18 +57,15 @@ _SYSTEM_ROOT = re.compile(r"/+((bin|boot|dev|etc|home|lib|opt|root|run|srv|sys|t
 
 @dataclass(frozen=True)
 class Slot:
-    """A place in a Compose file that holds one value, such as `services.web.image`.
-
-    `declared_keys` has the keys of the file's top-level networks, volumes, secrets and configs, by kind.
-    """
+    """A place in a Compose file that holds one value, such as `services.web.image`."""
 
     file: YamlFile
-    key_path: tuple[str | int, ...]
-    declared_keys: Mapping[str, Sequence[str]]
+    key_path: tuple[str | int, ...]  # such as ("services", "web", "ports", 0); [2:] is the path within the service
+    declared_keys: Mapping[str, Sequence[str]]  # of the top-level networks, volumes, secrets and configs, by kind
 
     @property
     def key(self) -> str:
-        """The innermost key. Under `extra_hosts`, the keys are host names."""
+        """The innermost key that is not a list index; `extra_hosts` for the host names below that key."""
         keys = [each for each in self.key_path if isinstance(each, str)]
         return "extra_hosts" if self._service_key == "extra_hosts" else keys[-1]
 
@@ -93,6 +90,7 @@ class Slot:
 
     @property
     def _is_object_reference(self) -> bool:
+        """Whether a service names a network, volume, secret or config here, in the short or the long syntax."""
         return self._service_key in _OBJECT_KINDS and self.key in (self._service_key, "source")
 
     def accepts(self, value: str) -> bool:
@@ -122,11 +120,12 @@ class Slot:
         if self._service_key == "ports" and self.key in ("ports", "published", "target"):
             yield from (str(port), "127.0.0.1", f"{port}:{port}", "tcp")
         is_path = self._is_mount or self.is_bind_device_path or self.key == "working_dir"
-        if is_path and (not prefix or prefix.endswith(":")):
+        if is_path and (not prefix or prefix.endswith(":")):  # the variable starts the value, or one part of a mount
             if prefix.count(":") > 1:  # the MODE of SOURCE:TARGET:MODE
                 yield "rw"
             else:
-                yield f"/srv/{word}" if suffix[:1] in ("", "/", ":") else f"/srv/{word}/"
+                is_separated = not suffix or suffix.startswith(("/", ":"))
+                yield f"/srv/{word}" if is_separated else f"/srv/{word}/"
         if self.key == "constraints" and prefix:
             yield "manager" if "node.role" in prefix else word
         _, examples = self._pattern_and_examples()
@@ -163,8 +162,8 @@ class Slot:
         """Yield the values that make `prefix + value + suffix` name a declared network, volume, secret or config."""
         if ":" in prefix or self._sibling_value("type") == "bind":
             return
-        suffix = suffix.partition(":")[0]
-        used_names = {text.partition(":")[0] for text in self.file.texts.values()}
+        suffix = suffix.partition(":")[0]  # in SOURCE:TARGET, only the source is a name
+        used_names = {text.partition(":")[0] for text in self.file.texts.values()}  # `texts` has all scalar values
         # A variable that is a whole source means a path, unless a volume is declared and otherwise unused.
         may_be_path = self.key == "volumes" and not prefix and not suffix
         unused_first = sorted(self.declared_keys[self._service_key], key=lambda each: each in used_names)
@@ -179,8 +178,8 @@ class Slot:
 
 def declared_objects(files: Sequence[YamlFile]) -> dict[str, list[str]]:
     """Return the keys of the top-level networks, volumes, secrets and configs."""
-    paths = [where for file in files for where in file.positions if len(where) == 2]
-    keys = {kind: [str(key) for top, key in paths if top == kind] for kind in _OBJECT_KINDS}
+    paths = [path for file in files for path in file.positions if len(path) == 2]  # such as ("volumes", "data")
+    keys = {kind: [str(key) for section, key in paths if section == kind] for kind in _OBJECT_KINDS}
     keys["networks"].append("default")
     return keys
 

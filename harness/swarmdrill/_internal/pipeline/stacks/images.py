@@ -39,8 +39,6 @@ class Source(Enum):
 
 @dataclass
 class ImageSources:
-    """The places from which a lab can get images."""
-
     archived_names: Collection[str]  # the canonical names of the images in the drill's archives
     host: Host
     allows_pulls: bool = False  # whether the nodes may pull from a registry
@@ -48,7 +46,6 @@ class ImageSources:
     archived_volumes: Mapping[str, Sequence[str]] = field(default_factory=dict)  # the archived images' VOLUME paths
 
     def source_of(self, image: str) -> Source:
-        """Return the source from which the nodes get this image."""
         if any(name in self.archived_names for name in _names_in_archive(image)):
             return Source.ARCHIVE
         if self.use_stand_ins:
@@ -79,9 +76,9 @@ class ImageSources:
     @cached_property
     def _host_images(self) -> set[str]:
         with suppress(ClientFailed):  # a host that runs virtual machines needs no engine
-            names = "--format={{.Repository}}:{{.Tag}} {{.Repository}}@{{.Digest}}"
+            format_option = "--format={{.Repository}}:{{.Tag}} {{.Repository}}@{{.Digest}}"
             # Without --all, clients from 29 on hide an image that has a digest but no tag.
-            return set(self.host.docker("images", "--all", "--digests", names).split())
+            return set(self.host.docker("images", "--all", "--digests", format_option).split())
         return set()
 
 
@@ -166,11 +163,11 @@ def pull(images: Iterable[str], host: Host, logins: Sequence[Login], environment
     """Pull each image on the host, and return Docker's errors by image. The user's Docker config is not changed."""
     errors = {}
     # Normalise each login's registry as if it were the start of an image's name.
-    by_registry = {registry_of(f"{each.registry.split('://')[-1]}/image"): each for each in logins}
+    login_by_registry = {registry_of(f"{each.registry.split('://')[-1]}/image"): each for each in logins}
     for image in images:
         with TemporaryDirectory() as config:
             server = registry_of(image)
-            if login := by_registry.get(server):
+            if login := login_by_registry.get(server):
                 auth = b64encode(f"{login.username}:{environment[login.password_env]}".encode()).decode()
                 auths = {f"https://index.{_HUB}/v1/" if server == _HUB else server: {"auth": auth}}
                 Path(config, "config.json").write_text(json.dumps({"auths": auths}), encoding="utf-8")

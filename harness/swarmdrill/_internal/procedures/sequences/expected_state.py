@@ -31,7 +31,7 @@ class MarkBounds:
         return self.required <= marks <= self.allowed
 
     def widened_by(self, leader_marks: frozenset[str]) -> "MarkBounds":
-        """Return wider bounds for a manager that may have diverged while following a leader with `leader_marks`."""
+        """Return the bounds of a follower that may have kept its own marks, taken `leader_marks`, or mixed both."""
         return MarkBounds(self.required & leader_marks, self.allowed | leader_marks)
 
     def describe(self) -> Message:
@@ -56,10 +56,8 @@ class ExpectedDirectory:
 
 @dataclass(frozen=True)
 class LeaderState:
-    """An observation of the cluster: the leader's name, and the marks in its state."""
-
     leader: str
-    marks: frozenset[str]
+    marks: frozenset[str]  # those observed in the leader's state
 
 
 class ExpectedStates:
@@ -113,6 +111,7 @@ class ExpectedStates:
         # The model names each state by the text of its bounds (see `predict`), so map the names back to bounds.
         by_name = {str(each.mark_bounds.describe()): each.mark_bounds for each in self.directories.values()}
         eligible = [by_name[state_name] for state_name in sorted(prediction.possible_states)]
+        # The followers are in sync only if every predicted outcome that fits the observation leaves all logs alike.
         matching = (each for each in prediction.possible_outcomes if by_name[each.state_name].allows(observation.marks))
         are_logs_alike = {outcome.fate for outcome in matching} == {ReplicaFate.ALIKE}
         self._accept_leader_state(observation, eligible, followers_in_sync=self.is_consistent and are_logs_alike)

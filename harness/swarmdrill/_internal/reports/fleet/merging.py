@@ -58,39 +58,40 @@ def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> Me
     runs_or_problems = [each for directory in directories for each in shard_files.read_shard_runs(directory)]
     runs = [each for each in runs_or_problems if isinstance(each, ShardRun)]
     usable_runs: list[ShardRun] = []
-    # A dead shard does not hide the others' results, but fails the merge: it may be the only shard for its engine.
-    missing: list[Message] = []
+    # A shard without a usable run does not hide the others, but fails the merge: it may be its engine's only one.
+    missing_results: list[Message] = []
     for entry in runs_or_problems:
         if not isinstance(entry, ShardRun):
-            missing.append(entry)
+            missing_results.append(entry)
         elif too_old := _why_too_old(entry, runs, max_age):
-            missing.append(too_old)
+            missing_results.append(too_old)
         else:
             usable_runs.append(entry)
-    missing += shard_files.find_damaged_junit(shard.directory for shard in usable_runs)
+    missing_results += shard_files.find_damaged_junit(shard.directory for shard in usable_runs)
     # A killed run left only a checkpoint. Its failures count, but its passes do not.
     checkpoints = filter(None, map(shard_files.find_killed_run, directories))
-    killed = [each for each in checkpoints if not _why_too_old(each, runs, max_age)]
-    failures = [failure for each in killed for failure in shard_files.list_failures_before_kill(each)]
+    killed_runs = [each for each in checkpoints if not _why_too_old(each, runs, max_age)]
+    failures = [failure for each in killed_runs for failure in shard_files.list_failures_before_kill(each)]
+    # A directory may hold the output of an earlier merge that found nothing but such failures.
     failed_merges = [each for each in directories if shard_files.is_failed_merge(each, max_age)]
     failures += [describe_exit_status(each, ExitStatus.FAILED) for each in failed_merges]
     if not usable_runs and not failures:
-        raise UsageProblem(missing[0])
-    if usable_runs or killed:
-        _require_same_in_runs([*usable_runs, *killed], "version", _describe_run_version)
+        raise UsageProblem(missing_results[0])
+    if usable_runs or killed_runs:
+        _require_same_in_runs([*usable_runs, *killed_runs], "version", _describe_run_version)
     runs_by_setup: defaultdict[tuple[object, ...], list[ShardRun]] = defaultdict(list)
     for shard in usable_runs:
-        runs_by_setup[shard.lab_setup].append(shard)
-    unmet: list[Message] = []
+        runs_by_setup[shard.lab_setup].append(shard)  # provider, engine and swarm size; each setup is a separate run
+    unmet_requirements: list[Message] = []
     for shards in runs_by_setup.values():
         _require_same_in_runs(shards, "partition", lambda run: run.shard.partition if run.shard else "none")
         _require_same_in_runs(shards, "profile", lambda run: _describe_profile(run.profile))
         _require_same_in_runs(shards, "daemon.json", lambda run: run.daemon_json or "none")
         _require_one_procedure(shards)
         require_no_duplicates([(shard.directory, shard.labels) for shard in shards])
-        missing += _find_missing(shards)
-        unmet += _check_profile(shards)
-    merged = MergedRun(tuple(usable_runs), tuple(missing), tuple(unmet), tuple(failures))
+        missing_results += _find_missing(shards)
+        unmet_requirements += _check_profile(shards)
+    merged = MergedRun(tuple(usable_runs), tuple(missing_results), tuple(unmet_requirements), tuple(failures))
     for shard in usable_runs:
         merged = _apply_exit_status(merged, shard)
     return merged
@@ -98,10 +99,10 @@ def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> Me
 
 def _apply_exit_status(merged: MergedRun, shard: ShardRun) -> MergedRun:
     """Add a shard's exit status as a problem if it is worse than the merged status so far."""
-    attempt = attempts.read_last_attempt(shard.directory)  # the record of the last command that ran there
-    if attempt and attempt.status is not None:
-        exit_code = status = attempt.status
-    else:
+    last_command = attempts.read_last_attempt(shard.directory)
+    if last_command and last_command.status is not None:
+        exit_code = status = last_command.status
+    else:  # only pytest's own exit code is known, so translate it to an `ExitStatus`
         exit_code = shard.stored.run.pytest_status or 0
         status = ExitStatus.BAD_REQUEST if exit_code in _PYTEST_USAGE_STATUSES else ExitStatus.LAB_BROKE
     if not exit_code:
@@ -131,7 +132,7 @@ def _describe_profile(profile: ProfileRecord | None) -> str:
 
 def _why_too_old(shard: ShardRun, all_runs: Sequence[ShardRun], max_age: timedelta) -> Message | None:
     """Return why a run is too old, by itself or compared with the other shards on its lab setup; otherwise None."""
-    run = shard.stored.run
+    run = shard.stored.run  # its `shard` field is None if the run was not split; then it is compared with no other
     same_setup = (each.stored.run for each in all_runs if each.lab_setup == shard.lab_setup)
     start_times = [each.start_timestamp for each in same_setup if each.shard]
     return check_shard_age(shard.directory, run.start_timestamp, start_times if run.shard else (), max_age)

@@ -40,8 +40,6 @@ class ScoreEntry:
 
 @dataclass(frozen=True)
 class TraineeAttempt:
-    """One start of a challenge by one trainee."""
-
     seat: str
     challenge: str
     started: float  # when the lab was ready, in seconds since the epoch

@@ -27,14 +27,15 @@ from swarmdrill._internal.host.tools import parse_version
 
 BUILT_IN_RULES_FILE = Path(__file__).with_name("rules.toml")
 BUILT_IN_RULES_DIRECTORY = Path(__file__).with_name("builtin")
-# Holds if any mapping does; a mapping, if all its attributes match their patterns. `[{}]` always holds, `[]` never.
+# A condition lists alternatives, of which one must hold. Each maps attributes to patterns, and holds if all its
+# attributes match. So `[{}]` always holds, and `[]` never does.
 Condition = Sequence[Mapping[str, Sequence[str]]]
 
 
 @dataclass(frozen=True)
 class Rule:
     id: str
-    kind: str  # of the objects that it applies to, such as "service"
+    kind: str  # the kind of object that the rule applies to, such as "service"
     versions: Sequence[str]  # the ranges of affected target versions
     when: Condition  # selects objects; empty if the rule is disabled
     unless: Condition  # exempts selected objects
@@ -140,11 +141,11 @@ def _parse_condition(field: str, value: object, kind: str) -> Condition:
 
 
 def _require_known_key(name: str, kind: str) -> None:
-    if is_field_path(kind, name):
+    if is_field_path(kind, name):  # a dotted path into the Engine API's object
         require_known_field(kind, name)
     elif not name.startswith(CONFIG_PREFIX):
-        paths = (f"{CONFIG_PREFIX}KEY", *(f"{root}.FIELD" for root in FIELD_ROOTS.get(kind, ())))
-        _require_known([name], (*ATTRIBUTES[kind], *subjects.COMMON_ATTRIBUTES, *paths))
+        path_hints = (f"{CONFIG_PREFIX}KEY", *(f"{root}.FIELD" for root in FIELD_ROOTS.get(kind, ())))
+        _require_known([name], (*ATTRIBUTES[kind], *subjects.COMMON_ATTRIBUTES, *path_hints))
 
 
 def _flatten(table: Mapping[str, object], prefix: str = "") -> Iterator[tuple[str, object]]:
@@ -167,8 +168,8 @@ def _parse_patterns(field: str, value: object) -> list[str]:
     # `image`: its patterns have several parts and cannot be negated, so a rule must use `unless`.
     candidates = patterns if field == "image" else [each for each in patterns if not is_exclusion(each)]
     if ranges := [each for each in candidates if each.lstrip().startswith(("<", "=", ">", "!", "~", "^"))]:
-        _parse_ranges(field, ranges)
-    choices = ATTRIBUTE_CHOICES.get(field)
+        _parse_ranges(field, ranges)  # raises if one is invalid
+    choices = ATTRIBUTE_CHOICES.get(field)  # if the attribute has fixed values, each pattern must match one of them
     if choices and not all(matches(choices, [each.lstrip("!")]) for each in patterns):
         raise _wrong_value_error(field, " | ".join(choices))
     return patterns
@@ -178,7 +179,7 @@ def _parse_ranges(field: str, value: object) -> list[str]:
     ranges = _as_list(value)
     if not ranges or not all(isinstance(each, str) and (each == "*" or is_version_range(each)) for each in ranges):
         raise _wrong_value_error(field, message("a version range such as '>=27, <28.1' or '=28.0.0'"))
-    if empty := next(filter(is_empty_range, ranges), None):
+    if empty := next(filter(is_empty_range, ranges), None):  # such as ">28, <27"
         text = message("{field}: no version is {range}; put alternatives in a list", field=field, range=empty)
         raise UsageProblem(text)
     return ranges
