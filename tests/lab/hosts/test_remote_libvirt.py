@@ -22,7 +22,7 @@ def test_full_flow_passes_on_remote_virtual_machines(product: Product) -> None:
             run.process.wait(TIMEOUT_SECONDS)
             return run
 
-        # Setup refuses a host without a tun device. `fleet.says` runs a script on the host and returns its output.
+        # Setup refuses a host without a tun device.
         fleet.run_script(HOST, "rm -f /dev/net/tun")
         refused = swarmdrill("hosts", "setup")
         assert refused.wait() == ExitStatus.LAB_BROKE

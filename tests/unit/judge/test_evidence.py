@@ -3,6 +3,10 @@ of the backup to a warning. The coverage table lists the result for each volume.
 
 The marker is a file that the drill puts into a volume. A copy is `late` if its task started before its files were in
 place. A query is `trivial` if it gives the same output without the restored data.
+
+A checkpoint is an observation with its baseline. Its assessment has `failures`, and `problems`: those, or else the
+checks that could not be made. A `FileGroup` has a kind ("file" or "marker") and says how the files' content compares
+with the baseline: "same", "absent" or "other" (changed).
 """
 
 from dataclasses import replace
@@ -45,7 +49,7 @@ def after_restore(
         query: the result of a query in the baseline.
         restored_digest: the digest of that query's output after the restore, if it differs.
         survived: the nodes where the disaster left each store intact. None means a checkpoint before any disaster.
-        data: more fields of the `DataBaseline`.
+        data: more fields of the `DataBaseline`. `probes` maps the passing probe "page" to the service behind it.
     """
     original = NodeCopy(store.name, "node", services=("db",), **(original_fields or {}))
     copy = NodeCopy(store.name, "node", services=("db",), files={"node": groups}, **(copy_fields or {}))
@@ -164,30 +168,34 @@ CHECKED_ONLY_BY_QUERY = {"groups": (), "store": replace(VOLUME, policy="query")}
 @pytest.mark.parametrize(
     ("checkpoint", "state_source", "failing"),
     [
-        pytest.param(DATA_SURVIVED, "backup", [], id="incremental state archive"),
-        pytest.param(after_restore(), "untouched", [], id="data only"),
-        pytest.param(after_restore(**CHECKED_ONLY_BY_QUERY, query=QUERY), "untouched", [], id="small dump"),
-        pytest.param(DATA_SURVIVED, "unknown", ["nothing-backed-up", "incomplete-backup"], id="rejoin"),
+        pytest.param(DATA_SURVIVED, "backup", [], id="only the state was destroyed, and came from the backup"),
+        pytest.param(after_restore(), "untouched", [], id="only the data was destroyed, and its files came back"),
+        pytest.param(
+            after_restore(**CHECKED_ONLY_BY_QUERY, query=QUERY), "untouched", [], id="a query proves the data"
+        ),
+        pytest.param(DATA_SURVIVED, "unknown", ["nothing-backed-up", "incomplete-backup"], id="state from a rejoin"),
         pytest.param(DATA_SURVIVED, "untouched", ["nothing-backed-up", "incomplete-backup"], id="nothing destroyed"),
         pytest.param(after_restore(), "unknown", ["incomplete-backup"], id="data from the backup, state from a rejoin"),
         pytest.param(
             after_restore(**CHECKED_ONLY_BY_QUERY, query=replace(QUERY, trivial=True)),
             "untouched",
             ["nothing-backed-up", "incomplete-backup"],
-            id="rows from the image",
+            id="a trivial query proves nothing",
         ),
         pytest.param(
             after_restore((FileGroup("marker", "absent"),)),
             "backup",
             ["nothing-backed-up", "incomplete-backup"],
-            id="lost",
+            id="the restore failed",
         ),
     ],
 )
 def test_suspected_backup_flaw_becomes_a_warning_if_the_restore_disproves_it(checkpoint, state_source, failing):
-    """`state_source` is the source of the restored swarm state. `failing` lists the flaws that are not downgraded.
+    """`failing` lists the flaws that stay failures, besides stale-backup, which a restore never disproves.
 
-    A restore never disproves stale-backup.
+    nothing-backed-up is disproved if anything provably came back from the backup, and incomplete-backup if everything
+    that the disaster destroyed did. `state_source` says where the swarm's state came from: the "backup", an "unknown"
+    source such as a rejoin, or nowhere because the disaster left it "untouched".
     """
     flaws = [Reason(cause, message("flaw")) for cause in BACKUP_FLAWS]
     reasons = downgrade_disproved_findings(flaws, [replace(checkpoint, state_source=state_source)])

@@ -170,9 +170,8 @@ def _open_lock_file(path: Path, resource: Message) -> IO[str]:
     try:
         return path.open("a+")
     except PermissionError:
-        raise UsageProblem(
-            message("{what} belongs to {owner}: only that user can use it", what=resource, owner=path.parent.owner())
-        ) from None
+        text = message("{what} belongs to {owner}: only that user can use it", what=resource, owner=path.parent.owner())
+        raise UsageProblem(text) from None
 
 
 def _try_lock(file: IO[str], purpose: LockPurpose) -> bool:

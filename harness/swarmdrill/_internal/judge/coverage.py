@@ -2,8 +2,9 @@
 lost, excluded, not checked (no evidence either way) or not exercised (the drill did not test its restore).
 
 A checkpoint is the observation after a backup or the restore. A copy is the live store on one node, not a backup of it.
-A store is "listed" if it is under `data:` in drill.yaml. The marker is a file with random content that the drill puts
-in a store. A stand-in is a stub that runs in place of a service whose image the lab does not have.
+An original is a copy at the time of the backup. A store is "listed" if it is under `data:` in drill.yaml. A query is a
+command that prints an application's data. The marker is a file with random content that the drill puts in a store.
+A stand-in is a stub that runs in place of a service whose image the lab does not have.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -82,7 +83,7 @@ def _store_status(store: Store, checkpoints: Sequence[Checkpoint]) -> tuple[Cove
     data = last.baseline.data
     if not any(each.written for each in data.original_copies(store)):
         return Coverage.NOT_EXERCISED, message("The application wrote nothing to it")
-    if data.survived is None:
+    if data.survived is None:  # the last checkpoint is that of a backup
         return Coverage.NOT_EXERCISED, message("Its tasks still have it, but no restore was tested")
     survivors = data.survived.get(store.name, ())  # the nodes whose copy the disaster spared
     survival_note = message("It was in place on {machines:,} before the restore began", machines=survivors)
@@ -94,7 +95,7 @@ def _store_status(store: Store, checkpoints: Sequence[Checkpoint]) -> tuple[Cove
     checkpoint = replace(last, baseline=replace(last.baseline, data=destroyed_data))
     find_status = _status_by_files if store.compares_files else _status_by_queries
     status, detail = find_status(store, checkpoint)
-    if status is Coverage.RESTORED and survivors:
+    if status is Coverage.RESTORED and survivors:  # only a partial proof: the other copies were never destroyed
         restored = message("It was restored on {machines:,}", machines=[each.machine for each in destroyed])
         return Coverage.NOT_EXERCISED, join_messages([survival_note, restored])
     return status, detail
@@ -103,7 +104,7 @@ def _store_status(store: Store, checkpoints: Sequence[Checkpoint]) -> tuple[Cove
 def _unchecked_reason(store: Store, checkpoint: Checkpoint) -> str:
     """Return why a store could not be checked, or "" if it could."""
     data = checkpoint.baseline.data
-    if store.unsupported:
+    if store.unsupported:  # the reason why the drill does not read its files
         return store.unsupported
     if not data.original_copies(store):
         return message("No node has it")
@@ -120,8 +121,8 @@ def _status_by_queries(store: Store, checkpoint: Checkpoint) -> tuple[Coverage, 
     queries = [each for each in data.queries.values() if each.covers(store)]
     # A copy that only other services mount, such as a backup agent on every node, is not the one that is queried.
     queried_services = {query.service for query in queries}
-    queried = [copy for copy in data.original_copies(store) if queried_services.intersection(copy.services)]
-    for original in queried or data.original_copies(store):
+    queried_copies = [copy for copy in data.original_copies(store) if queried_services.intersection(copy.services)]
+    for original in queried_copies or data.original_copies(store):
         if not is_confirmed_by_query(store, original, checkpoint.baseline, checkpoint.observation):
             problems = (each.problem for each in queries if each.problem and each.machine == original.machine)
             inconclusive = message("Its query gives the same output without the backup. Query what data.seed writes.")
@@ -141,8 +142,8 @@ def _is_read_by_application(store: Store, original: NodeCopy, checkpoint: Checkp
 def _status_by_files(store: Store, checkpoint: Checkpoint) -> tuple[Coverage, str]:
     """For a store without losses, return RESTORED if its files prove a restore, else NOT_CHECKED."""
     baseline, now = checkpoint.baseline, checkpoint.observation
-    files = files_in_use(store, baseline, now)
-    compared = [each for each in files if not is_volatile(each)]
+    files = files_in_use(store, baseline, now)  # groups of baseline files, by how they compare now
+    compared = [each for each in files if not is_volatile(each)]  # the application keeps changing volatile files
     if not files:
         return Coverage.NOT_CHECKED, message("It had no files in the baseline")
     # Only the marker and files that are older than their tasks (`inherited`) cannot have been recreated.
@@ -181,12 +182,12 @@ def _image_status(image: str, checkpoint: Checkpoint) -> tuple[Coverage, str]:
         return Coverage.EXCLUDED, ""
     if not data.images[image]:  # no service ran this image
         return Coverage.NOT_CHECKED, message("A stand-in ran in its place")
-    for each in check_registry(checkpoint.baseline, checkpoint.observation):
-        if isinstance(each, NotChecked) and image in data.lost_images:
-            return Coverage.NOT_CHECKED, each.why
-        if isinstance(each, Reason) and each.subject == image:
-            return Coverage.LOST, each.text
-    if image not in data.lost_images:
+    for finding in check_registry(checkpoint.baseline, checkpoint.observation):
+        if isinstance(finding, NotChecked) and image in data.lost_images:
+            return Coverage.NOT_CHECKED, finding.why
+        if isinstance(finding, Reason) and finding.subject == image:
+            return Coverage.LOST, finding.text
+    if image not in data.lost_images:  # the disaster did not destroy it
         return Coverage.NOT_EXERCISED, message("The nodes kept it, or the lab supplied it again")
     services = checkpoint.observation.services or {}
     image_services = [services[name] for name in data.images[image] if name in services]

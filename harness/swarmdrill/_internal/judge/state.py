@@ -75,7 +75,6 @@ class ClusterState:
         return ClusterState(tuple(_without_members(each, node_ids) for each in self.objects))
 
     def describe(self) -> Message:
-        """Return one line per object, with its `kind/name` and id."""
         lines = [message("{name} {id}", name=str(each), id=each.id) for each in self.objects]
         return message("{lines:lines}", lines=lines)
 

@@ -66,7 +66,7 @@ class RollingBackup:
             while_stopped = partial(self._while_stopped, cluster, machine)
             backups.append(back_up_single_manager(self._cold_backup, machine, while_stopped=while_stopped))
             cluster.wait_ready()
-        return Backup.merge(backups)  # merge the managers' backups into one
+        return Backup.merge(backups)
 
     def restore(self, cluster: Cluster, backup: Backup, *, only: Sequence[Machine] | None = None) -> Restoration:
         return self._cold_backup.restore(cluster, backup, only=only)

@@ -47,7 +47,6 @@ class ChallengeState:
 
     @property
     def healthy_state(self) -> ClusterState:
-        """The swarm's state before the fault."""
         return ClusterState(tuple(SwarmObject(each.kind, each.name, each.id, each.fields) for each in self.held))
 
     @property

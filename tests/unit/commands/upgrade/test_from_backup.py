@@ -92,6 +92,9 @@ LAB = specs.LabResources(
     ],
 )
 def test_lab_workers_are_chosen_to_suit_the_services_placement(nodes, constraints, workers, chosen):
+    """Every manager gets a lab machine. By default, an active worker gets one only if it lets another service run,
+    has labels that no chosen worker has (w1's empty set, w3's disk), or is needed as a second node for overlay traffic.
+    """
     facts = SwarmFacts(nodes, services=[service(*constraints)], networks=())
     assert " ".join(map(hostname, assign_nodes(facts, ["m2"], workers).values())) == chosen
 
@@ -117,6 +120,9 @@ def test_a_lab_that_could_run_nothing_is_refused():
     ],
 )
 def test_placement_constraints_and_replicas_are_adapted_to_the_labs_nodes(constraints, translated, replicas):
+    """The lab's machines have other names and ids, so such a constraint becomes a list of the machines to avoid.
+    A platform constraint is dropped. The nine replicas shrink to one for each eligible machine.
+    """
     spec, _ = specs.adapt_spec(service(*constraints), LAB)
     assert spec["TaskTemplate"]["Placement"]["Constraints"] == translated
     assert spec["Mode"] == {"Replicated": {"Replicas": replicas}}
@@ -176,4 +182,5 @@ def test_a_supplied_image_keeps_its_command():
     ],
 )
 def test_finished_and_scheduled_work_is_not_started(document, was_active, skip_reason):
+    """`was_active` says whether the service had a task at backup time. An empty `skip_reason` means that it starts."""
     assert specs.skip_reason(document, LAB, was_active=was_active) == skip_reason

@@ -28,9 +28,7 @@ class TestTemporaryAddresses:
     def test_readdressed_machine_equals_the_original_and_is_joined_at_the_new_address(self, cluster: Cluster) -> None:
         """Commands still reach the same machine; only the address that other nodes use differs."""
         (original,) = cluster.managers
-        readdressed_cluster = cluster.with_addresses(
-            {"manager1": "10.213.0.111"}
-        )  # the same cluster with this new address
+        readdressed_cluster = cluster.with_addresses({"manager1": "10.213.0.111"})
         (readdressed,) = readdressed_cluster.managers
         assert original == readdressed
         assert len({original, readdressed}) == 1

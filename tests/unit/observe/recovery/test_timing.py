@@ -2,6 +2,13 @@
 
 The phase "discovery whole" ends when every machine resolves the task on every other, and "served" when all can also
 connect. The fake swarm's `can_resolve` and `can_reach` decide that; `same_role` separates managers from workers.
+
+The phases are: stop, copy, start, elect, nodes ready, tasks run, discovery whole, served. The simulated restart
+(the first three) takes 16 s, and later phases take no time unless a test delays them. `is_discovery_prompt` says
+whether discovery took at most 10 s; it is None if the tasks never all ran, or if a workaround restarted an engine.
+
+`NO_NETWORK` is the task error that a stale overlay interface causes (libnetwork#1765). Its workaround removes the
+interface and restarts Docker. `OTHER_NETWORK` is a similar error with another cause.
 """
 
 from collections.abc import Callable
@@ -108,6 +115,7 @@ def test_start_phase_ends_when_raft_starts(swarm: DiscoverySwarm, fake_clock: Fa
 def test_slow_discovery_extends_the_recovery(
     swarm: DiscoverySwarm, fake_clock: FakeClock, timings: list[Timed]
 ) -> None:
+    """Managers and the worker resolve each other only after 56 s, which is 40 s after the 16 s restart."""
     healed_at = fake_clock.now + 56
     swarm.can_resolve = lambda asker, other: same_role(asker, other) or fake_clock.now >= healed_at
     recovery = time_simulated_recovery(swarm, fake_clock)
@@ -159,7 +167,7 @@ PHASES_UNTIL_RUNNING = [*RESTART_PHASES, "elect", "nodes ready", "tasks run"]
 
 
 @pytest.mark.parametrize(
-    ("inject_problem", "phase", "seconds", "why", "finished_phases"),
+    ("inject_problem", "phase", "timeout_seconds", "why", "finished_phases"),
     [
         (make_leaderless, "elect", 120, "every manager reports the same leader", RESTART_PHASES),
         (
@@ -169,7 +177,7 @@ PHASES_UNTIL_RUNNING = [*RESTART_PHASES, "elect", "nodes ready", "tasks run"]
             "manager1 reports leader manager1, 1 nodes",
             [*RESTART_PHASES, "elect"],
         ),
-        (reject_a_task, "tasks run", 240, "no task of web runs on worker1", PHASES_UNTIL_RUNNING[:-1]),
+        (reject_a_task, "tasks run", 240, "no task of web runs on worker1", [*RESTART_PHASES, "elect", "nodes ready"]),
         (
             make_tasks_unreachable,
             "served",
@@ -186,16 +194,17 @@ def test_phase_timeout_reports_a_lower_bound_and_earlier_phases(
     timings: list[Timed],
     inject_problem: Callable[[DiscoverySwarm], None],
     phase: str,
-    seconds: int,
+    timeout_seconds: int,
     why: str,
     finished_phases: list[str],
 ) -> None:
+    """Each phase has its own timeout. "tasks run" waits twice: 60 s for a stuck engine, and then 180 s."""
     inject_problem(swarm)
     recovery = time_simulated_recovery(swarm, fake_clock)
     assert not recovery.is_served
     assert recovery.is_discovery_prompt is (True if "discovery whole" in finished_phases else None)
     assert (
-        f"after the restore: users are not served; {phase}: more than {seconds} s (timed out waiting until "
+        f"after the restore: users are not served; {phase}: more than {timeout_seconds} s (timed out waiting until "
         in recovery.describe()
     )
     assert why in recovery.describe()
@@ -216,6 +225,7 @@ def test_stale_interfaces_are_removed_and_reported(
     recovery = time_simulated_recovery(swarm, fake_clock)
     assert recovery.is_served
     assert not recovery.is_discovery_prompt
+    # The 16 s restart, plus 25 s to notice and remove the stale interfaces.
     assert recovery.describe().startswith("after the restore: served after 41.0 s, ")
     assert "; stale overlay interfaces had to be removed on worker1 (libnetwork#1765)" in recovery.describe()
     # A separate title, because the total includes the workaround.
@@ -239,10 +249,11 @@ def test_engine_that_reports_an_inactive_swarm_is_restarted_only_after_an_unlock
 def test_failed_cleanup_reports_the_task_error(swarm: DiscoverySwarm, fake_clock: FakeClock) -> None:
     # Removing the stale overlay interfaces will not help.
     swarm.interface_removal_helps = False
-    swarm.reject_tasks_on("worker1")
+    swarm.reject_tasks_on("worker1", errors=[NO_NETWORK])
     recovery = time_simulated_recovery(swarm, fake_clock)
     assert not recovery.is_served
     assert f"; worker1: {NO_NETWORK}; stale overlay interfaces had to be removed on worker1" in recovery.describe()
+    # The failed workaround, plus the 180 s timeout, rounded down to 10 s.
     assert recovery.discovery_time_text == "not begun, tasks run: more than 200 s"
 
 
@@ -293,7 +304,9 @@ def test_election_end_comes_from_the_logs_unless_the_clock_was_moved(
     is_clock_moved: bool,
     expected_seconds: dict[str, int],
 ) -> None:
-    """The timed block goes on for 20 s after the managers' restart, to restart the worker."""
+    """The logs show Raft starting 2 s after the engines' start, and the election 3 s later. Without usable log times,
+    "start" lasts until systemctl returns (12 s), and "elect" until the first poll, after the worker's restart (20 s).
+    """
     fake_clock.now = RESTART_TIME
     elected = line(f"raft.node: {A} elected leader {A} at term 3", second=5.5)
     swarm.logs |= dict.fromkeys(MANAGERS, f"{RAFT_STARTED}\n{elected}\n")

@@ -72,7 +72,6 @@ class Inspection:
 
     @property
     def is_good(self) -> bool:
-        """Whether no problem prevents a restore."""
         return not self.fatal
 
     @property

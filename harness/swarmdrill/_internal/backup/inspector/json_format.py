@@ -117,9 +117,8 @@ def read_statuses(file: Path) -> tuple[Status, ...]:
         return _STATUSES_ADAPTER.validate_python(stored["statuses"])
     except ValueError as error:
         why = describe_validation_error(error) if isinstance(error, ValidationError) else str(error)
-        raise UsageProblem(
-            message("{file} was not written by `swarmdrill inspect --status`: {why}", file=file, why=why)
-        ) from error
+        problem = message("{file} was not written by `swarmdrill inspect --status`: {why}", file=file, why=why)
+        raise UsageProblem(problem) from error
 
 
 def describe_changes_since(saved_statuses: Sequence[Status], backups: Sequence[Inspection]) -> Iterator[Message]:

@@ -62,9 +62,8 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     _require_outside_backup(arguments, settings)
     try:
         # Remove the previous result first, so that a failed run cannot leave it behind.
-        owned_files.remove_documents(
-            settings.reports_dir, (report.RESULT_FILE, report.ENVELOPE_FILE, OBSERVATIONS_FILE)
-        )
+        result_files = (report.RESULT_FILE, report.ENVELOPE_FILE, OBSERVATIONS_FILE)
+        owned_files.remove_documents(settings.reports_dir, result_files)
         _check_arguments(arguments)
         prepare_state_directory(settings.state_dir)
         key = ensure_signing_key(arguments.key, find_key_directory(settings))

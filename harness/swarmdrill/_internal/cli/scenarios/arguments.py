@@ -28,7 +28,7 @@ def pytest_arguments(
 ) -> list[str]:
     """Return pytest's arguments: the settings, `user_argv`, and `scenarios` unless the user names files.
 
-    An option's origin is the flag, variable or ini key by which the user set it; error messages use that name.
+    An origin is a `DEST=SOURCE` string, with which error messages name the flag, variable or ini key that the user set.
     `selection` maps each option that selects scenarios to its origin, as in
     `{"--swarmdrill-scenario=full-flow": "swarmdrill_scenario=--scenario"}`.
 
@@ -37,19 +37,19 @@ def pytest_arguments(
     """
     user_argv = list(user_argv)
     origin_by_option = {**_settings_as_options(settings), **selection}
-    # Pass the origin of every explicit setting. One that is set to its default gets no option; its origin alone
-    # tells the plugin to use the default, whatever the environment and ini files say.
+    # `settings.named` has the settings that the user set explicitly. One that equals its default gets no option, so
+    # its origin alone tells the plugin to use the default, whatever the environment and ini files say.
     origins = [_origin_argument(each, settings) for each in OPTIONS if each.name in settings.named]
     origins += origin_by_option.values()
-    paths = paths_in_arguments(user_argv)
-    root = _find_rootdir(paths) if paths else scenarios.parent
-    isolation_options = [
+    user_paths = paths_in_arguments(user_argv)
+    root = _find_rootdir(user_paths) if user_paths else scenarios.parent
+    builtin_only_options = [
         *("-c", os.devnull, "-o", "xfail_strict=true", "--strict-markers"),
         *_conftest_option(locations.project_directory() / "conftest.py", root),
     ]
     base_options = [
-        *([] if paths else isolation_options),
-        *_import_mode_option(paths),
+        *([] if user_paths else builtin_only_options),
+        *_import_mode_option(user_paths),
         *(f"--rootdir={root}", f"--confcutdir={root}", "-o", "console_output_style=classic"),
         *("-o", f"cache_dir={settings.state_dir / 'pytest'}", *_LOAD_PLUGIN),
         *("-o", f"swarmdrill_origins={shlex.join(origins)}"),
@@ -60,19 +60,19 @@ def pytest_arguments(
     if user_options.isdisjoint({"--collect-only", "--co", "--junitxml", "--junit-xml"}):
         junit_file = owned_files.junit_file_path(settings.reports_dir)
         base_options += [f"--junitxml={junit_file}", "-o", f"junit_suite_name={owned_files.JUNIT_SUITE_NAME}"]
-    return [*base_options, *origin_by_option, *user_argv, *([] if paths else [str(scenarios)])]
+    return [*base_options, *origin_by_option, *user_argv, *([] if user_paths else [str(scenarios)])]
 
 
-def _import_mode_option(paths: Sequence[Path]) -> tuple[str, ...]:
+def _import_mode_option(user_paths: Sequence[Path]) -> tuple[str, ...]:
     """Return the option for importlib mode if the built-in scenarios run, or if two named files have the same name."""
-    files = {file for path in paths for file in (path.rglob("test_*.py") if path.is_dir() else [path])}
+    files = {file for path in user_paths for file in (path.rglob("test_*.py") if path.is_dir() else [path])}
     has_unique_names = len({file.name for file in files}) == len(files)
-    return () if paths and has_unique_names else ("--import-mode=importlib",)
+    return () if user_paths and has_unique_names else ("--import-mode=importlib",)
 
 
 def _conftest_option(file: Path, root: Path) -> tuple[str, ...]:
     """Return the option that loads the project's conftest.py, if it overrides the procedure or stack fixture."""
-    if file.parent == root or not file.is_file():
+    if file.parent == root or not file.is_file():  # pytest itself loads the rootdir's conftest.py
         return ()
     try:
         names = set(_possible_fixture_names(ast.parse(file.read_bytes())))
@@ -92,12 +92,12 @@ def _possible_fixture_names(module: ast.Module) -> Iterator[str]:
                 yield name
 
 
-def _find_rootdir(paths: Sequence[Path]) -> Path:
+def _find_rootdir(user_paths: Sequence[Path]) -> Path:
     """Return pytest's rootdir: the repository of the project and the named files, else their common directory.
 
     Files outside the rootdir can get duplicate node ids, and no conftest.py above it is read.
     """
-    common = Path(os.path.commonpath([locations.project_directory(), *paths]))
+    common = Path(os.path.commonpath([locations.project_directory(), *user_paths]))
     return next((each for each in (common, *common.parents) if (each / ".git").exists()), common)
 
 
@@ -114,15 +114,16 @@ def paths_in_arguments(user_argv: Sequence[str]) -> list[Path]:
 
 
 def _settings_as_options(settings: Settings) -> dict[str, str]:
-    """Map each non-default setting's pytest option, prefixed to avoid other plugins' options, to its `DEST=ORIGIN`."""
-    return {
-        option.prefixed_flag if option.is_flag else f"{option.prefixed_flag}={text}": _origin_argument(option, settings)
-        for option, text in non_default_settings(settings).items()
-    }
+    """Map each non-default setting's pytest option, prefixed to avoid other plugins' options, to its origin."""
+    origin_by_option = {}
+    for option, text in non_default_settings(settings).items():
+        argument = option.prefixed_flag if option.is_flag else f"{option.prefixed_flag}={text}"
+        origin_by_option[argument] = _origin_argument(option, settings)
+    return origin_by_option
 
 
 def _origin_argument(option: Option, settings: Settings) -> str:
-    """Return `DEST=ORIGIN`, which tells the plugin where the user set an option: `swarmdrill_keep=SWARMDRILL_KEEP`."""
+    """Return `DEST=SOURCE`, which tells the plugin where the user set an option: `swarmdrill_keep=SWARMDRILL_KEEP`."""
     return f"{option.dest}={settings.origin[option.name]}"
 
 

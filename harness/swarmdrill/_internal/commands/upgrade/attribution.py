@@ -16,7 +16,7 @@ from swarmdrill._internal.pipeline.context import Deployment
 from swarmdrill._internal.pipeline.execution.steps import StepRun
 from swarmdrill._internal.pipeline.health import find_overloaded_machines, read_drill_health, require_healthy_lab
 
-# A failed step counts as a possible timeout: the user's script or the Docker client may have timed out.
+# A failed backup or restore step may be a timeout too, of the user's script or of the Docker client.
 _MAY_BE_TIMEOUTS = {*TIMEOUT_CAUSES, Cause.STEP_FAILED}
 # The closest `Cause` for the ids in `UpgradeStep.findings` that are not causes. `not-back`: a node did not recover.
 _STEP_CAUSES = {
@@ -43,7 +43,7 @@ def require_upgrade_at_fault(cluster: Cluster, step: UpgradeStep, results_so_far
     max_outage, max_failed = request.max_outage, request.max_failed  # the user's limits, in seconds and requests
     failed_checks = checkpoints[-1].assess().failures if step.failures and checkpoints else ()
     reasons = step_reasons(step, failed_checks)
-    # Consider outages only if the step has no other finding: on their own, they may be due to overload.
+    # If outages are the step's only failures, report them as timeouts, which an overloaded host can explain.
     if not reasons:
         total_failed = sum(each.requests.failed for each in (*results_so_far.steps, step))
         if results_so_far.lost_quorum(step):
@@ -60,9 +60,8 @@ def require_upgrade_at_fault(cluster: Cluster, step: UpgradeStep, results_so_far
 
 def rollback_failures(findings: Sequence[Reason]) -> list[Reason]:
     """Return the failures of a rollback's backup or restore. Those that a slow host can cause become timeouts."""
-    return [
-        timeout_finding(each.text) if each.cause in _MAY_BE_TIMEOUTS else each for each in without_warnings(findings)
-    ]
+    failures = without_warnings(findings)
+    return [timeout_finding(each.text) if each.cause in _MAY_BE_TIMEOUTS else each for each in failures]
 
 
 def require_restore_at_fault(cluster: Cluster, findings: Sequence[Reason], step_runs: Sequence[StepRun]) -> None:
@@ -81,7 +80,7 @@ class OverloadGuard:
 
     deployment: Deployment
     slowdown: float  # the lab's slowdown factor
-    lag_seconds: float  # how far the load generator was behind schedule
+    lag_seconds: float  # how far the load generator was behind schedule during the upgrade
 
     def confirm_failures(self, failures: Sequence[Reason], since: float) -> str:
         """Return the failures as one line, or "" if none. `since` is the Unix time when their test began.
@@ -100,7 +99,7 @@ class OverloadGuard:
     def _describe_overload(self, since: float) -> Message | None:
         context = self.deployment.context
         requests = load.summarize_requests(context.monitor, self.deployment.required_responses, since, time.time())
-        lag_seconds = max(self.lag_seconds, requests.late)
+        lag_seconds = max(self.lag_seconds, requests.late)  # during the upgrade, and during this test
         if load.is_overloaded(lag_seconds, self.slowdown):
             return message("requests were late by {seconds:.2f} s: this host is overloaded", seconds=lag_seconds)
         if busy := find_overloaded_machines(context.cluster):

@@ -1,4 +1,7 @@
-"""Rehearse an upgrade in a lab: upgrade the nodes step by step, then test rollbacks and interrupted upgrades."""
+"""Rehearse an upgrade in a lab: upgrade the nodes step by step, then test rollbacks and interrupted upgrades.
+
+`results.changes` lists how the upgraded swarm differs from the baseline, and any timeout that prevented reading it.
+"""
 
 import time
 from collections.abc import Iterator, Mapping, Sequence
@@ -47,7 +50,6 @@ from swarmdrill._internal.pipeline.restore import RestorePoint
 MIN_MANAGERS_TO_INTERRUPT = 3
 # The engine of each machine after each successful step, by step number.
 _EngineHistory = Mapping[int, Mapping[str, str]]
-_Placements = Mapping[str, Placement]
 
 
 def rehearse_upgrade(drill_request: DrillRequest, cluster: Cluster, client: Machine, results: UpgradeResults) -> None:
@@ -78,12 +80,15 @@ def rehearse_upgrade(drill_request: DrillRequest, cluster: Cluster, client: Mach
         results.load = _measure_load(deployment, results.steps, began)
         results.comparison = _compare_with_baseline(deployment, restore_point, cluster_volumes, placements, results)
         _require_changes_caused_by_upgrade(cluster, results)
-        guard = OverloadGuard(deployment, results.speed.pace, results.load.requests.late)
+        guard = OverloadGuard(deployment, slowdown=results.speed.pace, lag_seconds=results.load.requests.late)
         rollbacks = RollbackTester(installer, guard, request.versions[0], results.rollbacks)
         early_end_reason = NO_MESSAGE
         rollback_works = rollbacks.test_rollback(len(results.steps), restore_point)
         if rollback_works and request.depth is Depth.FULL:
-            early_end_reason = _test_full_depth(rollbacks, history, results)
+            try:
+                _test_full_depth(rollbacks, history, results)
+            except ConditionNotMet as timeout:
+                early_end_reason = summarize_error(timeout)
         images.refresh(cluster.machines)  # a restore can change daemon.json too
         notes.docker_failures += [quoted(each.line) for each in find_bugs_in_logs(read_engine_logs(cluster))]
         results.ending = Ending(is_complete=True, early_end_reason=early_end_reason)
@@ -113,7 +118,7 @@ def _fetch_engines(installer: DockerInstaller, versions: Sequence[str]) -> None:
     """Download all packages in advance, and build a node image for each target that cannot be installed in place."""
     for name in versions:
         packages.download_engine_packages(releases.find_release(name))
-    for name in versions[1:]:
+    for name in versions[1:]:  # the lab already runs the first version
         in_place_obstacle = installer.stage_packages(installer.cluster.machines, name)
         if in_place_obstacle:
             installer.build_replacement_image(name)
@@ -194,7 +199,7 @@ def _run_steps(
             machines = [machine_by_role[each] for each in move.roles]
             engine = plan.request.versions[version_index]
             step = _run_step(installer, deployment, move, machines, engine, results=results)
-            if step.problem:
+            if step.problem:  # a node did not recover
                 with suppress(ConditionNotMet):  # the step already reports the outage
                     step = replace(step, members=membership.describe_misnamed_nodes())
             else:
@@ -247,15 +252,15 @@ def _run_step(
         seconds=round(change.seconds, 1),
         leaderless=None if change.leaderless_seconds is None else round(change.leaderless_seconds, 1),
         problem=change.problem,
-        unmanaged=load.longest_outage_seconds(monitor.management_samples, began, ended),
+        unmanaged=load.longest_outage_seconds(monitor.management_samples, began, ended),  # the management outage
         requests=load.summarize_requests(monitor, deployment.required_responses, began, ended, names),
-        discovery=failures.get(Cause.DISCOVERY_SPLIT, ""),
+        discovery=failures.get(Cause.DISCOVERY_SPLIT, ""),  # the text of the service discovery failure, if any
         calls=calls,
-        serving=failures.get(Cause.NOT_SERVING, ""),
+        serving=failures.get(Cause.NOT_SERVING, ""),  # the text of the probe failures, if any
         moved=comparison.count_moved_tasks(placements, comparison.read_placements(cluster)),
-        exchanged=change.replacement_reason,
-        back=move.is_downgrade,
-        led=includes_leader,
+        exchanged=change.replacement_reason,  # why the nodes were replaced rather than upgraded in place
+        back=move.is_downgrade,  # whether the step went back to an older version
+        led=includes_leader,  # whether one of the machines led the swarm
         failures=failures,
     )
 
@@ -277,6 +282,7 @@ def _test_mixed_versions(installer: DockerInstaller, engine: str) -> Sequence[Ca
 def _measure_load(deployment: Deployment, steps: Sequence[UpgradeStep], since: float) -> LoadResult:
     monitor, now = deployment.context.monitor, time.time()
     requests = load.summarize_requests(monitor, deployment.required_responses, since, now)
+    # `elsewhere` counts failed requests to nodes that were not being upgraded, which can only be told step by step.
     requests = replace(requests, elsewhere=sum(step.requests.elsewhere for step in steps))
     return LoadResult(requests, load.find_unmonitored_targets(monitor, now))
 
@@ -285,7 +291,7 @@ def _compare_with_baseline(
     deployment: Deployment,
     restore_point: RestorePoint,
     cluster_volumes: Sequence[str],
-    placements: _Placements,
+    placements: Mapping[str, Placement],
     results: UpgradeResults,
 ) -> ComparisonResult:
     """Compare the upgraded swarm with the baseline, and add the differences to `results.changes`."""
@@ -317,31 +323,25 @@ def _require_changes_caused_by_upgrade(cluster: Cluster, results: UpgradeResults
         raise
 
 
-def _test_full_depth(
-    rollback_tester: RollbackTester, engine_history: _EngineHistory, results: UpgradeResults
-) -> Message:
-    """Test interruptions and each step's rollbacks until one fails. Return the text of a timeout that ended this."""
+def _test_full_depth(rollback_tester: RollbackTester, engine_history: _EngineHistory, results: UpgradeResults) -> None:
+    """Test interruptions and each step's rollbacks, and stop at the first failure. The outcomes go into `results`."""
     # Test each mix of engine versions once, at the last step that had it. Skip the mix with no upgraded node.
     last_step_by_engines = {}
     for number, engine_by_node in engine_history.items():
         if set(engine_by_node.values()) != {rollback_tester.original_engine}:
             last_step_by_engines[tuple(engine_by_node.values())] = number
     step_numbers = sorted(last_step_by_engines.values())
-    try:
-        for number in step_numbers:
-            is_last_step = number >= len(results.steps)  # the caller has already tested its rollback
-            if not is_last_step and not rollback_tester.upgrade_and_test_rollback(number, engine_history[number]):
-                return NO_MESSAGE
-        _test_interruptions(rollback_tester.installer, rollback_tester.overload_guard, results)
-        if any(each.problem for each in results.interruptions):
-            return NO_MESSAGE
-        # Restore post-upgrade backups last, because a failure leaves no swarm to continue with.
-        for number in step_numbers:
-            if not rollback_tester.test_restore_of_post_upgrade_backup(number, engine_history[number]):
-                break
-    except ConditionNotMet as problem:
-        return summarize_error(problem)
-    return NO_MESSAGE
+    for number in step_numbers:
+        is_last_step = number >= len(results.steps)  # the caller has already tested its rollback
+        if not is_last_step and not rollback_tester.upgrade_and_test_rollback(number, engine_history[number]):
+            return
+    _test_interruptions(rollback_tester.installer, rollback_tester.overload_guard, results)
+    if any(each.problem for each in results.interruptions):
+        return
+    # Restore post-upgrade backups last, because a failure leaves no swarm to continue with.
+    for number in step_numbers:
+        if not rollback_tester.test_restore_of_post_upgrade_backup(number, engine_history[number]):
+            return
 
 
 def _test_interruptions(installer: DockerInstaller, overload_guard: OverloadGuard, results: UpgradeResults) -> None:

@@ -1,5 +1,6 @@
 """List the stores (volumes and bind mounts) and images that a running swarm needs besides its Raft state.
 A store's policy says how `data:` in drill.yaml checks it: by `files`, by `query`, `excluded` or `unlisted`.
+A query is a command from drill.yaml that prints an application's data. A slot is a task's replica number.
 """
 
 import os
@@ -36,21 +37,21 @@ def take_inventory(state: ClusterState, declared: DeclaredData, cluster: Cluster
     specs = {each.name: section(each.fields, "Spec", "TaskTemplate", "ContainerSpec") for each in services}
     containers_by_node = cluster.on_each(running_containers, cluster.machines)
     running = [each for containers in containers_by_node.values() for each in containers]
-    all_mounts = [each for spec in specs.values() for each in spec.get("Mounts") or ()]
-    mounts = [each for each in all_mounts if each.get("Source") and each["Type"] in ("bind", "volume", "cluster")]
-    stores = _with_policies(_find_stores(mounts, running, cluster), running, declared)
+    mounts = [each for spec in specs.values() for each in spec.get("Mounts") or ()]
+    store_mounts = [each for each in mounts if each.get("Source") and each["Type"] in ("bind", "volume", "cluster")]
+    stores = _with_policies(_find_stores(store_mounts, running, cluster), running, declared)
     services_by_image: dict[str, tuple[str, ...]] = {}
     for service, spec in specs.items():
         if service in declared.stand_in_services:
             # The service runs a stub. List the image from its Compose file, but not the service as running it.
             if image := declared.images[service]:
                 services_by_image.setdefault(image, ())
-        elif image := spec.get("Image", "").partition("@")[0]:
+        elif image := spec.get("Image", "").partition("@")[0]:  # without its digest
             services_by_image[image] = (*services_by_image.get(image, ()), service)
     # An entry of `data.exclude` that names no store is an image.
     excluded = {canonical_image(each) for each in declared.data.exclude if not declared.resolve_stores(each)}
     return DataBaseline(
-        tuple(sorted(stores, key=lambda each: (each.kind != "volume", each.name))),
+        tuple(sorted(stores, key=lambda each: (each.kind != "volume", each.name))),  # volumes first
         images=dict(sorted(services_by_image.items())),
         excluded_images=tuple(each for each in services_by_image if canonical_image(each) in excluded),
     )
@@ -66,16 +67,17 @@ def _find_stores(spec_mounts: Sequence[Model], running: Sequence[RunningContaine
         for machine in cluster.machines:
             documents = machine.engine.list_objects(VOLUMES, why=message("read the data")).documents()
             volumes |= {each["Name"]: each for each in documents}
-    anonymous = {name for _, name in mounted - spec_sources if _GENERATED_NAME.fullmatch(name)}
     # List a source such as `data-{{.Task.Slot}}` itself only if no container mounts an expansion of it.
     unmounted = {
         (kind, each) for kind, each in spec_sources if not any(matches_template(name, each) for _, name in mounted)
     }
-    tasks = [each for each in running if each.service]
+    # Anonymous volumes of swarm tasks need a stable name. Those of standalone containers keep Docker's name.
+    tasks = [container for container in running if container.service]
+    anonymous = {name for _, name in mounted - spec_sources if _GENERATED_NAME.fullmatch(name)}
     anonymous_in_tasks = anonymous & {mount.source for task in tasks for mount in task.mounts}
-    sources = unmounted | {(kind, name) for kind, name in mounted if name not in anonymous_in_tasks}
-    stores = {store for kind, source in sources for store in _stores_of_source(kind, source, volumes)}
-    return stores.union(_anonymous_stores(tasks, anonymous, volumes))
+    named_sources = unmounted | {(kind, name) for kind, name in mounted if name not in anonymous_in_tasks}
+    named_stores = {store for kind, source in named_sources for store in _stores_of_source(kind, source, volumes)}
+    return named_stores.union(_anonymous_stores(tasks, anonymous, volumes))
 
 
 def _anonymous_stores(
@@ -95,7 +97,8 @@ def _stores_of_source(kind: str, source: str, volumes: Mapping[str, Document]) -
     """Yield the stores for a mount's `source`: a bind's path, or a volume's name, which may be a template."""
     if kind == "bind":
         path = os.path.normpath(source)
-        why = message("No node has it") if "{{" in path else why_bind_unsupported(path)
+        is_unexpanded_template = "{{" in path
+        why = message("No node has it") if is_unexpanded_template else why_bind_unsupported(path)
         yield Store("bind", name=path, path=path, unsupported=why)
         return
     matches = [each for name, each in volumes.items() if matches_template(name, source)]
@@ -111,11 +114,11 @@ def _stores_of_source(kind: str, source: str, volumes: Mapping[str, Document]) -
 def require_listed_stores(stores: Collection[Store], declared: DeclaredData) -> None:
     """Raise UsageProblem if `data` lists a store that does not exist, or whose files cannot be read."""
     for store in stores:
-        why = store.unsupported
+        why = store.unsupported  # empty if its files can be read
         if store.policy == "files" and why:
             raise UsageProblem(message("The files of {name} cannot be checked: {why}", name=store.name, why=why))
-    data = declared.data
-    listed = declared.resolve_stores(*data.volumes).union(*map(declared.stores_for_query, data.queries))
+    queried = {name for query in declared.data.queries for name in declared.stores_for_query(query)}
+    listed = declared.resolve_stores(*declared.data.volumes) | queried
     # A listed name that no stack mounts has the form `service:/path`: an anonymous volume of a running task.
     for name in sorted(listed - {each.name for each in declared.mounts}):
         is_stand_in = name.partition(":")[0] in declared.stand_in_services
@@ -133,30 +136,32 @@ def queried_stores(
     query: Query, task: RunningContainer, stores: Collection[Store], declared: DeclaredData
 ) -> list[Store]:
     """Return the stores that a task mounts and that can hold a query's data."""
-    mounts = {store: mount for store in stores if (mount := task.mount_of(store))}
-    if query.volume is not None:
-        return [each for each in mounts if matches_any_name(each, declared.stores_for_query(query))]
+    mount_by_store = {store: mount for store in stores if (mount := task.mount_of(store))}
+    if query.volume is not None:  # the query names its store
+        return [store for store in mount_by_store if matches_any_name(store, declared.stores_for_query(query))]
     excluded = declared.resolve_stores(*declared.data.exclude)
-    included = (each for each in mounts if not matches_any_name(each, excluded))
-    valid = (each for each in included if not (each.kind == "bind" and each.unsupported))
-    targets = {each: PurePosixPath(mounts[each].target) for each in valid if mounts[each].writable}
+    candidates: dict[Store, PurePosixPath] = {}  # each store's path in the container
+    for store, mount in mount_by_store.items():
+        is_unsupported_bind = store.kind == "bind" and store.unsupported
+        if not matches_any_name(store, excluded) and not is_unsupported_bind and mount.writable:
+            candidates[store] = PurePosixPath(mount.target)
     # An anonymous volume inside another of these mounts counts as part of that mount.
-    mount_points = set(targets.values())
-    nested = {each for each in targets if each.is_anonymous and mount_points.intersection(targets[each].parents)}
-    return sorted(targets.keys() - nested, key=str)
+    mount_points = set(candidates.values())
+    nested = {store for store, path in candidates.items() if store.is_anonymous and mount_points & set(path.parents)}
+    return sorted(candidates.keys() - nested, key=str)
 
 
 def _with_policies(
     stores: Collection[Store], running: Sequence[RunningContainer], declared: DeclaredData
 ) -> list[Store]:
     data = declared.data
-    by_files, excluded = declared.resolve_stores(*data.volumes, *data.binds), declared.resolve_stores(*data.exclude)
+    by_files = declared.resolve_stores(*data.volumes, *data.binds)
+    excluded = declared.resolve_stores(*data.exclude)
     by_query = {name for query in data.queries for name in declared.stores_for_query(query)}
     # A query also covers a store that it does not name, if that is its task's only candidate.
     implicitly_queried = set()
     for query in data.queries:
-        tasks = (each for each in running if each.service in declared.resolve_services(query.service))
-        for task in tasks:
+        for task in (each for each in running if each.service in declared.resolve_services(query.service)):
             candidates = queried_stores(query, task, stores, declared)
             if len(candidates) == 1:
                 implicitly_queried.add(candidates[0])
@@ -179,10 +184,10 @@ def _with_inherited_policy(store: Store, stores: Sequence[Store], running: Seque
     task = next(each for each in running if each.mount_of(store))
     by_target = {mount.target: each for each in stores if (mount := task.mount_of(each)) and not each.is_anonymous}
     parent_paths = map(str, PurePosixPath(store.target).parents)  # the nearest first
-    outer = next((by_target[path] for path in parent_paths if path in by_target), None)
-    if outer is None or not outer.is_listed or store.unsupported:
+    enclosing = next((by_target[path] for path in parent_paths if path in by_target), None)
+    if enclosing is None or not enclosing.is_listed or store.unsupported:
         return store
-    return replace(store, policy=outer.policy, inside=outer.name)
+    return replace(store, policy=enclosing.policy, inside=enclosing.name)
 
 
 def find_objects_only_in_state(state: ClusterState | None, stacks: Collection[str]) -> Iterator[str]:

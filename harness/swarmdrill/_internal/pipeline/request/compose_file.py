@@ -70,16 +70,14 @@ class ComposeFile:
             if not (first.isdecimal() and (last or first).isdecimal()):
                 return None
             mesh = port.get("mode", "ingress") != "host"
-            return PublishedPort(
-                service, int(first), int(last or first), uses_routing_mesh=mesh, udp=port.get("protocol") == "udp"
-            )
+            is_udp = port.get("protocol") == "udp"
+            return PublishedPort(service, int(first), int(last or first), uses_routing_mesh=mesh, udp=is_udp)
         match = _SHORT_PORT.fullmatch(self.expand_variables(port))
         if not match:
             return None
         first, last, _target, protocol = match.groups(default="")
-        return PublishedPort(
-            service, int(first), int(last or first), uses_routing_mesh=True, udp=protocol.lower() == "udp"
-        )
+        is_udp = protocol.lower() == "udp"
+        return PublishedPort(service, int(first), int(last or first), uses_routing_mesh=True, udp=is_udp)
 
     def expand_variables(self, value: object) -> str:
         return interpolate(str(value), self.variables)

@@ -37,7 +37,7 @@ def load_python_procedure(drill: LoadedDrill, load_by_name: ProcedureLoader) -> 
     name = drill.drill.procedure
     if name is None:
         return None
-    file, _, class_name = name.rpartition(":")
+    file, _, class_name = name.rpartition(":")  # FILE:CLASS, or the name of an entry point
     try:
         return _load_from_file(drill.resolve_path(file), class_name) if file else load_by_name(name)
     except UsageProblem as problem:

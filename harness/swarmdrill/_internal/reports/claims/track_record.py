@@ -1,4 +1,8 @@
-"""Render `docs/track-record.md`: the known issues that the drills reproduce, as proof that they detect real faults."""
+"""Render `docs/track-record.md`: the known issues that the drills reproduce, as proof that they detect real faults.
+
+A matrix row is a claim or a known issue (kind "trouble"). Each of its cells counts the trials on one lab setup, and
+`evidence_count` those with a verdict. Trials are outdated if the scenario or the claim has changed since.
+"""
 
 from swarmdrill._internal.reports.claims import escaping, labels
 from swarmdrill._internal.reports.claims.escaping import claim_link, code, escape_prose, escape_text, table
@@ -32,9 +36,8 @@ USER_REPORTED_CASES = {
 
 
 def as_markdown(matrix: Matrix) -> str:
-    rows = [
-        [_describe_issue(row), _describe_results(row), _rerun_command(row)] for row in matrix.rows_of_kind("trouble")
-    ]
+    issues = matrix.rows_of_kind("trouble")
+    rows = [[_describe_issue(row), _describe_results(row), _rerun_command(row)] for row in issues]
     lines = ["# Track record", "", escaping.GENERATED_NOTICE, "", INTRODUCTION, ""]
     lines += table(["known issue", "seen", "command that reproduces it"], rows) if rows else ["There are none yet."]
     if cases := [_user_case_row(row) for row in matrix.rows_of_kind("claim") if row.claim.id in USER_REPORTED_CASES]:
@@ -44,12 +47,12 @@ def as_markdown(matrix: Matrix) -> str:
 
 
 def _user_case_row(row: ClaimRow) -> list[str]:
-    """Return the row of a user-reported case. Either "held" or "refuted" may confirm the user's report."""
-    id_ = row.claim.id
+    """Return the case, its results and a command to rerun it. Even "refuted" may confirm the user's report."""
     findings = [_describe_finding(cell, cell.counts) for cell in row.cells if cell.counts.evidence_count]
     outdated = (cell for cell in row.cells if cell.differs_from_outdated)
     findings += [f"outdated: {_describe_finding(cell, cell.outdated_counts)}" for cell in outdated]
-    case = f"{claim_link(id_, 'claims.md')} {USER_REPORTED_CASES[id_]}: {escape_prose(row.claim.text)}"
+    link = claim_link(row.claim.id, "claims.md")
+    case = f"{link} {USER_REPORTED_CASES[row.claim.id]}: {escape_prose(row.claim.text)}"
     scenarios = [scenario for cell in row.cells for scenario in (*cell.scenarios, *cell.outdated_scenarios)]
     with_verdicts = [scenario for scenario in scenarios if scenario.counts.evidence_count]
     most_tried = max(with_verdicts, key=lambda scenario: scenario.counts.evidence_count, default=None)

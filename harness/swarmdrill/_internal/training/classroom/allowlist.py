@@ -37,9 +37,8 @@ def host_commands_for(line: str, lab: Lab, custom_challenges: Mapping[str, str])
             return [*cleanup, (*SWARMDRILL_COMMAND, "challenge", "start", resolve_challenge(name, custom_challenges))]
         case _ if _PASSED_UNCHANGED.fullmatch(" ".join(argv)) or _GAME_DAY.fullmatch(" ".join(argv)):
             return [(*SWARMDRILL_COMMAND, *argv)]
-    raise UsageProblem(
-        message("unknown command: `help` lists the commands, and `ssh manager1` opens a shell on a node")
-    )
+    problem = message("unknown command: `help` lists the commands, and `ssh manager1` opens a shell on a node")
+    raise UsageProblem(problem)
 
 
 def resolve_challenge(name: str, custom_challenges: Mapping[str, str]) -> str:
@@ -58,9 +57,8 @@ def _build_ssh_command(lab: Lab, machine: str, command: str) -> tuple[str, ...]:
         return (*SWARMDRILL_COMMAND, "ssh", machine, *(["--", command] if command else []))
     machines = [node.name for node in lab.plan().nodes]
     if machine not in machines:
-        raise UsageProblem(
-            message("there is no machine '{machine}'; this lab has {names:,}", machine=machine, names=machines)
-        )
+        problem = message("there is no machine '{machine}'; this lab has {names:,}", machine=machine, names=machines)
+        raise UsageProblem(problem)
     command_history.record_ssh_command(lab, machine, command)
     # ssh runs on the host, where its escape key could open tunnels and an injected option could run a program.
     return ("ssh", "-F", str(lab.ssh_config), "-e", "none", "--", machine, *([command] if command else []))

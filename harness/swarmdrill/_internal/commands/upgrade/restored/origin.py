@@ -41,11 +41,12 @@ def restore_swarm_copy(swarm_copy: SwarmCopy, installer: DockerInstaller) -> lis
     Raises ConditionNotMet if the backup does not start, and LabBroken if the lab fails.
     """
     context, cluster = installer.context, installer.cluster
-    original_by_machine = dict(zip(cluster.managers, swarm_copy.restore_plan.members, strict=False))
-    managers = [*original_by_machine]
+    # The first lab managers get the backups. Any further ones become stand-ins.
+    backup_by_machine = dict(zip(cluster.managers, swarm_copy.restore_plan.members, strict=False))
+    managers = [*backup_by_machine]
     # Isolate through the provider, outside the machines, so that replacement machines are isolated too.
     network.isolate(context.drill.lab, cluster.lab)
-    backup_addresses = {machine: original.address for machine, original in original_by_machine.items()}
+    backup_addresses = {machine: backup.address for machine, backup in backup_by_machine.items()}
     add_routes = partial(route_backup_addresses, backup_addresses=backup_addresses)
     installer.unlock_key = swarm_copy.unlock_key
     installer.prepare_replacement = add_routes
@@ -56,9 +57,9 @@ def restore_swarm_copy(swarm_copy: SwarmCopy, installer: DockerInstaller) -> lis
 
     cluster.on_each(Machine.wipe_engine, cluster.machines)
     # Pass the data path address again, because `swarm init` overwrites what `use_lab_data_path_address` has set.
-    init_options = [f"--data-path-addr={managers[0].address}"] if swarm_copy.restore_plan.forces_cluster else None
+    force_options = [f"--data-path-addr={managers[0].address}"] if swarm_copy.restore_plan.forces_cluster else None
     start_managers = partial(installer.start, managers)
-    with restoring_managers(cluster, original_by_machine, adapt_network, start_managers, init_options) as init_reply:
+    with restoring_managers(cluster, backup_by_machine, adapt_network, start_managers, force_options) as init_reply:
         if init_reply is not None:  # from `swarm init --force-new-cluster`
             init_reply.or_raise()
         poll_managers = partial(_poll_restored_managers, managers, swarm_copy)
@@ -83,8 +84,7 @@ def use_lab_data_path_address(machine: Machine) -> None:
 def route_backup_addresses(machine: Machine, backup_addresses: Mapping[Machine, str]) -> None:
     """Make the managers' IPv4 addresses from the backup reachable on a machine, also after restarts."""
     lines = [f"device=$(ip -oneline -4 address | awk '$4 ~ \"^{machine.address}/\" {{ print $2 }}')"]
-    if original := backup_addresses.get(machine):
-        # The manager may listen on its original address only.
+    if original := backup_addresses.get(machine):  # a restored manager, which may listen on its original address only
         rule = f"PREROUTING -d {machine.address} -p tcp --dport {MANAGEMENT_PORT} -j DNAT --to-destination {original}"
         lines += [
             f'ip address replace {original}/32 dev "$device"',
@@ -139,13 +139,13 @@ def _join_stand_ins(cluster: Cluster, machines: Sequence[Machine], swarm_copy: S
 
 @dataclass(frozen=True)
 class AutoStartingProcedure:
-    """Starts and unlocks the managers after each backup and restore of `steps`, so no node stores the unlock key."""
+    """Wraps a procedure (`steps`), and starts and unlocks the managers afterwards, so no node stores the unlock key."""
 
     steps: UserProcedure
     installer: DockerInstaller
     baseline: Observation
 
-    def backup(self, roles: MachineRoles) -> tuple[StepRun, ...]:  # `roles` says which machine has which role
+    def backup(self, roles: MachineRoles) -> tuple[StepRun, ...]:
         return self._resume_swarm(self.steps.backup(roles))
 
     def restore(self, roles: MachineRoles) -> tuple[StepRun, ...]:

@@ -129,9 +129,8 @@ def _read_index(file: Path, archive: zipfile.ZipFile) -> BundleIndex:
 
 
 def version_mismatch_error(file: Path) -> UsageProblem:
-    return UsageProblem(
-        message("{file} is for another version of swarmdrill; install that version with `python3 {file}`", file=file)
-    )
+    text = message("{file} is for another version of swarmdrill; install that version with `python3 {file}`", file=file)
+    return UsageProblem(text)
 
 
 def _member_digest(archive: zipfile.ZipFile, name: str) -> str:

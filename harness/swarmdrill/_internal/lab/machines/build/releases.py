@@ -74,7 +74,6 @@ class EngineRelease:
 
     @property
     def source(self) -> str:
-        """A description of where the engine's files come from, and of its base image if it has one."""
         source = str(self.origin or self.files or self.repository or f"Debian {self.suite}")
         return f"{source}, on {self.base}" if self.base else source
 
