@@ -4,7 +4,8 @@
 Old names: `said` is now `message`, `Roster` is the swarm's size, `way_back` has the rollback results, `Fairness` is the
 overload guard, and `Administrator` installs engines. The fixture `course` has its findings in `found`, its machines in
 `cast`, and the fields that comparisons ignore in `aside`. A `Regression` (first called `Harm`) is something that an
-upgrade made worse; `waited` marks one that is a timeout.
+upgrade made worse; `waited` marks one that is a timeout. With the fixture `leaderless`, the lab is healthy but the
+managers' engines are stopped, so every wait fails.
 """
 
 import pickle
@@ -41,10 +42,11 @@ def test_regression_knows_whether_it_is_a_timeout():
 
 @pytest.mark.parametrize(("changes", "verdict"), [([], Decision.GO), ([Regression(LOSS.text)], Decision.NO_GO)])
 def test_decision_accepts_an_upgrade_run(changes, verdict):
+    """`UpgradeRun` is the legacy class for a rehearsal's results. It must also survive pickling."""
     rollback = RollbackResult(RollbackMethod.BACKUP, after=1, works=True, found="")
     # `crowded` lists the services whose tasks are unbalanced after the upgrade.
     fields = {"steps": [step()], "requests": REQUESTS, "way_back": [rollback], "crowded": ["web"], "changes": changes}
-    upgrade = run.UpgradeRun(UpgradeRequest(VERSIONS, MOVES), Roster(1, 0), compared=True, **fields)
+    upgrade = run.UpgradeRun(UpgradeRequest(VERSIONS, MOVES), Roster(managers=1, workers=0), compared=True, **fields)
     outcome = decide_outcome(pickle.loads(pickle.dumps(upgrade)))
     assert outcome.verdict == verdict
     assert outcome.compared is True
@@ -54,7 +56,9 @@ def test_decision_accepts_an_upgrade_run(changes, verdict):
 
 
 def test_upgrade_run_receives_the_results_in_its_released_fields(course, monkeypatch):
-    def fail(installer, _):
+    """The current code stores grouped results. They must appear in the flat fields that earlier releases had."""
+
+    def failing_first_stage(installer, _):
         """Replace the rehearsal's first stage: record a change and a workaround, then break the lab."""
         ignored = installer.context.ignored
         assert {*course.aside} < {*ignored}, "judge.accept and the fields of the version are both ignored"
@@ -65,8 +69,8 @@ def test_upgrade_run_receives_the_results_in_its_released_fields(course, monkeyp
     cluster = course.cast.cluster
     monkeypatch.setattr(cluster.lab, "plan", lambda: SimpleNamespace(pace=2.0), raising=False)
     monkeypatch.setattr(type(cluster), "daemon_json", "", raising=False)
-    monkeypatch.setattr(run, "_fetch_engines", fail)
-    upgrade = carry_out.DrilledUpgrade(UpgradeRequest(VERSIONS, MOVES), Roster(3, 0))
+    monkeypatch.setattr(run, "_fetch_engines", failing_first_stage)
+    upgrade = carry_out.DrilledUpgrade(UpgradeRequest(VERSIONS, MOVES), Roster(managers=3, workers=0))
     with pytest.raises(LabBroken):
         upgrade.carry_out(course.order, cluster, course.client)  # runs the rehearsal
     assert upgrade.broke == "no route"  # the lab's failure
@@ -78,8 +82,9 @@ def test_upgrade_run_receives_the_results_in_its_released_fields(course, monkeyp
 
 
 def test_state_is_read_through_the_course(course, monkeypatch):
-    # `held` reads the swarm's objects, and `beginning` selects them by a prefix.
-    assert {each.name for each in comparing.held(course).beginning("node/")} == {"manager1", "manager2", "manager3"}
+    swarm_objects = comparing.held(course)
+    nodes = swarm_objects.beginning("node/")  # selects by prefix
+    assert {each.name for each in nodes} == {"manager1", "manager2", "manager3"}
     assert comparing.placements(course) == {}
     monkeypatch.setattr(comparison, "cluster_volumes", lambda _: ["kept"])
     assert comparing.lost_volumes(course, ["kept", "gone"]) == [Regression("volume/gone is lost")]
@@ -87,13 +92,15 @@ def test_state_is_read_through_the_course(course, monkeypatch):
 
 @pytest.mark.usefixtures("leaderless")
 def test_comparisons_report_a_missing_leader(course):
-    assert {type(each) for each in comparing.changes(course, comparing.held(course), seconds=1)} == {Regression}
-    assert "no-leader" in comparison.workload_failures(course, said("restore"), 0)
+    objects_before = comparing.held(course)
+    regressions = comparing.changes(course, objects_before, seconds=1)
+    assert {type(each) for each in regressions} == {Regression}
+    assert "no-leader" in comparison.workload_failures(course, said("restore"), since=0)
     # These wait for the services and for service discovery, and return "" only on success.
     assert comparing.unserved(course) != ""
     assert comparing.undiscovered(course) != ""
     with pytest.raises(ConditionNotMet):
-        comparing.settle(course)
+        comparing.settle(course)  # waits for the whole workload
     assert len(course.checkpoints) == 5  # one for each wait above
 
 
@@ -118,13 +125,15 @@ def test_guards_raise_if_the_lab_is_at_fault(course, monkeypatch):
     # The lab has the normal pace, but the load generator lags by 5 s, so the host counts as overloaded.
     guard = fairness.Fairness(course, pace=1, late=5)
     # `words`, later named `confirm`, returns the failures as text, or raises if overload explains them all.
-    assert guard.words([Regression(LOSS.text)], 0) == LOSS.text
+    start_time = 0
+    assert guard.words([Regression(LOSS.text)], start_time) == LOSS.text
     with pytest.raises(LabBroken, match="overloaded"):
-        guard.confirm([Regression(TIMEOUT.text, waited=True)], 0)
+        guard.confirm([Regression(TIMEOUT.text, waited=True)], start_time)
 
 
 @pytest.mark.usefixtures("leaderless")
 def test_installer_waits_for_the_workload_of_its_course(course):
+    """The installation itself (`change`) is faked. The wait after it fails, and leaves a checkpoint in the course."""
     installer = changing.Administrator(course, {})
     installer.change = lambda *_: EngineChange("", 1, None, "")
     installer.wait_back([])  # the old name of `wait_ready` still exists
@@ -135,6 +144,9 @@ def test_installer_waits_for_the_workload_of_its_course(course):
 
 
 def test_restored_swarm_restarts_the_services_of_the_later_baseline(course, monkeypatch):
+    """`restore_swarm` returns notes on what is not covered, here "volume data". It also wraps the course's procedure,
+    so that after a backup it restarts the services that Docker leaves stopped.
+    """
     monkeypatch.setattr("swarmdrill.compat.upgrade.restore_copy", lambda *_: ["volume data"])
     restart = Mock()
     monkeypatch.setattr(origin, "restart_services", restart)

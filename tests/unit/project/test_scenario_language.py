@@ -59,10 +59,8 @@ SHELL_SYNTAX = re.compile(r"^-|\s-|[|;&$`<>*\\]|\{\{")
 
 def find_command_methods() -> set[str]:
     """Return the methods of machines, shells and engines that take a command or a docker client callback."""
-    method_names = {
-        "call_with_client",
-        "connect",
-    }  # these give access to the docker client, which their parameter names don't show
+    # These two give access to the docker client, which their parameter names don't show.
+    method_names = {"call_with_client", "connect"}
     for kind in (Machine, Shell, Engine, SshConnection):
         for name, method in inspect.getmembers(kind, inspect.isfunction):
             parameters = inspect.signature(method).parameters.values()

@@ -3,6 +3,11 @@ state survives a restore of only some managers (the odds).
 
 A trial is one execution of a scenario. It is outdated if the scenario has been revised since. A run with `parallel=0`
 used one lab at a time. Tests lower `SIMULATED` and `SIMULATED_AHEAD`, the numbers of simulated restarts, to run faster.
+
+In `recovery_times`, `SCENARIO`, `ORDERS` and `WORKERS_TOO` are scenario ids. A `Timing` has the seconds of each phase
+of a recovery, and its last phase, "served", is present only if users were served again. Its title says how the restore
+went: `TITLE` (normally), `HELPED` (after overlay networks were cleaned up) or `UNSERVED` (it never recovered).
+The trial outcome "whole at once" means that service discovery worked promptly after each restart.
 """
 
 import ast
@@ -12,7 +17,7 @@ import re
 from pathlib import Path
 from types import ModuleType
 
-from campaign.tables import OLDER, TODAY
+from campaign.tables import OLDER as OUTDATED_HEADING, TODAY as CURRENT_HEADING
 from fakes import ROOT
 from fakes.lint import parse
 from fakes.stored_runs import make_run, record
@@ -57,6 +62,7 @@ def test_odds_page_matches_the_stored_trials() -> None:
 
 
 def test_every_restore_trial_with_an_outcome_counts() -> None:
+    """Each case has three trials, of which one has no outcome. `restore-one` is another scenario, and is ignored."""
     odds = import_site_script("restore_odds")
     outcomes = [Trial("the newest state", {}), Trial("the old state", {}), None]
     cases = ("restore-some[2 of 3, not the leader]", "restore-some[3 of 5]", "restore-one[leader]")
@@ -78,6 +84,7 @@ def test_odds_are_split_by_docker_version_and_by_whether_other_labs_ran() -> Non
         make_run(old_won, parallel=4, engine="28.5.2"),
     ]
     markdown = odds.table(odds.collect_trials(runs))
+    # "N of M" is how often the newest state won.
     for row in ("alone | 1 of 1", "beside other clusters | 0 of 2", "on 26.1.5 | 1 of 2", "on 28.5.2 | 0 of 1"):
         assert f"| 2 of 3, {row} |" in markdown
 
@@ -88,9 +95,10 @@ def test_outdated_odds_are_not_pooled_with_current_ones() -> None:
     newest_won, old_won = partial_restore(odds.NEWEST), partial_restore("the old")
     entries = [LedgerEntry(make_run(newest_won, old_won, old_won, parallel=4), ONE_OF_EACH_STATUS)]
     page = odds.page(f"{odds.BEGIN}\n{odds.END}", entries)
+    # Only the first trial is current, and it ran beside other labs. "Fewer trials" warns that more are required.
     for part in ("| **2 of 3** | 1 of 1 |", "| 2 of 3, alone | no trial |", "Fewer trials"):
         assert part in page
-    assert OLDER not in page
+    assert OUTDATED_HEADING not in page
     _title, plotted = odds.trials_to_plot(entries)
     assert [trial.newest for trial in plotted] == [True]
 
@@ -102,9 +110,9 @@ def test_outdated_times_are_not_pooled_with_current_ones() -> None:
     ]
     page = times.page([LedgerEntry(make_run(*trials), ONE_OF_EACH_STATUS)])
     restores, _, _backups = page.partition("## After a backup")
-    # `TODAY` and `OLDER` head the current and the outdated results, each followed by its number of trials.
-    current_section, outdated_section = restores.split(f"{OLDER}: 2.")
-    for part in (f"{TODAY}: 1.", "10 s (10 to 10)", "Fewer trials"):
+    # Each heading is followed by its number of trials. The trial of unknown sources counts as outdated.
+    current_section, outdated_section = restores.split(f"{OUTDATED_HEADING}: 2.")
+    for part in (f"{CURRENT_HEADING}: 1.", "10 s (10 to 10)", "Fewer trials"):
         assert part in current_section
     assert "60 s (50 to 70)" in outdated_section
 
@@ -122,8 +130,8 @@ def test_recovery_times_cover_only_restores_after_which_users_were_served() -> N
     normal = Timing(times.TITLE, {"served": 40.0})
     after_overlay_cleanup = Timing(times.HELPED, {"served": 200.0})
     gave_up = Timing(times.UNSERVED, {"stop": 1.0})
-    never_served = Timing(times.TITLE, {"stop": 1.0})
-    backup_only = Timing("recovery after the backup", {"stop": 1.0})
+    never_served = Timing(times.TITLE, {"stop": 1.0})  # the earliest runs used the normal title for this too
+    backup_only = Timing("recovery after the backup", {"stop": 1.0})  # its restore counts as not timed
     timings = (normal, after_overlay_cleanup, gave_up, never_served, backup_only)
     trials = [record(name=times.SCENARIO, times=(timing,)) for timing in timings]
     # Columns: trials, needed overlay cleanup, not served, not timed, median time (range).
@@ -192,7 +200,9 @@ def test_a_lost_vote_request_and_a_late_start_show_in_their_row() -> None:
     markdown = odds.elections_table(
         odds.collect_trials([make_run(answered, parallel=0), make_run(unanswered, parallel=4)])
     )
-    # Columns: managers, trials, start skew, trials with a large skew, unanswered vote requests, three waits.
+    # Candidate a asks b and c for their votes. In the second trial, c starts 9 s late and never answers.
+    # Columns: managers, trials, start skew, trials with a large skew, unanswered vote requests, and the wait for
+    # the first candidacy: its median (range), its mean, and the simulation's mean.
     assert "| 3, alone | 1 | 0.0 s (0.0 to 0.0) | 0 | 0 of 2 | 11.0 s (11.0 to 11.0) | 11.0 s | 12.0 s |" in markdown
     assert "| 3, beside other clusters | 1 | 9.0 s (9.0 to 9.0) | 1 | 1 of 2 |" in markdown
 

@@ -1,8 +1,8 @@
 """Decide whether a service runs as well as it did in the baseline, before the disaster or upgrade.
 
 A slot is the place of one replica, which successive tasks fill. A periodic service is one whose tasks exit 0 and are
-always restarted. A service's `wanted` is its replica count, `scheduled` is how many tasks the managers still intend to
-run, and `rerun` has the tasks that started after the backup, restore or upgrade, and exited 0.
+always restarted. A service's `wanted` is its replica count, and `scheduled` is how many tasks the managers still intend
+to run. Its `completed` tasks exited 0, and `rerun` has those of them that started after the backup, restore or upgrade.
 """
 
 from collections import Counter
@@ -22,7 +22,7 @@ _CRASH_LOOP_THRESHOLD = 2
 
 
 def stable_tasks(service: Service, min_seconds: float) -> list[TaskRun]:
-    """Return at most one task per slot: one that has run for `min_seconds` and outlasted the slot's crashed tasks."""
+    """Return up to one task per slot that has run for `min_seconds`, and clearly outlived the slot's crashed tasks."""
 
     def is_stable(task: TaskRun) -> bool:
         crashes = [each for each in service.crashed if each.slot == task.slot]
@@ -42,24 +42,23 @@ def _one_per_slot(tasks: Iterable[TaskRun]) -> list[TaskRun]:
 
 def is_crash_looping(service: Service) -> bool:
     """Whether a slot has crashed repeatedly and has no stable task."""
-    stable = {task.slot for task in stable_tasks(service, min_seconds=0)}
-    crashes = Counter(task.slot for task in service.crashed if task.slot not in stable)
+    stable_slots = {task.slot for task in stable_tasks(service, min_seconds=0)}
+    crashes = Counter(task.slot for task in service.crashed if task.slot not in stable_slots)
     return max(crashes.values(), default=0) >= _CRASH_LOOP_THRESHOLD
 
 
 def is_deployed(service: Service, stable_seconds: float = 0) -> bool:
     """Whether a new service is ready for the baseline to be observed: its tasks are stable or have finished."""
-    if service.mode == "job" or (service.completed and service.always_restarts):
+    is_periodic = service.completed and service.always_restarts
+    if service.mode == "job" or is_periodic:
         return True
     # A task that may be meant to finish is watched for longer, so that it is not taken for a server.
     is_batch = service.may_finish or service.restart_delay >= BATCH_DELAY_SECONDS
-    minimum_seconds: float = BATCH_DELAY_SECONDS if is_batch else STABLE_SECONDS
+    minimum_seconds = BATCH_DELAY_SECONDS if is_batch else STABLE_SECONDS
     if service.always_restarts:
-        required_tasks = service.wanted
-    else:
-        minimum_seconds = max(minimum_seconds, stable_seconds)
-        required_tasks = service.scheduled  # a task that has finished is no longer scheduled
-    return len(stable_tasks(service, minimum_seconds)) >= required_tasks
+        return len(stable_tasks(service, minimum_seconds)) >= service.wanted
+    # Count against `scheduled`, which excludes the tasks that have finished and will not be restarted.
+    return len(stable_tasks(service, max(minimum_seconds, stable_seconds))) >= service.scheduled
 
 
 def compare_service(
@@ -72,7 +71,7 @@ def compare_service(
     if baseline_service.mode == "job":
         return
     finished_normally = _normally_finished_tasks(baseline_service, service)
-    if finished_normally and baseline_service.always_restarts:
+    if finished_normally and baseline_service.always_restarts:  # periodic
         yield from _compare_periodic(name, baseline_service, service, baseline, observation)
         return
     finished_slots = {task.slot for task in finished_normally}
@@ -102,7 +101,7 @@ def _compare_periodic(
         text = message("The periodic service {service} now fails: {error}", service=name, error=service.error)
         yield Reason(Cause.SERVICE_DEGRADED, text, subject=name, evidence=(text,))
         return
-    if baseline_service.restart_delay >= BATCH_DELAY_SECONDS:
+    if baseline_service.restart_delay >= BATCH_DELAY_SECONDS:  # it runs too rarely to wait for
         if len(_one_per_slot(service.rerun)) < max(baseline_service.wanted, 1):
             yield NotChecked(f"service/{name}", message("Its next run is not due before the drill ends"))
         return
@@ -140,7 +139,7 @@ def _find_shortfall(
 
 
 def _describe_shortfall(name: str, service: Service, shortfall: _Shortfall, *, quit_early: bool) -> Reason:
-    """Return the failure for a shortfall. It is final if Swarm will not start the missing tasks."""
+    """Return the failure for a shortfall. If Swarm will not start the missing tasks, waiting ends early."""
     expected, stable = shortfall.expected_count, shortfall.stable_count
     parts = [message("{service} has {now} of {count} stable tasks", service=name, now=stable, count=expected)]
     if shortfall.missing_on:

@@ -38,23 +38,20 @@ def find_lab_problems(cluster: Cluster) -> Message:
 
 
 def find_engine_crashes(cluster: Cluster, problem: LabBroken) -> Message:
-    """Describe the engine crashes that caused `problem`. Return NO_MESSAGE if it has any other cause.
-
-    Raises LabBroken if an engine's log cannot be read.
-    """
+    """Describe the engine crashes behind `problem`, or return NO_MESSAGE if it has any other cause."""
     # An engine that the scenario stopped or killed has not crashed.
-    unstopped_machines = {
-        each.name: each for each in cluster.machines if InjectedFault.ENGINE not in each.injected_faults
-    }
+    candidates = {each.name: each for each in cluster.machines if InjectedFault.ENGINE not in each.injected_faults}
     crashes = []
-    for cause in problem.causes.values() if isinstance(problem, MachineErrors) else [problem]:
-        if not isinstance(cause, DaemonSilent) or cause.machine not in unstopped_machines:
+    causes = problem.causes.values() if isinstance(problem, MachineErrors) else [problem]
+    for cause in causes:
+        if not isinstance(cause, DaemonSilent) or cause.machine not in candidates:
             return NO_MESSAGE
-        machine = unstopped_machines[cause.machine]
-        *earlier_logs, latest_log = machine.engine_log(0).split(STARTUP_LINE)  # one log for each run of the engine
+        machine = candidates[cause.machine]
+        whole_log = machine.engine_log(0)  # raises LabBroken if it cannot be read
+        *earlier_logs, latest_log = whole_log.split(STARTUP_LINE)  # one log for each run of the engine
         previous_log = earlier_logs[-1] if earlier_logs else ""
         # Socket activation restarts the engine on the next request, so the crash may be in the previous run. Look there
-        # if the latest run has no fatal line and the connection was refused or closed (`is_gone`).
+        # if the latest run has no fatal line and the connection was refused or closed, as after a crash.
         engine_exit = classify_exit(latest_log)
         if not engine_exit.line and cause.is_connection_failure and KILLED_BY_DRILL_LINE not in previous_log:
             engine_exit = classify_exit(previous_log)

@@ -1,6 +1,7 @@
 """Compute a drill's recovery time (RTO), recovery point (RPO) and outages from the monitor's samples.
 
-A mark (`timed_writes`) is a config that the monitor wrote at a known time. The lost marks determine the RPO.
+A sample is one result of a periodic check, such as a user's probe. A mark (`timed_writes`) is a config that the monitor
+wrote at a known time; the lost marks determine the RPO. A `Span` is a finished phase of a recovery, named by `what`.
 """
 
 import math
@@ -41,26 +42,19 @@ def measure_costs(
     """
     if recovery.spans:
         trace.emit_timing(message("recovery after the restore"), recovery.spans)
-    probe_samples = combine_samples(monitor.samples(), required_responses) if required_responses else []
-    after_restore = [sample for sample in probe_samples if sample.at >= recovery.began]
-    services_ran_at = next((span.ended for span in recovery.spans if span.what == "services run"), recovery.began)
     is_unfinished = bool(_RTO_PHASES & recovery.problems.keys()) or math.isinf(recovery.data_restored_at)
-    # Without probes, the RTO needs an observation of running services.
-    is_measurable = bool(required_responses) or any(str(span.what) == "services run" for span in recovery.spans)
-    # The recovery ends when both the service and its data are back.
-    served_again_at = last_recovery_time(after_restore) if after_restore else services_ran_at
-    rto = max(served_again_at, recovery.data_restored_at) - recovery.began
+    rto = _measure_rto(monitor, recovery, required_responses)
     at_risk_count, lost_count, rpo = _measure_data_loss(monitor, backups[-1], disaster_started_at, restored_marks)
-    copies = backups[-1].machine_backups.values()
+    per_machine = backups[-1].machine_backups.values()
     # Outages are measured from the start of each backup until the next backup or the disaster.
     windows = list(pairwise([*(each.started_at for each in backups), disaster_started_at]))
-    degraded = service_outage = None
+    degraded = service_outage = None  # degraded: too few nodes answer a probe; outage: none does
     if required_responses:
         before_disaster = monitor.samples_until(disaster_started_at)
         degraded = _measure_outage(combine_samples(before_disaster, required_responses), windows)
         service_outage = _measure_service_outage(before_disaster, required_responses, windows)
     return Costs(
-        rto=round(max(rto, 0.0), 1) if is_measurable and not is_unfinished else None,
+        rto=None if is_unfinished else rto,
         more_than=round(time.time() - recovery.began, 1) if is_unfinished else None,  # a lower bound for the RTO
         changes=at_risk_count,
         changes_lost=lost_count,
@@ -68,8 +62,19 @@ def measure_costs(
         management=_measure_outage(monitor.management_samples, windows),
         services=degraded,
         service_outage=service_outage,
-        backup_bytes=sum(file.size_bytes for copy in copies for file in copy.new_files) if copies else None,
+        backup_bytes=sum(file.size_bytes for each in per_machine for file in each.new_files) if per_machine else None,
     )
+
+
+def _measure_rto(monitor: Monitor, recovery: RecoveryTimes, required_responses: Mapping[str, int]) -> float | None:
+    """Return the seconds until both service and data were back, or None if neither probes nor tasks can show it."""
+    services_ran_at = next((span.ended for span in recovery.spans if span.what == "services run"), None)
+    if not required_responses and services_ran_at is None:
+        return None
+    probe_samples = combine_samples(monitor.samples(), required_responses) if required_responses else []
+    after_restore = [sample for sample in probe_samples if sample.at >= recovery.began]
+    served_at = last_recovery_time(after_restore) if after_restore else (services_ran_at or recovery.began)
+    return round(max(served_at, recovery.data_restored_at, recovery.began) - recovery.began, 1)
 
 
 def _measure_data_loss(
@@ -97,17 +102,16 @@ def last_recovery_time(samples: Sequence[Sample]) -> float:
 
 
 def _measure_outage(samples: Sequence[Sample], windows: Sequence[Period]) -> Outage:
-    """Measure the periods within the windows in which the samples failed."""
     periods = [period for since, until in windows for period in find_outages(samples, since, until)]
     lengths = [end - began for began, end in periods]
     last_passed_at = max((sample.at for sample in samples if sample.passed), default=-math.inf)
-    ended = all(last_passed_at >= end for _, end in periods)
+    has_ended = all(last_passed_at >= end for _, end in periods)
     first_start, _ = windows[0]
     _, last_end = windows[-1]
     gaps = availability.find_unobserved_periods(samples, first_start, last_end)
     unobserved = sum(end - began for began, end in gaps)
     longest = max(lengths, default=0.0)
-    return Outage(round(sum(lengths), 1), round(longest, 1), ended, not_observed=round(unobserved, 1))
+    return Outage(round(sum(lengths), 1), round(longest, 1), ended=has_ended, not_observed=round(unobserved, 1))
 
 
 def _measure_service_outage(samples: Samples, probes: Collection[str], windows: Sequence[Period]) -> Outage:
@@ -118,14 +122,13 @@ def _measure_service_outage(samples: Samples, probes: Collection[str], windows: 
     total = sum(end - began for began, end in availability.merge_periods(periods))
     longest = max((end - began for began, end in periods), default=0.0)
     combined = combine_samples(samples, required_responses=dict.fromkeys(probes, 1))
-    ended = not combined or combined[-1].passed
-    return Outage(round(total, 1), round(longest, 1), ended)
+    return Outage(round(total, 1), round(longest, 1), ended=not combined or combined[-1].passed)
 
 
 def find_missed_targets(costs: Costs, targets: Targets) -> Iterator[Reason]:
-    """Yield a finding for each measurement that exceeds its target."""
     for name, measurement in measurements_by_target(costs).items():
-        target, value = getattr(targets, name), measurement.formatted
+        target = getattr(targets, name)
+        value = measurement.formatted
         if target is not None and measurement.seconds > target:
             text = message(
                 "{target} is {seconds}; the target is {wanted:g} s", target=name, seconds=value, wanted=target
@@ -155,8 +158,8 @@ def time_recovery_phases(
 ) -> list[Span]:
     """Return the phases of a recovery in the order in which they ended, timed by the monitor's samples.
 
-    `confirmed_phases` has the phases as the recovery wait saw them. Those times are late, because the wait starts only
-    after the last restore step, so they are used only for a phase whose samples do not show the recovery.
+    `confirmed_phases` were timed by the checks that follow the restore. Those start only after its last step, so their
+    times are late, and are used only for a phase whose samples do not show the recovery.
     """
     # Readiness is sampled only while there is a leader, so a failed leader poll counts as "not ready".
     leaderless = (each for each in monitor.management_samples if not each.passed)
@@ -167,21 +170,21 @@ def time_recovery_phases(
     }
     end_by_phase = {}
     for span in confirmed_phases:
-        samples = [each for each in samples_by_phase.get(span.what, ()) if each.at >= started_at and each.was_observed]
-        # Ignore samples after the confirmed end: on a busy host, a slow answer would look like another election.
-        if span.what != "users served":
-            samples = [each for each in samples if each.at <= span.ended]
         if span.what == "services run":
             end_by_phase[span.what] = _tasks_running_since(monitor.task_samples, started_at, span.ended)
-        else:
-            end_by_phase[span.what] = last_recovery_time(samples) if samples and samples[-1].passed else span.ended
+            continue
+        samples = [each for each in samples_by_phase.get(span.what, ()) if each.at >= started_at and each.was_observed]
+        if span.what != "users served":
+            # Ignore samples after the confirmed end: on a busy host, a slow answer would look like another election.
+            samples = [each for each in samples if each.at <= span.ended]
+        end_by_phase[span.what] = last_recovery_time(samples) if samples and samples[-1].passed else span.ended
     # Nodes cannot be ready before there is a leader, although one response can show both.
     ready = message("nodes ready")
     if ready in end_by_phase:
         end_by_phase[ready] = max(end_by_phase[ready], end_by_phase.get(message("leader"), started_at))
     phases: list[Span] = []
     for name in sorted(end_by_phase, key=lambda name: end_by_phase[name]):
-        phases.append(Span(name, phases[-1].ended if phases else started_at, end_by_phase[name]))
+        phases.append(Span(name, began=phases[-1].ended if phases else started_at, ended=end_by_phase[name]))
     return phases
 
 

@@ -63,7 +63,6 @@ def stored_name_of(item: pytest.Item) -> str:
 
 
 def parse_trial_number(nodeid: str) -> int | None:
-    """Parse the trial number from a node id, for when no item is available."""
     match = re.search(rf"[\[-]{TRIAL}(\d+)\]$", nodeid)
     return int(match[1]) if match else None
 
@@ -122,13 +121,12 @@ def prefer_other_plugins_fixtures(item: pytest.Item) -> None:
     """Make other plugins' fixtures win over ours of the same name, and drop the fixtures that only ours depend on."""
     fixture_info: Any = getattr(item, "_fixtureinfo", None)
     definitions = getattr(fixture_info, "name2fixturedefs", {})
+    # Each name has a list of definitions, of which pytest uses the last.
     clashing = [name for name, fixtures in definitions.items() if len(fixtures) > 1 and _is_ours(fixtures[-1])]
     if not clashing:
         return
     for name in clashing:
-        definitions[name] = sorted(
-            definitions[name], key=_is_ours, reverse=True
-        )  # ours first: pytest uses the last one
+        definitions[name] = sorted(definitions[name], key=_is_ours, reverse=True)  # ours first
     still_ours = {name for name, fixtures in definitions.items() if fixtures and _is_ours(fixtures[-1])}
     our_dependencies = still_ours - set(fixture_info.initialnames)  # `initialnames` are those that the test requests
     fixture_info.names_closure[:] = [name for name in fixture_info.names_closure if name not in our_dependencies]
@@ -155,9 +153,8 @@ def settings_for(item: pytest.Item, settings: Settings) -> Settings:
     """Return the run's settings with the scenario's lab overrides. Raises UsageProblem for an unknown engine."""
     overrides: dict[str, Any] = {}
     for shape in _shapes_of(item):
-        overrides |= (
-            shape.boot_overrides()
-        )  # the fields that are set; a callable derives its value from the run's engine
+        overrides |= shape.boot_overrides()
+    # An override can be a function of the run's Docker version.
     values = {name: value(settings.engine) if callable(value) else value for name, value in overrides.items()}
     return dataclasses.replace(settings, **values)
 

@@ -1,6 +1,7 @@
 """Report a drill session: live progress, a line per scenario, the summary, stored results and the HTML report.
 
 With xdist, workers run the scenarios and send pytest's reports to the controller, which prints and stores the results.
+`_worker_id` is empty except in a worker. A job is a session that a command such as `certify` runs for its own use.
 """
 
 import os
@@ -158,11 +159,12 @@ class Reporting:
         """Return the report's category, letter and word for pytest's output. A broken lab has its own category."""
         if is_broken_report(report):
             return "broken", "", "BROKEN"
+        # Count a scenario once, not for a setup or teardown that passed. `pytest_runtest_logreport` prints the result.
         is_counted = report.failed or report.when == "call" or report.skipped
         return (report.outcome if is_counted else "", "", "")
 
     def pytest_runtest_logreport(self, report: Any) -> None:
-        """Combine a scenario's three phases into one record, and print it as one line."""
+        """Combine the reports of a scenario's setup, call and teardown into one record, and print it as one line."""
         key = getattr(report, "node", None), report.nodeid
         self._pending_reports[key][report.when] = report
         # The last report is that of the teardown, or the one without a phase that xdist creates for a dead worker.
@@ -183,7 +185,7 @@ class Reporting:
             self._save_checkpoint_if_due()
 
     def _save_checkpoint_if_due(self) -> None:
-        """Include failed scenarios whose teardown is still running, because the process could be killed meanwhile."""
+        """Save the results so far in case the process is killed, including failures that are still in teardown."""
         records = list(self.records)
         for phases in self._pending_reports.values():
             if any(report.failed for report in phases.values()):
@@ -234,8 +236,8 @@ class Reporting:
 
     def _describe_shortfalls(self) -> list[Message]:
         """Describe selected or required scenarios that did not run. For shards, `merge` checks the required ones."""
-        ran = Counter(trial_label(record.name, record.trial) for record in self.records)
-        not_run = Counter(selected_labels(self._config)) - ran if self._has_started else None
+        recorded = Counter(trial_label(record.name, record.trial) for record in self.records)
+        not_run = Counter(selected_labels(self._config)) - recorded if self._has_started else None
         if not_run:
             count, first = not_run.total(), next(iter(not_run))
             return [message("{count} selected scenarios did not run, starting with {name}", count=count, name=first)]
@@ -245,10 +247,9 @@ class Reporting:
         return check_run_complete(self.records, self._profile, all_skipped)
 
     def pytest_terminal_summary(self, terminalreporter: Any) -> None:
-        """Show what broke, build the report, and print the summary."""
         if self._worker_id:
             return
-        quiet = is_quiet_job(self._config)  # the session runs for a command such as `certify`
+        quiet = is_quiet_job(self._config)  # the job's command prints its own result
         without_tracebacks = (self._brief_output or quiet) and self._config.option.tbstyle == "no"
         broken_reports = [] if without_tracebacks else terminalreporter.stats.get("broken", [])
         for report in broken_reports:
@@ -257,8 +258,8 @@ class Reporting:
             terminalreporter.write_line(redaction.redact(report.longreprtext))
         if not self.records:
             return
-        stored = self._run_file.build_stored_run(self.records)
-        results_line = self._run_file.save_final(stored)
+        stored_run = self._run_file.build_stored_run(self.records)
+        results_line = self._run_file.save_final(stored_run)
         self._has_summary = True
         html_report = self._build_report()
         if not quiet:
@@ -268,8 +269,7 @@ class Reporting:
                 terminalreporter.write(summary.as_brief_text(self.records, width))
             else:
                 terminalreporter.write(summary.as_text(self.records, None))
-        # A quiet job's command prints its own result, so mention the stored run only if saving it failed.
-        if not (quiet and self._run_file.is_saved):
+        if not quiet or not self._run_file.is_saved:  # a failure to save is always reported
             terminalreporter.write_line(f"  {localized(results_line)}")
         for problem in self._describe_shortfalls():
             terminalreporter.write_line(f"  {localized(problem)}", red=True)
@@ -279,8 +279,8 @@ class Reporting:
 
             reports = self._settings.reports_dir
             statuses = archives.EXECUTED_STATUSES if self._settings.export == "always" else archives.FAILED_STATUSES
-            out = archives.archive_directory(reports / "export", stored)
-            for archive in archives.export(stored, reports, out, statuses):
+            export_dir = archives.archive_directory(reports / "export", stored_run)
+            for archive in archives.export(stored_run, reports, export_dir, statuses):
                 terminalreporter.write_line(f"  {archive}")
         for line in (*summary.conclusion_lines(self.conclusions(self.records)), *summary.report_lines(html_report)):
             terminalreporter.write_line(line)
@@ -320,7 +320,6 @@ class Reporting:
 
 
 def allure_environment(settings: Settings, records: Iterable[ScenarioRecord]) -> dict[str, str]:
-    """Return the run's environment as Allure shows it, including the procedures that scenarios used."""
     procedures = sorted({record.procedure for record in records if record.procedure})
     return {
         **({"procedure": ", ".join(procedures)} if procedures else {}),

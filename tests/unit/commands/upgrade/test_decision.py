@@ -9,9 +9,11 @@ seconds.
   tested. `compared` is whether the upgraded swarm was compared with the baseline.
 - `RollbackMethod`: `ENGINES` only downgrades Docker, and `BACKUP` restores the pre-upgrade backup.
 - `step`: `problem`, `discovery`, `serving`, `members` and `ingress` hold failures. `unmanaged` is the management
-  outage, and `led` is whether the step included the leader.
+  outage, `leaderless` the time without a leader, and `led` whether the step included the leader.
 - `Requests`: `gap` is the longest interval between requests. `late` is the load generator's lag (99th percentile),
   and `latest` its maximum. A `late` above 0.1 times `pace` means that the host is overloaded.
+- An outcome's `reasons` explain its decision, `causes` are the ids of its failures, and `not_covered` lists what was
+  not tested.
 - `Call(command, manager, error)` is a management command that was tried after a step.
 """
 
@@ -214,6 +216,7 @@ class TestDecision:
         assert reason in "\n".join(outcome.reasons)
 
     def test_stalled_load_generator_matters_only_near_a_limit(self) -> None:
+        """The stall of 1.9 s makes the outage uncertain by that much: 1 s stays under 3 s, and 5 s stays over it."""
         distant_limits = request_with(max_outage=3.0, max_failed=60)
         assert outcome_with(requests=STALLED_LOAD, request=distant_limits).verdict is Decision.GO
         long_outage = replace(STALLED_LOAD, outages={"page": 5.0})
@@ -236,6 +239,7 @@ class TestDecision:
 
     @pytest.mark.parametrize(("late", "verdict"), [(0.3, Decision.GO), (0.5, Decision.UNKNOWN)])
     def test_allowed_lag_scales_with_the_labs_pace(self, late: float, verdict: Decision) -> None:
+        """At a pace of 4, the load generator may lag by 0.4 s."""
         assert outcome_with(requests=Requests(sent=900, late=late), pace=4).verdict is verdict
 
     def test_lab_failure_keeps_an_earlier_no_go(self) -> None:
@@ -277,6 +281,7 @@ def test_long_management_outage_is_excused_only_for_the_leader(
 
 
 def test_later_election_does_not_excuse_a_followers_quorum_loss() -> None:
+    """The step did not include the leader, so the limit is 10 s although an election followed."""
     follower_step = step(leaderless=56.0, unmanaged=55.0)
     outcome = outcome_with(steps=[follower_step], roster=SwarmSize(managers=3, workers=0))
     assert outcome.causes == ["quorum-lost"]
@@ -284,6 +289,7 @@ def test_later_election_does_not_excuse_a_followers_quorum_loss() -> None:
 
 @pytest.mark.parametrize(("outage", "verdict"), [(0, Decision.UNKNOWN), (3.5, Decision.UNKNOWN), (6, Decision.NO_GO)])
 def test_outage_limit_is_undecided_if_requests_are_too_far_apart(outage: float, verdict: Decision) -> None:
+    """Requests 3.5 s apart can miss an outage of 2 s. Only one of 6 s is sure to exceed that limit."""
     limited = request_with(max_outage=2.0)
     sparse_requests = Requests(sent=90, failed=0, outages={"page": outage}, gap=3.5)
     assert outcome_with(requests=sparse_requests, request=limited).verdict is verdict
@@ -315,6 +321,7 @@ def test_lag_during_the_steps_does_not_excuse_a_failed_restore() -> None:
 def test_mixed_version_coverage_needs_calls_through_both_versions(
     second_manager: str, is_covered: bool, tmp_path: Path
 ) -> None:
+    """The step upgrades manager2, while manager1 keeps the old version."""
     outcome = outcome_with(steps=[step(calls=[Call("deploy", "manager1"), Call("deploy", second_manager)])])
     write_reports(outcome, tmp_path)
     is_listed_as_not_covered = "management commands on managers with different versions" in outcome.not_covered
@@ -420,6 +427,7 @@ def test_decision_is_written_in_human_and_machine_readable_formats(tmp_path: Pat
 
 @pytest.mark.parametrize(("late", "verdict"), [(0.05, Decision.NO_GO), (0.12, Decision.UNKNOWN)])
 def test_lag_in_one_step_explains_its_timeouts_and_outages(late: float, verdict: Decision) -> None:
+    """Above a lag of 0.1 s the host counts as overloaded, so the step's failures prove nothing about the upgrade."""
     requests = Requests(sent=90, late=late)
     limited = request_with(max_outage=0)
     assert outcome_with(steps=[step(serving="web is down", requests=requests)]).verdict is verdict

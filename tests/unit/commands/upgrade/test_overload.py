@@ -22,6 +22,7 @@ from swarmdrill._internal.pipeline import health
 
 HEALTHY = LabHealth((MachineHealth("manager1"),))
 OVERLOADED = LabHealth((MachineHealth("manager1", overloaded=True),))
+# A Docker bug, with the causes of failure that it can explain.
 KNOWN_BUG = replace(HEALTHY, docker=(DockerFailure("vxlan exists", frozenset({Cause.SERVICE_DEGRADED})),))
 PANIC = EngineExit(kind=ExitKind.CRASHED, line="panic: runtime error: nil", restarted=False)
 CRASHED = LabHealth((MachineHealth("manager1", exits=(PANIC,)),))
@@ -78,7 +79,8 @@ def test_failed_step_is_excused_only_if_the_lab_explains_all_of_it(
     upgrade = successful_upgrade(steps=[], roster=SwarmSize(managers=3, workers=0), request=request)
     installer = SimpleNamespace(cluster=CLUSTER, engine_by_node={"manager1": VERSIONS[0]})
     membership = SimpleNamespace(describe_misnamed_nodes=lambda: "", describe_missing_ingress=lambda _: None)
-    assert raises_lab_broken(run._run_steps, installer, None, membership, upgrade) is excused
+    unused_deployment = None
+    assert raises_lab_broken(run._run_steps, installer, unused_deployment, membership, upgrade) is excused
 
 
 @pytest.mark.parametrize(
@@ -98,5 +100,6 @@ def test_comparison_is_withdrawn_if_overload_explains_it(
     upgrade = successful_upgrade(changes=[reason])
     assert raises_lab_broken(run._require_changes_caused_by_upgrade, CLUSTER, upgrade) is excused
     outcome = decide_outcome(upgrade)
-    assert outcome.compared is not excused
+    is_withdrawn = not outcome.compared  # the outcome no longer claims a comparison with the baseline
+    assert is_withdrawn is excused
     assert outcome.changes == ([] if excused else [reason.text])

@@ -66,7 +66,6 @@ def read_policy(file: Path) -> Policy:
 
 
 def _describe_error(error: Mapping[str, Any]) -> Message:
-    """Describe a validation error in TOML terms."""
     keys = [each for each in error["loc"] if isinstance(each, str)]  # without list indexes
     value = error["input"]
     key_path = ".".join(keys)

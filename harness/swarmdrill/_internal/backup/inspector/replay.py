@@ -79,7 +79,6 @@ class StoredState:
         return {member.node_id for member in self.members}
 
     def of_kind(self, kind: ObjectKind) -> tuple[StoredObject, ...]:
-        """Return the objects of one kind, sorted by name and id."""
         objects = (each for each in self.objects if each.kind is kind)
         return tuple(sorted(objects, key=lambda each: (each.name, each.id)))
 

@@ -110,7 +110,6 @@ def _write_drill_files(draft: Draft, procedure: Procedure) -> LoadedDrill:
 
 
 def _create_missing_files(files: Mapping[str, str]) -> None:
-    """Write the files that do not exist yet, and make the scripts among them executable."""
     for name, text in files.items():
         if not os.path.lexists(name):
             Path(name).parent.mkdir(exist_ok=True)

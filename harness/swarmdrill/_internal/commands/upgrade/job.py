@@ -21,8 +21,7 @@ from swarmdrill._internal.members.upgrade import LEADERLESS_SECONDS
 from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
 from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill
 
-# The name of the pytest plugin that holds an `UpgradeJob`.
-PLUGIN_NAME = "swarmdrill-upgrade"
+PLUGIN_NAME = "swarmdrill-upgrade"  # of the pytest plugin that holds an `UpgradeJob`
 # A leader steps down after ten ticks without a quorum. A shorter outage is only a slow response.
 QUORUM_LOSS_SECONDS = 10
 
@@ -91,12 +90,13 @@ class UpgradeResults:
 
     def lost_quorum(self, step: UpgradeStep) -> bool:
         """Whether a step that stopped only a minority of the managers left the swarm unmanageable for too long."""
-        outage_seconds, included_leader = step.unmanaged, step.led
+        outage_seconds = step.unmanaged
+        was_leader_upgraded = step.led
         stopped_managers = len([name for name in step.machines if name.startswith("manager")])
-        # If the leader was upgraded, allow a full election. Otherwise allow only QUORUM_SECONDS, scaled to the lab's
-        # speed: `election_seconds` is LEADERLESS_SECONDS times that scale.
-        allowed_fraction = 1 if included_leader else QUORUM_LOSS_SECONDS / LEADERLESS_SECONDS
         is_minority = stopped_managers < self.plan.swarm_size.managers / 2
+        # The limit is `election_seconds` (LEADERLESS_SECONDS, scaled to the lab's speed) if the leader was upgraded.
+        # Otherwise no election is needed, and the limit is QUORUM_LOSS_SECONDS at the same scale.
+        allowed_fraction = 1 if was_leader_upgraded else QUORUM_LOSS_SECONDS / LEADERLESS_SECONDS
         return is_minority and outage_seconds > self.speed.election_seconds * allowed_fraction
 
 

@@ -80,7 +80,7 @@ def start(host: Host, daemon: Daemon | None = None) -> None:
         )
         raise steps.UserMustAct(problem)
     dockerd_pid = find_dockerd_pid()
-    if dockerd_pid is None:
+    if dockerd_pid is None:  # a second dockerd would take over the files of one that is not responding yet
         service.start(message("the Docker Engine"), ["docker"], lambda: _launch(_daemon_or_default(daemon), host))
     with steps.step("wait for the Docker Engine to answer"):
         answer = _wait_for_engine(host, service.START_SECONDS)
@@ -102,10 +102,7 @@ def start(host: Host, daemon: Daemon | None = None) -> None:
 
 
 def find_dockerd_pid() -> int | None:
-    """Return the PID of a dockerd in this PID namespace, which excludes those in containers, or None.
-
-    It may not be responding yet. Starting a second dockerd would take over its files.
-    """
+    """Return the PID of a dockerd in this PID namespace, which excludes those in containers, or None."""
     with suppress(OSError):
         own_namespace = (PROC / "self" / "ns" / "pid").readlink()
         for path in PROC.glob("[0-9]*/comm"):

@@ -150,17 +150,14 @@ class ClientKilled(EngineSilent, DockerClientFailed):
 
 @dataclass(frozen=True)
 class Reply:
-    """A daemon's reply to a docker command: success or a refusal.
-
-    `command` is the command line with its secrets redacted, and `seconds` its duration.
-    """
+    """A daemon's reply to a docker command: success or a refusal."""
 
     machine: str
-    command: str
+    command: str  # the command line, with its secrets redacted
     exit_status: int
     stdout: str
     stderr: str
-    seconds: float
+    seconds: float  # the call's duration
 
     @property
     def succeeded(self) -> bool:

@@ -242,7 +242,6 @@ def boot_replacements(roles: MachineRoles, replacement_names: Mapping[str, str])
 
 
 def _plan_with_replacements(plan: Plan, replacement_names: Mapping[str, str]) -> Plan:
-    """Return the lab's plan with the replacements. A renamed machine gets a new address."""
     prefix = plan.subnet.rsplit(".", 1)[0]
     nodes = []
     for node in plan.nodes:

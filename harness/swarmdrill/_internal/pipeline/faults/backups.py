@@ -1,4 +1,8 @@
-"""Run the user's backup under each injected fault, and again after it. Save the files for the later restore tests."""
+"""Run the user's backup under each injected fault, and again after it. Save the files for the later restore tests.
+
+The destinations are the places that store backups. A trial's `doubts` say why its result cannot be trusted. Most
+faults, such as a full disk, last for the whole backup. The others are signals, which can miss a backup that ends first.
+"""
 
 import time
 from collections.abc import Sequence
@@ -98,7 +102,6 @@ class BackupRunner:
     def run_trial(self, fault: Fault, inject: Injector) -> tuple[FaultTrial, PendingRestore | None]:
         """Run the backup under `fault`, then once without it. Return the trial, and any restore still to be tested.
 
-        The trial's `doubts` say why its result cannot be trusted.
         Raises NotApplicable, or LabBroken or ConditionNotMet if the fault cannot be caused.
         """
         first_step_index = len(self._context.step_runner.runs)
@@ -106,27 +109,28 @@ class BackupRunner:
         for _ in range(_MAX_SIGNAL_ATTEMPTS):
             restore_point = self.change_data()
             injection, backup = self._repeat_under_fault(fault, inject)
-            if not injection.miss_reason:
+            if not injection.miss_reason:  # the fault hit the backup
                 break
             # No signal reached the backup, which makes it an ordinary one.
             if problems := assess_backup(backup).problems:
                 doubt = message("The backup failed before any signal was sent: {why}", why=problems[0])
                 return FaultTrial(fault, doubts=(doubt,), backup=backup), None
-            self._add_good_backup(restore_point, self.good_backups[-1].files.listing)
-            if not injection.missed_a_write:
+            self._add_good_backup(restore_point, previous_listing=self.good_backups[-1].files.listing)
+            if not injection.missed_a_write:  # only a signal that was too late for a write is worth a retry
                 return FaultTrial(fault, skipped=injection.miss_reason), None
         else:  # every signal came too late
             doubt = message("{why}. Seed more data, so that writing takes longer.", why=injection.miss_reason)
             return FaultTrial(fault, doubts=(doubt,)), None
         last_good = self.good_backups[-1]
-        is_restorable = not backup.is_unchanged and backup.new_files is not None
-        files = self._destinations.save(self._listing) if is_restorable else None
+        needs_restore_test = not backup.is_unchanged and backup.new_files is not None  # None: the files are unknown
+        files = self._destinations.save(self._listing) if needs_restore_test else None
         next_backup = self._run_normal_backup(restore_point)
         pending = None
         if files:
             contents = self._snapshot_contents(restore_point)
             pending = PendingRestore(files, contents, last_good, injection.stopped_services)
         # An incremental backup has nothing to write if the one under the fault had already copied everything.
+        # In that case, change the data and judge another backup instead.
         causes = {each.cause for each in assess_backup(next_backup).failures}
         wrote_nothing = bool(backup.new_files) and causes == {Cause.STALE_BACKUP}
         if wrote_nothing:
@@ -138,7 +142,6 @@ class BackupRunner:
         return replace(trial, blocks_every_write=injection.blocks_every_write, had_idle_backup=wrote_nothing), pending
 
     def repair_swarm(self, trial: FaultTrial) -> None:
-        """Repair the swarm if a trial's last backup has left it damaged."""
         self._last_fault = trial.fault
         backup = trial.next_backup or trial.backup
         if backup and backup.swarm and backup.swarm.assess().problems:
@@ -183,7 +186,9 @@ class BackupRunner:
         return self._restore_point
 
     def _repeat_under_fault(self, fault: Fault, inject: Injector) -> tuple[Injection, BackupObservation]:
-        """Repeat the faulty backup while it leaves files that pruning may keep instead of the last good backup."""
+        """Run the backup under `fault`, and return the last run. Repeat it while it fails but leaves files behind: the
+        procedure's retention may count those as backups, and delete the last good one after a few such nights.
+        """
         max_runs = 1 if fault in (Fault.INTERRUPTED, Fault.KILLED) else _MAX_RUNS_UNDER_FAULT
         for run_number in range(1, max_runs + 1):
             previous_listing = self._listing
@@ -191,11 +196,10 @@ class BackupRunner:
             if run_number > 1:
                 effect = injection.effect
                 injection.effect = message("{effect}, for {count} backups in a row", effect=effect, count=run_number)
-            failed_cleanly = backup.steps.failures and backup.swarm and not backup.swarm.assess().problems
-            if not (
-                failed_cleanly
-                and has_leftovers_beside_backup(self.good_backups[-1].new_files, previous_listing, self._listing)
-            ):
+            is_swarm_healthy = backup.swarm and not backup.swarm.assess().problems
+            if not backup.steps.failures or not is_swarm_healthy:
+                break
+            if not has_leftovers_beside_backup(self.good_backups[-1].new_files, previous_listing, self._listing):
                 break
         return injection, backup
 
@@ -208,7 +212,7 @@ class BackupRunner:
         # Nothing can trap SIGKILL, so the swarm is judged only after the next backup.
         is_killed = fault is Fault.KILLED and not injection.miss_reason
         if is_killed:
-            # In production the next backup comes a night later, and not while Swarm is still restarting tasks.
+            # Let Swarm finish restarting tasks: in production, the next backup comes a night later.
             with suppress(ConditionNotMet):
                 wait_for_reactions(self._context.cluster, self._deployment.baseline)
         return injection, self._observe_backup(steps, started_at, checks_swarm=not is_killed)

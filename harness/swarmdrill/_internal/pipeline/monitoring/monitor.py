@@ -1,7 +1,9 @@
 """Monitor a drill in the background: poll the leader, run the user's probes, and write marks.
-A mark is a config that is created every few seconds. The marks that a restore loses measure the data loss.
 
-It uses an extra engine socket, because a request to /run/docker.sock would make systemd start a stopped engine.
+A mark is a config that is created every few seconds. The marks that a restore loses measure the data loss.
+Network probes (HTTP, TCP) are sent by the `ask-pages` script on the client, a machine outside the swarm. Exec probes
+run a command in a container. The probe service is unrelated: it is swarmdrill's own service, which tests discovery.
+Engines are polled at an extra socket, because a request to /run/docker.sock would make systemd start a stopped engine.
 """
 
 import json
@@ -36,15 +38,15 @@ MARK_PREFIX = f"{OWN_NAME_PREFIX}mark-"
 DRILL_LABEL = f"{OWN_NAME_PREFIX}drill"
 NOT_OBSERVED = "not observed"  # the error of a sample that the harness could not take, as after losing SSH
 NODE_SEPARATOR = " on "  # between a probe's name and its target machine's
-LEADER_POLL_SECONDS = 0.5  # between leader polls
-EXEC_INTERVAL_SECONDS = 2.0  # between two runs of an exec probe, which is a command in a container
+LEADER_POLL_SECONDS = 0.5
+EXEC_INTERVAL_SECONDS = 2.0  # between two runs of an exec probe
 EXEC_POLL_SECONDS = 0.5  # between checks for due exec probes
-MARK_INTERVAL_SECONDS = 3.0  # between marks
+MARK_INTERVAL_SECONDS = 3.0
 TASK_POLL_SECONDS = 1.0  # between listings of the running tasks
 _MARK_CONTENT = b"a mark of the drill\n"
 _TASK_FILTER = {"label": "com.docker.swarm.task.id"}
 LATE_SECONDS = 1.0  # a slower response is an outage; a healthy manager answers within hundredths of a second
-REQUEST_TIMEOUT_SECONDS = 2.0  # the timeout of a request
+REQUEST_TIMEOUT_SECONDS = 2.0
 REQUESTS_PER_SECOND = 20  # of all network probes together
 MAX_INTERVAL_SECONDS = 0.5  # between two requests to one target
 # Network probes count as stopped after this long without a sample. A response may take 2 s, or more on a busy client.
@@ -81,7 +83,7 @@ class TimedWrite:
     acknowledged_at: float
 
 
-Samples = Mapping[str, Sequence[Sample]]
+Samples = Mapping[str, Sequence[Sample]]  # by series: "PROBE on MACHINE" for a network probe, "PROBE" for an exec probe
 
 
 def find_outages(samples: Sequence[Sample], since: float, until: float) -> list[tuple[float, float]]:
@@ -94,7 +96,8 @@ def find_outages(samples: Sequence[Sample], since: float, until: float) -> list[
     unobserved_since = None  # the start of the current run of unobserved samples
     for sample in (each for each in samples if since <= each.at <= until):
         if not sample.was_observed:
-            unobserved_since = sample.at if unobserved_since is None else unobserved_since
+            if unobserved_since is None:
+                unobserved_since = sample.at
             continue
         if sample.passed and outage_began is not None:
             periods.append((outage_began, sample.at if unobserved_since is None else unobserved_since))
@@ -146,9 +149,9 @@ class Monitor:
     def start(self) -> None:
         self.mark_file.write_bytes(_MARK_CONTENT)
         self.start_network_probes()
-        exec_probes = [probe for probe in self.probes if probe.exec]
         self._start_thread(message("in the background: check that the swarm can be managed"), self._poll_leader)
         self._start_thread(message("in the background: make timestamped writes"), self._run_timed_writes)
+        exec_probes = [probe for probe in self.probes if probe.exec]
         if exec_probes:
             title = message("in the background: run the probes in containers")
             self._start_thread(title, lambda: self._run_exec_probes(exec_probes))
@@ -181,10 +184,8 @@ class Monitor:
         why = message("list the node's task containers")
         for machine in self.cluster.machines:
             with suppress(LabBroken, DaemonError):
-                rows = machine.engine.list_objects(
-                    CONTAINERS, _TASK_FILTER, why=why, timeout=REQUEST_TIMEOUT_SECONDS
-                ).rows()
-                running |= {each["Task"] for each in rows if not each["Service"].startswith(OWN_NAME_PREFIX)}
+                reply = machine.engine.list_objects(CONTAINERS, _TASK_FILTER, why=why, timeout=REQUEST_TIMEOUT_SECONDS)
+                running |= {each["Task"] for each in reply.rows() if not each["Service"].startswith(OWN_NAME_PREFIX)}
         self.task_samples.append((time.time(), frozenset(running)))
 
     def _start_thread(self, title: Message, loop: Callable[[], None]) -> None:
@@ -211,19 +212,19 @@ class Monitor:
     def start_network_probes(self) -> None:
         """Start the client's network probes against the machines' current addresses."""
         self._previous_samples = self.samples()
-        pages = []  # (series name, probe, URL); the `ask-pages` script on the client requests them in a loop
+        targets = []  # (series name, probe, URL)
         for probe in (each for each in self.probes if each.url):
             machines = self.cluster.machines if "{node}" in probe.url else self.cluster.machines[:1]
             for machine in machines:
                 series = f"{self.probe_names[probe]}{NODE_SEPARATOR}{machine.name}"
-                pages.append((series, probe, probe.url.replace("{node}", machine.address)))
-        self._network_probe_names = [name for name, _, _ in pages]
+                targets.append((series, probe, probe.url.replace("{node}", machine.address)))
+        self._network_probe_names = [name for name, _, _ in targets]
         self._network_samples = {name: [] for name in self._network_probe_names}
-        if pages:
-            interval = min(len(pages) / self.requests_per_second, MAX_INTERVAL_SECONDS) * self.interval_factor
+        if targets:
+            interval = min(len(targets) / self.requests_per_second, MAX_INTERVAL_SECONDS) * self.interval_factor
             checks = [
-                [address, probe.contains, probe.equals, self.baseline_statuses.get(probe, probe.status), probe.headers]
-                for _, probe, address in pages
+                [url, probe.contains, probe.equals, self.baseline_statuses.get(probe, probe.status), probe.headers]
+                for _, probe, url in targets
             ]
             self._network_probes_started_at = time.time()
             request = {"interval": interval, "timeout": self.timeout_seconds, "pages": checks}
@@ -256,7 +257,7 @@ class Monitor:
         if self._network_probe_names and last_activity_at < time.time() - SILENCE_SECONDS * self.interval_factor:
             raise LabBroken(message("{machine} has stopped sending HTTP probes", machine=self.client))
         cutoff = time.time() - EXEC_SILENCE_SECONDS * self.interval_factor
-        stale = [name for name, answers in self.exec_samples.items() if samples[name] and answers[-1].at < cutoff]
+        stale = [name for name, series in self.exec_samples.items() if samples[name] and series[-1].at < cutoff]
         if stale:
             raise LabBroken(message("{probes:,} can no longer be probed", probes=stale))
         return samples
@@ -273,13 +274,13 @@ class Monitor:
 
     def samples_until(self, timestamp: float) -> Samples:
         """Return the samples up to a time, including those of machines that were since destroyed."""
-        current = {name: [*self._previous_samples.get(name, ()), *answers] for name, answers in self.samples().items()}
+        current = {name: [*self._previous_samples.get(name, ()), *series] for name, series in self.samples().items()}
         merged = {**self._previous_samples, **current}
-        return {name: [each for each in answers if each.at < timestamp] for name, answers in merged.items()}
+        return {name: [each for each in series if each.at < timestamp] for name, series in merged.items()}
 
     def samples(self) -> Samples:
         """Return the samples of the current machines, by probe and target."""
-        # Read only new lines: a wait polls twice a second, and each second adds twenty.
+        # Each log line is one sample. Read only the new ones: callers poll twice a second, and each second adds twenty.
         lines_read = sum(map(len, self._network_samples.values()))
         new_lines = read_watcher_log(self.client, "ask-pages", lines_read) if self._network_probe_names else ()
         for line in new_lines:
@@ -287,16 +288,16 @@ class Monitor:
             sample = Sample(float(due_at), "" if result == "good" else result, float(delay), float(duration))
             series = self._network_samples[self._network_probe_names[int(target_index)]]
             insort(series, sample, key=attrgetter("at"))  # responses arrive out of order
-        return {name: [*answers] for name, answers in {**self._network_samples, **self.exec_samples}.items()}
+        return {name: [*series] for name, series in {**self._network_samples, **self.exec_samples}.items()}
 
     def _poll_leader(self) -> None:
         while not self._stop_event.wait(LEADER_POLL_SECONDS * self.interval_factor):
             self._write_manager, problem, sent_at = self._find_manager()
-            # A starting engine holds requests until its swarm is up. That time is an outage.
+            # A starting engine holds requests until its swarm is up. Record that as a failure, followed by a success.
             if not problem and time.time() - sent_at > LATE_SECONDS * self.interval_factor:
-                self.management_samples.append(Sample(sent_at, "no answer yet"))
+                self.management_samples.append(Sample(sent_at, error="no answer yet"))
                 sent_at = time.time()
-            self.management_samples.append(Sample(sent_at, problem))
+            self.management_samples.append(Sample(sent_at, error=problem))
 
     def _run_timed_writes(self) -> None:
         """Write marks. This has its own thread, because a write hangs when the leader is lost."""
@@ -343,17 +344,17 @@ class Monitor:
         began = time.time()
         why = message("make a timestamped write")
         if machine.engine.create_config(name, _MARK_CONTENT, labels={DRILL_LABEL: "mark"}, why=why).succeeded:
-            self.timed_writes.append(TimedWrite(name, began, time.time()))
+            self.timed_writes.append(TimedWrite(name, requested_at=began, acknowledged_at=time.time()))
 
     def _run_exec_probes(self, probes: Sequence[Probe]) -> None:
-        """Run the exec probes. Poll a service without a container more often, which is cheap and times its return."""
+        """Run the exec probes. Retry sooner if a service has no container: that is cheap, and times its recovery."""
         due_at = dict.fromkeys(probes, 0.0)
         scale = max(self.cluster.clock.seconds(1), self.interval_factor)  # longer pauses spare emulated machines
         while not self._stop_event.wait(EXEC_POLL_SECONDS * scale):
             for probe in (each for each in probes if due_at[each] <= time.monotonic()):
                 sent_at = time.time()
-                has_run = True  # false if the service has no container
+                has_container = True  # after a lab failure, wait the full interval
                 with suppress(LabBroken):
-                    problem, has_run = exec_probe.run(self.cluster, probe, self.resolve_service(str(probe.service)))
-                    self.exec_samples.setdefault(self.probe_names[probe], []).append(Sample(sent_at, problem))
-                due_at[probe] = time.monotonic() + (EXEC_INTERVAL_SECONDS * scale if has_run else 0)
+                    error, has_container = exec_probe.run(self.cluster, probe, self.resolve_service(str(probe.service)))
+                    self.exec_samples.setdefault(self.probe_names[probe], []).append(Sample(sent_at, error))
+                due_at[probe] = time.monotonic() + (EXEC_INTERVAL_SECONDS * scale if has_container else 0)

@@ -1,6 +1,8 @@
 """Run random sequences of operator actions, and shrink the first sequence that contradicts the Raft model.
-The actions are changes, backups, restores, stops and starts. A sequence ends early if the cluster stops working in a
-way that the model allows. Hypothesis generates the sequences, and shrinks one by trying shorter variants.
+
+Hypothesis generates lists of actions (changes, backups, restores, stops and starts), and `plan_steps` turns each into
+valid steps. A contradiction is a cluster state that the model does not allow. A sequence has a rollback if a restore
+undoes a change. It ends early if the cluster stops working in a way that the model allows.
 """
 
 from collections import Counter
@@ -32,7 +34,7 @@ MAX_ACTIONS = 7
 # Limits on generated sequences. They are high because most sequences roll back no change, and are skipped at no cost.
 _BASE_GENERATED = 2000
 _GENERATED_PER_EXAMPLE = 200
-# Hypothesis shrinks for at most five minutes per round, and the next round resumes from there.
+# Shrinking tries shorter variants. Hypothesis stops it after five minutes, and the next round resumes from there.
 _SHRINK_ROUNDS = 10
 _MAX_REPLAYED_CONTRADICTIONS = 2
 _DATABASE_KEY = b"sequences"
@@ -60,7 +62,6 @@ class SearchResult:
         trace.trial(outcome, factors, "\n".join(self.early_end_details))
 
     def describe(self) -> Message:
-        """Summarise the contradiction or, without one, how many sequences ran and how many ended early."""
         if self.contradiction:
             return self.contradiction
         if not self.early_end_counts:
@@ -75,7 +76,6 @@ class SearchResult:
 
 
 def action_list_strategy(manager_names: Sequence[str]) -> st.SearchStrategy[list[Action]]:
-    """Return a strategy for lists of up to seven arbitrary actions. `plan_steps` turns them into valid sequences."""
     managers = st.frozensets(st.sampled_from(manager_names), min_size=1).map(lambda chosen: tuple(sorted(chosen)))
     managers_by_kind = {ActionKind.BACK_UP: managers, ActionKind.RESTORE: managers}
     actions = [st.builds(Action, st.just(kind), managers_by_kind.get(kind, st.just(()))) for kind in ActionKind]
@@ -119,10 +119,11 @@ def search(
 
     def resume_shrinking() -> list[Action]:
         """Replay the stored contradiction, if any, and shrink it further."""
+        # Move it to the key under which Hypothesis resumes shrinking, in place of any older, longer variants.
         for superseded in [*store.fetch(_UNSHRUNK_KEY)]:
             store.delete(_UNSHRUNK_KEY, superseded)
-        for choices in [*store.fetch(_DATABASE_KEY)]:
-            store.move(_DATABASE_KEY, _UNSHRUNK_KEY, choices)
+        for example in [*store.fetch(_DATABASE_KEY)]:
+            store.move(_DATABASE_KEY, _UNSHRUNK_KEY, example)
         if not any(store.fetch(_UNSHRUNK_KEY)):
             return []
         return find_shortest(Phase.reuse, Phase.shrink, max_examples=_MAX_REPLAYED_CONTRADICTIONS)
@@ -184,13 +185,13 @@ class _SequenceRunner:
         if is_done or self.lab_failure is not None:
             raise _StopSearch
         steps = plan_steps(actions, self._manager_names)
-        runs_needed = 0 if self.contradiction_of(actions) else self._runs_needed(steps, _choice_count(actions))
-        for _ in range(runs_needed):
-            self._run(steps)
-            if self.lab_failure is not None:
-                raise _StopSearch
-            if self.contradiction_of(actions):
-                break
+        if not self.contradiction_of(actions):
+            for _ in range(self._runs_needed(steps, _choice_count(actions))):
+                self._run(steps)
+                if self.lab_failure is not None:
+                    raise _StopSearch
+                if self.contradiction_of(actions):
+                    break
         if not self.contradiction_of(actions):
             return False
         if not self.shortest_failing or _choice_count(actions) < _choice_count(self.shortest_failing):
@@ -204,21 +205,22 @@ class _SequenceRunner:
         return next((self._contradictions[each] for each in prefixes if each in self._contradictions), NO_MESSAGE)
 
     def _runs_needed(self, steps: tuple[Action, ...], choice_count: int) -> int:
-        """Return how many more times to run a sequence, or 0 to skip it. A new example is counted here.
-
-        Until a contradiction is found, each new sequence with a rollback runs once. After that, only variants that are
-        no longer than the shortest contradiction run, up to `max_shrink_runs` times in all.
-        """
+        """Return how many more times to run a sequence, or 0 to skip it. A new example is counted here."""
         if not steps:
             return 0
+        if self._contradictions:
+            return self._shrink_runs_needed(steps, choice_count)
+        if self.is_replaying:
+            return self._required_passes
+        # While searching, each new sequence with a rollback runs once.
+        if not rolls_back_changes(steps) or self.example_count >= self._max_examples or self._pass_counts[steps]:
+            return 0
+        self.example_count += 1
+        return 1
+
+    def _shrink_runs_needed(self, steps: tuple[Action, ...], choice_count: int) -> int:
+        """Return how many more times to run a variant of a contradiction: 0 unless it could be a simpler one."""
         rolls_back = rolls_back_changes(steps)
-        if not self._contradictions:
-            if self.is_replaying:
-                return self._required_passes
-            if not rolls_back or self.example_count >= self._max_examples or self._pass_counts[steps]:
-                return 0
-            self.example_count += 1
-            return 1
         # If all known contradictions need a rollback, a shorter sequence without one cannot contradict either.
         may_contradict = rolls_back or not all(map(rolls_back_changes, self._contradictions))
         is_longer = len(steps) > len(plan_steps(self.shortest_failing, self._manager_names))
@@ -226,7 +228,8 @@ class _SequenceRunner:
         is_over_limit = self.run_count >= self.example_count + self._max_shrink_runs
         if not may_contradict or is_longer or has_more_choices or is_over_limit:
             return 0
-        return (self._required_passes if rolls_back else 1) - self._pass_counts[steps]
+        passes_wanted = self._required_passes if rolls_back else 1  # without a rollback, any leader has the same state
+        return passes_wanted - self._pass_counts[steps]
 
     def _run(self, steps: tuple[Action, ...]) -> None:
         self.run_count += 1

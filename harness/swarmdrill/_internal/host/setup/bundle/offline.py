@@ -32,11 +32,11 @@ def bundle_requirements(file: Path, index: BundleIndex, docker_host: str) -> lis
     An optional requirement is omitted if neither the bundle nor the host has it. One requirement is added for each
     node image and each folder of upgrade packages in the bundle.
     """
-    all_requirements = requirements.list_requirements("docker", docker_host)
-    online_requirements = [each for each in all_requirements if each.name not in UNNEEDED_REQUIREMENTS]
-    is_same_system = index.system == contents.this_system()
+    is_same_system = index.system == contents.this_system()  # Debian packages suit only the system they came from
     adapted = []
-    for each in online_requirements:
+    for each in requirements.list_requirements("docker", docker_host):
+        if each.name in UNNEEDED_REQUIREMENTS:
+            continue
         # A mandatory requirement is included even if the bundle lacks its packages: `_install_debs` then says so.
         is_bundled = is_same_system and _bundled_packages(each, index)
         if each.packages and (is_bundled or not each.optional):
@@ -45,7 +45,8 @@ def bundle_requirements(file: Path, index: BundleIndex, docker_host: str) -> lis
         elif each.custom_installer is allure_install.install:
             has_allure = any(name.startswith(contents.ALLURE_DIRECTORY) for name in index.files)
             # Allure needs Node.js (`depends_on`), which comes earlier in the list unless it was omitted.
-            if has_allure and each.depends_on in (other.name for other in adapted):
+            has_nodejs = each.depends_on in (other.name for other in adapted)
+            if has_allure and has_nodejs:
                 adapted.append(replace(each, custom_installer=partial(_install_allure, file)))
             elif not each.check().ok:
                 note = message(
@@ -71,9 +72,13 @@ def _bundled_packages(requirement: Requirement, index: BundleIndex) -> Sequence[
     """Return the names of the requirement's packages if the bundle has them all, else none. `a|b` means either."""
     debs = [Path(name) for name in index.files if name.startswith(contents.DEBS)]
     bundled = {deb.name.partition("_")[0] for deb in debs}  # PACKAGE_VERSION_ARCHITECTURE.deb
-    alternatives = [entry.split("|") for entry in requirement.packages]
-    names = [next((name for name in choices if name in bundled), "") for choices in alternatives]
-    return names if all(names) else ()
+    names = []
+    for entry in requirement.packages:
+        bundled_alternatives = [name for name in entry.split("|") if name in bundled]
+        if not bundled_alternatives:
+            return ()
+        names.append(bundled_alternatives[0])
+    return names
 
 
 def _install_debs(file: Path, index: BundleIndex, requirement: Requirement) -> None:
