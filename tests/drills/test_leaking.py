@@ -17,13 +17,13 @@ from swarmdrill._internal.pytestplugin.markers import scenario
 def test_show_every_secret(cluster: Cluster) -> None:
     """Fail with all secrets in the message, so that the traceback contains them too."""
     machine = cluster.managers[0]
-    # `join-token` without --quiet prints a whole command.
+    manager_token = machine.engine.run_in_shell("swarm join-token --quiet manager").or_raise().strip()
+    # Without --quiet, `join-token` prints a whole command: `docker swarm join --token TOKEN ADDRESS`.
+    join_command = machine.engine.run_in_shell("swarm join-token worker").or_raise()
+    worker_token = join_command.split("--token ")[1].split()[0]
     leaked = {
-        "manager token": machine.engine.run_in_shell("swarm join-token --quiet manager").or_raise().strip(),
-        "worker token": machine.engine.run_in_shell("swarm join-token worker")
-        .or_raise()
-        .split("--token ")[1]
-        .split()[0],
+        "manager token": manager_token,
+        "worker token": worker_token,
         "private key": machine.run("cat /var/lib/docker/swarm/certificates/swarm-node.key").stdout,
     }
     machine.engine.run_in_shell("swarm update --autolock=true").or_raise()

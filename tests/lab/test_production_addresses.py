@@ -1,5 +1,6 @@
 """Nodes reach each other at their production addresses, even if another Docker network on the host has them too.
 
+A drill on a real backup gives each node the address that it has in production, in addition to its lab address.
 The other network uses the production subnet. Its container, the bystander, must be unreachable from the lab.
 """
 
@@ -32,6 +33,7 @@ def test_overlapping_network_neither_breaks_the_lab_nor_is_reached():
     host = this_host()
     name = f"addresses-{secrets.token_hex(3)}"
     node_image = image.ensure_image(releases.find_release("26.1.5"), host)
+    # Indexing a subnet gives its addresses. The host numbers are arbitrary, except that 1 is the gateway.
     *_, lab_subnet, production_subnet = subnets.free_subnets(host)
     plan = SimpleNamespace(id=name, network=f"{name}-lab", subnet=str(lab_subnet), machine={"image": node_image})
     lab_addresses = {"manager": str(lab_subnet[11]), "worker": str(lab_subnet[21])}
@@ -40,7 +42,8 @@ def test_overlapping_network_neither_breaks_the_lab_nor_is_reached():
     worker_address = str(production_subnet[21])
     identities = {"manager": Identity("manager", manager_address), "worker": Identity("worker", worker_address)}
 
-    def start(role, network, address):
+    def start_echo_server(role, network, address):
+        """Start a container that runs ECHO_SOURCE. `cleanup`, the ExitStack below, removes it."""
         options = (f"--name={name}-{role}", f"--network={name}-{network}", f"--ip={address}", "--cap-add=NET_ADMIN")
         host.docker("run", "--detach", *options, node_image, "python3", "-c", ECHO_SOURCE)
         cleanup.callback(host.docker, "rm", "--force", f"{name}-{role}")
@@ -57,9 +60,9 @@ def test_overlapping_network_neither_breaks_the_lab_nor_is_reached():
             cleanup.callback(host.docker, "network", "rm", f"{name}-{network}")
         firewall.start(host, plan, labels=[], allowed_destinations=[])
         firewall.allow_foreign_addresses(host, plan)
-        start("bystander", "other", bystander_address)
+        start_echo_server("bystander", "other", bystander_address)
         for role, address in lab_addresses.items():
-            start(role, "lab", address)
+            start_echo_server(role, "lab", address)
             script = identity_script(role, identities, lab_addresses)
             # Give the node its production address. `hostname` is stubbed out, since only addresses matter here.
             host.docker("exec", f"{name}-{role}", "bash", "-ec", f"hostname() {{ :; }}\n{script}")

@@ -75,23 +75,30 @@ def lab(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> FakeLab:
 
 # Each letter is a scenario, and `run_order` is the order in which they run. A broken scenario is retried only after
 # another session has shown that the lab works.
-@pytest.mark.parametrize(("broken", "run_order"), [("a", "abaca"), ("abc", "abc")], ids=["one breaks", "all break"])
+@pytest.mark.parametrize(
+    ("broken", "run_order"),
+    [
+        pytest.param("a", "abaca", id="one breaks"),  # a is retried after b passes, and again after c
+        pytest.param("abc", "abc", id="all break"),  # nothing passes, so nothing is retried
+    ],
+)
 def test_a_broken_session_does_not_block_other_scenarios(lab: FakeLab, broken: str, run_order: str) -> None:
     lab.missing_trials = dict.fromkeys("abc", 1)
     lab.should_break = lambda name: name in broken
-    assert program.run([COLUMN], None) == ExitStatus.LAB_BROKE
+    assert program.run([COLUMN], until=None) == ExitStatus.LAB_BROKE
     assert lab.run_order == run_order
 
 
 def test_scenario_with_many_missing_trials_may_break_several_times(lab: FakeLab) -> None:
+    """The first three sessions of `a` break. Each passing trial of `b` allows a retry, so `a` gets all its trials."""
     lab.missing_trials = {"a": 6, "b": 3}
     lab.should_break = lambda name: name == "a" and lab.run_order.count("a") <= 3
-    assert program.run([COLUMN], None) == ExitStatus.GOOD
+    assert program.run([COLUMN], until=None) == ExitStatus.GOOD
 
 
 def test_pages_include_runs_left_by_an_earlier_campaign(lab: FakeLab) -> None:
     records.write_run(make_run(record()), program.REPORTS / "results")
-    assert program.run([COLUMN], None) == ExitStatus.GOOD
+    assert program.run([COLUMN], until=None) == ExitStatus.GOOD
     assert lab.stored_runs_per_page == [1]
 
 
@@ -107,10 +114,11 @@ def test_checkpoint_is_stored_and_replaced_by_the_finished_run(lab: FakeLab) -> 
 
 
 def test_pages_are_written_after_an_interruption(lab: FakeLab) -> None:
+    """The only session is interrupted, so the one page is written with no stored runs."""
     lab.missing_trials = {"a": 1}
     lab.should_break = Mock(side_effect=KeyboardInterrupt)
     with pytest.raises(KeyboardInterrupt):
-        program.run([COLUMN], None)
+        program.run([COLUMN], until=None)
     assert lab.stored_runs_per_page == [0]
 
 
@@ -118,8 +126,8 @@ def test_failed_page_fails_the_campaign_but_other_pages_are_written(
     lab: FakeLab, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(pages, "COMMANDS", ("false", *pages.COMMANDS))
-    assert program.run([COLUMN], None) == ExitStatus.LAB_BROKE
-    assert lab.stored_runs_per_page == [0, 0]
+    assert program.run([COLUMN], until=None) == ExitStatus.LAB_BROKE
+    assert lab.stored_runs_per_page == [0, 0], "both page commands must run"
 
 
 def test_every_page_based_on_stored_runs_is_regenerated() -> None:

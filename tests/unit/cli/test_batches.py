@@ -5,6 +5,9 @@ The commands are real, and the labs' results are fake. There are three drills (`
 others. The status LAB_BROKE stands for any lack of a verdict.
 
 A drill passes unless a test sets its entry in `verdicts`; `DrillVerdict.DOES_NOT` means "does not restore".
+
+A shard's directory has a batch record (`batch.read`), whose `ended` holds the finished jobs by name. A job's documents
+are its certificate files. A stale shard is too old to count, or was superseded by a later attempt.
 """
 
 import json
@@ -133,15 +136,19 @@ def test_stacks_have_separate_results_and_need_distinct_names(verdicts: Verdicts
     assert not batch.document_digests(Path("reports/jobs/shop"))
 
 
-def test_missing_or_stale_shard_fails_the_merge(capsys: Capture) -> None:
+def test_missing_shard_fails_the_merge_until_it_has_run() -> None:
     Path("2").mkdir()  # shard 2 has not run
     assert run_shard(1) == ExitStatus.GOOD
     assert main(["merge", "1", "2"]) == ExitStatus.LAB_BROKE
     assert 'errors="3"' in Path("reports/junit/no-verdict.xml").read_text()
+    # Once the shard has run, the merge passes and removes those JUnit errors.
     assert run_shard(2) == ExitStatus.GOOD
     assert main(["merge", "1", "2"]) == ExitStatus.GOOD
     assert list(Path("reports/junit").iterdir()) == []
-    # A shard that began a day before the other is stale, even within --max-age.
+
+
+@pytest.mark.usefixtures("merged_shards")
+def test_shard_that_began_a_day_before_the_other_is_stale_even_within_max_age(capsys: Capture) -> None:
     old = batch.read(Path("2"))
     batch.write(replace(old, began=old.began - DAY_SECONDS), Path("2"))
     assert main(["merge", "1", "2", "--max-age=2d"]) == ExitStatus.LAB_BROKE
@@ -160,7 +167,7 @@ def test_stale_shards_are_missing_and_hide_no_failure(verdicts: Verdicts) -> Non
     for directory in (Path("1"), Path("2")):
         old = batch.read(directory)
         batch.write(replace(old, began=old.began - 14 * DAY_SECONDS, version="older"), directory)
-        (directory / attempts.ATTEMPT_FILE).unlink()
+        (directory / attempts.ATTEMPT_FILE).unlink()  # it still records today's attempt
     assert main(merge) == ExitStatus.BAD_REQUEST
     assert main([*merge, "--max-age=3w"]) == ExitStatus.GOOD
     verdicts["shop"] = DrillVerdict.DOES_NOT
@@ -179,7 +186,7 @@ def test_shards_with_another_stack_or_commit_are_rejected(monkeypatch: pytest.Mo
     monkeypatch.setattr(facts, "read_source_tree", lambda _: {"commit": "decade", "clean": True})
     assert run_shard(1) == ExitStatus.GOOD
     assert main(["merge", "1", "2"]) == ExitStatus.BAD_REQUEST
-    assert "decade versus c0ffee" in capsys.readouterr().err
+    assert "decade versus c0ffee" in capsys.readouterr().err  # c0ffee is the fakes' default commit
     assert not Path("reports").exists()
 
 
@@ -236,7 +243,7 @@ def test_dropped_disaster_is_detected_against_an_earlier_single_run(monkeypatch:
         "blog": ExitStatus.GOOD,
         "shop": ExitStatus.FAILED,
     }
-    assert main(["certificates"]) == ExitStatus.GOOD
+    assert main(["certificates"]) == ExitStatus.GOOD  # both certificates themselves say "restores"
 
 
 def test_rejected_shard_in_a_used_directory_hides_no_failure(verdicts: Verdicts, capsys: Capture) -> None:

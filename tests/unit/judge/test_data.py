@@ -1,6 +1,11 @@
 """The data checks and the coverage table, on a recorded drill with a different fault in each volume.
 
-Each volume is named after its fault: `app_empty` came back empty, and `app_good` intact.
+Each volume is named after its fault: `app_empty` came back empty, and `app_good` intact. The files of
+`app_busy` keep changing, and a volume is "unlisted" if the `data:` section of drill.yaml does not name it.
+
+A checkpoint is an observation with its baseline, and `assess` runs the checks on it. The coverage table has a status
+for each volume, bind mount or image: "not-exercised" means that the disaster did not destroy it. A copy is the
+observed content of one volume or bind mount, with its files counted in groups.
 """
 
 import gzip
@@ -67,7 +72,8 @@ def test_table_before_the_restore_has_nothing_restored_and_hides_no_loss_when_me
     rows = [*build_coverage_table(CHECKPOINTS)]
     rows_before_restore = [*build_coverage_table(CHECKPOINTS[:-1])]
     assert not names_with_status(rows_before_restore, "restored")
-    assert names_with_status(worst_rows([*rows_before_restore, *rows]), "lost") == names_with_status(rows, "lost")
+    merged_rows = worst_rows([*rows_before_restore, *rows])  # keeps the worst status of each name
+    assert names_with_status(merged_rows, "lost") == names_with_status(rows, "lost")
 
 
 @pytest.mark.parametrize(
@@ -92,6 +98,8 @@ def test_without_a_data_section_a_loss_is_only_a_warning():
 
 
 def test_a_volume_with_only_changing_files_is_not_called_restored():
+    """Only files that do not change can be compared with the baseline, so without them nothing proves the restore."""
+
     def without_stable_files(groups):
         return tuple(each for each in groups if each.kind != "file" or each.busy)
 

@@ -32,6 +32,7 @@ def placeholders_for(tmp_path, setting, objects=OBJECTS):
     ],
 )
 def test_an_optional_variable_stays_unset(tmp_path, setting):
+    """Each setting is still valid when its variables expand to nothing."""
     assert placeholders_for(tmp_path, setting) == {}
 
 
@@ -41,9 +42,9 @@ def test_an_optional_variable_stays_unset(tmp_path, setting):
         ("image: shop:${V}", "placeholder-v"),
         ("image: ${V}/shop", "placeholder-v"),
         ("volumes: ['${V}_logs:/data']", "prod"),
-        ("volumes: ['${V?}db:/data']", ""),
-        ("volumes: ['${V}:/data', 'db:/db']", "prod_logs"),
-        ("volumes: ['${V}:/data', 'db:/db', 'prod_logs:/logs']", "/srv/placeholder-v"),
+        ("volumes: ['${V?}db:/data']", ""),  # V must be set, but may be empty, which gives the volume `db`
+        ("volumes: ['${V}:/data', 'db:/db']", "prod_logs"),  # the only volume that is not mounted yet
+        ("volumes: ['${V}:/data', 'db:/db', 'prod_logs:/logs']", "/srv/placeholder-v"),  # none is left: a bind
         ("volumes: ['${V}/etc:/data']", "/srv/placeholder-v"),
         ("volumes: ['db:${V}']", "/srv/placeholder-v"),
         ("volumes: ['db:/data:${V}']", "rw"),
@@ -62,6 +63,7 @@ def test_an_optional_variable_stays_unset(tmp_path, setting):
     ],
 )
 def test_a_placeholder_keeps_the_kind_of_value(tmp_path, setting, value):
+    """Each setting is invalid if V is unset. "placeholder-v" is the fallback for places that accept any word."""
     assert placeholders_for(tmp_path, setting) == {"V": value}
 
 

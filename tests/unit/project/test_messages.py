@@ -1,7 +1,10 @@
 """Every message of an event, a wait or an error has a literal English template (its key), so that it can be translated.
 
 The key is the first argument of `message`, `phase` or `step`, such as "kill {name}". The catalogue is the set of all
-keys in the sources.
+keys in the sources. `message` returns a `Message`: a string that keeps its key and arguments.
+
+The helpers below are a small linter. It reports a key that is not a literal or does not match its arguments, and a
+plain string passed where a `Message` is expected.
 """
 
 import ast
@@ -143,29 +146,41 @@ def find_key_violations(source: str, file_name: str) -> list[str]:
     problems = []
     tree = parse(source)
     functions = [node for node in walk(tree) if isinstance(node, ast.FunctionDef)]
-    # A private function or a variable of this file may share its name with an unrelated function in another file.
+    parameters = message_parameters_for_file(tree, functions)
+    variables = {each.id for each in walk(tree) if isinstance(each, ast.Name) and isinstance(each.ctx, ast.Store)}
+    for node in walk(tree):
+        if not isinstance(node, ast.Call):
+            continue
+        prefix = f"{file_name}:{node.lineno}: {function_name(node)}"
+        plain_variables = plain_string_variables_around(node, functions)
+        # A variable that is called may share its name with an unrelated function, whose parameters do not apply.
+        calls_variable = isinstance(node.func, ast.Name) and node.func.id in variables
+        for argument in message_arguments(node, {} if calls_variable else parameters):
+            is_plain_variable = isinstance(argument, ast.Name) and argument.id in plain_variables
+            if is_plain_text(argument) or is_plain_variable:
+                problems.append(f"{prefix} takes no plain text: {ast.unparse(argument)}")
+        if creates_message(node):
+            problems += [f"{prefix}: {problem}" for problem in key_problems(node)]
+    return problems
+
+
+def message_parameters_for_file(tree: ast.Module, functions: Sequence[ast.FunctionDef]) -> Mapping[str, set[int]]:
+    """Return the package's Message parameters, but for a private function only those of this file's definition.
+
+    Another file may have an unrelated private function of the same name.
+    """
     local_parameters = find_message_parameters([tree])
     parameters = dict(package_message_parameters())
     for function in functions:
         if function.name.startswith("_"):
             parameters[function.name] = local_parameters.get(function.name, set())
-    variables = {each.id for each in walk(tree) if isinstance(each, ast.Name) and isinstance(each.ctx, ast.Store)}
-    for node in walk(tree):
-        if not isinstance(node, ast.Call):
-            continue
-        enclosing_functions = [scope for scope in functions if scope.lineno <= node.lineno <= (scope.end_lineno or 0)]
-        plain_variables = plain_string_variables(enclosing_functions[-1]) if enclosing_functions else set()
-        is_variable = isinstance(node.func, ast.Name) and node.func.id in variables
-        for argument in message_arguments(node, {} if is_variable else parameters):
-            if is_plain_text(argument) or (isinstance(argument, ast.Name) and argument.id in plain_variables):
-                problems.append(
-                    f"{file_name}:{node.lineno}: {function_name(node)} takes no plain text: {ast.unparse(argument)}"
-                )
-        if creates_message(node):
-            problems += [
-                f"{file_name}:{node.lineno}: {function_name(node)}: {problem}" for problem in key_problems(node)
-            ]
-    return problems
+    return parameters
+
+
+def plain_string_variables_around(call: ast.Call, functions: Sequence[ast.FunctionDef]) -> set[str]:
+    """Return the plain string variables of the innermost function that contains the call."""
+    enclosing = [function for function in functions if function.lineno <= call.lineno <= (function.end_lineno or 0)]
+    return plain_string_variables(enclosing[-1]) if enclosing else set()
 
 
 def message_arguments(node: ast.Call, parameters: Mapping[str, set[int]]) -> Iterator[ast.expr]:
@@ -216,9 +231,11 @@ class TestSources:
 
     def test_examples_in_docstrings_have_keys(self) -> None:
         def check_docstring_examples(source):
-            return find_key_violations_in_examples(
-                FENCE.sub("", block.partition('"""')[0]) for block in DOCSTRING_EXAMPLE.findall(source)
-            )
+            examples = []
+            for block in DOCSTRING_EXAMPLE.findall(source):
+                within_docstring, _, _ = block.partition('"""')
+                examples.append(FENCE.sub("", within_docstring))
+            return find_key_violations_in_examples(examples)
 
         assert violations([*SOURCES, *WRAPPERS], check_docstring_examples) == {}
 

@@ -227,7 +227,6 @@ def emit_waiting(what: Message, why: Message, elapsed: float, pause: float = 0.0
 def emit_verdict(
     claims: tuple[str, ...], *, expected: Message, observed: Message, outcome: Outcome, engine: str = ""
 ) -> None:
-    """Emit a scenario's verdict on `claims`, with the expected and observed behaviour redacted."""
     event = events.VerdictGiven(
         at=time.time(),
         step=_current_step.get(),

@@ -91,8 +91,7 @@ def require_stable(
 ) -> Message:
     """Check that `condition` keeps holding for `seconds`, scaled by `clock`; return its last value and the duration.
 
-    It is polled at the start, every 0.5 s and at the end, so a shorter lapse can go unnoticed. Raises ConditionNotMet
-    at the first answer that is not `Done`.
+    It is polled every 0.5 s, so a shorter lapse can go unnoticed. Raises ConditionNotMet at any answer but `Done`.
     """
     seconds = clock.seconds(seconds)
     with trace.step("{what}, for {seconds:g} s", what=as_message(description), seconds=seconds):

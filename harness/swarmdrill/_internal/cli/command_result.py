@@ -29,8 +29,6 @@ _published_results: ContextVar[list["CommandResult"] | None] = ContextVar("publi
 
 @dataclass(frozen=True)
 class CommandResult:
-    """A command's result, in the forms that the different outputs need."""
-
     verdict: str  # one line
     reasons: Sequence[str] = ()  # why the command did not pass, and whatever qualifies a pass
     json_text: str = ""  # the output of `--json`

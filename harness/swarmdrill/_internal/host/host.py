@@ -15,16 +15,12 @@ AUTO = "auto"  # the default of `--docker-host`
 
 @dataclass(frozen=True)
 class Host:
-    """A computer on which this process runs Docker and other programs.
+    """A computer on which this process runs Docker and other programs."""
 
-    `name` appears in messages, `client` is the path of the Docker client, `engine` is an address such as
-    `unix:///var/run/docker.sock`, and `run` starts a program on the host.
-    """
-
-    name: str
-    client: str
-    engine: str
-    run: Runner = programs.run
+    name: str  # appears in messages
+    client: str  # the path of the Docker client
+    engine: str  # an address such as `unix:///var/run/docker.sock`
+    run: Runner = programs.run  # starts a program on the host
 
     def docker_command(self, *arguments: str) -> list[str]:
         """Return the command line that runs the Docker client against this host's engine."""

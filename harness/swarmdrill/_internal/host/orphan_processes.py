@@ -28,10 +28,9 @@ def terminate_marked_processes(mark: str) -> None:
         for pid, name in find_marked_processes(mark).items():
             if name != spared_program:
                 _signal_if_marked(pid, signal_number, mark)
+        what = message("the lab's processes exit")
         try:
-            wait_until(
-                message("the lab's processes exit"), partial(_poll_processes_gone, mark), timeout=EXIT_WAIT_SECONDS
-            )
+            wait_until(what, partial(_poll_processes_gone, mark), timeout=EXIT_WAIT_SECONDS)
         except ConditionNotMet as problem:
             last_error = problem
         else:

@@ -1,8 +1,7 @@
 """Read an `Observation` from a lab: the data that the checks judge a recovery by.
-The probe service is swarmdrill's own service with a task on every node, which tests service discovery. An eligible node
-is ready and active.
 
-Requests use swarmdrill's own socket, so they never start a stopped engine.
+The probe service is swarmdrill's own service with a task on every node, which tests service discovery. An eligible node
+is ready and active. Requests use swarmdrill's own socket, so they never start a stopped engine.
 """
 
 import secrets
@@ -72,10 +71,7 @@ cat "$state"/{identity.CERTIFICATE_FILE} 2>/dev/null || true
 
 
 def read_user_objects(manager: Machine) -> ClusterState:
-    """Read the swarm's objects, except swarmdrill's own. Raises ConditionNotMet.
-
-    The contents of configs and the values of environment variables are replaced by their HMACs.
-    """
+    """Read the user's objects, with HMACs for config contents and environment values. Raises ConditionNotMet."""
     with trace.hiding_command_output():
         state = read_cluster_state(manager.engine).without(_IGNORED_FIELDS)
     user_objects = (each for each in state.objects if not each.name.startswith(OWN_PREFIX))
@@ -108,11 +104,12 @@ class _MachineStatus:
 def _read_machine(machine: Machine) -> _MachineStatus:
     is_manager = machine.node.role == "manager"
     try:
-        before = time.time()
+        call_started_at = time.time()
         output = machine.shell.run_untraced(_HOST_SCRIPT)
-        clock, dockerd_status, wal_status, nested_state_path, certificate = output.split("\n", 4)
+        time_text, dockerd_status, wal_status, nested_state_path, certificate = output.split("\n", 4)
+        machine_time = float(time_text)
         # The offset is 0 if the machine's time lies between the start and the end of the call.
-        offset = float(clock) - min(max(float(clock), before), time.time())
+        offset = machine_time - min(max(machine_time, call_started_at), time.time())
         node_id = _parse_node_id(certificate)
         host = MachineReport(is_manager, running=dockerd_status == "0", node_id=node_id, nested=nested_state_path)
         view = read_manager_view(machine.engine) if is_manager and host.running else ManagerView(machine.name)
@@ -120,6 +117,15 @@ def _read_machine(machine: Machine) -> _MachineStatus:
         return _MachineStatus(MachineReport(is_manager, running=None, error=summarize_error(problem)))
     host = replace(host, leader=next((node.id for node in view.nodes if node.is_leader), ""), error=view.error)
     return _MachineStatus(host, view.nodes, offset, has_raft_log=wal_status == "0")
+
+
+def _find_leader(hosts: Mapping[str, MachineReport]) -> str:
+    """Return the machine to ask as the leader, or "". If several claim to lead, the one that most managers name."""
+    times_named_leader = Counter(host.leader for host in hosts.values() if host.leader)
+    self_declared = [name for name, host in hosts.items() if host.leader and host.leader == host.node_id]
+    # If a promoted worker leads, use any manager that knows it: managers forward every request to the leader.
+    candidates = self_declared or [name for name, host in hosts.items() if host.leader]
+    return max(candidates, key=lambda name: times_named_leader[hosts[name].leader], default="")
 
 
 @dataclass
@@ -131,7 +137,7 @@ class SchedulingTest:
     _is_created: bool = False
 
     def poll(self, manager: Machine, nodes: Mapping[str, str]) -> str:
-        """Advance the test. `nodes` has machine names by node id. Return what is missing, or "" on a pass."""
+        """Advance the test on `nodes` (machine names by node id). Return why it has not passed, or "" if it has."""
         if not nodes:
             return message("no node is ready and active")
         if nodes.keys() <= self._passed_nodes:
@@ -180,9 +186,8 @@ class Observer:
         probe_service: without one, `add_details` only compares the Raft logs.
         recreate_probe_service: create it again if it is missing, for procedures that recreate the swarm's objects.
         read_probes, read_data, read_registry: return the user's probe results, the data, and the registry's image ids.
-        read_unrestored: returns the managers that kept their state through a restore, and whether each was restarted.
+        read_unrestored_managers: returns those that kept their state through a restore, and whether each was restarted.
         read_only: skip the scheduling test, which creates a service.
-        tests_network: whether to test service discovery and traffic.
     """
 
     cluster: Cluster
@@ -197,8 +202,9 @@ class Observer:
     read_only: bool = False
     read_data: Callable[[Observation], DataState] = lambda _: DataState()
     read_registry: Callable[[], Mapping[str, str]] | None = None
-    tests_network: bool = field(default=True, kw_only=True)
+    tests_network: bool = field(default=True, kw_only=True)  # test service discovery and traffic
     _created_at: float = field(default_factory=time.time)  # taken as the time at which the action ended
+    # The latest readings of `observe_basics`, which `add_details` reuses.
     _machines: Mapping[str, _MachineStatus] = field(default_factory=dict)
     _running_containers: Sequence[Container] = ()
     _services: Sequence[Document] = ()
@@ -251,7 +257,7 @@ class Observer:
         return replace(result, unread=dict(self._read_errors))
 
     def _read_section(self, section: str, read: Callable[[], T]) -> T | None:
-        """Return `read()`, or None after recording why the section could not be read."""
+        """Return `read()`, or None after recording the error under `section`, usually a field of `Observation`."""
         try:
             return read()
         except (ConditionNotMet, LabBroken) as problem:
@@ -261,21 +267,18 @@ class Observer:
     def _read_membership(self) -> Observation:
         self._machines = self.cluster.on_each(_read_machine, self.cluster.machines)
         hosts = {name: each.report for name, each in self._machines.items()}
-        times_named_leader = Counter(host.leader for host in hosts.values() if host.leader)
-        self_declared = [name for name, host in hosts.items() if host.leader and host.leader == host.node_id]
-        # If a promoted worker leads, use any manager that knows it: managers forward every request to the leader.
-        candidates = self_declared or [name for name, host in hosts.items() if host.leader]
-        leader = max(candidates, key=lambda name: times_named_leader[hosts[name].leader], default="")
+        leader = _find_leader(hosts)
         nodes = self._machines[leader].nodes if leader else ()
         members = tuple(Member(n.id, n.hostname, n.state, n.availability, n.reachability) for n in nodes)
         ready_ids = {each.id for each in members if each.is_ready}
         for name, host in hosts.items():
             is_unready = bool(leader) and host.node_id not in ready_ids
-            is_missing = bool(host.error) if host.manager else is_unready
+            is_missing = bool(host.error) if host.manager else is_unready  # a manager is missing if it lists no nodes
             # Ask a missing node for its own swarm state, unless there is no leader: then the call blocks for seconds.
             if host.running and is_missing and not is_leaderless_error(host.error):
-                state = self._read_section(name, partial(swarm_state, self.cluster.machine(name).engine))
-                hosts[name] = replace(host, swarm=state.state, error=state.error or host.error) if state else host
+                swarm = self._read_section(name, partial(swarm_state, self.cluster.machine(name).engine))
+                if swarm:
+                    hosts[name] = replace(host, swarm=swarm.state, error=swarm.error or host.error)
         return Observation(hosts, leader, members if leader else None, has_ipvs=self._has_ipvs)
 
     @cached_property
@@ -314,9 +317,9 @@ class Observer:
         eligible = self.cluster.of_machines([*map(self.cluster.machine, observation.eligible_machines)])
         # A short-lived task can exit in the middle of a test.
         long_running = (each for each in observation.services.values() if not each.completed)
-        stable_ids = {task.id for each in long_running for task in stable_tasks(each, min_seconds=0)}
-        stable = (each for each in self._running_containers if each.task_id in stable_ids)
-        running = [each for each in stable if each.machine in observation.eligible_machines]
+        stable_task_ids = {task.id for service in long_running for task in stable_tasks(service, min_seconds=0)}
+        stable_containers = (each for each in self._running_containers if each.task_id in stable_task_ids)
+        running = [each for each in stable_containers if each.machine in observation.eligible_machines]
         can_test = self.tests_network and probe.name in observation.services
         discovery = self._read_section("discovery", partial(probe.find_dns_problems, eligible)) if can_test else None
         contents = self._read_section("contents", partial(hash_mounted_files, eligible, running, self._tasks))
@@ -341,9 +344,9 @@ class Observer:
         Managers that are stopped, have no log or are in no member list are skipped: they are lost, not diverged.
         """
         manager_ids = {node.id for each in self._machines.values() for node in each.nodes if node.reachability}
-        in_swarm = {name: host for name, host in observation.hosts.items() if not host.is_outside_swarm}
-        names = [name for name, host in in_swarm.items() if host.node_id in manager_ids]
-        managers = [self.cluster.machine(name) for name in names if self._machines[name].has_raft_log]
+        hosts_in_swarm = {name: host for name, host in observation.hosts.items() if not host.is_outside_swarm}
+        manager_names = [name for name, host in hosts_in_swarm.items() if host.node_id in manager_ids]
+        managers = [self.cluster.machine(name) for name in manager_names if self._machines[name].has_raft_log]
         if len(managers) < 2:
             return ""
         comparison = raft_logs.compare_logs(self.cluster, self.cluster.machine(observation.leader), managers)

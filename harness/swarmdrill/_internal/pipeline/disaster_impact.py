@@ -67,10 +67,7 @@ def find_state_source(
     managers_with_log: set[str],
     restore_started_at: float,
 ) -> Literal["untouched", "backup", "unknown"]:
-    """Return where the state after a restore came from: "backup", "untouched" or "unknown".
-
-    `managers_with_log` names the managers that already had a Raft log when they started.
-    """
+    """Return where the restored state came from. `managers_with_log` already had a Raft log when they started."""
     if impact is StateImpact.UNTOUCHED:
         return "untouched"
     backup_ended = context.journal.backups[-1].ended_at
@@ -80,9 +77,11 @@ def find_state_source(
     later_marks = {each.name for each in writes_since_backup if each.acknowledged_at < restore_started_at}
     is_rewound = observation.marks is not None and bool(later_marks) and later_marks.isdisjoint(observation.marks)
     # A replacement manager can get the old node id only from the backup: rejoining would give it a new one.
+    hosts_before = baseline.seen.hosts
     has_old_id = any(
-        observation.hosts[name].node_id == baseline.seen.hosts[baseline.old_name(name)].node_id
+        observation.hosts[name].node_id == hosts_before[baseline.old_name(name)].node_id
         for name in context.roles.replacement_names & managers_with_log
     )
     is_from_backup = impact is StateImpact.DESTROYED or is_rewound or has_old_id
+    # A procedure that recreates the objects, with new ids, does not restore the state itself.
     return "backup" if context.requires_same_ids and is_from_backup else "unknown"

@@ -38,8 +38,9 @@ class RecoveryTimes:
     def record(self, baseline: Baseline, observation: Observation) -> None:
         """Check each phase against `observation`, and note the time of those that have just finished."""
         self.problems = {}
-        self._discovery_seen_failing |= bool(observation.discovery)
-        if any(each.is_listed and baseline.data.destroyed_copies(each) for each in baseline.data.stores):
+        self._discovery_seen_failing |= bool(observation.discovery)  # it holds the problem found, if any
+        required_stores = (store for store in baseline.data.stores if store.is_listed)  # those under `data:`
+        if any(baseline.data.destroyed_copies(store) for store in required_stores):
             self._record_data_restore(baseline, observation)
         for name, phase_checks in _PHASES.items():
             if checks.check_probes in phase_checks and observation.probes == {}:  # the drill has no probes
@@ -48,9 +49,10 @@ class RecoveryTimes:
             if checks.check_discovery in phase_checks and not self._discovery_seen_failing:
                 continue
             # Use stable_seconds=0, so that the wait for stable tasks is not counted as recovery time.
-            if problems := checks.assess(replace(baseline, stable_seconds=0), observation, phase_checks).problems:
+            problems = checks.assess(replace(baseline, stable_seconds=0), observation, phase_checks).problems
+            if problems:
                 self.problems[str(name)] = join_messages(problems)
-            elif all(span.what != name for span in self.spans):
+            elif all(span.what != name for span in self.spans):  # the phase has just finished
                 began = self.spans[-1].ended if self.spans else self.began
                 self.spans.append(Span(name, began, ended=time.time()))
 

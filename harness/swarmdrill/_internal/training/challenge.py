@@ -158,9 +158,8 @@ def load_challenge(name: str) -> Challenge:
     if file.parent.is_dir() and not file.is_file():
         raise UsageProblem(message("the folder {folder} has no {file}", folder=file.parent, file=FILE))
     if not file.is_file():
-        raise UsageProblem(
-            message("unknown challenge {name}; available: {names:,}", name=name, names=list_challenges())
-        )
+        problem = message("unknown challenge {name}; available: {names:,}", name=name, names=list_challenges())
+        raise UsageProblem(problem)
     document = read_yaml(file)
     challenge = validate_yaml(document, Challenge, (BilingualText, TrainingStep, ChallengeLab))
     for path, text in _find_inconsistencies(challenge):

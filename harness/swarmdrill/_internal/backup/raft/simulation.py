@@ -50,7 +50,7 @@ class RestoreCase:
         entries = [Entry(1, f"before the backup: {number}") for number in range(self.entries_per_term)]
         first_new_term = 2 + self.failed_elections
         for term in range(first_new_term, first_new_term + self.elections):
-            entries += [Entry(term), *self._entries_written_in(term)]
+            entries += [Entry(term), *self._entries_written_in(term)]  # a new leader first appends an empty entry
         if not self.elections:  # the backup's leader kept writing
             entries += self._entries_written_in(1)
         return tuple(entries)
@@ -59,15 +59,16 @@ class RestoreCase:
         return [Entry(term, f"after the backup, term {term}: {number}") for number in range(self.entries_per_term)]
 
     def start_delays(self) -> dict[str, float]:
-        """Return each manager's start delay in seconds, from `head_start_seconds`."""
-        head_start = self.head_start_seconds
+        """Return each manager's start delay in seconds. The lowest-numbered managers are the restored ones."""
+        restored_delay = max(self.head_start_seconds, 0.0)
+        others_delay = max(-self.head_start_seconds, 0.0)
         return {
-            f"manager{number}": max(head_start if number <= self.restored else -head_start, 0.0)
+            f"manager{number}": restored_delay if number <= self.restored else others_delay
             for number in range(1, self.managers + 1)
         }
 
     def log_positions(self) -> dict[str, LogPosition]:
-        """Return each manager's log position. The lowest-numbered managers are the restored ones."""
+        """Return each manager's log position: a backup's on the restored ones, and the newest on the others."""
         term = 1 + self.elections + self.failed_elections
         logs = {}
         for number in range(1, self.managers + 1):
@@ -134,7 +135,7 @@ def _read_outcome(cluster: SimulatedCluster, entries: Sequence[Entry], logs: Map
     leader_log = cluster.replicas[leader].log
     fates = [classify_log(leader_log, replica.log) for replica in cluster.replicas.values()]
     fates += [ReplicaFate.PANIC] * len(cluster.panic_messages)
-    if leader_log.commit_index < leader_log.last_index:
+    if leader_log.commit_index < leader_log.last_index:  # the leader cannot commit its entries
         fates.append(ReplicaFate.STUCK)
     # Each state contains the earlier ones, so the winner is the longest that is a prefix of the leader's log.
     leader_entries = leader_log.entries_from()
@@ -146,7 +147,8 @@ def _read_outcome(cluster: SimulatedCluster, entries: Sequence[Entry], logs: Map
 def classify_log(leader_log: ReplicatedLog, follower_log: ReplicatedLog) -> ReplicaFate:
     """Compare a manager's log with the leader's, after replication has had time to finish."""
     pairs = zip(leader_log.entries_from(), follower_log.entries_from(), strict=False)
-    conflicts = [(ours, theirs) for ours, theirs in pairs if ours != theirs]
-    if any(ours.term == theirs.term for ours, theirs in conflicts):
+    conflicts = [(leader_entry, entry) for leader_entry, entry in pairs if leader_entry != entry]
+    if any(leader_entry.term == entry.term for leader_entry, entry in conflicts):
         return ReplicaFate.DIVERGED  # Raft compares only index and term, so it never notices this conflict
-    return ReplicaFate.FROZEN if conflicts or leader_log.last_index != follower_log.last_index else ReplicaFate.ALIKE
+    has_stopped_replicating = bool(conflicts) or leader_log.last_index != follower_log.last_index
+    return ReplicaFate.FROZEN if has_stopped_replicating else ReplicaFate.ALIKE

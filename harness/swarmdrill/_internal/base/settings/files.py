@@ -27,8 +27,7 @@ _CONFIG_FILES = {
 def ini_lookup(directory: Path | None = None) -> Callable[[str], str | None]:
     """Return a key lookup for the file that pytest would use in `directory`, by default the project directory.
 
-    Like pytest, it uses only the first file with a pytest section, searching upwards. Raises UsageProblem if that file
-    is unreadable.
+    It uses only the first file with a pytest section, searching upwards. Raises UsageProblem if that one is unreadable.
     """
     start = directory or locations.project_directory()
 

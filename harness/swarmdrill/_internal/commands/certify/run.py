@@ -51,15 +51,13 @@ _STATE_SURVIVES = (Disaster.STACK_REMOVED, Disaster.SECRETS_REMOVED, Disaster.BA
 
 
 def run_drill(request: DrillRequest, disaster: DisasterName, cluster: Cluster, client: Machine) -> DrillOutcome:
-    """Run the drill for one disaster. The machines cannot be reused afterwards. Raises UsageProblem if the stack or a
-    preparation step fails.
-    """
+    """Run one drill; its machines cannot be reused. Raises UsageProblem if the stack or a preparation step fails."""
     began = time.time()
     context = DrillContext.create(request, cluster, client)
     # Start with empty results, so that a drill that stops early still has an outcome.
     deployment = Deployment(context)
     measurements = Costs()
-    disaster_began = 0.0
+    disaster_began = 0.0  # Unix time; 0 until then
     engine_activity: backup_checks.EngineActivity = {}
     try:
         deployment = deploy_workload(context, probe_restarts_last=True)
@@ -108,7 +106,7 @@ def _cause_disaster(context: DrillContext, disaster: DisasterName, restore_point
 def _restore(
     deployment: Deployment, disaster: DisasterName, restore_point: restore.RestorePoint
 ) -> restore.RestoreResult:
-    reported = restore.failure_keys_blamed_on_backups(deployment.context.journal)
+    reported = restore.failure_keys_blamed_on_backups(deployment.context.journal)  # not to be reported again
     state_survives = disaster in _STATE_SURVIVES
     return restore.run_restore(
         deployment, restore_point, managers_run_newer_state=state_survives, disaster=disaster, reported_keys=reported
@@ -145,7 +143,8 @@ def _record_abort(context: DrillContext, problem: ConditionNotMet | LabBroken, *
         text = message("unreachable since `{line}`", line=command_by_machine[name])
         journal.findings.append(Reason(Cause.NODES_LOST, text, name))
     reachable = cluster.of_machines([machine for machine in cluster.machines if machine.name not in lost_machines])
-    if not lost_machines and isinstance(problem, ConditionNotMet) and step_runs and not current_leader(reachable):
+    wait_failed_after_steps = isinstance(problem, ConditionNotMet) and bool(step_runs)
+    if wait_failed_after_steps and not lost_machines and not current_leader(reachable):
         journal.findings.append(Reason(Cause.NO_LEADER, summarize_error(problem)))
     else:
         journal.unknown_causes.append(doubt)
@@ -212,7 +211,7 @@ def _build_outcome(
     """Reach the verdict from the findings and doubts, and store it with its evidence and measurements."""
     context = deployment.context
     journal, checkpoints = context.journal, context.journal.checkpoints
-    unproven = [*find_unproven_data(checkpoints)]
+    unproven = [*find_unproven_data(checkpoints)]  # warnings on destroyed data whose restore could not be confirmed
     findings = [
         *downgrade_disproved_findings(journal.findings, checkpoints),
         *find_unlisted_losses(checkpoints),
@@ -224,6 +223,7 @@ def _build_outcome(
         doubts.append(message("Strict mode requires evidence for {names:,}", names=[each.subject for each in unproven]))
     evidence = EvidenceCollector(context, read_engine_logs(context.cluster), engine_activity)
     backup_flaws = tuple(each.cause for each in journal.findings if each.cause in BACKUP_FLAWS)
+    # An inherent cause, such as a cold backup's loss of quorum, is expected and needs no step output to explain it.
     needs_explanation = doubts or any(each.cause not in INHERENT_CAUSES for each in findings)
     return DrillOutcome(
         disaster=disaster,

@@ -1,4 +1,8 @@
-"""Find which restored services run in the lab, and why the others do not. This never fails a backup."""
+"""Find which restored services run in the lab, and why the others do not. This never fails a backup.
+
+The lab's machines take over the identities of some backed-up nodes: `restored_node_ids`. An idle service has no
+running task. A stand-in is the lab's own image, which a service runs if its real image is missing.
+"""
 
 import json
 import shlex
@@ -53,7 +57,7 @@ _TASKS_ENDPOINT = replace(
 def find_startup_blockers(
     cluster: Cluster, manager: Machine, objects: Sequence[StoredObject], restored_node_ids: Collection[str]
 ) -> dict[str, list[UnmetRequirement]]:
-    """Return why each service cannot start, by id."""
+    """Return each service's requirements that the lab does not meet, by id. `objects` are those in the backup."""
     services = _wait_for_listing(cluster, manager, _SERVICE_NEEDS_ENDPOINT)
     needs = {row["ID"]: requirements.ServiceNeeds(**json.loads(row["Needs"])) for row in services}
     listed_nodes = _wait_for_listing(cluster, manager, _NODE_TRAITS_ENDPOINT)
@@ -77,6 +81,7 @@ def _try_listing(manager: Machine, endpoint: ListEndpoint) -> Answer[Sequence[Ro
 
 
 def _read_resources(machine: Machine, paths: Sequence[str]) -> NodeResources:
+    """Return the machine's resources according to `docker info`, and those of `paths` that exist on it."""
     fields = ",".join(f"{{{{json .{name}}}}}" for name in ("OSType", "Architecture", "Plugins", "NCPU", "MemTotal"))
     answer = machine.engine.docker("info", "--format", f"[{fields}]", why=_WHY).or_raise()
     system, architecture, plugins, cpus, memory = json.loads(answer)
@@ -94,7 +99,7 @@ class ServiceStartup:
     """
 
     name_by_id: Mapping[str, str]
-    stand_in_service_ids: Collection[str]  # these run a stand-in (the lab's own image), because theirs is missing
+    stand_in_service_ids: Collection[str]
     restored_node_ids: Collection[str]
     stale_task_ids: Collection[str]  # the tasks stored in the backup
     _tasks: Sequence[Row] | None = field(default=None, init=False)
@@ -102,10 +107,7 @@ class ServiceStartup:
     _task_ids_with_container: Collection[str] = field(default=(), init=False)
 
     def find_idle_services(self, cluster: Cluster, manager: Machine) -> dict[str, UnmetRequirement]:
-        """Return why each idle service has no task, by id. Waits up to 60 s (scaled) for those that can start.
-
-        Raises ConditionNotMet if the manager never lists the tasks.
-        """
+        """Wait, then return why each idle service has no task, by id. Raises ConditionNotMet if no listing succeeds."""
         what = message("every service runs a task")
         try:
             cluster.wait(what, lambda: self._poll_startup(cluster, manager), seconds=STARTUP_TIMEOUT_SECONDS)
@@ -113,8 +115,10 @@ class ServiceStartup:
         except ConditionNotMet:
             if self._tasks is None:
                 raise
-        idle = (each for each in self.name_by_id if not self._is_running(each))
-        return {each: self._permanent_failure(each) or self._latest_problem(each) for each in idle}
+        return {id_: self._find_permanent_failure(id_) or self._find_latest_problem(id_) for id_ in self._idle_ids()}
+
+    def _idle_ids(self) -> list[str]:
+        return [service_id for service_id in self.name_by_id if not self._is_running(service_id)]
 
     def _poll_startup(self, cluster: Cluster, manager: Machine) -> Answer[Message]:
         answer = _try_listing(manager, _TASKS_ENDPOINT)
@@ -123,8 +127,8 @@ class ServiceStartup:
         self._tasks = answer.value
         containers = cluster.on_each(list_task_containers, cluster.managers).values()
         self._task_ids_with_container = {each.task_id for on_node in containers for each in on_node}
-        idle = (each for each in self.name_by_id if not self._is_running(each))
-        if pending := [self.name_by_id[each] for each in idle if not self._permanent_failure(each)]:
+        pending = [self.name_by_id[id_] for id_ in self._idle_ids() if not self._find_permanent_failure(id_)]
+        if pending:
             return NotYet(message("not running: {names:,}", names=pending))
         return Done(message("each service is running or cannot start"))
 
@@ -140,7 +144,7 @@ class ServiceStartup:
         with_container = (task for task in own if task["ID"] in self._task_ids_with_container)
         return any(task["CurrentState"] == task["DesiredState"] == "Running" for task in with_container)
 
-    def _permanent_failure(self, service_id: str) -> UnmetRequirement | None:
+    def _find_permanent_failure(self, service_id: str) -> UnmetRequirement | None:
         """Return a task's failure if a retry would fail the same way."""
         for task in self._new_tasks(service_id):
             error = task["Error"]
@@ -154,7 +158,7 @@ class ServiceStartup:
                 return UnmetRequirement(RequirementKind.OTHER, error)
         return None
 
-    def _latest_problem(self, service_id: str) -> UnmetRequirement:
+    def _find_latest_problem(self, service_id: str) -> UnmetRequirement:
         tasks = self._new_tasks(service_id)
         # A task is starting until its health check passes.
         if service_id in self.stand_in_service_ids and any(task["CurrentState"] == "Starting" for task in tasks):

@@ -102,7 +102,6 @@ class Cluster:
         return self.of_machines(machines)
 
     def of_machines(self, machines: Sequence[Machine]) -> "Cluster":
-        """Return a cluster of only these machines."""
         return Cluster(
             machines,
             self.clock,
@@ -165,7 +164,6 @@ class Cluster:
         return require_stable(what, condition, seconds=seconds, clock=self.clock)
 
     def on_each(self, action: Callable[[Machine], T], machines: Sequence[Machine]) -> dict[str, T]:
-        """Run `action` on all `machines` in parallel. See `parallel.on_each`."""
         return on_each(action, machines)
 
     def mark_logs(self, machines: Sequence[Machine] | None = None) -> LogMark:
@@ -208,7 +206,7 @@ class Cluster:
         return self.managers_leader_first()[1:]  # the first one is the leader
 
     def change_leader(self) -> None:
-        """Stop the leader's engine until the others elect a new leader, then start it and wait until all are ready.
+        """Stop the leader's engine until another is elected, then start it and wait until all nodes are ready.
 
         Raises ConditionNotMet if no leader is elected within 120 s (scaled).
         """
@@ -230,10 +228,7 @@ class Cluster:
         return NotYet(join_messages(view.describe() for view in views))
 
     def wait_ready(self, seconds: float = READY_SECONDS) -> None:
-        """Wait until every manager reports all nodes ready and all managers reachable.
-
-        Raises ConditionNotMet with every manager's view after `seconds` (scaled).
-        """
+        """Wait until all managers see all nodes ready and reachable. Raises ConditionNotMet on timeout (scaled)."""
         what = message("every manager sees all nodes ready")
         self.wait(what, self._poll_all_ready, seconds=seconds, last_words=self.describe_views)
 
@@ -246,10 +241,9 @@ class Cluster:
         return Done(None) if all(map(is_ready, views)) else NotYet(join_messages(view.describe() for view in views))
 
     def wait_engines(self, machines: Sequence[Machine]) -> None:
-        """Wait until the engines of `machines` answer and have the workload image. Configure new ones.
+        """Wait until the engines of `machines` answer and have the workload image. Apply `daemon_json` to new ones.
 
-        An engine is configured by applying `daemon_json`. Raises ConditionNotMet with the last error and the end of the
-        engine's log after 180 s (scaled).
+        Raises ConditionNotMet with the last error and the end of the engine's log after 180 s (scaled).
         """
 
         def wait_and_configure(machine: Machine) -> None:
@@ -265,7 +259,6 @@ class Cluster:
         self.on_each(wait_and_configure, machines)
 
     def _poll_engine_ready(self, machine: Machine) -> Answer[None]:
-        """Return `Done` once the engine answers and, if the lab preloads it, has the workload image."""
         engine = machine.engine
         why = message("check that Docker answers")
         try:

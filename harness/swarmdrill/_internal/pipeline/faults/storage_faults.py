@@ -23,10 +23,12 @@ from swarmdrill._internal.pipeline.faults.destinations import DestinationKind, D
 from swarmdrill._internal.pipeline.faults.injection import Injection, Injector, NotApplicable
 
 _PAGE_BYTES = 4096
-# Room for a lock file and a log, so that the backup gets as far as its data. A smaller backup gets no room at all.
-_ROOM_BYTES, _SMALL_BACKUP_BYTES = 2 * _PAGE_BYTES, 16 * _PAGE_BYTES
-# An overlay sends every write to a tiny tmpfs, in which deleting an old backup frees no space. The existing files
-# are copied to the node's disk first, because Linux allows no further overlay on top of a container node's root.
+# Room for a lock file and a log, so that the backup gets as far as its data. A small backup gets no room at all.
+_ROOM_BYTES = 2 * _PAGE_BYTES
+_SMALL_BACKUP_BYTES = 16 * _PAGE_BYTES
+# The scripts below act on `$path`. An overlay sends every write to a tmpfs (upper layer) with `$room` free bytes, in
+# which deleting an old backup frees no space. The existing files are copied to the node's disk (lower layer) first,
+# because Linux allows no further overlay on top of a container node's root.
 _LOWER, _UPPER = "/var/lib/swarmdrill-engine/full", "/run/swarmdrill-full"
 _MOUNT_FULL_OVERLAY = f"""set -e
 mkdir -p {_LOWER} {_UPPER}
@@ -53,14 +55,15 @@ _Directories = Mapping[Machine, Sequence[str]]
 class _MountTargets(NamedTuple):
     directories: _Directories  # the backup directories over which a fault can mount a file system
     skip_reasons: Sequence[Message]  # the reasons why it cannot do so for the others
-    covers_all_destinations: bool
+    covers_all_destinations: bool  # the backup has nowhere else to write
 
 
 def plan_full_destinations(
     context: DrillContext, destinations: Destinations, last_backup_files: Sequence[StoredFile]
 ) -> list[Injector]:
     """Return the injectors that fill each destination. Raises NotApplicable."""
-    free_bytes = _ROOM_BYTES if max((each.size for each in last_backup_files), default=0) > _SMALL_BACKUP_BYTES else 0
+    largest_file_bytes = max((each.size for each in last_backup_files), default=0)
+    free_bytes = _ROOM_BYTES if largest_file_bytes > _SMALL_BACKUP_BYTES else 0
     injectors: list[Injector] = []
     for kind in _destination_kinds(destinations):
         if kind == "s3":
@@ -87,7 +90,7 @@ def plan_unavailable_destinations(context: DrillContext, destinations: Destinati
     return injectors
 
 
-def _raise_not_applicable(reason: Message) -> NoReturn:
+def _raise_not_applicable(reason: Message) -> NoReturn:  # with `reason` bound, an injector that only reports a skip
     raise NotApplicable(reason)
 
 
@@ -161,13 +164,13 @@ def _mount_over(directories: _Directories, mount: str, expected_error: str) -> I
 
 @contextmanager
 def _fill_directories(destinations: Destinations, targets: _MountTargets, free_bytes: int) -> Iterator[Injection]:
-    before = destinations.list_files()
+    files_before = destinations.list_files()
     mount_script = f"room={free_bytes}\n{_MOUNT_FULL_OVERLAY}"
     with _mount_over(targets.directories, mount_script, expected_error="No space left on device") as places:
         effect = message("A test write to {places:;} failed: no space left on device", places=places)
         yield Injection(effect, blocks_every_write=targets.covers_all_destinations)
-        listing = destinations.list_files()
-        left_behind = destinations.save(listing) if listing != before else None
+        files_after = destinations.list_files()
+        left_behind = destinations.save(files_after) if files_after != files_before else None
     if left_behind:  # unmounting discarded what the backup wrote, which a real disk would keep
         destinations.put_back(left_behind)
         left_behind.delete_archives()

@@ -22,7 +22,6 @@ def shipped_durations(provider: str) -> Mapping[str, float]:
 
 
 def generate_durations_json(runs_dir: Path) -> str:
-    """Generate the content of `DURATIONS_FILE` from the runs in `runs_dir`."""
     by_provider = {}
     for provider in PROVIDERS:
         durations = longest_seconds([runs_dir], provider)

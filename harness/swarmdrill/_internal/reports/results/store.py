@@ -24,10 +24,14 @@ def load_ledger(directories: Iterable[Path]) -> tuple[ledger.LedgerEntry, ...]:
     """Load the runs, oldest first, and mark each result as current or outdated. Raises UsageProblem for a bad file."""
     run_dirs = list(directories)
     runs_by_path = {path: read_run(path) for directory in run_dirs for path in sorted(directory.glob("*.json"))}
-    # Committed runs have only built-in scenarios. Local runs may have users' own, whose sources are not available.
+    # A result is current while its scenario keeps its revision number or source digest. The sources of users' own
+    # scenarios, which only local runs have, are not available, so their newest run counts as current.
     local_runs = [each for path, each in runs_by_path.items() if path.parent != COMMITTED_RUNS]
     digests = {**ledger.newest_digests(local_runs), **source_digests.current_digests()}
     revisions = {**ledger.newest_revisions(local_runs), **source_digests.builtin_revisions()}
-    commits = {commit: each for directory in run_dirs for commit, each in ledger.read_commit_digests(directory).items()}
+    digests_by_commit: dict[str, dict[str, str]] = {}  # for the earliest runs, which stored only their commit
+    for directory in run_dirs:
+        digests_by_commit |= ledger.read_commit_digests(directory)
     claim_texts = {id_: claim.text for id_, claim in all_claims().items()}
-    return ledger.classify_runs(runs_by_path.values(), ledger.CurrentSources(digests, commits, claim_texts, revisions))
+    current_sources = ledger.CurrentSources(digests, digests_by_commit, claim_texts, revisions)
+    return ledger.classify_runs(runs_by_path.values(), current_sources)

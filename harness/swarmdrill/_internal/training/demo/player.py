@@ -65,7 +65,7 @@ class PageCursor:
         return is_option
 
     def render_page(self, page_index: int, width: int) -> list[str]:
-        """Return the lines of the page at index `page_index`. An answer page also says whether the viewer was right."""
+        """Return the lines of a page. An answer page also says whether the viewer was right."""
         page = self.pages[page_index]
         choice = None
         for earlier_index, earlier in enumerate(self.pages[:page_index]):

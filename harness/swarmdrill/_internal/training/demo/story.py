@@ -67,10 +67,7 @@ class Story(BaseModel):
 
 @cache
 def load_story(scenario: str) -> Story | None:
-    """Return the story for a scenario's name, such as `restore-one[leader]`, with the questions of that case.
-
-    Returns None if the scenario has no story. Raises UsageProblem if its file is invalid.
-    """
+    """Return the story and questions for a name such as `restore-one[leader]`. Raises UsageProblem for a bad file."""
     scenario_id = scenario_id_of(scenario)
     file = next((each for each in STORIES_DIR.glob("*.yaml") if each.stem == scenario_id), None)
     if file is None:

@@ -13,8 +13,7 @@ from swarmdrill._internal.pipeline import signature
 def find_key_directory(settings: Settings) -> Path:
     """Return the work directory whose key signed the project's newest certificate, else the current one.
 
-    The work directory can change, for example when the project gets its own `.swarmdrill`, or when swarmdrill runs from
-    a clone instead of a package. New certificates are then still signed with the same key as the earlier ones.
+    This keeps the key when the work directory changes: with a new `.swarmdrill`, or a clone instead of a package.
     """
     envelope = _newest_envelope(settings.reports_dir)
     for directory in locations.search_directories(settings.state_dir):

@@ -76,17 +76,18 @@ class _VariableRestorer:
 def _external_entry(need: Need, restorer: _VariableRestorer) -> str:
     """Return the need's entry in `external`. It keeps variables and relative paths, so that it works on other hosts."""
     source_texts = [text for each in need.stack.sources for text in each.texts_under(need.key_path)]
-    if need.kind not in ("binds", "files"):
+    if need.kind not in ("binds", "files"):  # a Docker object: spell its name as the stack file does
         spellings = (text for text in source_texts if interpolate(text, need.stack.variables) == need.name)
         return next(spellings, restorer.uninterpolate(need.name, need.key_path))
     entry = binds.path_to_entry(need.name, Path())
-    if entry.startswith("/") and any(text.startswith(".") and ".." in text for text in source_texts):
+    is_written_relative_to_parent = any(text.startswith(".") and ".." in text for text in source_texts)
+    if entry.startswith("/") and is_written_relative_to_parent:  # outside the project, such as ../shared
         entry = os.path.relpath(entry)
     if need.kind == "binds":
         entry = binds.bind_entry(entry, need.mount_target, Path())
         if template := _path_with_unset_variable(need, source_texts):
-            return f"{template}/" if entry.endswith("/") else template
-    return restorer.uninterpolate(entry, need.key_path[:3])  # such as services, NAME, volumes
+            return f"{template}/" if entry.endswith("/") else template  # a directory's entry ends in a slash
+    return restorer.uninterpolate(entry, need.key_path[:3])  # such as ("services", NAME, "volumes")
 
 
 def _bind_data_section(stacks: Mapping[str, ResolvedStack], restorer: _VariableRestorer) -> dict[str, list[str]]:
@@ -151,7 +152,7 @@ def _in_deployment_order(stacks: Mapping[str, ResolvedStack]) -> dict[str, Resol
     ordered: dict[str, ResolvedStack] = {}
     while remaining := [name for name in stacks if name not in ordered]:
         ready = (name for name in remaining if not any(needs[name] & created_objects[other] for other in remaining))
-        name = next(ready, remaining[0])
+        name = next(ready, remaining[0])  # none is ready if the stacks depend on each other in a cycle
         ordered[name] = stacks[name]
     return ordered
 
@@ -167,6 +168,7 @@ def _stacks_section(stacks: Mapping[str, ResolvedStack]) -> dict[str, Any]:
 
 
 def _lab_section(stacks: Mapping[str, ResolvedStack], restorer: _VariableRestorer) -> dict[str, Any]:
+    """Return `lab`: enough nodes, with the right labels, to satisfy the services' placement constraints."""
     services = (each for stack in stacks.values() for each in stack.services.values())
     nodes = placement.design_lab(services, managers=_DEFAULT_MANAGERS, workers=0)
     # The last character of a node's name is its number, as in `worker2`.
@@ -180,20 +182,19 @@ def _lab_section(stacks: Mapping[str, ResolvedStack], restorer: _VariableRestore
 
     declared = {name: placement.to_node_entry(node).model_dump(exclude_defaults=True) for name, node in nodes.items()}
     odd_managers = managers if managers % 2 else managers + 1
-    lab = {
-        "network": "isolated",
-        "managers": odd_managers if managers > _DEFAULT_MANAGERS else None,
-        "workers": workers,
-        "nodes": {
-            name: {key: with_variables(each) for key, each in node.items()} for name, node in declared.items() if node
-        },
-    }
+    node_entries = {}
+    for name, node in declared.items():
+        if node:
+            node_entries[name] = {key: with_variables(value) for key, value in node.items()}
+    manager_count = odd_managers if managers > _DEFAULT_MANAGERS else None
+    lab = {"network": "isolated", "managers": manager_count, "workers": workers, "nodes": node_entries}
     return {key: value for key, value in lab.items() if value}  # an omitted key gets its default
 
 
 def _add_probes(draft: Draft, stack: ResolvedStack, restorer: _VariableRestorer) -> None:
+    """Add a probe for each published TCP port of the long-running services, or a note on why a port has none."""
     probes = draft.sections["probes"]
-    probe_keys = {tuple(each.items()) for each in probes}
+    probe_keys = {tuple(each.items()) for each in probes}  # hashable copies, to skip duplicates
     for name, service in stack.services.items():
         ports = [each for each in service.get("ports") or () if each.get("published") not in (None, 0, SSH_PORT)]
         ports = [each for each in ports if each.get("protocol", "tcp") == "tcp"]

@@ -70,10 +70,7 @@ def spec_without_tasks(service: Document) -> Spec:
 
 
 def adapt_spec(service: Document, lab: LabResources) -> tuple[Spec, list[Message]]:
-    """Return a spec that the lab can run, and notes on what was dropped.
-
-    Applying the spec restarts all tasks. The notes omit values, which may be secret.
-    """
+    """Return a spec for the lab that restarts all tasks, and notes on what was dropped, without any secret values."""
     spec: Spec = deepcopy(service["Spec"])
     task = spec["TaskTemplate"]
     spec["UpdateConfig"] = dict(_UPDATE_ALL_AT_ONCE)

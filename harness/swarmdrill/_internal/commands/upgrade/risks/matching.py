@@ -1,7 +1,8 @@
 """Match the rules on known upgrade risks against swarms and daemon.json, and report the results as preflight checks.
 
 A subject is what a rule is tested on: a service, network, volume, daemon or the whole swarm. A source is where the
-subjects were read, such as a backup. Each test gives True, False or None (undetermined).
+subjects were read, such as a backup. Each test gives True, False or None (undetermined). A rule's `when`
+selects subjects, its `unless` exempts some, and its `certain` says that a match is an error instead of a warning.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -50,7 +51,8 @@ def check_risks(
     `previous_version` is the version before this step of the upgrade; by default, what the nodes run.
     """
     min_api = effective_min_api(rule_set.default_min_api(target_version), target_version, daemon_config or {})
-    config_values = {"config": [*(daemon_config or ())], **config_attributes(daemon_config or {})}
+    config_keys = list(daemon_config or ())
+    config_values = {"config": config_keys, **config_attributes(daemon_config or {})}
     readable = [each for each in swarms if not each.is_unreadable]
     # A Compose file and daemon.json have no nodes, so they borrow those of another source.
     known_nodes = next((each.nodes for each in readable if each.nodes), ())
@@ -82,9 +84,10 @@ def check_risks(
         yield Check(KNOWN_RISKS_CHECK_ID, CheckResult.UNKNOWN, text, source=engine)
     if not readable:
         swarm_checks = match_rules([whole_swarm_subject()], source=engine, nodes=(), config=config_values)
-        yield from (each for each in swarm_checks if each.risk)
+        yield from (each for each in swarm_checks if each.risk)  # omit "no known risk": too little was checked
         yield _services_not_checked(rule_set, target_version)
-    if disabled := [name for name, rule in rule_set.rules.items() if not rule.when]:
+    disabled = [name for name, rule in rule_set.rules.items() if not rule.when]
+    if disabled:
         text = message("disabled rules: {names:,}", names=disabled)
         yield Check(KNOWN_RISKS_CHECK_ID, CheckResult.UNKNOWN, text, source=engine)
     yield from _check_coverage(rule_set, target_version)
@@ -125,6 +128,7 @@ def _check_coverage(rule_set: RuleSet, target_version: str) -> Iterator[Check]:
 def _check_source(
     rule_set: RuleSet, target: str, subjects: Iterable[Subject], shared_attributes: Mapping[str, Value], source: str
 ) -> list[Check]:
+    """Return the matches of all rules in one source, or a pass if there are none and the rules cover the target."""
     full_subjects = [
         replace(each, attributes={**shared_attributes, **each.attributes, "name": each.name}) for each in subjects
     ]
@@ -136,10 +140,7 @@ def _check_source(
 
 
 def _check_rule(rule: Rule, target: str, subjects: Sequence[Subject], source: str) -> Iterator[Check]:
-    """Yield an error for the subjects that certainly match the rule, and a warning for the others that may.
-
-    A match is certain if the target is in range, `when` and `certain` are True, and `unless` is False.
-    """
+    """Yield an error for the subjects that certainly match the rule, and a warning for the others that may."""
     in_range = matches(target, rule.versions)
     if in_range is False:
         return
@@ -149,7 +150,8 @@ def _check_rule(rule: Rule, target: str, subjects: Sequence[Subject], source: st
         applies, exempt = _condition_holds(rule.when, subject), _condition_holds(rule.unless, subject)
         if applies is False or exempt:
             continue
-        if in_range and applies and exempt is False and _condition_holds(rule.certain, subject):
+        is_determined = in_range and applies and exempt is False  # none of them is None
+        if is_determined and _condition_holds(rule.certain, subject):
             certain.append(subject.name)
         else:
             possible.setdefault(_unknown_attributes(rule, subject), []).append(subject.name)
@@ -173,11 +175,13 @@ def _check_rule(rule: Rule, target: str, subjects: Sequence[Subject], source: st
 
 
 def _condition_holds(condition: Condition, subject: Subject) -> bool | None:
-    """Return whether any alternative of the condition holds. An alternative holds if all its tests do."""
+    """Return whether any alternative of the condition holds."""
     return any_of(_alternative_holds(each, subject) for each in condition)
 
 
 def _alternative_holds(tests: Mapping[str, Sequence[str]], subject: Subject) -> bool | None:
+    """Return whether all `tests` hold. They map an attribute's name, or a field's path, to the accepted patterns."""
+
     def test_attribute(name: str) -> bool | None:
         if name == "image":
             repository, tag = str(subject.attributes[name]), str(subject.attributes["tag"])
@@ -194,7 +198,8 @@ def _unknown_attributes(rule: Rule, subject: Subject) -> tuple[str, ...]:
     names: set[str] = set()
     for condition in (rule.when, rule.unless, rule.certain):
         if _condition_holds(condition, subject) is None:
-            for tests in (each for each in condition if _alternative_holds(each, subject) is None):
+            undetermined_alternatives = (tests for tests in condition if _alternative_holds(tests, subject) is None)
+            for tests in undetermined_alternatives:  # try each test alone, to find the undetermined ones
                 names |= {name for name in tests if _alternative_holds({name: tests[name]}, subject) is None}
     return tuple(dict.fromkeys(_ATTRIBUTE_DESCRIPTIONS.get(name, name) for name in sorted(names)))
 

@@ -63,6 +63,7 @@ class Apt:
 
     def versions(self, package: str) -> list[str]:
         """Return the upstream versions of a package in the source, oldest first."""
+        # In a stanza of a Packages file, capture the version without its epoch (`5:`) and Debian revision.
         entry = re.compile(rf"\nPackage: {re.escape(package)}\n(?:.+\n)*?Version: (?:\d+:)?(\d+(?:\.\d+)*)".encode())
         versions: set[str] = set()
         for file in self.directory.glob("lists/*_Packages"):
