@@ -145,7 +145,7 @@ def test_half_written_record_is_a_torn_write_only_in_the_last_segment() -> None:
         return files
 
     parsed = read_log(half_written(segment_number=2))
-    assert "checksum is wrong" in parsed.torn_write_location or "no record" in parsed.torn_write_location
+    assert "checksum is wrong" in parsed.torn_write_location
     # The last segment starts with entry 7. Its entries have 1000 bytes each, so the zeros begin in entry 8.
     assert parsed.last_index == 7
     with pytest.raises(DamagedLog):

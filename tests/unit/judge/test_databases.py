@@ -54,7 +54,8 @@ def test_replay_gives_the_expected_verdict(case):
     failures = {each.cause for each in reasons if each.severity is not Severity.WARNING}
     failed_steps = {*case.expect} & {"step-failed", "step-timed-out"}  # not recorded, but they fail the drill too
     required_causes = set(case.expect) - NOT_RECORDED
-    assert required_causes <= causes - set(case.absent), "every expected cause is reported, and not listed as absent"
+    assert required_causes <= causes, "every expected cause is reported"
+    assert causes.isdisjoint(case.absent), "no cause that the case lists as absent is reported, even as a warning"
     assert failures <= {*case.expect, *case.also}, "no failure is reported that the case does not allow"
     assert bool(failures | failed_steps) == (case.status == 1), "the drill fails if the case expects exit code 1"
     unproven = {each.subject for each in reasons if each.cause is Cause.DATA_NOT_PROVEN}

@@ -63,9 +63,9 @@ def test_shapes_get_separate_units_if_both_boots_do_not_fit() -> None:
 
 
 def test_scenario_joins_its_shape_even_if_an_earlier_unit_has_room() -> None:
-    """The limit is 400 s. Scenario 0 and its boot fill one unit, and the two of the other shape share the next."""
+    """The limit is 600 s. The unit of scenario 0 (360 s) has room for scenario 2 and a boot, but not for scenario 1."""
     one_worker_scenarios = [ScenarioEstimate("workers=1", 200), ScenarioEstimate("workers=1", 50)]
-    estimates = [*five_manager_scenarios(300), *one_worker_scenarios, *default_shape_scenarios(225, 225)]
+    estimates = [*five_manager_scenarios(260), *one_worker_scenarios, *default_shape_scenarios(500, 500)]
     assert group_into_units(estimates, workers=2, boot_seconds=BOOT_SECONDS)[:2] == [[0], [1, 2]]
 
 
