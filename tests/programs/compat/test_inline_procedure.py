@@ -41,7 +41,9 @@ def test_only_a_backup_with_a_key_and_a_log_replaces_the_state(tmp_path, backup_
 
 
 # A fake Docker client.
-# The engine has a plain volume, a bound one, one on NFS, one at a system path, and a bind whose path has a comma.
+# Its volumes are `plain`, `idle` (used by no container), `bound` (backed by a host directory), `nas` (on NFS) and
+# `logs` (backed by a system path). The test restores the first three. A container also has an anonymous volume, and
+# a bind mount whose path has a comma.
 DOCKER_WITH_VOLUMES = r"""
 case "$1 $2" in
   "volume ls") echo idle ;;
@@ -52,7 +54,10 @@ case "$1 $2" in
 esac
 """
 # A fake Docker client with two services that have volumes, on nodes a and b, and two that have none.
-# An update ends only when all four have begun, and fails for the service named in $BROKEN.
+# It keeps its state in files: paused-NODE exists while a node is paused, SERVICE.started once the service's update has
+# begun, and SERVICE.paused lists the nodes that were paused at that time.
+# An update ends only when all four have begun, so updates that run one by one create the file `timed-out`. The update
+# of the service named in $BROKEN fails.
 DOCKER_WITH_SERVICES = r"""
 case "$1 $2" in
 "node ls") for n in a b; do case $4 in *Status*) echo "$n Ready Active" ;; *) echo "$n ,$n, Active" ;; esac; done ;;
@@ -69,8 +74,9 @@ esac
 
 
 def run_steps(root, phase, *, containing, docker_script, **variables):
-    """Run the steps of `phase` ("backup" or "restore") with the text `containing`. `docker_script` is the client.
+    """Run those steps of `phase` ("backup" or "restore") whose script includes the text `containing`.
 
+    `docker_script` is the body of the fake `docker` command.
     `root` replaces /var/lib, /srv and /run in the steps. `variables` are added to the environment.
     """
     (root / "bin").mkdir(exist_ok=True)
@@ -120,6 +126,7 @@ def test_plain_and_bound_volumes_are_restored(tmp_path, is_lost):
 
 @pytest.mark.parametrize("broken_service", ["", "db"], ids=["all updates succeed", "the update of db fails"])
 def test_services_restart_together_on_their_own_nodes(tmp_path, broken_service):
+    """A forced update could move a task away from its volume, so the step pauses the other nodes (`set_others`)."""
     # Each line has a service and, if it has volumes, its node.
     (tmp_path / "restart-services").write_text("db a\ncache b\nweb \napi \n")
     process = run_steps(
@@ -127,7 +134,7 @@ def test_services_restart_together_on_their_own_nodes(tmp_path, broken_service):
     )
     assert process.returncode == (123 if broken_service else 0)  # xargs exits with 123 if a command fails
     assert not (tmp_path / "timed-out").exists()
-    # NAME.paused lists the nodes that were paused during that update; the unexpanded "paused-*" means none.
-    paused = [(tmp_path / f"{name}.paused").read_text().strip() for name in ("db", "cache", "web")]
-    assert paused == ["paused-b", "paused-a", "paused-*"]
+    paused_during_update = {name: (tmp_path / f"{name}.paused").read_text().strip() for name in ("db", "cache", "web")}
+    no_node = "paused-*"  # the shell leaves a pattern without a match unexpanded
+    assert paused_during_update == {"db": "paused-b", "cache": "paused-a", "web": no_node}
     assert [*tmp_path.glob("paused-*")] == []  # no node is left paused

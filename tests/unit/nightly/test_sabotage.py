@@ -2,6 +2,9 @@
 
 A case applies `change` to the example procedure named by `of`; a good case has no change. Its drill must report the
 causes in `expect`, must not report those in `absent`, and may report those in `also`.
+
+The suite scores swarmdrill's verdicts. Sensitivity is the share of broken procedures that were caught for the right
+reason, and specificity the share of good procedures that were accepted.
 """
 
 from collections import Counter
@@ -98,10 +101,11 @@ WARNING = "warning"
 def test_case_passes_only_with_the_expected_reason_and_no_unexpected_one(
     certificate: dict[str, Any], problem: str
 ) -> None:
+    """A broken procedure may get extra warnings, except `hot-copy` and those in `absent`, but no extra failure."""
     case = Case(
         name="x",
         of="tar",
-        change=[["a", "b", "c"]],
+        change=[["a", "b", "c"]],  # any change makes it a broken procedure
         expect=["objects-lost"],
         absent=["stale-backup"],
         also=["not-serving"],
@@ -153,26 +157,32 @@ def make_record(name: str, *, good: bool = False, problem: str = "") -> JudgedCa
 def test_drill_without_a_certificate_counts_as_wrong_unless_the_lab_broke(
     status: int | None, counted_drills: int
 ) -> None:
-    """Specificity is the share of drills of good procedures that were accepted."""
+    """`status` is the exit status of `certify`, or None if it never ended. A wrong drill gives "0 of 1"."""
     drill = replace(make_record("tar", good=True, problem="no certificate"), verdict="", status=status)
-    specificity_line = record.accuracy_lines([drill])[1]
+    _sensitivity_line, specificity_line, *_ = record.accuracy_lines([drill])
     assert specificity_line.startswith(f"specificity: 0 of {counted_drills} ")
 
 
 def test_docker_failures_are_counted_separately_from_lab_failures() -> None:
+    """Docker is blamed only if the problem says so. Error lines in an engine's log (`docker`) are not enough."""
     lab_failure = replace(make_record("tar", good=True, problem="unknown"), verdict="unknown")
     lab_failure_with_docker_error = replace(lab_failure, case="hot", docker=("file exists",))
     docker_failure = replace(lab_failure_with_docker_error, case="gpg", problem=f"unknown: {DOCKER_FAILED}")
-    assert record.accuracy_lines([lab_failure, lab_failure_with_docker_error, docker_failure])[1:] == (
+    _sensitivity_line, *lines = record.accuracy_lines([lab_failure, lab_failure_with_docker_error, docker_failure])
+    assert lines == [
         "specificity: 0 of 0 drills of good procedures accepted",
         "not judged, since Docker itself failed: 1",
         "not judged, since the lab broke: 2",
-    )
+    ]
 
 
 def test_rates_use_each_cases_last_drill_and_all_records_are_kept(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    """The broken procedures x and y are drilled twice: x is judged wrongly and then rightly, and y the other way round.
+
+    The good procedure tar is drilled once. Appending records regenerates both documentation pages.
+    """
     monkeypatch.setattr(record, "PAGE", tmp_path / "page.md")
     monkeypatch.setattr(record, "ACCURACY_PAGE", tmp_path / "accuracy.md")
     record.PAGE.write_text(f"# A\n{record.BEGIN}\n{record.END}\nend\n", encoding="utf-8")
@@ -184,13 +194,13 @@ def test_rates_use_each_cases_last_drill_and_all_records_are_kept(
     record.append_records([make_record("x"), make_record("y", problem="wrongly said: nodes-lost")], records_file)
     assert len(record.read_records(records_file)) == 5
     page = record.ACCURACY_PAGE.read_text(encoding="utf-8") + record.PAGE.read_text(encoding="utf-8")
-    assert "| stack-removed | 12 s | not measured | 2.34 MB | 31 s |" in page
+    assert "| stack-removed | 12 s | not measured | 2.34 MB | 31 s |" in page  # the costs in `make_record`
     assert "- sensitivity: 1 of 2 bad procedures" in page
     assert "- specificity: 1 of 1 drills of good procedures" in page
     assert "- of all 5 recorded drills, 2 had an unexpected result" in page
-    assert "- without a stored result, " in page
+    assert "- without a stored result, " in page  # the suite's real cases have no record here
     assert "| `y` | wrongly said: nodes-lost |" in page
-    assert "hot-copy" not in page
+    assert "hot-copy" not in page  # the problem of x's first drill is superseded
 
 
 def test_page_matches_the_stored_records() -> None:

@@ -1,5 +1,9 @@
 """`Restart` uses the managers' Raft log positions at their start to predict whether the old or the newest state wins,
 and to record factors that may explain the result, such as which manager started first.
+
+An outcome is the state that wins, and the managers' fate: PANIC if an engine panics, ALIKE if all end with one log.
+`predict_single_restore` assumes that the leader writes one more entry, which all acknowledge, and that one manager is
+then rolled back to its log at the start while the others keep running.
 """
 
 import pytest
@@ -23,6 +27,7 @@ EQUAL_LOGS = Restart(
 
 
 def test_restored_follower_usually_panics_and_the_newest_state_wins() -> None:
+    """The leader tells the follower to commit entry 41, which the follower acknowledged but no longer has."""
     prediction = EQUAL_LOGS.predict_single_restore(leader="manager1", restored_manager="manager2")
     assert prediction.usual_outcomes == {StartOutcome(ManagerState.NEWEST, ReplicaFate.PANIC)}
     assert prediction.possible_outcomes == {
@@ -33,6 +38,7 @@ def test_restored_follower_usually_panics_and_the_newest_state_wins() -> None:
 
 
 def test_restored_leader_usually_causes_no_panic() -> None:
+    """The others elect a new leader, which assumes nothing about the restored manager's log."""
     prediction = EQUAL_LOGS.predict_single_restore(leader="manager1", restored_manager="manager1")
     assert prediction.possible_states == {ManagerState.NEWEST}
     assert StartOutcome(ManagerState.NEWEST, ReplicaFate.PANIC) not in prediction.usual_outcomes
@@ -68,6 +74,6 @@ def test_factors_record_when_the_manager_with_the_newest_log_started(start_time:
     assert factors["Raft began on the newest log"] == expected
 
 
-def test_equal_logs_have_no_head_start() -> None:
+def test_start_order_is_not_compared_if_all_logs_are_equal() -> None:
     factors = EQUAL_LOGS.trial_factors(dict.fromkeys(EQUAL_LOGS.positions, ManagerState.NEWEST))
     assert factors["Raft began on the newest log"] == "as on all others"

@@ -1,4 +1,8 @@
-"""Recovery times are computed from the monitor's samples, and a gap in monitoring is not an outage."""
+"""Recovery times are computed from the monitor's samples, and a gap in monitoring is not an outage.
+
+The monitor samples the swarm during a drill. A gap is a run of samples that could not observe it. A management outage
+is time without a leader, and a target is the user's limit for such a time. The RTO is the time that a recovery takes.
+"""
 
 from pathlib import Path
 from types import SimpleNamespace
@@ -34,7 +38,10 @@ def monitor_with(cluster=None, **series):
 
 
 def measure_recovery_costs(monitor, required_responses, phases=(), disaster_began=8):
-    """Return the costs of a drill whose backup began at 0. `required_responses` is a number of nodes for each probe."""
+    """Return the measurements (outages and RTO) of a drill whose backup ran from second 0 until `disaster_began`.
+
+    `required_responses` has the number of nodes that must answer each probe, and `phases` the phases of the recovery.
+    """
     backup = SimpleNamespace(started_at=0, machine_backups={})
     recovery = SimpleNamespace(began=disaster_began, spans=phases, problems={}, data_restored_at=0.0)
     return measure.measure_costs(monitor, [backup], recovery, required_responses, disaster_began, restored_marks=())
@@ -49,6 +56,7 @@ def measure_recovery_costs(monitor, required_responses, phases=(), disaster_bega
     ],
 )
 def test_leader_sample_is_unobserved_if_most_managers_are_unreachable(errors, observed):
+    """`errors` has each manager's error. An unreachable majority may still have a leader, so it proves no outage."""
     remaining = iter(errors)
 
     def raise_next_error(*_, **__):
@@ -69,10 +77,12 @@ def test_leader_sample_is_unobserved_if_most_managers_are_unreachable(errors, ob
     ],
 )
 def test_unobserved_time_counts_only_inside_an_outage(text, expected):
+    """`expected` has each outage's start and end, in seconds. A gap counts only between two failed samples."""
     assert find_outages(parse_samples(text), since=0, until=9) == expected
 
 
 def test_unobserved_time_neither_misses_nor_meets_a_target():
+    """No outage was seen, but the gap of 4 s could hide one that exceeds the target of 2 s."""
     measured = measure_recovery_costs(
         monitor_with(management_samples=parse_samples(".????....")), required_responses={}
     )
@@ -92,6 +102,7 @@ def test_unobserved_time_neither_misses_nor_meets_a_target():
     ],
 )
 def test_upgrade_reports_a_long_gap_in_monitoring(text, is_reported):
+    """A long gap could hide an outage. Next to an outage it is expected: a node being replaced cannot be reached."""
     monitor = monitor_with(management_samples=parse_samples(text))
     unmonitored = load.find_unmonitored_targets(monitor, until=9)
     assert bool(unmonitored) is is_reported
@@ -107,13 +118,14 @@ def test_one_node_down_is_degraded_and_all_nodes_down_is_an_outage():
 
 
 def test_a_slow_last_step_delays_neither_the_phases_nor_the_rto():
+    """The samples show a leader from second 3, ready nodes from 4, both tasks from 5, and a passing probe from 6."""
     monitor = monitor_with(
         management_samples=parse_samples(".xx......"),
         readiness_samples=parse_samples(".xxx....."),
         task_samples=[(1, {"old"}), (4, {"a"}), (5, {"a", "b"}), (33, {"a", "b"})],  # (second, running tasks)
         exec_samples={"web": parse_samples("xxxxxx...")},
     )
-    # The drill confirmed each phase only at 32 s, but the samples show when it really ended.
+    # The drill confirms the phases only after the restore's last step, at 32 s. The samples show their real ends.
     confirmed = [
         Span(message(name), began=0, ended=32) for name in ("leader", "nodes ready", "services run", "users served")
     ]
@@ -125,6 +137,7 @@ def test_a_slow_last_step_delays_neither_the_phases_nor_the_rto():
 
 
 def test_failed_sample_after_the_recovery_does_not_change_the_election_time():
+    """The leader is back at second 3. The failure at 7 follows the confirmed end at 5, so it is only a slow answer."""
     monitor = monitor_with(management_samples=parse_samples(".xx....x."), readiness_samples=parse_samples(".xxx....."))
     confirmed = [Span(message(name), began=0, ended=5) for name in ("leader", "nodes ready")]
     phases = measure.time_recovery_phases(monitor, confirmed, started_at=0, required_responses={})

@@ -10,20 +10,19 @@ from swarmdrill._internal.base.waiting import Clock
 from swarmdrill._internal.pipeline.data import nodes
 
 
-@pytest.fixture(autouse=True)
-def container_listings(monkeypatch):
-    """Make the node list the container "killed" once, and from then on only the container "running"."""
-    listings = chain([[SimpleNamespace(id="killed")]], repeat([SimpleNamespace(id="running")]))
+def fake_container_listings(monkeypatch, container_ids):
+    """Make each listing of the node's containers show one container: the next one of `container_ids`."""
+    listings = ([SimpleNamespace(id=each)] for each in container_ids)
     monkeypatch.setattr(nodes, "_list_task_containers", lambda _: next(listings))
-    return listings
 
 
-def test_wait_ends_when_killed_tasks_are_gone():
+def test_wait_ends_when_killed_tasks_are_gone(monkeypatch):
+    fake_container_listings(monkeypatch, chain(["killed"], repeat("replacement")))
     nodes._wait_for_killed_containers("manager1", ["killed"], Clock(scale=1))
 
 
-def test_wait_fails_if_a_killed_task_remains(container_listings):
-    next(container_listings)  # skip the listing that lacks "running"
+def test_wait_fails_if_a_killed_task_remains(monkeypatch):
+    fake_container_listings(monkeypatch, repeat("killed"))
     short_timeouts = Clock(scale=0.001)
     with pytest.raises(LabBroken, match="could not be killed"):
-        nodes._wait_for_killed_containers("manager1", ["running"], short_timeouts)
+        nodes._wait_for_killed_containers("manager1", ["killed"], short_timeouts)

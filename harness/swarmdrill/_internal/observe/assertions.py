@@ -1,6 +1,8 @@
 """Record a scenario's verdicts on claims about Docker, and fail the scenario if a verdict is not the expected one.
+
 A claim is a statement with an id such as D1. A verdict says that it held, was refuted, or is unknown. The registry
-(`reports/results/claims.toml`) lists the expected verdict on each claim.
+(`reports/results/claims.toml`) lists the expected verdict on each claim. The parameter `expected` is something else:
+a description of what the scenario should observe if the claim holds.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -23,7 +25,7 @@ from swarmdrill._internal.base.messages import NO_MESSAGE, Message, join_message
 from swarmdrill._internal.reports.results.claims import all_claims
 
 VerdictError = TypeVar("VerdictError", ClaimUnexpectedlyHeld, ClaimRefuted)
-_OUTCOMES = {True: Outcome.HELD, False: Outcome.REFUTED, None: Outcome.UNKNOWN}
+_OUTCOME_BY_HOLDS = {True: Outcome.HELD, False: Outcome.REFUTED, None: Outcome.UNKNOWN}
 
 
 def _no_message(*_: object) -> Message:
@@ -64,16 +66,15 @@ class Judgement:
             raise HarnessError(text)
 
 
-_judgement: ContextVar[Judgement] = ContextVar("swarmdrill_judgement")
+_judgement: ContextVar[Judgement] = ContextVar("swarmdrill_judgement")  # unset outside a scenario
 
 
 @contextmanager
 def use_judgement(judgement: Judgement) -> Iterator[None]:
     """Run a scenario's block with `judgement` as the current one.
 
-    Raises ClaimUnexpectedlyHeld or ClaimRefuted if a claim had an unexpected outcome, and LabBroken if an expectation
-    failed on an unhealthy lab. Raises HarnessError if an assertion outside the scenario failed, or the scenario gave no
-    verdict.
+    Raises ClaimUnexpectedlyHeld or ClaimRefuted for an unexpected verdict, LabBroken if an expectation failed on an
+    unhealthy lab, and HarnessError if an assertion outside the scenario failed or the scenario gave no verdict.
     """
     token = _judgement.set(judgement)
     try:
@@ -122,33 +123,32 @@ def expected_claim_outcome(claim: str) -> Outcome:
 def expect(claims: tuple[str, ...], expected: Message, *, holds: bool | None, observed: Message) -> None:
     """Record a verdict on `claims`, or on an assumption of the scenario if there are none.
 
-    The registry (`reports/results/claims.toml`) says what to expect: a claim that is known to be wrong should be
-    refuted, and one that varies may go either way. `observed` is the evidence, in a few words or lines. Pass
-    `holds=None` if the trial was inconclusive.
+    The registry expects a claim that is known to be wrong to be refuted, and lets one that varies go either way.
+    `observed` is the evidence, in a few words or lines. Pass `holds=None` if the trial was inconclusive.
 
     Raises ClaimRefuted if a claim that should hold does not. If a claim unexpectedly holds, the scenario continues and
     fails at its end. Raises LabBroken, without judging the claims, if the lab is unhealthy.
     """
-    _give_verdict(claims, expected, observed, _OUTCOMES[holds])
+    _give_verdict(claims, expected, observed, _OUTCOME_BY_HOLDS[holds])
 
 
 def _give_verdict(claims: tuple[str, ...], expected: Message, observed: Message, outcome: Outcome) -> None:
     """Check the lab's health and record a verdict. Raise if the registry expects another outcome."""
-    _record_unknown_if_inconclusive(claims, expected, observed)
+    _raise_if_inconclusive(claims, expected, observed)
     _record_verdict(claims, expected, observed, outcome)
     if outcome is Outcome.UNKNOWN:
         return
-    unexpected_claims = [id_ for id_ in claims if expected_claim_outcome(id_) not in (outcome, Outcome.VARIED)]
     evidence = message("Expected: {expected}. Observed: {observed}", expected=expected, observed=observed)
     if not claims and outcome is Outcome.REFUTED:  # an assumption of the scenario is wrong
         raise _record_unexpected_verdict(ClaimRefuted(evidence))
+    unexpected_claims = [id_ for id_ in claims if expected_claim_outcome(id_) not in (outcome, Outcome.VARIED)]
     if not unexpected_claims:
         return
     text = message("{claims:,} {outcome}. {evidence}", claims=unexpected_claims, outcome=outcome, evidence=evidence)
     if outcome is Outcome.REFUTED:
         raise _record_unexpected_verdict(ClaimRefuted(text))
     error = _record_unexpected_verdict(ClaimUnexpectedlyHeld(text))
-    if _judgement.get(None) is None:  # outside a scenario, nothing would raise it later
+    if _judgement.get(None) is None:  # a scenario continues and raises it at its end; outside one, raise it now
         raise error
 
 
@@ -170,10 +170,10 @@ def _record_verdict(claims: tuple[str, ...], expected: Message, observed: Messag
     trace.emit_verdict(claims, expected=expected, observed=observed, outcome=outcome, engine=judgement.engine_version)
 
 
-def _record_unknown_if_inconclusive(
+def _raise_if_inconclusive(
     claims: tuple[str, ...], expected: Message, observed: Message, problem: Exception | None = None
 ) -> None:
-    """Raise LabBroken, after recording an unknown outcome, if `require_conclusive_result` rejects the observation."""
+    """Record an unknown verdict and raise LabBroken if `require_conclusive_result` distrusts the observation."""
     try:
         require_conclusive_result(observed, problem)
     except LabBroken as error:
@@ -205,7 +205,7 @@ def check_lab_if_negative(result: tuple[bool, Message]) -> tuple[bool, Message]:
 
 
 def require_conclusive_result(observed: Message, problem: Exception | None = None) -> None:
-    """Raise LabBroken if a negative result cannot be trusted. Outside a scenario, do nothing.
+    """Raise LabBroken if a result cannot be trusted. Outside a scenario, do nothing.
 
     It cannot be trusted if the lab is unhealthy, or if `problem` is a condition that was checked only once,
     while the managers were still electing a leader.
@@ -285,7 +285,7 @@ def declared_claims(claims: tuple[str, ...]) -> tuple[str, ...]:
 
 def _record_refutation(claims: tuple[str, ...], expected: Message, problem: Exception) -> ClaimRefuted:
     observed = message_from_error(problem)
-    _record_unknown_if_inconclusive(claims, expected, observed, problem)
+    _raise_if_inconclusive(claims, expected, observed, problem)
     _record_verdict(claims, expected, observed, Outcome.REFUTED)
     text = message("Expected: {expected}. {problem}", expected=expected, problem=problem)
     if claims:

@@ -27,7 +27,7 @@ class LabManager:
         # Lab names need more than the process id, which two containers that share a checkout can have in common.
         self._random_suffix = token_hex(3)
         self._lab_count = 0
-        self._lease: Lease | None = None
+        self._lease: Lease | None = None  # the current lab, which this process has booted or borrowed (`--reuse`)
 
     @property
     def lab(self) -> Lab | None:

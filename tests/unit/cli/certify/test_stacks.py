@@ -1,7 +1,8 @@
 """`init` and `certify --check` on realistic stack files. BAD_REQUEST means that the drill is refused.
 
 A stand-in is a small image that replaces a missing one. `external` in a drill lists what the stack needs but does not
-create. `carry` lists the files that are copied to the nodes.
+create. `carry` lists the files that are copied to the nodes. `init` names a single stack `app`, so its volume `rows`
+is `app_rows`. The stand-in of a periodic task exits with 0, as the real task would, instead of running on.
 """
 
 import json
@@ -136,7 +137,10 @@ def test_all_problems_are_reported_at_once_with_line_numbers(options, capsys):
 
 
 def test_exported_values_are_used_but_never_written(monkeypatch, capsys):
-    """Every value but the password contains 7731, so that one search finds any of them."""
+    """The check uses the variables' values, but drill.yaml must not contain them.
+
+    Every value but the password (hunter2) contains 7731, so that one search finds any of them.
+    """
     values = {"SITE": "hunter2", "NET": "net-7731", "DATA": "/mnt/vol-7731/", "DISK": "nvme-7731", "PORT": "7731"}
     for name, value in values.items():
         monkeypatch.setenv(name, value)
@@ -151,6 +155,7 @@ def test_exported_values_are_used_but_never_written(monkeypatch, capsys):
 
 
 def test_only_http_ports_get_http_probes():
+    """The container's port decides the protocol. UDP, unpublished ports and the node's own port 22 get no probe."""
     ports = ["8080:80", "514:514/udp", "80:22", "15432:5432", "9000", "22:22"]
     probes = run_init({"stack.yml": json.dumps({"services": {"a": {"image": "x", "ports": ports}}})}).probes
     assert [each.url for each in probes] == ["http://{node}:8080/", "tcp://{node}:80", "tcp://{node}:15432"]
@@ -275,6 +280,7 @@ def test_init_and_the_check_name_what_a_deployment_rejects(capsys):
 
 @pytest.mark.parametrize(("volume", "is_refused"), [("d", True), ("db", False)])
 def test_a_one_letter_volume_is_refused(capsys, volume, is_refused):
+    """Docker reads `d:/data` as a path on a Windows drive."""
     stack = {"services": {"a": {"image": "nginx", "volumes": [f"{volume}:/data"]}}, "volumes": {volume: {}}}
     run_init({"stack.yml": json.dumps(stack)})
     assert main(CHECK_COMMAND) == (ExitStatus.BAD_REQUEST if is_refused else ExitStatus.GOOD)
@@ -292,6 +298,7 @@ def test_a_one_letter_volume_is_refused(capsys, volume, is_refused):
     ids=["too many CPUs", "too much memory", "a GPU", "fits"],
 )
 def test_reservations_must_fit_a_node(capsys, monkeypatch, reserved, is_refused):
+    """The host has 2 CPUs and 1 GiB. The options of `CHECK_COMMAND` make the check accept any reservation."""
     monkeypatch.setattr("os.cpu_count", lambda: 2)
     monkeypatch.setattr("swarmdrill._internal.host.resources.read_meminfo", lambda _: 2**30)
     service = {"image": "nginx", "deploy": {"resources": {"reservations": reserved}}}
@@ -306,7 +313,7 @@ def test_external_entries_keep_relative_paths_and_variables(monkeypatch):
     external = run_init({"stack.yml": text.replace("    secrets:", "    env_file: .env\n    secrets:")}).external
     assert external.binds[-1] == "../web.conf"
     assert external.files[-1] == "./.env"
-    monkeypatch.setenv("V", "2")
+    monkeypatch.setenv("V", "2")  # renames the network, so the check passes only if the entry has kept the variable
     assert main(CHECK_COMMAND) == ExitStatus.GOOD
 
 
@@ -324,6 +331,7 @@ volumes: {rows: {}, unused: {}, named: {name: other}, nas: {driver_opts: {type: 
     ids=["with volumes", "without volumes"],
 )
 def test_init_backs_up_the_local_volumes(stack, volumes):
+    """`nas` is left out because it is on NFS, and `unused` because no task mounts it."""
     drill = run_init({"stack.yml": stack})
     assert drill.data.volumes == volumes
     assert ("everything-lost" in drill.disasters) == bool(volumes)
@@ -349,6 +357,7 @@ def test_init_backs_up_the_local_volumes(stack, volumes):
     ],
 )
 def test_invalid_data_section_is_refused_with_its_line_number(capsys, line, error):
+    """`line` becomes line 7 of drill.yaml. The line before it excludes `other`, the real name of the volume `named`."""
     write_files(
         {"stack.yml": STATEFUL_STACK, "drill.yaml": f"{MINIMAL_DRILL}data:\n  exclude: [other, nginx]\n  {line}\n"}
     )

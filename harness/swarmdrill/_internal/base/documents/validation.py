@@ -12,13 +12,14 @@ from swarmdrill._internal.base.messages import Message, message, quoted
 
 M = TypeVar("M", bound=BaseModel)
 FieldPath = tuple[str | int, ...]
+_PathPredicate = Callable[[FieldPath], bool]
 
 
 def validate_yaml(
     file: YamlFile,
     model: type[M],
     nested_models: Sequence[type[BaseModel]],
-    is_text_field: Callable[[FieldPath], bool] = lambda _: False,
+    is_text_field: _PathPredicate = lambda _: False,
     *,
     empty_fields: Iterable[FieldPath] = (),
 ) -> M:
@@ -50,9 +51,7 @@ def _describe_empty_field(key_path: FieldPath) -> Message:
     )
 
 
-def _with_original_spelling(
-    value: Any, file: YamlFile, is_text: Callable[[FieldPath], bool], key_path: FieldPath = ()
-) -> Any:
+def _with_original_spelling(value: Any, file: YamlFile, is_text: _PathPredicate, key_path: FieldPath = ()) -> Any:
     """Return `value` with each text field as it was written in the file, so that 0042 does not become 42."""
     if isinstance(value, dict):
         return {key: _with_original_spelling(each, file, is_text, (*key_path, str(key))) for key, each in value.items()}

@@ -39,9 +39,8 @@ def _run_on_group(lab: Lab, group: str, command: Sequence[str]) -> int:
     if not machines:
         raise UsageProblem(message("this lab has no {group}", group=group))
     if not any(command):
-        raise UsageProblem(
-            message("several nodes need a command, as in: swarmdrill ssh {group} -- docker ps", group=group)
-        )
+        text = message("several nodes need a command, as in: swarmdrill ssh {group} -- docker ps", group=group)
+        raise UsageProblem(text)
     command_history.record_on_machines(lab, machines, " ".join(command))
     statuses = parallel_ssh.run_on_machines(lab, machines, command)
     for machine, status in statuses.items():

@@ -69,8 +69,7 @@ class ExitStatusPlugin:
         self._interrupted = excinfo.type is KeyboardInterrupt
 
     def pytest_collectreport(self, report: pytest.CollectReport) -> None:
-        """Note a file that cannot be imported, in which case pytest runs no tests."""
-        self._has_collection_error |= report.failed
+        self._has_collection_error |= report.failed  # a file cannot be imported, so pytest runs no tests
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_unconfigure(self, config: pytest.Config) -> None:

@@ -49,7 +49,7 @@ _SIGNALS = {Fault.INTERRUPTED: signal.SIGTERM, Fault.KILLED: signal.SIGKILL}
 # Only a second backup prunes old ones, shows the size of an incremental one, and leaves an older one to fall back on.
 _FAULTS_NEEDING_TWO_BACKUPS = {*_SIGNALS, Fault.DESTINATION_FULL, Fault.BACKUP_DAMAGED}
 _FATAL_ERRORS = (ConditionNotMet, DaemonError, LabBroken)
-_OUTCOMES = {CheckStatus.HOLDS: Outcome.HELD, CheckStatus.VIOLATED: Outcome.REFUTED}
+_OUTCOME_BY_STATUS = {CheckStatus.HOLDS: Outcome.HELD, CheckStatus.VIOLATED: Outcome.REFUTED}
 # Nothing is timed here, so the probes need only show whether the services answer.
 _PROBES_PER_SECOND = 4
 _NOT_REACHED = message("The drill ended before this fault")
@@ -78,9 +78,9 @@ def run_fault_drill(request: DrillRequest, disaster: DisasterName, cluster: Clus
     finally:
         context.monitor.stop()
     recording = drill.recording if drill else FaultRecording(checkpoints=())
-    tested = {each.fault for each in recording.trials}
+    tested_faults = {each.fault for each in recording.trials}
     skip_reason = drill.stop_reason if drill and drill.stop_reason else _NOT_REACHED
-    skipped = [FaultTrial(each, skipped=skip_reason) for each in request.faults if each not in tested]
+    skipped = [FaultTrial(each, skipped=skip_reason) for each in request.faults if each not in tested_faults]
     trials = (*recording.trials, *skipped)
     recording = replace(recording, trials=trials, doubts=tuple(doubts), is_strict=context.drill.strict)
     assumptions = drill.restores.assumptions if drill and drill.restores.assumptions else ()
@@ -93,7 +93,7 @@ def _trace_results(judgement: FaultJudgement) -> None:
     """Log whether each property required of the procedure held or was violated, for the report and the demos."""
     for judged in judgement.trials:
         for name, result in judged.results.items():
-            if outcome := _OUTCOMES.get(result.status):
+            if outcome := _OUTCOME_BY_STATUS.get(result.status):
                 observed = message("{name}: {why}", name=judged.trial.fault.value, why=result.detail or name.describe())
                 trace.emit_verdict((), expected=name.describe(), observed=observed, outcome=outcome)
 
@@ -123,7 +123,8 @@ class _FaultDrill:
         self.stop_reason = NO_MESSAGE  # set once a failure has made further tests impossible
         self._pending_restores: dict[int, PendingRestore] = {}  # by the trial's position in `recording.trials`
         self._last_restore: RestoreObservation | None = None
-        # The lab changes the swarm's state and the listed data before each backup, but never the registry.
+        # The lab changes the swarm's state and the listed data before each backup, but never the registry. Without
+        # `data.change` steps, a second backup of a registry may have nothing to write, which is not its fault.
         self._is_registry_static = disaster is Disaster.REGISTRY_LOST and not deployment.context.drill.data.change
 
     def run(self) -> None:
@@ -149,12 +150,13 @@ class _FaultDrill:
 
     def _make_first_backups(self) -> bool:
         """Run the backups without a fault, and return whether they worked."""
-        needs_two = self._is_registry_static or any(each in _FAULTS_NEEDING_TWO_BACKUPS for each in self._faults)
-        for _ in range(2 if needs_two else 1):
+        fault_needs_two = any(each in _FAULTS_NEEDING_TWO_BACKUPS for each in self._faults)
+        for _ in range(2 if fault_needs_two or self._is_registry_static else 1):
             backup, doubts = self._backups.run_without_fault()
             self.recording = replace(self.recording, first_backups=(*self.recording.first_backups, backup))
             assessment = assess_backup(backup)
-            if doubts or (assessment.problems and not assessment.failures):  # inconclusive, but not a failure
+            # `problems` also covers required checks that could not run. Those alone leave the result inconclusive.
+            if doubts or (assessment.problems and not assessment.failures):
                 raise LabBroken(join_messages(doubts or assessment.problems))
             causes = {each.cause for each in assessment.failures}
             if self._is_registry_static and self._backups.good_backups and causes == {Cause.STALE_BACKUP}:
@@ -168,11 +170,11 @@ class _FaultDrill:
     def _plan_injectors(self, fault: Fault) -> Sequence[Injector]:
         """Return one injector for each place or time at which the fault can strike. Raises NotApplicable."""
         deployment, destinations = self._deployment, self._destinations
-        self._require_steps()
+        self._reject_python_procedure()
         match fault:
             case Fault.DESTINATION_FULL:
-                newest = self._backups.good_backups[-1].new_files
-                return storage_faults.plan_full_destinations(deployment.context, destinations, newest)
+                newest_files = self._backups.good_backups[-1].new_files
+                return storage_faults.plan_full_destinations(deployment.context, destinations, newest_files)
             case Fault.DESTINATION_DOWN:
                 return storage_faults.plan_unavailable_destinations(deployment.context, destinations)
             case Fault.NODE_DOWN:
@@ -181,7 +183,7 @@ class _FaultDrill:
                 return outage_faults.plan_service_outage(deployment, self._operator)
         return watcher.plan_signals(deployment, destinations, self._backups.triggers, _SIGNALS[fault])
 
-    def _require_steps(self) -> None:
+    def _reject_python_procedure(self) -> None:
         if self._deployment.context.drill.procedure:
             raise NotApplicable(message("Faults need backup and restore steps, not a Python class"))
 
@@ -256,20 +258,20 @@ class _FaultDrill:
 
     def _restore_after_fault(self, position: int, pending: PendingRestore) -> None:
         trial = self.recording.trials[position]
-        # A failed backup may have left nothing new, unless the next one found nothing to write (`had_idle_backup`).
+        # After a failed backup, the restore may fall back on older data. But if the next backup exited 0 without
+        # writing (`had_idle_backup`), the procedure took the failed one for complete, so it must restore the new data.
         may_be_incomplete = trial.backup and trial.backup.steps.failures and not trial.had_idle_backup
         accepted = ANY_BACKUP_GENERATIONS if may_be_incomplete else NEW_BACKUP_GENERATIONS
         generations = self._generations(pending.expected_contents) | {"last-good": pending.last_good.contents}
         with trace.phase("restore the files that {fault} left", fault=trial.fault.value):
-            self._last_restore = self.restores.restore_after_disaster(
-                pending.files, generations, accepted, pending.stopped_services
-            )
+            stopped = pending.stopped_services  # down during the backup
+            self._last_restore = self.restores.restore_after_disaster(pending.files, generations, accepted, stopped)
         self._update_trial(position, replace(trial, restore=self._last_restore))
 
     def _test_damaged_backup(self, good_backup: GoodBackup) -> None:
         """Restore a good backup with more and more of its files truncated, until the restore notices."""
         try:
-            self._require_steps()
+            self._reject_python_procedure()
             if self._destinations.unknown_files_reason:
                 raise NotApplicable(self._destinations.unknown_files_reason)
             if self._deployment.context.roles.predecessors:  # the disaster replaced the machines with new ones
@@ -289,7 +291,7 @@ class _FaultDrill:
         self._destinations.put_back(good_backup.files)
         effect = _describe_truncation(files, self._destinations.truncate(files))
         trace.observe(message("the fault"), effect)
-        damaged = self._destinations.save(self._destinations.list_files())
+        damaged_files = self._destinations.save(self._destinations.list_files())
         position = len(self.recording.trials)
         trial = FaultTrial(Fault.BACKUP_DAMAGED, effect=effect)
         self._add_trial(trial)
@@ -301,7 +303,7 @@ class _FaultDrill:
         trial = replace(trial, live_restore=live_restore)
         self._update_trial(position, trial)
         if not assess_restore(live_restore, ANY_BACKUP_GENERATIONS).problems:
-            restore = self.restores.restore_after_disaster(damaged, generations, DAMAGED_BACKUP_GENERATIONS)
+            restore = self.restores.restore_after_disaster(damaged_files, generations, DAMAGED_BACKUP_GENERATIONS)
             trial = replace(trial, restore=restore)
             self._update_trial(position, trial)
         return trial

@@ -45,16 +45,16 @@ def load_images(cluster: Cluster, services: Sequence[StoredObject], archives: Se
     references = sorted({str(each.details["image"]) for each in services} - {""})
     exact_matches, stand_ins, absent = set[str](), set[str](), set[str]()
 
-    def provide(machine: Machine) -> None:
+    def provide_images(machine: Machine) -> None:
         def has_image(image: str) -> bool:
             return machine.engine.docker("image", "inspect", "--format={{.Id}}", "--", image, why=why).succeeded
 
         load_archives(machine, archives)
         present = set(filter(has_image, references))
         exact_matches.update(present)
-        names = sorted({each.partition("@")[0] for each in references if each not in present})
+        names_without_digest = sorted({each.partition("@")[0] for each in references if each not in present})
         # Check all names before tagging any, because `shop` and `shop:latest` are one image.
-        missing = [name for name in names if not has_image(name)]
+        missing = [name for name in names_without_digest if not has_image(name)]
         for name in missing:
             if not _is_image_id(name) and machine.engine.docker("tag", "--", WORKLOAD_IMAGE, name, why=why).succeeded:
                 stand_ins.add(name)
@@ -62,7 +62,7 @@ def load_images(cluster: Cluster, services: Sequence[StoredObject], archives: Se
                 absent.add(name)
 
     with trace.phase("load the services' images on the nodes"):
-        cluster.on_each(provide, cluster.managers)
+        cluster.on_each(provide_images, cluster.managers)
     return LabImages(exact_matches, stand_ins, absent)
 
 

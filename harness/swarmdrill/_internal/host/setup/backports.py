@@ -75,9 +75,8 @@ def install(packages: Sequence[str], minimum_version: Version, sudo_prefix: Sequ
         install_options = (*state_options, *all_sources)
         version = apt.candidate_version(packages[0], install_options)
         if tools.parse_version(version) < minimum_version:
-            reason = message(
-                "version available in {suite}: {version}", suite=backports.suite, version=version or message("none")
-            )
+            available = version or message("none")
+            reason = message("version available in {suite}: {version}", suite=backports.suite, version=available)
             raise BackportsUnavailable(reason)
         with steps.step("install {packages:,} from {suite}", packages=packages, suite=backports.suite):
             steps.run(apt.install_command(packages, sudo_prefix, install_options), timeout=apt.INSTALL_TIMEOUT_SECONDS)

@@ -31,8 +31,8 @@ def on_each(action: Callable[[Machine], T], machines: Sequence[Machine]) -> dict
     if not errors:
         return {name: future.result() for name, future in futures.items()}
     failures = list(errors.values())
-    all_momentary = all(isinstance(error, ConditionNotMet) and error.is_due_to_election for error in failures)
-    if len(failures) == 1 or all_momentary or all(isinstance(error, UsageProblem) for error in failures):
+    all_in_election = all(isinstance(error, ConditionNotMet) and error.is_due_to_election for error in failures)
+    if len(failures) == 1 or all_in_election or all(isinstance(error, UsageProblem) for error in failures):
         raise failures[0]  # combining the errors would lose `is_due_to_election` or their type
     if all(isinstance(error, ConditionNotMet) for error in failures):
         raise ConditionNotMet(join_messages(map(str, failures)))

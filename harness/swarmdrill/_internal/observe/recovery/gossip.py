@@ -38,9 +38,8 @@ class GossipJoin:
 
     def describe(self, since: float) -> Message:
         elapsed = self.time - since
-        return message(
-            "{seconds:6.1f} s {machine} discovers {other}", seconds=elapsed, machine=self.machine, other=self.peer
-        )
+        machine, peer = self.machine, self.peer
+        return message("{seconds:6.1f} s {machine} discovers {other}", seconds=elapsed, machine=machine, other=peer)
 
 
 def parse_gossip_joins(cluster: Cluster, logs: Mapping[str, str]) -> tuple[GossipJoin, ...]:

@@ -103,17 +103,17 @@ def expected_responses(
     """Return how many nodes must answer each probe, by the probe's name.
 
     An ingress port answers on every node, and a host port on the nodes that run its service. Other probes need one.
+    `host_mode_ports` means that the lab publishes every port as a host port.
     """
     expected = {}
     for probe, name in probes.items():
         port = find_published_port(probe, stacks) if "{node}" in probe.url else None
         if port is None:
             expected[name] = 1
+        elif port.uses_routing_mesh and not host_mode_ports:
+            expected[name] = max(len(cluster.machines), 1)
         else:
-            nodes = (
-                cluster.machines if port.uses_routing_mesh and not host_mode_ports else running.placement(port.service)
-            )
-            expected[name] = max(len(nodes), 1)
+            expected[name] = max(len(running.placement(port.service)), 1)
     return expected
 
 
@@ -146,7 +146,6 @@ def probe_results(samples: Samples, required_responses: Mapping[str, int]) -> di
 
 
 def poll_probes(samples: Samples, required_responses: Mapping[str, int]) -> Answer[None]:
-    """Report whether enough of each probe's latest responses pass."""
     latest = {name: answers[-1] for name, answers in samples.items() if answers}
     if _has_required_responses(latest, required_responses):
         return Done(None)
@@ -158,7 +157,8 @@ def combine_samples(samples: Samples, required_responses: Mapping[str, int]) -> 
     """Merge all samples into one series, which passes whenever every probe has its expected number of responses."""
     latest: dict[str, Sample] = {}
     series = []
-    for _, name, sample in sorted((each.at, name, each) for name, answers in samples.items() for each in answers):
+    in_time_order = sorted((each.at, name, each) for name, answers in samples.items() for each in answers)
+    for _time, name, sample in in_time_order:
         latest[name] = sample
         error = sample.error or "the probe fails on other nodes"
         series.append(replace(sample, error="" if _has_required_responses(latest, required_responses) else error))

@@ -96,7 +96,7 @@ class _StepRunner:
         try:
             self._apply(step)
         except ConditionNotMet as problem:
-            if self._expected_states.is_consistent:
+            if self._expected_states.is_consistent:  # the logs cannot have diverged, so nothing excuses the timeout
                 raise
             reason = message("The managers' logs may have diverged at an earlier start. {problem}", problem=problem)
             raise _EarlyEnd(reason) from problem

@@ -1,7 +1,8 @@
 """Assign scenarios (items) to xdist workers (`node`s) one by one, minimizing the number of labs that must boot.
 
 A scenario's shape is the kind of lab that it needs. A unit is a list of scenarios with one shape, meant for one worker.
-A spare worker replaces one whose remote host was lost.
+The first worker that takes a scenario from a unit owns the unit, but others may take from it too. A spare worker
+replaces one whose remote host was lost.
 """
 
 from collections import defaultdict
@@ -20,6 +21,7 @@ from swarmdrill._internal.reports.fleet.grouping import ScenarioEstimate
 # A group is the workers that can run an item without booting a lab. It is either one worker (the owner of the item's
 # unit), or a shape, which stands for all workers with such a lab.
 _Group = WorkerController | str
+_Backlogs = dict[_Group, float]  # the seconds of waiting work per worker, for each group
 
 
 class UnitScheduling(LoadScheduling):
@@ -96,7 +98,7 @@ class UnitScheduling(LoadScheduling):
 
     def _send_next(self, node: WorkerController) -> bool:
         """Send the worker its next item. Return False if it should get none."""
-        if self._is_spare(node) and not all(each.shutting_down or self._is_spare(each) for each in self.nodes):
+        if self._is_spare(node) and any(not each.shutting_down and not self._is_spare(each) for each in self.nodes):
             return False  # a spare gets work only once all regular workers are shutting down
         self._regroup_pending()
         index = self._choose_next_item(node)
@@ -111,17 +113,17 @@ class UnitScheduling(LoadScheduling):
     def _choose_next_item(self, node: WorkerController) -> int | None:
         """Return the worker's next item; None if it should get none.
 
-        Spare workers join one by one, and each starts at once with the longest item. A spare worker gets a second item
-        only if two longer items remain for each spare worker that has yet to join.
+        Spare workers join one by one, and each starts at once with the longest item. Its further items must leave the
+        longest ones to the spares that have yet to join: two for each, because a worker holds two.
         """
         waiting_spares = self._count_waiting_spares(node) if self._is_spare(node) else 0
         if waiting_spares:
             longest_first = sorted(self.pending, key=lambda index: -self._estimates[index].seconds)
             reserved_count = 2 * waiting_spares if self._has_started(node) else 0
-            return next(iter(longest_first[reserved_count:]), None)
-        seconds_by_group = cache(self._seconds_by_group)  # expensive: computed at most once, and only if needed
+            return longest_first[reserved_count] if reserved_count < len(longest_first) else None
+        get_backlogs = cache(self._estimate_backlogs)  # expensive: computed at most once, and only if needed
         candidates = self._items_by_preference(node)
-        return next((index for index in candidates if self._is_faster_here(node, index, seconds_by_group)), None)
+        return next((index for index in candidates if self._should_take_item(node, index, get_backlogs)), None)
 
     def _count_waiting_spares(self, node: WorkerController) -> int:
         """Count the other spares that have yet to ask for an item. All will: xdist replaces one that dies first."""
@@ -145,7 +147,7 @@ class UnitScheduling(LoadScheduling):
                     self._pending_by_unit.setdefault(unit, []).append(index)
 
     def _claim_item(self, node: WorkerController, index: int) -> None:
-        """Remove the item from the pending ones. The first worker that takes from a unit owns it."""
+        """Remove the item from the pending ones, and make the worker its unit's owner if the unit has none."""
         unit = self._unit_by_item[index]
         self.pending.remove(index)
         self._pending_count -= 1
@@ -164,45 +166,42 @@ class UnitScheduling(LoadScheduling):
         for unit in sorted((unit for unit, owner in self._owner_by_unit.items() if owner is not node), reverse=True):
             yield from reversed(self._pending_by_unit[unit])
 
-    def _is_faster_here(
-        self, node: WorkerController, index: int, seconds_by_group: Callable[[], Mapping[_Group, float]]
-    ) -> bool:
-        """Whether the item would finish earlier on `node` than on the other workers whose labs are already running."""
+    def _should_take_item(self, node: WorkerController, index: int, get_backlogs: Callable[[], _Backlogs]) -> bool:
+        """Whether `node` owns the item, can own it without an extra boot, or would finish it before its `_Group`."""
         has_same_shape = self._shape_by_worker.get(node) == self._estimates[index].shape
         owner = self._owner_by_unit.get(self._unit_by_item[index])
-        needs_extra_boot = self._has_started(node) and not has_same_shape
+        needs_extra_boot = self._has_started(node) and not has_same_shape  # a worker's first lab must boot anyway
         if owner is node or (owner is None and not needs_extra_boot):
             return True
-        seconds_elsewhere = seconds_by_group().get(self._group_of(index))
-        if seconds_elsewhere is None:  # no other worker has a suitable lab
+        group_backlog_seconds = get_backlogs().get(self._group_of(index))
+        if group_backlog_seconds is None:  # no running worker has a suitable lab
             return True
         boot_seconds = 0.0 if has_same_shape else self._boot_seconds
-        return self._estimated_seconds([*self.node2pending[node], index]) + boot_seconds < seconds_elsewhere
+        seconds_here = self._estimated_seconds([*self.node2pending[node], index]) + boot_seconds
+        return seconds_here < group_backlog_seconds
 
     def _group_of(self, index: int) -> _Group:
-        """Return the worker that owns the item's unit, or the item's lab shape if the unit has no owner."""
         return self._owner_by_unit.get(self._unit_by_item[index]) or self._estimates[index].shape
 
-    def _seconds_by_group(self) -> dict[_Group, float]:
-        """Return the seconds that each `_Group` needs for its waiting items. Omit groups without workers or items."""
+    def _estimate_backlogs(self) -> _Backlogs:
+        """Return the backlog of each `_Group` that has workers and pending items."""
         nodes_by_group: defaultdict[_Group, list[WorkerController]] = defaultdict(list)
         for node in self.nodes:
             if not node.shutting_down and self._has_started(node):
                 nodes_by_group[node].append(node)
                 nodes_by_group[self._shape_by_worker[node]].append(node)
-        # Pool the items of groups with identical workers, such as a shape and the only worker that has such a lab.
+        # Groups with the same workers share one backlog, such as a shape and the only worker that has such a lab.
         workers_by_group = {group: frozenset(nodes) for group, nodes in nodes_by_group.items()}
         pending_by_workers: defaultdict[frozenset[WorkerController], list[int]] = defaultdict(list)
         for index in self.pending:
             if workers := workers_by_group.get(self._group_of(index)):
                 pending_by_workers[workers].append(index)
-        seconds = {}
+        backlogs = {}
         for group, nodes in nodes_by_group.items():
             if indices := pending_by_workers.get(workers_by_group[group]):
-                # Leave out each worker's first item, which is already running.
-                queued = [each for node in nodes for each in self.node2pending[node][1:]]
-                seconds[group] = self._estimated_seconds(indices + queued) / len(nodes)
-        return seconds
+                queued = [each for node in nodes for each in self.node2pending[node][1:]]  # [0] is already running
+                backlogs[group] = self._estimated_seconds(indices + queued) / len(nodes)
+        return backlogs
 
     def _estimated_seconds(self, indices: Iterable[int]) -> float:
         return sum(self._estimates[index].seconds for index in indices)

@@ -1,9 +1,9 @@
-"""Turn a scenario's event stream into scenes: each is one event on one machine, with a view of all machines after it. A
-swarm state is the set of objects in a Raft log. It gets a letter (A, B, ...) when a step ends with that state.
+"""Turn a scenario's event stream into scenes: each is one event on one machine, with a view of all machines after it.
 
-The input is samples (`Looked` events). Each has a machine's Raft log, the logs in its backup copies, and the `moments`
-(elections, starts, stops) that its engine logged since the last sample. A moment's `node` is the engine's own Raft id,
-and `other` is that of the other manager involved.
+The input is samples (`Looked` events). Each says whether a machine's engine `runs`, and has its Raft `log`, the logs in
+its backup `copies`, and the `moments` (elections, starts, stops) that the engine logged since the last sample. A
+moment's `node` is the engine's own Raft id, and `other` is that of the other manager involved.
+A swarm state is the set of objects in a Raft log. It gets a letter (A, B, ...) when a step ends with that state.
 """
 
 from collections import Counter
@@ -82,8 +82,6 @@ MachineStates = Mapping[str, MachineState]
 
 @dataclass(frozen=True)
 class RunScene:
-    """One event on one machine."""
-
     at: float
     kind: str  # an `EngineMoment` kind, or `SAMPLE_KIND` for a sample
     machine: str
@@ -110,7 +108,7 @@ class ScenarioTimeline:
         self.steps: list[Span] = []
         self.final_status = ""  # passed, failed, broken or skipped; empty if unknown
         self.timings: list[Timed] = []
-        self._letters: dict[frozenset[tuple[str, str]], str] = {}  # by swarm state: (name, digest) of each object
+        self._letter_by_state: dict[frozenset[tuple[str, str]], str] = {}  # a state has each object's (name, digest)
         self._scenes: list[RunScene] | None = None
         for event in events:
             self.add_event(event)
@@ -129,12 +127,16 @@ class ScenarioTimeline:
             case Looked():
                 self.samples.append(event)
                 self._scenes = None
-                # Give each new swarm state the next letter: A to Z, then A1 to Z1, and so on.
-                for log in (*event.copies, event.log):
-                    if event.after_step and log and log.objects is not None:
-                        rounds, position = divmod(len(self._letters), len(ascii_uppercase))
-                        letter = f"{ascii_uppercase[position]}{rounds or ''}"
-                        self._letters.setdefault(frozenset(log.objects.items()), letter)
+                if event.after_step:  # during a step, the swarm may be in the middle of a change
+                    for log in (*event.copies, event.log):
+                        self._assign_letter(log)
+
+    def _assign_letter(self, log: SeenLog | None) -> None:
+        """Give the log's swarm state, if it is known and new, the next letter: A to Z, then A1 to Z1, and so on."""
+        if log and log.objects is not None:
+            rounds, position = divmod(len(self._letter_by_state), len(ascii_uppercase))
+            letter = f"{ascii_uppercase[position]}{rounds or ''}"
+            self._letter_by_state.setdefault(frozenset(log.objects.items()), letter)
 
     @property
     def scenes(self) -> list[RunScene]:
@@ -151,15 +153,16 @@ class ScenarioTimeline:
     @property
     def state_descriptions(self) -> dict[str, Message]:
         """A description of each state, by letter. The objects that distinguish it from the others come first."""
-        occurrences = Counter(each for objects in self._letters for each in objects)
+        occurrences = Counter(each for objects in self._letter_by_state for each in objects)
         descriptions: dict[str, Message] = {}
         first_letter_by_names: dict[frozenset[str], str] = {}
-        for objects, letter in self._letters.items():
-            names = [name for name, _ in sorted(objects, key=lambda each: (occurrences[each], each))]
+        for objects, letter in self._letter_by_state.items():
+            rarest_first = sorted(objects, key=lambda each: (occurrences[each], each))
+            names = [name for name, _digest in rarest_first]
             listed = names[:MAX_NAMED_OBJECTS]
-            earliest = first_letter_by_names.setdefault(frozenset(names), letter)
-            if earliest != letter:
-                text = message("same object names as {letter}, but changed or recreated", letter=earliest)
+            first_letter = first_letter_by_names.setdefault(frozenset(names), letter)
+            if first_letter != letter:
+                text = message("same object names as {letter}, but changed or recreated", letter=first_letter)
             elif len(names) > MAX_NAMED_OBJECTS:
                 text = message("{names:,} and {more} more", names=listed, more=len(names) - MAX_NAMED_OBJECTS)
             else:
@@ -192,27 +195,24 @@ class ScenarioTimeline:
         was_sampled_as_stopped = before.sample is not None and not before.sample.runs and role is EngineRole.STOPPED
         if sample.runs is False and role not in DOWN_ROLES:
             role = EngineRole.STOPPED
-        elif sample.runs and (role is EngineRole.UNKNOWN or was_sampled_as_stopped):
+        elif sample.runs and (role is EngineRole.UNKNOWN or was_sampled_as_stopped):  # first seen, or restarted
             role = EngineRole.RUNS
         copies = tuple(map(self._state_letter, sample.copies))
         letter = self._state_letter(sample.log)
-        return replace(
-            before, engine_role=role, log=sample.log, state_letter=letter, backup_letters=copies, sample=sample
-        )
+        return MachineState(role, before.term, sample.log, state_letter=letter, backup_letters=copies, sample=sample)
 
     def _state_letter(self, log: SeenLog | None) -> str:
-        return self._letters.get(frozenset(log.objects.items()), "") if log and log.objects is not None else ""
+        return self._letter_by_state.get(frozenset(log.objects.items()), "") if log and log.objects is not None else ""
 
 
 def _apply_engine_event(before: MachineState, moment: EngineMoment) -> MachineState:
     role = _ROLE_AFTER_EVENT.get(moment.kind, before.engine_role)
-    # In "elected" and "leader_changed", `other` is the new leader. "follower" names none, so it only ends a role.
-    if moment.kind in ("elected", "leader_changed"):
+    if moment.kind in ("elected", "leader_changed"):  # `other` is the new leader
         role = EngineRole.LEADER if moment.other == moment.node else EngineRole.FOLLOWER
     elif moment.kind == "follower" and role in (EngineRole.LEADER, EngineRole.CANDIDATE):
-        role = EngineRole.LEADERLESS
+        role = EngineRole.LEADERLESS  # it has given up its role, but this event names no leader
     elif moment.kind == "killed" and before.engine_role in DOWN_ROLES:
-        role = before.engine_role
+        role = before.engine_role  # an engine that is already down cannot crash
     term = moment.term if moment.kind in _KINDS_WITH_OWN_TERM else before.term
     after = replace(before, engine_role=role, term=term)
     # The engine started with a log other than the sampled one, so its state is unknown until the next sample.

@@ -25,7 +25,7 @@ def trial_summary(result: DisasterResult) -> Iterator[Message]:
     """Yield the number of passing trials, and each measurement's median and range. Yield nothing for a single trial."""
     if result.trials <= 1:
         return
-    low, high = (100 * end for end in result.pass_rate_interval)
+    low, high = (100 * bound for bound in result.pass_rate_interval)
     yield message(
         "restored in {restored} of {trials} trials (95% CI: {low:.0f} to {high:.0f}%)",
         restored=result.restored,
@@ -33,9 +33,9 @@ def trial_summary(result: DisasterResult) -> Iterator[Message]:
         low=low,
         high=high,
     )
-    measured = result.measured
-    # `services` (the time of degraded service) is None without probes. The RTO then ends when the services run.
-    if any(each.services for each in measured):
+    measured = result.measured  # one set of measurements per trial
+    has_probes = any(each.services for each in measured)  # `services` is the degraded service that probes measured
+    if has_probes:
         rto_label = message("time until users were served again (RTO)")
     else:
         rto_label = message("time until services ran again (RTO)")
@@ -113,11 +113,11 @@ def describe_backup_outages(results: Sequence[DisasterResult]) -> Iterator[Messa
     """Yield one line with the longest outages during any backup, if there was one."""
     measured = [costs for each in results for costs in each.measured]
     management = _longest_nonzero(each.management for each in measured)
-    service = _longest_nonzero(each.service_outage for each in measured)
+    no_service = _longest_nonzero(each.service_outage for each in measured)
     degraded = _longest_nonzero(each.services for each in measured)
     parts = [message("no management for {time}", time=management.formatted)] if management else []
-    parts += [message("no service for {time}", time=service.formatted)] if service else []
-    if degraded and degraded != service:
+    parts += [message("no service for {time}", time=no_service.formatted)] if no_service else []
+    if degraded and degraded != no_service:
         parts.append(message("degraded service for {time}", time=degraded.formatted))
     if parts:
         yield message("during a backup: {outages:,}", outages=parts)

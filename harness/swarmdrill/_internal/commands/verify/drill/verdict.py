@@ -44,7 +44,7 @@ def check_steps(runs: Sequence[StepRun]) -> Iterator[Reason]:
     """Report each step that failed or timed out. A known error is paraphrased, and no output is quoted."""
     for run in (each for each in runs if not each.succeeded):
         line = title_of(run.step)
-        status = run.result.exit_code
+        status = run.result.exit_code  # None after a timeout
         if status is None or run.result.interruption:
             text = message("{phase}: `{line}`: {problem}", phase=run.phase, line=line, problem=run.result.interruption)
         else:
@@ -85,7 +85,8 @@ def judge_restore(recording: Recording, step_findings: Sequence[Reason], limitat
     unknown_causes: list[Message] = []
     if not failures and not recording.checkpoints:
         unknown_causes.append(message("The restored swarm was not observed"))
-    elif recording.health and (failures or missing_evidence or recording.health.servers):  # failures of lab servers
+    # `health.servers` lists failures of the lab's servers, such as S3. They cast doubt even on a passing restore.
+    elif recording.health and (failures or missing_evidence or recording.health.servers):
         culprit = find_culprit({each.cause for each in failures}, recording.health)
         unknown_causes += culprit.explanation  # empty unless the lab or Docker is blamed
     if failures and all(map(_may_be_caused_by_lab, failures)):
@@ -98,7 +99,8 @@ def judge_restore(recording: Recording, step_findings: Sequence[Reason], limitat
 def _may_be_caused_by_lab(failure: Reason) -> bool:
     """Whether a difference between the lab and production, such as a missing image, could explain the failure."""
     if failure.cause is Cause.STEP_FAILED:
-        return {WRONG_PASSWORD, DAMAGED_BACKUP, NO_SNAPSHOT}.isdisjoint(failure.evidence)
+        backup_errors = {WRONG_PASSWORD, DAMAGED_BACKUP, NO_SNAPSHOT}  # these would occur in production too
+        return backup_errors.isdisjoint(failure.evidence)
     # A query that exits with an error may be the lab's fault, but wrong output is the backup's. Only the latter has a
     # `final_after` time, after which a failure is conclusive.
     is_query_error = failure.cause is Cause.QUERY_MISMATCH and failure.final_after is None

@@ -40,9 +40,8 @@ def describe_stack(compose: ComposeFile) -> SwarmFacts:
     attached = {each["Target"] for service in services for each in service["Spec"]["TaskTemplate"]["Networks"]}
     networks = [_network_document(name, root["networks"][name]) for name in sorted(attached)]
     unresolved = sorted(root.unresolved_settings)
-    return SwarmFacts(
-        nodes=(), services=services, networks=networks, source=file.path.name, unresolved_settings=unresolved
-    )
+    file_name = file.path.name
+    return SwarmFacts(nodes=(), services=services, networks=networks, source=file_name, unresolved_settings=unresolved)
 
 
 def _service_document(name: str, service: Setting, volumes: Setting) -> Document:
@@ -103,25 +102,27 @@ def _network_attachments(networks: Setting) -> list[Document]:
     return attachments or [{"Target": "default"}]
 
 
+def _variable_name(entry: Setting) -> str:
+    """Return the NAME of a NAME=VALUE entry. Either the name or the whole entry can come from a variable."""
+    return entry.compose.expand_variables(entry.value).partition("=")[0]
+
+
 def _api_version_env(environment: Setting) -> list[str]:
     """Return the service's `DOCKER_API_VERSION=VALUE` entry in a list; empty if it has none.
 
     Like `docker stack deploy`, take a missing or empty value from the user's environment. Unlike other variables,
     this one is recorded in `unresolved_settings` if it is unset.
     """
-    compose = environment.compose
     if isinstance(environment.value, list):
-        # Either the name or the whole entry can come from a variable.
-        names = ((each, compose.expand_variables(each.value).partition("=")[0]) for each in environment.as_sequence())
-        entries = [each for each, name in names if name == _API_VERSION]
-        definitions = [(each, each.as_text().partition("=")[2]) for each in entries]
+        entries = [each for each in environment.as_sequence() if _variable_name(each) == _API_VERSION]
+        definitions = [(each, each.as_text().partition("=")[2]) for each in entries]  # each setting, with its VALUE
     else:
         definitions = [(each, each.as_text()) for key, each in environment.as_mapping().items() if key == _API_VERSION]
     if not definitions:
         return []
     setting, value = definitions[-1]  # the last definition wins
-    value = value or compose.variables.get(_API_VERSION, "")
-    is_name_only = setting.value in (None, _API_VERSION)
+    value = value or environment.compose.variables.get(_API_VERSION, "")
+    is_name_only = setting.value in (None, _API_VERSION)  # `NAME:` in a mapping, or `- NAME` in a list
     if is_name_only and not value:
         environment.unresolved_settings.add(setting.name)
     return [f"{_API_VERSION}={value}"]
