@@ -1,7 +1,7 @@
 """Keep renamed attributes, methods and parameters working under their old names from earlier releases.
 
-In this module, "released" means old. The aliases are set on the classes themselves, so that instances which current
-code creates have them too.
+The aliases are set on the classes themselves, so that instances which current code creates have them too. Users may
+also override or patch a member under its old ("released") name, and current code must then call their version.
 """
 
 import sys
@@ -27,7 +27,7 @@ def with_released_keywords(function: Callable[..., Any], renamed: tuple[tuple[st
 
     @wraps(function)
     def wrapper(*args: object, **kwargs: object) -> Any:
-        # Old names come last and win, because `dataclasses.replace` also passes the current name's old value.
+        # Sort old names last, so that they win: `dataclasses.replace` also passes the unchanged value by its new name.
         names = sorted(kwargs, key=lambda name: name in new_by_old)
         return function(*args, **{new_by_old.get(name, name): kwargs[name] for name in names})
 
@@ -80,19 +80,17 @@ class _AliasingFinder:
         return spec
 
     def alias_classes(self, module: ModuleType) -> None:
-        """Add the old member and parameter names to the classes that `module` defines."""
         module_prefix = f"{module.__name__}:"
         for target, renamed in self._method_keywords.items():
             if target.startswith(module_prefix):
                 class_name, _, method_name = target.removeprefix(module_prefix).partition(".")
-                _wrap_method(getattr(module, class_name), method_name, renamed)
+                _accept_old_keywords(getattr(module, class_name), method_name, renamed)
         for target, renamed in self._members.items():
             if target.startswith(module_prefix):
                 _alias_members(getattr(module, target.removeprefix(module_prefix)), renamed)
 
 
-def _wrap_method(owner: type, name: str, renamed: Mapping[str, str]) -> None:
-    """Replace a method of any kind by one that also accepts the old keywords."""
+def _accept_old_keywords(owner: type, name: str, renamed: Mapping[str, str]) -> None:
     method = getattr_static(owner, name)
     pairs = tuple(renamed.items())
     if isinstance(method, _PatchableMethod):  # inherited from a class that has its aliases already
@@ -105,25 +103,25 @@ def _wrap_method(owner: type, name: str, renamed: Mapping[str, str]) -> None:
 
 def _alias_members(owner: type, renamed: Mapping[str, str]) -> None:
     """Make the old members of a class work as attributes, as constructor keywords and in subclasses."""
-    for released, current in renamed.items():
-        setattr(owner, released, _Alias(owner, released, current))
-    for current in {*renamed.values()}:
-        if isfunction(method := vars(owner).get(current)):
-            released_names = [old for old, new in renamed.items() if new == current]
-            setattr(owner, current, _PatchableMethod(owner, released_names, method))
+    for old_name, new_name in renamed.items():
+        setattr(owner, old_name, _Alias(owner, old_name, new_name))
+    for new_name in {*renamed.values()}:
+        if isfunction(method := vars(owner).get(new_name)):
+            old_names = [old for old, new in renamed.items() if new == new_name]
+            setattr(owner, new_name, _PatchableMethod(owner, old_names, method))
     if issubclass(owner, tuple):  # a NamedTuple
-        _wrap_method(owner, "__new__", renamed)
-        _wrap_method(owner, "_replace", renamed)
+        _accept_old_keywords(owner, "__new__", renamed)
+        _accept_old_keywords(owner, "_replace", renamed)
     elif is_dataclass(owner):
-        _wrap_method(owner, "__init__", renamed)
+        _accept_old_keywords(owner, "__init__", renamed)
 
     def forward_overrides(subclass: type, /, **options: object) -> None:
         """Make current code call a member that a user's subclass overrides under its old name."""
         super(owner, subclass).__init_subclass__(**options)  # type: ignore[arg-type]
         if not subclass.__module__.startswith("swarmdrill."):
-            for released in renamed.keys() & vars(subclass).keys():
-                current = renamed[released]
-                setattr(subclass, current, _adapt_override(vars(subclass)[released], getattr(owner, current, None)))
+            for old_name in renamed.keys() & vars(subclass).keys():
+                new_name = renamed[old_name]
+                setattr(subclass, new_name, _adapt_override(vars(subclass)[old_name], getattr(owner, new_name, None)))
 
     owner.__init_subclass__ = classmethod(forward_overrides)  # type: ignore[assignment]
 
@@ -133,41 +131,41 @@ def _adapt_override(override: Any, overridden: object) -> Any:
     renamed = getattr(overridden, "_released_keywords", ())
     if not renamed or not isfunction(override):
         return override
-    reverse_renames = tuple((current, released) for released, current in renamed)
+    reverse_renames = tuple((new_name, old_name) for old_name, new_name in renamed)
     return with_released_keywords(override, reverse_renames)
 
 
 class _Alias:
-    """A descriptor that makes the old name of a member (`released`) an alias of the `current` one."""
+    """A descriptor, stored on `owner` under `old_name`, that forwards every access to `new_name`."""
 
-    def __init__(self, owner: type, released: str, current: str) -> None:
-        self._owner, self._released, self._current = owner, released, current
+    def __init__(self, owner: type, old_name: str, new_name: str) -> None:
+        self._owner, self._old_name, self._new_name = owner, old_name, new_name
 
     def __get__(self, instance: object, owner: type) -> Any:
-        if not isinstance(getattr_static(owner, self._released), _Alias):
-            # An override or patch is calling the original. The current name leads back to it, so skip that lookup.
-            inherited = getattr_static(self._owner, self._current, None)
-            if hasattr(inherited, "__get__"):
-                return inherited.__get__(instance, owner)
+        if not isinstance(getattr_static(owner, self._old_name), _Alias):
+            # An override or patch of the old name is calling the original. The new name would lead back to that caller.
+            original = getattr_static(self._owner, self._new_name, None)
+            if hasattr(original, "__get__"):
+                return original.__get__(instance, owner)
         # A field without a default exists only on instances.
-        return getattr(owner, self._current, self) if instance is None else getattr(instance, self._current)
+        return getattr(owner, self._new_name, self) if instance is None else getattr(instance, self._new_name)
 
     def __set__(self, instance: object, value: object) -> None:
-        setattr(instance, self._current, value)
+        setattr(instance, self._new_name, value)
 
     def __delete__(self, instance: object) -> None:
-        delattr(instance, self._current)
+        delattr(instance, self._new_name)
 
 
 class _PatchableMethod:
     """Wraps a renamed method, so that patching its old name on the class (`mock.patch`) also replaces the new one."""
 
-    def __init__(self, owner: type, released_names: Sequence[str], method: Callable[..., Any]) -> None:
-        self._owner, self._released_names, self.__wrapped__ = owner, released_names, method
+    def __init__(self, owner: type, old_names: Sequence[str], method: Callable[..., Any]) -> None:
+        self._owner, self._old_names, self.__wrapped__ = owner, old_names, method
 
     def __get__(self, instance: object, owner: type | None = None) -> Any:
         method = self.__wrapped__
-        for name in self._released_names:
+        for name in self._old_names:
             under_old_name = vars(self._owner).get(name, method)
             if not isinstance(under_old_name, _Alias):  # a patch has replaced the alias
                 method = _adapt_override(under_old_name, self.__wrapped__)

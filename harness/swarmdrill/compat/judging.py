@@ -47,11 +47,12 @@ SETTLED_SECONDS = 15
 
 
 class Judge:
-    """Compares a restored swarm with `before`, its state at the backup. That state includes neither task counts nor
-    network paths. `cast` has the machines and their roles, and `way_back` records the timings of the recovery phases.
+    """Compares a restored swarm with `before`, its state at the backup, which has no task counts or network paths.
 
     Args:
-        started: the managers' Raft starts, for detecting unrestored state; None skips that check.
+        cast: the machines and their roles.
+        way_back: the recovery, with its start time (`began`), probe monitor (`pulse`) and phase timings (`spans`).
+        started: the Raft logs with which the managers started, to detect unrestored state; None skips that check.
         same_ids: whether restored objects must keep their ids.
     """
 
@@ -66,7 +67,7 @@ class Judge:
     ) -> None:
         self._restore_point = before
         self._roles = cast
-        self._way_back = way_back
+        self._recovery = way_back
         self._raft_starts = started
         self._same_ids = same_ids
         self.reasons: list[Reason] = []
@@ -77,35 +78,35 @@ class Judge:
 
         Raises LabBroken if the swarm cannot be read.
         """
-        before, cluster, way_back = self._restore_point, self._roles.cluster, self._way_back
+        before, cluster, recovery = self._restore_point, self._roles.cluster, self._recovery
         baseline = build_restore_baseline(before, _healthy_observation(before), self._roles, same_ids=self._same_ids)
         observer = Observer(
             cluster,
-            way_back.began,
+            recovery.began,
             probe_service=service,
             recreate_probe_service=True,
             ignored_fields=before.ignored_fields,
         )
         observer.read_probes = lambda: probe_counts.probe_results(
-            way_back.pulse.fresh_samples(), before.required_responses
+            recovery.pulse.fresh_samples(), before.required_responses
         )
         if self._raft_starts:
             observer.read_unrestored_managers = partial(
                 self._raft_starts.unrestored_managers, before.newest_log_position
             )
-        times = RecoveryTimes(way_back.began, way_back.spans)
+        times = RecoveryTimes(recovery.began, recovery.spans)
         checkpoint = wait_for_recovery(
             message("restore"), observer, baseline, on_observation=partial(times.record, baseline)
         )
-        way_back.problems |= times.problems
+        recovery.problems |= times.problems
         self.reasons = list(checkpoint.assess().failures)
         self.marks = frozenset(checkpoint.observation.marks or ())
         if self.reasons:
             return
         if problems := checkpoint.assess().problems:
             raise LabBroken(join_messages(problems))
-        if not way_back.run():  # waits until every service runs
-            self.reasons.append(Reason(Cause.NOT_SERVING, way_back.problems["services run"]))
+        if not recovery.run():  # waits until every service runs
+            self.reasons.append(Reason(Cause.NOT_SERVING, recovery.problems["services run"]))
         mismatches = before.canaries.find_mismatches(active(cluster), service) if before.canaries else ()
         self.reasons += [Reason(Cause.OBJECTS_CHANGED, text, name) for name, text in mismatches]
 
@@ -126,10 +127,10 @@ def restore_and_judge(course: Course, before: RestorePoint, *, state_goes_on: bo
 
     `state_goes_on` is true if the managers still run on newer state, which the restore must replace.
     """
-    started = RaftStarts.from_current_logs(course.cast.cluster) if state_goes_on else None
+    raft_starts = RaftStarts.from_current_logs(course.cast.cluster) if state_goes_on else None
     result = restore(course, before, state_goes_on=state_goes_on)
     assert course.way_back, "the restore has begun"
-    judge = Judge(before, course.cast, course.way_back, started, same_ids=course.same_ids)
+    judge = Judge(before, course.cast, course.way_back, raft_starts, same_ids=course.same_ids)
     judge.reasons = list(result.failures)
     judge.marks = result.surviving_writes
     return judge
@@ -141,7 +142,7 @@ def secret_digests(cluster: Cluster, state: ClusterState) -> Mapping[str, str]:
         each
         for machine in cluster.machines
         if dockerd_pids(machine)
-        for each in TaskReader().read_running_containers(machine, 0)
+        for each in TaskReader().read_running_containers(machine, clock_offset=0)
     ]
     tasks = working_manager(cluster).engine.list_objects(TASKS.full_documents).documents()
     digests = hash_mounted_files(cluster, containers, tasks)  # the distinct digests of each "secret/NAME"
@@ -172,7 +173,7 @@ def lost_nodes(
 def doubts(
     course: Course, measured: Costs, docker: Sequence[DockerFailure], reached: Collection[str]
 ) -> Iterator[Message]:
-    """Return the reasons why the verdict is unknown. `reached` names the machines that still answer."""
+    """Return why the verdict is unknown, given Docker's own failures and the machines that still answer (`reached`)."""
     health = read_drill_health(course.cast.cluster, earlier_watcher_logs=course.watched)
     machines = {each.name: each for each in health.machines}
     for name in (each.name for each in course.cast.all_machines if each.name not in reached):

@@ -1,4 +1,7 @@
-"""Marker configs, read from a manager's API or its Raft log, show whether it has the backed-up or the newest state."""
+"""Marker configs, read from a manager's API or its Raft log, show whether it has the backed-up or the newest state.
+
+A config named BACKED_UP_MARKER identifies the state in the backup (OLD), and NEWEST_MARKER the state after it.
+"""
 
 from typing import Any
 
@@ -72,7 +75,10 @@ def test_manager_without_a_leader_is_reported_as_giving_no_answer() -> None:
 
 
 def fake_leader_change(cluster: Cluster, monkeypatch: pytest.MonkeyPatch, *, fails: bool) -> list[str]:
-    """Make `change_leader` succeed or fail, and return a list that records engine starts."""
+    """Make `change_leader` succeed or fail, and return a list that records engine starts.
+
+    The real one fails if no leader is elected, and also if there is one but some node does not become ready.
+    """
     starts: list[str] = []
 
     def change(_: Any) -> None:
@@ -89,7 +95,7 @@ def test_failed_election_returns_no_leader_and_restarts_the_engine(monkeypatch: 
     engine.fail_with("Error response from daemon: The swarm does not have a leader.")
     cluster = fake.managers({"manager1": engine})
     starts = fake_leader_change(cluster, monkeypatch, fails=True)
-    assert state_markers.force_leader_change(cluster) == NextLeader("", NO_LEADER)
+    assert state_markers.force_leader_change(cluster) == NextLeader(name="", reported_state=NO_LEADER)
     assert starts == ["start"]
 
 

@@ -83,16 +83,20 @@ def test_commands_before_the_fault_do_not_count_as_noticing_it(day: GameDay) -> 
 @pytest.mark.parametrize(
     ("manager2_requests", "expected"),
     [
+        # Each machine sends 53 requests, and 28 fail on manager1. An outage lasts while either machine fails.
+        # 26 more fail. The outage lasts from 122 to 151, and ends 31 s after the fault.
         (
             requests_failing_at(range(125, 151)),
             ["54 of 106 requests failed", "users were not served for 29 s", "all users were served again after 31 s"],
         ),
+        # The last 13 fail. The outage lasts from 122 to the end of the day, at 152.
         (
             requests_failing_at(range(140, 200)),
             ["41 of 106 requests failed", "users were not served for 30 s", "the last request failed on manager2"],
         ),
+        # No request fails, but they stop at 110, which is 42 s before the end.
         (
-            requests_failing_at(())[:11],  # no request fails, but they stop at second 110
+            requests_failing_at(())[:11],
             [
                 "28 of 64 requests failed",
                 "42 s were not measured on manager2",
@@ -119,6 +123,7 @@ def test_fault_without_failed_requests_is_reported_as_such(day: GameDay) -> None
 
 
 def test_intermittent_failures_are_merged_into_one_outage() -> None:
+    """Outages at most 5 s apart are shown as one, but only the failing seconds count towards the total."""
     users = LoadLog({"manager1": requests_failing_at((110, 112, 115, 140))})
     assert [(outage.since, outage.until) for outage in users.merged_outages] == [(110, 116), (140, 141)]
     assert users.outage_seconds == 4

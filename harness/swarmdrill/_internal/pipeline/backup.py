@@ -33,12 +33,10 @@ _STABLE_SECONDS = 2
 
 @dataclass(frozen=True)
 class BackupResult:
-    """A backup and the findings about it. Also records the swarm's objects afterwards, and whether it had a leader."""
-
     backup: TakenBackup
     findings: Sequence[Reason]
-    has_leader: bool
-    state_after: ClusterState | None = None
+    has_leader: bool  # after the backup
+    state_after: ClusterState | None = None  # the swarm's objects; None without a leader
 
 
 def run_backup(
@@ -62,10 +60,11 @@ def run_backup(
     passed_last_check = not journal.checkpoints or not journal.checkpoints[-1].assess().failures
     is_damaged = any(each.cause is Cause.CHANGED_THE_SWARM for each in earlier_findings)
     context.data_tracker.before_backup(context.roles, backup_number, is_healthy=passed_last_check)
-    paths = context.drill.keep if download else ()  # `keep` lists the paths to which the backup writes
+    backup_paths = context.drill.keep if download else ()  # `keep` lists the paths to which the backup writes
     directory = cluster.lab.directory / "kept" / str(backup_number)
-    old_files = cluster.on_each(partial(transfer.list_files, paths=paths), context.roles.all_machines) if paths else {}
-    # `state_before` is out of date if `before_backup` has just run `data.change` steps.
+    list_files = partial(transfer.list_files, paths=backup_paths)
+    old_files = cluster.on_each(list_files, context.roles.all_machines) if backup_paths else {}
+    # `state_before` is out of date if `before_backup` has just run the drill's steps that change its test data.
     if not state_before or context.drill.data.change:
         state_before = _read_state(context)
     began = time.time()
@@ -73,7 +72,7 @@ def run_backup(
         journal.findings += backup_checks.check_steps(context.procedure.backup(context.roles))
         ended = time.time()
     # Download before waiting for recovery, because tasks take some seconds to restart anyway.
-    copies = transfer.download(context.roles.all_machines, paths, directory, old_files) if paths else {}
+    copies = transfer.download(context.roles.all_machines, backup_paths, directory, old_files) if backup_paths else {}
     backup = TakenBackup(state_before, began, ended, copies)
     journal.backups.append(backup)
     with trace.phase("wait until the swarm is healthy after backup {number}", number=backup_number):

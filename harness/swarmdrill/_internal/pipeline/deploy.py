@@ -69,6 +69,7 @@ def _record_deployment(deployment: Deployment) -> Deployment:
     """Wait until the services run and the probes pass, then add the baseline."""
     context = deployment.context
     observer = create_observer(deployment, since=0)
+    # Setup steps may give only some nodes what a task needs.
     cannot_start = partial(is_permanent_task_error, nodes_differ=context.drill.has_setup_steps)
     try:
         wait_until_deployed(observer, cannot_start, context.drill.judge.stable_for or 0)
@@ -100,12 +101,11 @@ def _calibrate_probes(deployment: Deployment) -> Deployment:
     image_ids = probe_counts.read_image_ids(cluster, running)
     deployment = replace(deployment, required_responses=expected, image_ids=image_ids)
     deployment.wait_for_probes()
-    # From now on, require every response that passes, even if that is more than expected.
+    # If more nodes answer a probe than expected, require all of them from now on.
     required = probe_counts.increase_required_responses(monitor.samples(), expected)
     deployment = replace(deployment, required_responses=required)
-    if notes := probes.pin_baseline_statuses(
-        monitor
-    ):  # `status: baseline` probes now require their current HTTP status
+    notes = probes.pin_baseline_statuses(monitor)  # `status: baseline` probes now require their current HTTP status
+    if notes:
         context.step_runner.remarks += notes
         deployment.wait_for_probes()
     return deployment

@@ -39,8 +39,8 @@ def find_overloaded_machines(cluster: Cluster) -> Sequence[str]:
             return False
         return time.monotonic() - began > OVERLOADED_SECONDS
 
-    slow_twice = cluster.on_each(lambda machine: is_slow(machine) and is_slow(machine), cluster.machines)
-    return [name for name, is_overloaded in slow_twice.items() if is_overloaded]
+    overloaded_by_name = cluster.on_each(lambda machine: is_slow(machine) and is_slow(machine), cluster.machines)
+    return [name for name, is_overloaded in overloaded_by_name.items() if is_overloaded]
 
 
 def find_crashed_machines(cluster: Cluster, earlier_logs: Mapping[str, Sequence[tuple[float, str]]]) -> Sequence[str]:
@@ -69,8 +69,7 @@ def read_drill_health(
 ) -> attribution.LabHealth:
     """Return the machines' health, with power losses, overload, failed lab servers and known Docker bugs.
 
-    `reasons` are the drill's failures, and `intended_faults` lists the faults that the user's steps may cause on
-    purpose.
+    `reasons` are the drill's failures. `intended_faults` are those that the user's steps may cause on purpose.
     """
     with trace.polling():
         machines = read_health(cluster, intended_faults).machines

@@ -1,9 +1,19 @@
 """The Raft model predicts whose state wins when managers start with different logs, and the fate of each log.
 
-A log matches the leader's (ALIKE), stays behind for good (FROZEN), or has other entries at the same positions
-(DIVERGED). An outcome is the name of the state that wins, and the worst fate of any manager's log. The model lists all
-possible outcomes, and also the usual ones, which are a subset.
-Each rule is tested on the smallest cluster that shows it.
+An outcome is the name of the state that wins, and the worst fate of any manager's log:
+
+- ALIKE: it matches the leader's.
+- LEFT_OUT: the winning log does not list the manager as a member.
+- FROZEN: it has committed more than the leader has, so it counts as up to date and never receives another entry.
+- DIVERGED: it has other entries than the leader under the same index and term, which Raft cannot detect.
+- PANIC: the manager's engine crashes.
+- LEADERLESS: no manager can be elected.
+
+The model lists all possible outcomes (`allows` tests for one). The usual ones are those in which each election ends
+before the next begins. Each rule is tested on the smallest cluster that shows it; `predict` gives the rules in full.
+
+A manager votes only for a log that is at least as new as its own, by `last_term` (the term of the last entry) and then
+`last_index`. `term` is the manager's current term, and a candidate campaigns in the next one.
 """
 
 from collections.abc import Mapping
@@ -51,6 +61,7 @@ class TestAllStopped:
         assert predict(logs_by_manager(OLD, OLD, OLD)).possible_outcomes == {StartOutcome("old", ReplicaFate.ALIKE)}
 
     def test_one_election_since_the_backup_lets_either_state_win(self) -> None:
+        """The two old logs can elect one of themselves. It leads in term 3, in which NEWEST has other entries."""
         logs = logs_by_manager(OLD, OLD, NEWEST)
         assert usual_outcomes_of(logs) == {("newest", ReplicaFate.ALIKE), ("old", ReplicaFate.DIVERGED)}
         prediction = predict(logs)
@@ -67,17 +78,20 @@ class TestAllStopped:
         assert f"old, {ReplicaFate.FROZEN}" in prediction.describe()
 
     def test_old_winner_freezes_a_follower_if_there_was_no_election_since_the_backup(self) -> None:
+        """The old log leads in term 3, in which the newest log has no entries, so the two cannot diverge."""
         assert usual_outcomes_of(logs_by_manager(OLD, OLD, replace(NEWEST, term=2, last_term=2))) == {
             ("newest", ReplicaFate.ALIKE),
             ("old", ReplicaFate.FROZEN),
         }
 
     def test_newest_state_wins_after_several_elections_since_the_backup(self) -> None:
+        """An old log that leads in term 3 steps down on hearing of term 4. Its vote then gives `newest` a majority."""
         newest = replace(NEWEST, term=4, last_term=4)
         assert usual_outcomes_of(logs_by_manager(OLD, OLD, newest)) == {("newest", ReplicaFate.ALIKE)}
         assert usual_outcomes_of(logs_by_manager(OLD, OLD, OLD, newest, newest)) == {("newest", ReplicaFate.ALIKE)}
 
     def test_lone_newest_log_can_still_lose_against_many_old_ones(self) -> None:
+        """The old leader steps down, but two votes are no majority of four or five. It can be re-elected in term 5."""
         newest = replace(NEWEST, term=4, last_term=4)
         assert usual_outcomes_of(logs_by_manager(OLD, OLD, OLD, newest)) == {
             ("newest", ReplicaFate.ALIKE),
@@ -89,7 +103,10 @@ class TestAllStopped:
         }
 
     def test_a_term_without_entries_does_not_protect_the_newest_log(self) -> None:
-        # The leader that steps down has an entry of term 3 and does not vote for a log that ends in term 2.
+        """An old log leads in term 3, writes an entry, and steps down on hearing of term 4.
+
+        It then refuses its vote to `newest`, whose last entry is from term 2, and can be re-elected.
+        """
         newest = replace(NEWEST, term=4, last_term=2)
         assert usual_outcomes_of(logs_by_manager(OLD, OLD, newest)) == {
             ("newest", ReplicaFate.ALIKE),
@@ -97,14 +114,17 @@ class TestAllStopped:
         }
 
     def test_only_the_newer_of_two_uneven_backups_can_be_elected(self) -> None:
+        """manager1 gets only its own vote. manager2 also gets manager1's, and manager3 gets all three."""
         shorter = replace(OLD, last_index=22, commit=22)
         assert electable_managers(logs_by_manager(shorter, OLD, NEWEST)) == ("manager2", "manager3")
 
     def test_uncommitted_entries_are_overwritten(self) -> None:
+        """Entries 25 and 26 are beyond the commit index, 24, so an old leader can replace them."""
         with_uncommitted_entries = replace(OLD, last_index=26, state_name="newest")
         assert ("old", ReplicaFate.ALIKE) in usual_outcomes_of(logs_by_manager(OLD, OLD, with_uncommitted_entries))
 
     def test_oldest_of_three_rolling_backups_cannot_win(self) -> None:
+        """OLD gets only its own vote. If elected, `second` leads in term 4, in which `third` has other entries."""
         second = LogPosition(term=3, last_term=3, last_index=35, commit=35, state_name="second")
         third = LogPosition(term=4, last_term=4, last_index=46, commit=46, state_name="third")
         logs = logs_by_manager(OLD, second, third)
@@ -137,6 +157,7 @@ class TestMembership:
         )
 
     def test_a_backup_of_one_member_elects_itself(self) -> None:
+        """manager1 is a majority of the members in its own log. The other two are a majority of three."""
         old_with_one_member = replace(OLD, members=frozenset({"manager1"}))
         assert electable_managers(logs_by_manager(old_with_one_member, NEWEST, NEWEST)) == (
             "manager1",
@@ -159,13 +180,17 @@ class TestExplanation:
 
 
 class TestWhileTheOthersRun:
-    """Some managers are restored while the rest keep running. A match index is a log's end before the restore."""
+    """Some managers are restored while the rest keep running.
 
-    RESTORED_FOLLOWER = logs_by_manager(OLD, NEWEST, NEWEST)
+    A match index is the last entry that the leader believes a follower to have: the end of its log before the restore.
+    """
+
+    MANAGER1_RESTORED = logs_by_manager(OLD, NEWEST, NEWEST)
 
     def test_a_follower_panics_until_the_leader_changes(self) -> None:
+        """The leader believes that manager1 has 46 entries and tells it to commit them, but it has only 24."""
         prediction = predict_live_restore(
-            self.RESTORED_FOLLOWER, leader="manager3", restored=["manager1"], match_indexes={"manager1": 46}
+            self.MANAGER1_RESTORED, leader="manager3", restored=["manager1"], match_indexes={"manager1": 46}
         )
         assert prediction.usual_outcomes == {StartOutcome("newest", ReplicaFate.PANIC)}
         assert prediction.allows(StartOutcome("newest", ReplicaFate.ALIKE))
@@ -174,11 +199,12 @@ class TestWhileTheOthersRun:
 
     def test_follower_that_lost_no_entries_does_not_panic(self) -> None:
         prediction = predict_live_restore(
-            self.RESTORED_FOLLOWER, leader="manager3", restored=["manager1"], match_indexes={"manager1": 24}
+            self.MANAGER1_RESTORED, leader="manager3", restored=["manager1"], match_indexes={"manager1": 24}
         )
         assert prediction.possible_outcomes == {StartOutcome("newest", ReplicaFate.ALIKE)}
 
     def test_follower_that_lost_only_uncommitted_entries_does_not_panic(self) -> None:
+        """The leader has committed only 24 entries, and the restored follower still has those."""
         logs = logs_by_manager(OLD, NEWEST, replace(NEWEST, commit=24))
         assert predict_live_restore(
             logs, leader="manager3", restored=["manager1"], match_indexes={"manager1": 46}
@@ -186,7 +212,7 @@ class TestWhileTheOthersRun:
 
     def test_restored_leader_catches_up(self) -> None:
         prediction = predict_live_restore(
-            self.RESTORED_FOLLOWER, leader="manager1", restored=["manager1"], match_indexes={}
+            self.MANAGER1_RESTORED, leader="manager1", restored=["manager1"], match_indexes={}
         )
         assert prediction.possible_outcomes == {StartOutcome("newest", ReplicaFate.ALIKE)}
 
@@ -203,9 +229,9 @@ class TestWhileTheOthersRun:
     def test_unknown_leader_raises(self) -> None:
         with pytest.raises(ValueError, match="manager9, the leader"):
             predict_live_restore(
-                self.RESTORED_FOLLOWER, leader="manager9", restored=["manager1"], match_indexes={"manager1": 46}
+                self.MANAGER1_RESTORED, leader="manager9", restored=["manager1"], match_indexes={"manager1": 46}
             )
 
     def test_missing_match_index_raises(self) -> None:
         with pytest.raises(ValueError, match="what manager1 had before"):
-            predict_live_restore(self.RESTORED_FOLLOWER, leader="manager3", restored=["manager1"], match_indexes={})
+            predict_live_restore(self.MANAGER1_RESTORED, leader="manager3", restored=["manager1"], match_indexes={})

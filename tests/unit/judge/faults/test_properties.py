@@ -1,8 +1,16 @@
-"""Judging a backup procedure under injected faults, such as a full destination. Each violation of the five required
-properties is found, and similar but harmless behaviour passes.
+"""Judging a backup procedure under injected faults, such as a full destination. Each violation is found, and similar
+but harmless behaviour passes. The five required properties, with the ids of their violations, are:
 
-By default, `trial()` is a backup that fails under a fault and changes nothing, followed by a good one. `recording` is a
-whole drill around such trials. Each key of `CASES` says what the backup or restore does.
+1. A backup that exits 0 can be restored ("false-success").
+2. The swarm keeps running ("left-down-after-fault").
+3. The last good backup can still be restored ("last-backup-lost").
+4. The next backup works ("next-backup-failed").
+5. Restoring a damaged backup does no harm ("unsafe-restore").
+
+A trial is one `backup` under a fault, the `restore` of the files that it left, and the `next_backup`, without a fault.
+By default, `trial()` is a backup that fails and changes nothing, followed by a good one. `recording` is a whole drill
+around such trials. It ends with the `final_restore`, of a backup made after all faults. If that fails, `first_restore`
+tries the backup from before the faults.
 
 A restored volume is the "same" as in a backup, "earlier", otherwise changed ("other") or "absent". `doubts` are reasons
 to distrust a trial: a lab failure, or a fault that had no effect.
@@ -63,7 +71,7 @@ def refused_restore(live="same", stopped=()):
     return RestoreObservation(EXIT_1, RUNNING, {"live": volumes(db=live)}, stopped)
 
 
-# Each value is a trial and the ids of its violations.
+# Each key says what the backup or restore does. Each value is a trial and the ids of its violations.
 CASES = {
     "fails and changes nothing": (trial(), []),
     "succeeds in spite of the fault": (trial(backup=GOOD_BACKUP, restore=GOOD_RESTORE), []),
@@ -71,6 +79,7 @@ CASES = {
     "exits 0 with old data": (trial(backup=GOOD_BACKUP, restore=OLD_DATA_RESTORE), ["false-success"]),
     "exits 0 with no data": (trial(backup=GOOD_BACKUP, restore=EMPTY_RESTORE), ["false-success", "last-backup-lost"]),
     "fails and the old data restores": (trial(backup=PARTIAL_BACKUP, restore=OLD_DATA_RESTORE), []),
+    # After a failed backup, each volume may come from either that backup or the last good one.
     "fails after it completed one volume": (
         trial(
             backup=PARTIAL_BACKUP,
@@ -87,6 +96,7 @@ CASES = {
     ),
     "fails and breaks the restore": (trial(backup=PARTIAL_BACKUP, restore=FAILED_RESTORE), ["last-backup-lost"]),
     "leaves Docker stopped": (trial(backup=replace(HARMLESS_FAILED_BACKUP, swarm=STOPPED)), ["left-down-after-fault"]),
+    # A killed backup cannot clean up, so the swarm is observed only after the next one.
     "is killed and the next run starts Docker": (
         trial(Fault.KILLED, backup=replace(HARMLESS_FAILED_BACKUP, swarm=None)),
         [],
@@ -101,6 +111,8 @@ CASES = {
     ),
     "next backup fails": (trial(next_backup=HARMLESS_FAILED_BACKUP), ["next-backup-failed"]),
     "next backup silently skips": (trial(next_backup=replace(GOOD_BACKUP, new_files=0)), ["next-backup-failed"]),
+    # `had_idle_backup`: right after the fault, a backup exited 0 without writing anything. That is correct only if the
+    # failed backup was complete, which its restore shows.
     "next backup has nothing left to write": (
         trial(backup=PARTIAL_BACKUP, restore=GOOD_RESTORE, had_idle_backup=True),
         [],
@@ -121,6 +133,7 @@ CASES = {
         [],
     ),
     "restore exits 0 and loses data": (damaged_backup_trial(EMPTY_RESTORE), ["unsafe-restore"]),
+    # On a live swarm, doing nothing looks like a good restore. Only the restore after a disaster tells them apart.
     "restore exits 0 and does nothing": (
         damaged_backup_trial(GOOD_RESTORE, after_disaster=EMPTY_RESTORE),
         ["unsafe-restore"],
@@ -144,6 +157,7 @@ def test_trial_has_exactly_these_violations(observed, expected):
 UNREADABLE_SWARM = replace(RUNNING, observation=replace(swarm(is_running=None).observation, leader="manager1"))
 INCONCLUSIVE_TRIALS = {
     "no effect": FaultTrial(Fault.KILLED, doubts=("no signal was delivered",)),
+    # The fault should have blocked every write, so a good backup shows that it had no effect.
     "the backup fit on the full disk": trial(backup=GOOD_BACKUP, restore=GOOD_RESTORE, blocks_every_write=True),
     "the lab failed during the backup": trial(
         backup=replace(HARMLESS_FAILED_BACKUP, swarm=STOPPED), doubts=("no disk",)
@@ -201,6 +215,7 @@ def test_first_backup_that_fails_is_the_procedures_failure_unless_the_lab_broke(
 
 
 def test_data_that_the_disaster_spared_is_named():
+    """The volume `db` survived the disaster, so finding it intact says nothing about the restore."""
     spared = replace(GOOD_RESTORE, contents={"attempt": volumes(survived=["db"], db="same", uploads="same")})
     assert judge_faults(recording(trial(), final_restore=spared)).not_exercised == ("volume db",)
 

@@ -38,7 +38,8 @@ SCENARIO = launcher.JOB_SCENARIOS_DIRECTORY / "upgrade.py"
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Validate the request, print the plan, run the preflight checks and rehearse the upgrade.
 
-    A version matrix is passed on to `matrix`, and --trials to `trials`. `arguments.before` is --from.
+    A version matrix is passed on to `matrix`, and --trials to `trials`. --plan stops after printing the plan.
+    `arguments.before` is --from, and `arguments.after` is --to.
     """
     # Remove the previous decision first, so that a rejected request cannot leave it behind.
     previous_digest = ""
@@ -54,13 +55,14 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     elif is_matrix:
         return matrix.run(arguments, settings)
     versions = options.resolve_engines(arguments, settings)
+    start_version, target_versions = versions[0], versions[1:]
     drill = options.load_upgrade_drill(arguments, settings)
     arguments.publish_as_host |= drill.drill.lab.publish_as_host
-    drill_settings = derive_settings(drill, arguments, engine=versions[0])
-    lab_settings = dataclasses.replace(drill_settings, engine=versions[0], reuse=False, keep="never", repeat=1)
+    drill_settings = derive_settings(drill, arguments, engine=start_version)
+    lab_settings = dataclasses.replace(drill_settings, engine=start_version, reuse=False, keep="never", repeat=1)
     lab_settings = from_backup.lab_settings(swarm_copy, lab_settings) if swarm_copy else lab_settings
     arguments.daemon_json = lab_settings.daemon_json  # the drill file or the environment may name it
-    swarm_size = SwarmSize(lab_settings.managers, lab_settings.workers, upgrade_count=len(versions) - 1)
+    swarm_size = SwarmSize(lab_settings.managers, lab_settings.workers, upgrade_count=len(target_versions))
     request = options.build_request(arguments, versions, swarm_size)
     results = UpgradeResults(UpgradePlan(request, swarm_size, swarm_copy))
     results.notes.not_covered += [
@@ -87,37 +89,37 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     # The risks of the default stack are of no interest, and `run_checks` reads the file of --stack itself.
     drill_stacks = stacks.values() if arguments.drill else ()
     user_swarms = [swarm_copy.facts] if swarm_copy else [describe_stack(stack) for stack in drill_stacks]
-    checks = preflight.run_checks(arguments, lab_settings, versions[1:], versions[0], user_swarms)
+    checks = preflight.run_checks(arguments, lab_settings, target_versions, start_version, user_swarms)
     results.checks = checks if arguments.backup or swarm_copy else [*checks, missing_backup_check()]
-    key = files.ensure_signing_key(arguments.key, find_key_directory(lab_settings))
+    signing_key = files.ensure_signing_key(arguments.key, find_key_directory(lab_settings))
     upgrade_job = UpgradeJob(drill, stacks, results, publish_as_host=arguments.publish_as_host)
-    return _rehearse(arguments, upgrade_job, lab_settings, key, previous_digest)
+    return _rehearse(arguments, upgrade_job, lab_settings, signing_key, previous_digest)
 
 
 def _rehearse(
-    arguments: argparse.Namespace, request: UpgradeJob, settings: Settings, signing_key: Path, previous_digest: str
+    arguments: argparse.Namespace, upgrade: UpgradeJob, settings: Settings, signing_key: Path, previous_digest: str
 ) -> ExitStatus:
     """Run the lab, then write and print the signed decision. `previous_digest` identifies the replaced report.
 
     Raises UsageProblem if the upgrade could not start and no failed check explains that.
     """
-    inputs = check_inputs(request.drill, request.stacks, settings, is_quiet=getattr(arguments, "quiet", False))
+    inputs = check_inputs(upgrade.drill, upgrade.stacks, settings, is_quiet=getattr(arguments, "quiet", False))
     started = time.monotonic()
-    job = Job[UpgradeJob, UpgradeResults](request)
+    job = Job[UpgradeJob, UpgradeResults](upgrade)
     status = launcher.run_job(job, SCENARIO, settings, arguments)  # in a pytest session
     # If no lab booted, only the results of the preflight checks are known.
-    results = job.results[0] if job.results else request.results
+    results = job.results[0] if job.results else upgrade.results
     ending = results.ending
     failed_checks = [check for check in results.checks if check.result is CheckResult.ERROR]
     refusal = ending.refusal  # why the upgrade could not start; empty if it started
     config_errors = [check.finding for check in failed_checks if check.id == "daemon-json"]
-    if status is ExitStatus.BAD_REQUEST and not refusal and config_errors:
+    if status is ExitStatus.BAD_REQUEST and not refusal and config_errors:  # daemon.json explains the rejection
         refusal = message("before the upgrade: {why}", why=config_errors[0])
     # A failed check is a NO-GO by itself, and may explain why the upgrade could not start.
     if refusal and not failed_checks:
         raise UsageProblem(refusal)
     if status in (ExitStatus.BAD_REQUEST, ExitStatus.INTERRUPTED) and not refusal:
-        return status
+        return status  # there is no decision to report
     inputs.require_unchanged()
     digests = {each.name: each.sha256 for each in inputs.signed_digests}
     # The pytest session's exit status matches the decision, unless something other than the upgrade failed.

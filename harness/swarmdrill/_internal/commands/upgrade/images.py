@@ -74,7 +74,7 @@ class ImageTracker:
     """Finds lost images by comparing each node's images with its previous listing."""
 
     context: DrillContext
-    # Every image that a node would have to pull. An entry is `lost` unless the node is a replacement.
+    # Every image that a node would have to pull: it lost the image (`lost`), or it is a new replacement node.
     missing: list[MissingImage] = field(default_factory=list)
     archives: Sequence[Path] = ()  # `docker save` files that `reload_lost_images` loads besides the drill's own images
     _last_listing: dict[str, NodeImages] = field(default_factory=dict)
@@ -92,8 +92,8 @@ class ImageTracker:
             return read_images(machine, last.read_at if last else "0")
 
         with trace.step("list the images on {machines:,}", machines=machines):
-            readings = self.context.cluster.on_each(read, machines)
-        for name, now in readings.items():
+            listings = self.context.cluster.on_each(read, machines)
+        for name, now in listings.items():
             if not now:
                 continue
             before = self._last_listing.get(name)

@@ -43,7 +43,6 @@ class CapabilitySource(Protocol):
 
 
 def abilities(provider: CapabilitySource) -> dict[str, tuple[bool, str]]:
-    """Return, by capability name, whether the provider has the capability and the reason."""
     return {need: provider.can(need) for need in NEEDS}
 
 
@@ -54,7 +53,6 @@ def describe_missing_capabilities(provider: CapabilitySource, needs: Sequence[st
 
 
 def virtual_machine_capability(need: str) -> tuple[bool, str]:
-    """Return whether virtual machines of any provider have the capability `need`, and the reason."""
     return {
         SERVICE_VIPS: (True, message("the machines' own kernel has IPVS")),
         SNAPSHOTS: (True, message("a snapshot captures the disk and memory of all machines at once")),

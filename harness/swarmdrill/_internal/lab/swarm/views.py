@@ -55,7 +55,6 @@ class ManagerView:
         return message("{seen}, {wrong:,}", seen=summary, wrong=unhealthy) if unhealthy else summary
 
     def is_healthy(self) -> bool:
-        """Whether there is a leader and every node is ready and reachable."""
         return self.leader is not None and all(_is_healthy(node) for node in self.nodes)
 
     def has_healthy_node(self, hostname: str) -> bool:

@@ -528,7 +528,6 @@ class LoadedDrill:
         self.directory = file.path.parent
 
     def resolve_path(self, relative_path: str) -> Path:
-        """Resolve a path from drill.yaml against that file's directory."""
         return self.directory / relative_path
 
     def require_files(self) -> None:
@@ -575,7 +574,7 @@ _TEXT_LISTS = {"volumes", "binds", "exclude", "ignore"}
 
 
 def _is_text_field(key_path: _KeyPath) -> bool:
-    if key_path[:1] == ("data",) and len(key_path) == 3 and key_path[1] in _TEXT_LISTS:
+    if key_path[:1] == ("data",) and len(key_path) == 3 and key_path[1] in _TEXT_LISTS:  # such as data.volumes[0]
         return True
     is_in_text_section = key_path[:1] in (("variables",), ("external",)) or bool({"nodes", "headers"} & {*key_path})
     return is_in_text_section or (bool(key_path) and key_path[-1] in _TEXT_KEYS)

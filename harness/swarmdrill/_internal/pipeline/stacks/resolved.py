@@ -22,7 +22,7 @@ from swarmdrill._internal.pipeline.request.compose_file import ComposeFile, expa
 from swarmdrill._internal.pipeline.request.variables import FREE_TEXT_KEYS, choose_placeholders, find_uses, interpolate
 
 Model = dict[str, Any]  # a stack, or a part of one, as parsed YAML
-KeyPath = tuple[str | int, ...]
+KeyPath = tuple[str | int, ...]  # a place in a file, such as ("services", "web", "ports", 0)
 OBJECT_KINDS = ("networks", "volumes", "secrets", "configs")
 _HOME = "/root"  # of the user who deploys in the lab; replaces `~`
 # The service keys that stacks do not support, each with the key to use instead.
@@ -36,6 +36,7 @@ _TYPED_KEYS = re.compile(
     "replicas|parallelism|max_(attempts|failure_ratio|replicas_per_node)|retries|published|target|mode|soft|hard|"
     "nofile|nproc|external|internal|attachable|read_only|nocopy|disable|privileged|tty|stdin_open"
 )
+_BOOLEAN_OR_NUMBER = re.compile(r"true|false|-?(0|[1-9]\d*)(\.\d+)?")
 
 
 class ResolvedStack(ComposeFile):
@@ -51,12 +52,10 @@ class ResolvedStack(ComposeFile):
         return str(value)  # the model is already interpolated
 
     def absolute_files(self) -> Iterator[Path]:
-        """Yield the files that the sources name by an absolute path."""
         for source in self.sources:
             yield from ComposeFile(source, self.variables).absolute_files()
 
     def with_location(self, key_path: KeyPath, problem: Message) -> Message:
-        """Prefix a message with the file and line that define `key_path`."""
         return _locate(self.sources, key_path, problem)
 
     def objects(self, kind: str) -> Model:
@@ -69,12 +68,12 @@ def resolve(sources: Sequence[YamlFile], variables: Mapping[str, str]) -> Resolv
     If the client is older than 23.0 or rejects the files, the first file is interpreted here, so that other problems
     can still be reported. Raises UsageProblem if it is too malformed for that.
     """
-    unset = {use.name: use for use in find_uses(sources) if use.lacks_required_value(variables)}
+    unset_variables = {use.name: use for use in find_uses(sources) if use.lacks_required_value(variables)}
     errors = []
-    for name, use in unset.items():
+    for name, use in unset_variables.items():
         text = message("{name} is not set. Export it, or add it to `variables` in the drill file.", name=name)
         errors.append(use.file.error_at(use.key_path, text).message)
-    values = {**variables, **(choose_placeholders(sources, variables) if unset else {})}
+    values = {**variables, **(choose_placeholders(sources, variables) if unset_variables else {})}
     try:
         model = _resolve_with_docker(sources, values)
     except UsageProblem as problem:
@@ -87,7 +86,6 @@ def resolve(sources: Sequence[YamlFile], variables: Mapping[str, str]) -> Resolv
 
 
 def section(mapping: Mapping[str, Any], *keys: str) -> Model:
-    """Return a nested mapping, or an empty one if it is absent."""
     value: Any = mapping
     for key in keys:
         value = value.get(key) if isinstance(value, dict) else None
@@ -115,23 +113,22 @@ def _resolve_with_docker(sources: Sequence[YamlFile], variables: Mapping[str, st
         ]
         result = _run_stack_config(texts, variables, directory)
         if result.ok and "services:" in result.stdout:
-            model = _parse_docker_output(result.stdout, directory)
-            for absent in absent_by_source:
-                for (_services, service_name, *_), file in absent.items():  # put the absent files back
-                    model["services"][service_name].setdefault("env_file", []).append(file)
-            return model
+            return _parse_docker_output(result.stdout, directory, absent_by_source)
         # Only a client that has `stack config` lists this option, so the failure is the stack's.
         if "--skip-interpolation" in _run_stack_config(texts, variables, directory, "--help").stdout:
-            why = " ".join(line for line in result.stderr.splitlines() if line and "level=warning" not in line)
-            key_errors = list(_forbidden_keys(sources)) if "forbidden properties" in why else []
-            if key_errors:
-                raise UsageProblem(message("{lines:lines}", lines=key_errors))
-            text = message("Docker rejects this stack: {why}", why=why)
-            raise UsageProblem(_locate(sources, _deepest_key_in_error(sources, why), text))
+            raise UsageProblem(_describe_rejection(sources, result.stderr))
     if len(sources) > 1:
         text = message("Override files need Docker CLI 23.0 or later. Upgrade the CLI, or merge the files.")
         raise sources[1].error_at((), text)
     return None
+
+
+def _describe_rejection(sources: Sequence[YamlFile], stderr: str) -> Message:
+    why = " ".join(line for line in stderr.splitlines() if line and "level=warning" not in line)
+    key_errors = list(_forbidden_keys(sources)) if "forbidden properties" in why else []
+    if key_errors:
+        return message("{lines:lines}", lines=key_errors)
+    return _locate(sources, _deepest_key_in_error(sources, why), message("Docker rejects this stack: {why}", why=why))
 
 
 def _run_stack_config(
@@ -171,6 +168,7 @@ def _forbidden_keys(sources: Sequence[YamlFile]) -> Iterator[Message]:
 
 
 def _deepest_key_in_error(sources: Sequence[YamlFile], error: str) -> KeyPath:
+    """Return the longest key path that Docker's error names in dotted form, such as `services.web.ports`."""
     error = error.replace("(root) Additional property ", "").replace(" Additional property ", ".")
     words = {word.strip(":'\"") for word in error.split()}
     named = (key_path for each in sources for key_path in each.positions if ".".join(map(str, key_path)) in words)
@@ -185,12 +183,16 @@ for _tag in ("value", "timestamp", "merge"):
     _DockerLoader.add_constructor(f"tag:yaml.org,2002:{_tag}", yaml.SafeLoader.construct_yaml_str)
 
 
-def _parse_docker_output(text: str, directory: Path) -> Model:
+def _parse_docker_output(text: str, directory: Path, absent_by_source: Sequence[Mapping[KeyPath, str]]) -> Model:
+    """Parse the model, and put the absent env files back in place of their stand-in, /dev/null."""
     model: Model = yaml.load(text, _DockerLoader)
     for service in model["services"].values():
         if "env_file" in service:
             real_files = (each for each in service["env_file"] if each != os.devnull)
             service["env_file"] = [_absolute_path(each, directory) for each in real_files]
+    for absent_files in absent_by_source:
+        for (_services, service_name, *_), file in absent_files.items():
+            model["services"][service_name].setdefault("env_file", []).append(file)
     return model
 
 
@@ -207,8 +209,8 @@ def _resolve_without_docker(file: YamlFile, variables: Mapping[str, str]) -> Mod
             return int(file.texts[key_path], 8) if re.fullmatch("0[0-7]+", file.texts.get(key_path, "")) else value
         text = interpolate(value, variables)
         is_free_text = FREE_TEXT_KEYS.intersection(key_path[2:])  # below a key whose values always stay text
-        is_typed = text != value and _TYPED_KEYS.fullmatch(str(key_path[-1])) and not is_free_text
-        return json.loads(text) if is_typed and re.fullmatch(r"true|false|-?(0|[1-9]\d*)(\.\d+)?", text) else text
+        needs_conversion = text != value and _TYPED_KEYS.fullmatch(str(key_path[-1])) and not is_free_text
+        return json.loads(text) if needs_conversion and _BOOLEAN_OR_NUMBER.fullmatch(text) else text
 
     model: Model = convert(file.data, ())
     directory = file.path.parent

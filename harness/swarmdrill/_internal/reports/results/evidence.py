@@ -1,5 +1,5 @@
-"""Collect the evidence for one claim (a public statement about Swarm) from one scenario's stored trials (runs): counts,
-observations and a rerun command. A claim's share is the fraction of the trials in which it held.
+"""Collect the evidence for one claim (a public statement about Swarm) from one scenario's stored trials (executions).
+A run is a session of trials. A claim's share is the fraction of the trials in which it held.
 """
 
 import shlex
@@ -38,12 +38,10 @@ class TrialCounts:
 
     @property
     def evidence_count(self) -> int:
-        """The number of trials that count as evidence."""
         return self.held + self.refuted + self.varied
 
     @property
     def is_unanimous(self) -> bool:
-        """Whether there is evidence, and it is either all "held" or all "refuted"."""
         return self.evidence_count > 0 and self.evidence_count in (self.held, self.refuted)
 
     @property
@@ -93,12 +91,15 @@ def outcome_rate_differs(
     with the runs that the expected outcome is based on (`reference_ids`), and, because those are often few, with the
     first campaign (see `REFERENCE_FROM`). Returns None if both comparisons have too few trials.
     """
-    reference = [(run, record) for run, record in stored if run.id in reference_ids]
-    others = [(run, record) for run, record in current if run.id not in reference_ids]
-    campaign = [(run, record) for run, record in stored if REFERENCE_FROM <= run.started < REFERENCE_UNTIL]
-    later = [(run, record) for run, record in current if run.started >= REFERENCE_UNTIL]
-    results = {_compare_shares(claim, reference, others), _compare_shares(claim, campaign, later)}
-    return None if results == {None} else any(results)
+    reference_trials = [(run, record) for run, record in stored if run.id in reference_ids]
+    non_reference_trials = [(run, record) for run, record in current if run.id not in reference_ids]
+    campaign_trials = [(run, record) for run, record in stored if REFERENCE_FROM <= run.started < REFERENCE_UNTIL]
+    after_campaign = [(run, record) for run, record in current if run.started >= REFERENCE_UNTIL]
+    differs_from_reference = _compare_shares(claim, reference_trials, non_reference_trials)
+    differs_from_campaign = _compare_shares(claim, campaign_trials, after_campaign)
+    if differs_from_reference is None and differs_from_campaign is None:
+        return None
+    return bool(differs_from_reference or differs_from_campaign)
 
 
 def _compare_shares(claim: str, earlier: RunRecordPairs, later: RunRecordPairs) -> bool | None:
@@ -116,7 +117,7 @@ def _compare_shares(claim: str, earlier: RunRecordPairs, later: RunRecordPairs) 
     def is_significant(held: int) -> bool:
         return fisher_p_value(before.held, before.evidence_count, held, after.evidence_count) < SIGNIFICANCE_LEVEL
 
-    has_enough_trials = is_significant(held=0) or is_significant(held=after.evidence_count)
+    has_enough_trials = is_significant(held=0) or is_significant(held=after.evidence_count)  # the two extreme results
     return is_significant(after.held) if has_enough_trials else None
 
 
@@ -124,7 +125,7 @@ def collect_evidence(claim: str, records: RunRecordPairs) -> ScenarioEvidence:
     """Combine one scenario's records into evidence for `claim`. `records` must be non-empty and oldest first."""
     counts = TrialCounts()
     observations: dict[tuple[Outcome, tuple[Comparison, ...]], DistinctObservation] = {}
-    reasons: list[str] = []
+    no_verdict_reasons: list[str] = []
     workarounds = Counter[str]()
     for run, record in records:
         outcome = trial_verdict(claim, record, run.engine)
@@ -132,7 +133,7 @@ def collect_evidence(claim: str, records: RunRecordPairs) -> ScenarioEvidence:
         if outcome is Outcome.HELD:
             workarounds.update(find_workarounds_used(claim, record))
         if outcome is None or outcome is Outcome.UNKNOWN:
-            reasons.append(_reason_without_verdict(claim, record))
+            no_verdict_reasons.append(_reason_without_verdict(claim, record))
         if outcome is not None:
             comparisons = tuple(
                 Comparison(verdict.expected, verdict.observed)
@@ -148,16 +149,16 @@ def collect_evidence(claim: str, records: RunRecordPairs) -> ScenarioEvidence:
                 outcome, comparisons, run, record.trial, trial_count
             )
     shown = _newest_per_outcome(observations.values())
-    newest_run, newest = records[-1]
-    newest_reason = next(filter(None, reversed(reasons)), "")
+    newest_run, newest_record = records[-1]
+    newest_reason = next(filter(None, reversed(no_verdict_reasons)), "")
     return ScenarioEvidence(
-        name=newest.name,
-        title=newest.title,
+        name=newest_record.name,
+        title=newest_record.title,
         counts=counts,
         observations=shown,
         unlisted_trials=sum(each.trial_count for each in observations.values() if each not in shown),
         reason="" if counts.evidence_count else newest_reason,
-        command=rerun_command(newest_run, newest.name, newest.procedure),
+        command=rerun_command(newest_run, newest_record.name, newest_record.procedure),
         workarounds=dict(sorted(workarounds.items())),
     )
 

@@ -1,7 +1,7 @@
 """Read a node's status from its processes, files and dockerd log, without changing anything.
 
 The Docker API is not used: a request would start a stopped engine through its socket, and a manager without a leader
-blocks for 20 s. The log and the disk give the same information at once.
+blocks for 20 s. dockerd's text log and the Raft logs (the WAL files) give the same information at once.
 """
 
 import re
@@ -42,9 +42,10 @@ MANAGER_STOP_LINE = 'msg="Manager shut down"'
 # Prints four lines, followed by the Raft lines that dockerd has logged since the last poll:
 #   1. `runs`, or the state of docker.service
 #   2. the number of containers, then `good` or `bad` for each one that listens on port 80
-#   3. PATH=DIGEST for each Raft log, where the digest covers its files' modification times
+#   3. PATH=DIGEST for each Raft log in the default or the current data root; the digest covers its files' mtimes
 #   4. the size of the dockerd log, and the current time
-# `%d` takes the number of log bytes already read. In /proc/net/tcp, 0050 is port 80 and 0A means listening.
+# Each poll fills `%d` with the number of dockerd log bytes already read, so the shell's own `%` is written `%%`.
+# In /proc/net/tcp, 0050 is port 80 and 0A means listening.
 _STATUS_SCRIPT = f"""
 pgrep -x dockerd > /dev/null && echo runs || systemctl show docker.service --property=ActiveState --value
 echo $(pgrep -c containerd-shim; for task in $(pgrep --parent "$(pgrep -d, containerd-shim)" 2> /dev/null); do
@@ -139,10 +140,11 @@ class NodePoller:
     def __init__(self, machine: Machine) -> None:
         self.machine = machine
         self._is_manager = machine.node.role == "manager"
-        self._bytes_read: int | None = None
+        self._dockerd_log_offset: int | None = None  # the bytes read so far; None before the first poll
         self._raft_status = _RaftStatus()
-        self._log_cache: dict[str, tuple[str, RaftLog | None]] = {}  # (digest of mtimes, log) by directory
-        self._objects: dict[str, Mapping[str, str] | None] = {}
+        # Both caches are keyed by the name of a state directory.
+        self._raft_log_cache: dict[str, tuple[str, RaftLog | None]] = {}  # (digest of mtimes, log)
+        self._object_cache: dict[str, Mapping[str, str] | None] = {}
         self._running_poll: Future[NodeStatus] | None = None
 
     def start_poll(self) -> None:
@@ -167,22 +169,22 @@ class NodePoller:
     def poll(self) -> NodeStatus:
         """Poll the machine now. If it does not answer, its status is UNREACHABLE and nothing is raised."""
         try:
-            script = _STATUS_SCRIPT % (self._bytes_read or 0)
+            script = _STATUS_SCRIPT % (self._dockerd_log_offset or 0)
             output = self.machine.shell.run_untraced(script, timeout=POLL_TIMEOUT_SECONDS)
-            engine_state, container_line, log_digests, size_and_time, *log_lines = output.splitlines()
-            paths_and_digests = (each.split("=") for each in log_digests.split())
-            logs = dict(self._read_log(path, digest) for path, digest in paths_and_digests)
+            engine_state, container_line, wal_digests, size_and_time, *dockerd_lines = output.splitlines()
+            paths_and_digests = (each.split("=") for each in wal_digests.split())
+            raft_logs = dict(self._refresh_raft_log(path, digest) for path, digest in paths_and_digests)
         except LabBroken:
             return NodeStatus(self.machine.name, SwarmRole.UNREACHABLE, self._is_manager)
         container_count, *probe_results = container_line.split()
         log_size, machine_time = size_and_time.split()
-        is_first_poll = self._bytes_read is None
-        self._bytes_read = int(log_size)
-        events = self._parse_events(log_lines)
+        is_first_poll = self._dockerd_log_offset is None
+        self._dockerd_log_offset = int(log_size)
+        events = self._apply_dockerd_log(dockerd_lines)
         role, leader, term = self._raft_status
         if engine_state != "runs":
             role, leader = SwarmRole.STOPPED, ""
-        elif STATE_DIR_NAME not in logs:  # only a manager has a Raft log in its live state directory
+        elif STATE_DIR_NAME not in raft_logs:  # no live Raft log, so it is a worker or in no swarm
             role, leader = SwarmRole.WORKS, ""
         return NodeStatus(
             self.machine.name,
@@ -190,16 +192,16 @@ class NodePoller:
             self._is_manager,
             leader_raft_id=leader,
             term=term,
-            logs=logs,
+            logs=raft_logs,
             container_count=int(container_count),
             raft_events=[] if is_first_poll else events,  # older events give the node's role, but are not new
-            objects={directory: self._objects[directory] for directory, log in logs.items() if log},
+            objects={directory: self._object_cache[directory] for directory, log in raft_logs.items() if log},
             probe_counts=(probe_results.count("good"), len(probe_results)),
-            new_log_lines=log_lines,
+            new_log_lines=dockerd_lines,
             machine_time=float(machine_time),
         )
 
-    def _parse_events(self, lines: Sequence[str]) -> Sequence[ElectionEvent]:
+    def _apply_dockerd_log(self, lines: Sequence[str]) -> Sequence[ElectionEvent]:
         """Return the Raft events in new log lines, and update the node's role, leader and term from them."""
         events: list[ElectionEvent] = []
         for line in lines:
@@ -210,20 +212,20 @@ class NodePoller:
                 events.append(event)
         return events
 
-    def _read_log(self, path: str, mtimes_digest: str) -> tuple[str, RaftLog | None]:
-        """Return the directory's name and its Raft log, reread only if it changed. Raises LabBroken."""
-        state_dir = PurePosixPath(path).parents[1]
+    def _refresh_raft_log(self, wal_path: str, mtimes_digest: str) -> tuple[str, RaftLog | None]:
+        """Return a state directory's name and Raft log. Update both caches if the log changed. Raises LabBroken."""
+        state_dir = PurePosixPath(wal_path).parents[1]  # `wal_path` is STATE_DIR/raft/WAL_DIR
         directory = state_dir.name
-        cached_digest, log = self._log_cache.get(directory, ("", None))
+        cached_digest, log = self._raft_log_cache.get(directory, ("", None))
         if log is None or cached_digest != mtimes_digest:
             try:
                 log = read_raft_log(self.machine, str(state_dir))
-                self._objects[directory] = digest_objects(log, self.machine, str(state_dir))
+                self._object_cache[directory] = digest_objects(log, self.machine, str(state_dir))
             except (MachineUnreachable, CommandTimeout):
                 raise
             except LabBroken:  # the log is damaged, half copied, or was just removed
                 log = None
-            self._log_cache[directory] = mtimes_digest, log
+            self._raft_log_cache[directory] = mtimes_digest, log
         return directory, log
 
 
@@ -235,7 +237,7 @@ def digest_objects(log: RaftLog, machine: Machine, directory: str) -> dict[str, 
     key_path = PurePosixPath(directory, PRIVATE_KEY_FILE)
     key_files = read_file_prefixes(machine, str(key_path.parent), key_path.suffix, required=False)
     keys = read_keys(key_files.get(key_path.name, b""), ())
-    has_snapshot = any(each.index for each in log.snapshots)
+    has_snapshot = any(each.index for each in log.snapshots)  # index 0 only marks the start of the log
     files = read_file_prefixes(machine, f"{directory}/{SNAPSHOTS}", ".snap", required=False) if has_snapshot else {}
     try:
         snapshots, _damaged = parse_snapshots(files)

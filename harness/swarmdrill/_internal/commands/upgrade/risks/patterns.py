@@ -11,14 +11,14 @@ Value = str | bool | Sequence[str] | None  # None is an unknown value
 DOCKER_HUB = "docker.io"
 _DOCKER_HUB_PREFIX = re.compile(r"^((index|registry-1)\.)?docker\.io/")
 _OPERATORS = {"<": operator.lt, "<=": operator.le, "=": operator.eq, ">=": operator.ge, ">": operator.gt}
+# One bound of a version range such as `>=27, <28.1`. The groups are the operator and the version.
 _BOUND = re.compile(r"\s*([<>]=?|=)\s*(\d{1,19}(?:\.\d{1,9}){0,2})\s*")
-_EXCLUSION = re.compile(r"![^<=>]")
+_EXCLUSION = re.compile(r"![^<=>]")  # a negated glob, such as `!*.sock`
 # A version at the start of a tag, such as v1.2-alpine. It does not match a commit hash such as 1a2b3c.
 _VERSION = re.compile(r"v?(\d{1,9}(?:\.\d{1,9})*)(?:[-+~_].*)?")
 
 
 def all_of(results: Iterable[bool | None]) -> bool | None:
-    """Three-valued AND."""
     distinct = set(results)
     if False in distinct:
         return False
@@ -26,7 +26,6 @@ def all_of(results: Iterable[bool | None]) -> bool | None:
 
 
 def any_of(results: Iterable[bool | None]) -> bool | None:
-    """Three-valued OR."""
     distinct = set(results)
     if True in distinct:
         return True
@@ -34,7 +33,6 @@ def any_of(results: Iterable[bool | None]) -> bool | None:
 
 
 def is_version_range(pattern: str) -> bool:
-    """Whether the pattern is a valid version range, such as `>=27, <28.1`."""
     return all(map(_BOUND.fullmatch, pattern.split(",")))
 
 
@@ -52,7 +50,6 @@ def as_text(value: object) -> str:
 
 
 def is_exclusion(pattern: str) -> bool:
-    """Whether the pattern is a negated glob, such as `!*.sock`."""
     return bool(_EXCLUSION.match(pattern))
 
 
@@ -74,7 +71,7 @@ def matches(value: Value, patterns: Sequence[str]) -> bool | None:
 
 
 def matches_number(number: int, patterns: Sequence[str]) -> bool | None:
-    """Whether a number matches. Unlike a version, it can have any length, as sizes in bytes do."""
+    """Whether a number matches a range or a glob. Unlike a version, it may have over 9 digits, as byte sizes do."""
     ranges = [each for each in patterns if is_version_range(each)]
     is_in_range = any(
         all(_OPERATORS[sign]((number,), parse_version(bound)) for sign, bound in _BOUND.findall(each))
@@ -137,8 +134,9 @@ def _matches_repository(repository: str, pattern: str) -> bool:
     short_name = _DOCKER_HUB_PREFIX.sub("", repository).removeprefix("library/")
     if fnmatchcase(repository, pattern) or fnmatchcase(short_name, pattern):
         return True
-    # Only a pattern that has the prefix is compared with the full name, or `*docker*` would match all of Docker Hub.
+    # Only a pattern with `docker.io/` or `library/` matches the full name, or `*docker*` would match all of Docker Hub.
     is_on_hub = image_registry(short_name) == DOCKER_HUB
-    has_prefix = bool(_DOCKER_HUB_PREFIX.match(pattern)) or pattern.startswith("library/")
-    names = (short_name,) if "/" in short_name else (short_name, f"library/{short_name}")
-    return is_on_hub and has_prefix and any(fnmatchcase(name, _DOCKER_HUB_PREFIX.sub("", pattern)) for name in names)
+    pattern_has_prefix = bool(_DOCKER_HUB_PREFIX.match(pattern)) or pattern.startswith("library/")
+    hub_names = (short_name,) if "/" in short_name else (short_name, f"library/{short_name}")
+    short_pattern = _DOCKER_HUB_PREFIX.sub("", pattern)
+    return is_on_hub and pattern_has_prefix and any(fnmatchcase(name, short_pattern) for name in hub_names)
