@@ -43,6 +43,7 @@ class CapabilitySource(Protocol):
 
 
 def abilities(provider: CapabilitySource) -> dict[str, tuple[bool, str]]:
+    """Return, by capability name, whether the provider has the capability and the reason."""
     return {need: provider.can(need) for need in NEEDS}
 
 

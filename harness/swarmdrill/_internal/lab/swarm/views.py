@@ -38,7 +38,6 @@ class ManagerView:
 
     @property
     def leader(self) -> str | None:
-        """The leader's host name, or None if this manager knows no leader."""
         return next((node.hostname for node in self.nodes if node.is_leader), None)
 
     def describe(self) -> Message:
