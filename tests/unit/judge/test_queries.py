@@ -2,6 +2,8 @@
 backup for the same copy of the data. Each node has its own copy of a volume, and each replica may have its own volume.
 
 A slot is a task's replica number, and a store is its volume. A global service's tasks have no slot.
+A checkpoint is the observation after the restore, with its baseline. Its assessment has `failures` (mismatches) and
+`problems` (whatever prevents a pass, including a required check that could not be made).
 """
 
 import pytest
@@ -94,28 +96,32 @@ def make_checkpoint(before, after, drained=()):
     ],
 )
 def test_each_copy_is_compared_with_its_own_baseline(before, after, failing):
-    """Each task is written `slot store machine output`. `failing` lists the machines with a mismatch."""
+    """Each task is written `slot store machine output`. `failing` lists the machines with a mismatch.
+
+    In the "swapped" cases the tasks trade nodes and each reads that node's copy, so the copy decides, not the slot.
+    """
     assessment = make_checkpoint(query_results(*before), query_results(*after)).assess()
     assert sorted(each.machine for each in assessment.failures) == failing
     assert bool(assessment.problems) == bool(failing)
 
 
 @pytest.mark.parametrize(
-    ("drained", "blocks"),
+    ("drained", "blocks_pass"),
     [
         pytest.param((), True, id="active node"),
         pytest.param(("worker1",), False, id="drained node"),
     ],
 )
-def test_missing_task_blocks_a_pass_unless_its_node_is_drained(drained, blocks):
+def test_missing_task_blocks_a_pass_unless_its_node_is_drained(drained, blocks_pass):
     checkpoint = make_checkpoint(
         query_results("- db manager1 a", "- db worker1 b"), query_results("- db manager1 a"), drained
     )
     assert checkpoint.assess().failures == ()
-    assert bool(checkpoint.assess().problems) == blocks
+    assert bool(checkpoint.assess().problems) == blocks_pass
 
 
 def test_copy_without_a_baseline_is_not_proven():
+    """The query gave no usable output for db2 before the backup, so its later output is neither right nor wrong."""
     before = query_results("1 db1 manager1 a") | query_results("2 db2 worker1 -", problem="it prints nothing")
     checkpoint = make_checkpoint(before, query_results("1 db1 manager1 a", "2 db2 worker1 x"))
     assert not [each for each in check_data(checkpoint.baseline, checkpoint.observation) if isinstance(each, Reason)]

@@ -4,6 +4,9 @@
 
 A case lists the ids of the findings that must be reported (`expect`) and may be (`also`), and the `names` that they
 must mention. A checkpoint is the observation after a backup or the restore, with the baseline that it is compared with.
+
+Assessing a checkpoint gives `failures` (findings, each with a `cause`) and `not_checked` (items that could not be
+judged). `problems` has the texts of whatever prevents a pass: the failures, or else the required items not checked.
 """
 
 import gzip
@@ -33,7 +36,7 @@ from swarmdrill._internal.pipeline import backup
 from swarmdrill._internal.pipeline.backup import findings_after_backup
 from swarmdrill._internal.pipeline.context import Deployment, Journal
 
-# These come from step results, backup files and timings, not from observations of the swarm.
+# These causes come from step results, backup files and timings, not from observations of the swarm.
 NOT_OBSERVED = {
     *(each for each in Cause if each.severity is Severity.WARNING),
     *("step-failed", "step-timed-out", "nothing-backed-up", "stale-backup", "incomplete-backup", "target-missed"),
@@ -69,7 +72,10 @@ def test_replay_gives_the_expected_reasons(case):
 
 @pytest.fixture(scope="module")
 def healthy():
-    """The last checkpoint of a drill that passed."""
+    """The last checkpoint of a drill that passed, on manager1 and worker1. Its service app_web has two tasks.
+
+    The small MTU in the recording's name is incidental.
+    """
     return load_recording("healthy-small-mtu-from-the-start").checkpoints[-1]
 
 
@@ -93,6 +99,7 @@ def fake_observer(observe):
     ["members", "services", "probes", "state", "marks", "contents", "paths", "discovery", "raft", "scheduling"],
 )
 def test_unread_observation_section_neither_passes_nor_fails(healthy, section):
+    """A section that could not be read is None, and `unread` has the error."""
     assessment = assess(healthy.baseline, replace(healthy.observation, **{section: None}, unread={section: "no route"}))
     assert assessment.failures == ()
     (problem,) = assessment.problems
@@ -193,6 +200,10 @@ def test_wait_ends_at_recovery_a_final_verdict_or_the_deadline(
 
     worker1's engine is stopped until `stopped_until`, the web service is down until `down_until`, and service discovery
     is split until `split_until`. The wait must end at about `ends_at`.
+
+    A stopped engine needs an operator, so it is final after 10 s; one that starts after 6 s is no failure. The other
+    two faults may heal until the deadline. A final failure ends the wait unless a worse one is pending: split discovery
+    is only a loss, like the stopped engine, but a service that is down is fatal.
     """
     began = clock.now
 
@@ -215,6 +226,7 @@ def test_wait_ends_at_recovery_a_final_verdict_or_the_deadline(
 
 @pytest.mark.parametrize("starts_at", [3.3, 4.1, 45.2, 70.7])
 def test_wait_ends_as_soon_as_the_tasks_are_stable_and_no_sooner(healthy, clock, starts_at):
+    """The tasks start `starts_at` seconds into the wait. The values fall at different points between two polls."""
     started_at = clock.now + starts_at
 
     def observe_basics():
@@ -237,12 +249,13 @@ def test_wait_ends_as_soon_as_the_tasks_are_stable_and_no_sooner(healthy, clock,
     ],
 )
 def test_already_reported_failure_is_not_waited_for_again(healthy, clock, tasks, is_reported, waits):
-    """The service has two tasks, and `tasks` is the number that are running. `is_reported` says whether an earlier
-    check already reported the missing tasks.
+    """Only `tasks` of the service's two tasks run. `is_reported` says whether an earlier check already reported that.
 
-    A complete outage is waited for even then.
+    A degraded service that was reported is listed as not checked, without a wait. A complete outage is fatal, so it is
+    always waited for, and fails at the deadline.
     """
-    observation = with_web_service(healthy.observation, running=healthy.observation.services["app_web"].running[:tasks])
+    running_tasks = healthy.observation.services["app_web"].running[:tasks]
+    observation = with_web_service(healthy.observation, running=running_tasks)
     failures = assess(healthy.baseline, observation).failures
     reported_keys = [each.key for each in failures] if is_reported else []
     observer = fake_observer(lambda: observation)
@@ -300,8 +313,10 @@ def test_tasks_must_stay_up_as_long_as_the_drill_says(healthy, fake_time, stable
 def test_failure_after_a_backup_is_recorded_and_checked_against_docker_bugs(
     healthy, monkeypatch, explains, is_verdict_unknown
 ):
-    """The web service is down, and the logs show a Docker bug. `explains` is the failure that this bug can cause. The
-    verdict is unknown only if that is the failure that occurred.
+    """The web service is down (NOT_SERVING) after a backup, and the logs show a Docker bug that can cause `explains`.
+
+    The journal records a workload failure after a backup as CHANGED_THE_SWARM. The bug is compared with the original
+    cause, and makes the verdict unknown only if it explains that one.
     """
     monkeypatch.setattr(
         backup,
@@ -339,7 +354,10 @@ def test_every_check_has_a_stable_id():
     ],
 )
 def test_unmanaged_container_fails_after_grace_period_and_deadline(healthy, clock, stops_after, grace, causes, ends_at):
-    """A container without a task stops after `stops_after` seconds. The wait must end at about `ends_at`."""
+    """A container without a task stops after `stops_after` seconds. The wait must end at about `ends_at`.
+
+    The container is a failure only once both its stop `grace` period and the deadline (RECOVERY_SECONDS) have passed.
+    """
     began = clock.now
 
     def observe_basics():

@@ -32,7 +32,9 @@ from swarmdrill._internal.pipeline.stacks.loading import interpolated_externals,
 from swarmdrill._internal.pipeline.stacks.resolved import ResolvedStack
 from swarmdrill._internal.pipeline.stacks.substitutes import LabTraits, adapt
 
-PHASES = ("provision", "prepare", "backup", "restore", "data.seed", "data.change")
+PHASES = ("provision", "prepare", "backup", "restore", "data.seed", "data.change")  # drill.yaml's lists of steps
+# The text before a shell command: a line's start, an operator or a keyword, and then any VARIABLE=value assignments.
+_COMMAND_START = r"(?m)(?:^|[;&|(]|\b(?:sudo|exec|then|do) )\s*(?:\w+=\S* +)*"
 
 
 @dataclass
@@ -42,7 +44,7 @@ class Preflight:
     stacks: dict[str, ResolvedStack] = field(default_factory=dict)
     problems: list[Message] = field(default_factory=list)
     warnings: list[Message] = field(default_factory=list)
-    substitutions: list[Message] = field(default_factory=list)
+    substitutions: list[Message] = field(default_factory=list)  # the ways in which the lab differs from production
 
     @contextmanager
     def collect_problems(self) -> Iterator[None]:
@@ -70,7 +72,7 @@ def check_drill(
     `host_mode_ports` publishes every port in host mode. `use_stand_ins` replaces service images with a stub server.
     """
     result = Preflight()
-    spec = drill.drill
+    spec = drill.drill  # the parsed contents of drill.yaml
     provider = registry.selected_provider(settings)
     with result.collect_problems():
         drill.require_files()
@@ -78,15 +80,13 @@ def check_drill(
         if all(drill.resolve_path(each).exists() for each in (entry.file, *entry.overrides)):
             with result.collect_problems():
                 result.stacks[entry.name] = load_stack(drill, entry, environment)
-    # For each image archive, its images' VOLUME paths by image name; None if the archive cannot be listed.
-    archive_listings = []
+    archive_listings = []  # for each image archive, its images' VOLUME paths by image name; None if it cannot be listed
     for archive in filter(Path.exists, map(drill.resolve_path, spec.images)):
         with result.collect_problems():
             require_loadable([archive])
             archive_listings.append(read_archived_volume_paths(archive))
     archived = {name: paths for each in archive_listings for name, paths in (each or {}).items()}
-    # Without virtual IPs for services, the lab has no ingress mesh either.
-    has_vips, why_no_vips = provider.can(SERVICE_VIPS)
+    has_vips, why_no_vips = provider.can(SERVICE_VIPS)  # without virtual IPs, the lab has no ingress mesh either
     lab = LabTraits(
         placement.lab_nodes(settings.managers, settings.workers, interpolated_nodes(spec, result.stacks)),
         ImageSources(archived, provider.host, settings.registry, use_stand_ins, archived_volumes=archived),
@@ -100,17 +100,8 @@ def check_drill(
         stack.adaptation = adapt(name, stack, lab)
         result.substitutions += stack.adaptation.substitutions
         result.problems += checks.find_deploy_errors(name, stack)
-        if spec.has_setup_steps:  # these steps may add the labels, plugins and images that are checked below
-            continue
-        result.problems += checks.find_scheduling_errors(stack, lab)
-        idle_services = {key for key, service in stack.services.items() if placement.never_runs(service, lab.nodes)}
-        # Reservations are compared with this host, so only if it runs the labs (Docker's default socket).
-        if provider.host.uses_default_socket:
-            result.problems += checks.find_oversized_reservations(stack, idle_services)
-        if None not in archive_listings:  # an archive that cannot be listed may have any image
-            running_services = stack.services.keys() - idle_services
-            result.problems += checks.find_missing_images(stack, lab.image_sources, running_services)
-            result.warnings += checks.find_missing_images(stack, lab.image_sources, idle_services)
+        if not spec.has_setup_steps:  # such steps may add the labels, plugins and images that the services need
+            _check_services_can_start(result, stack, lab, provider, are_archives_listed=None not in archive_listings)
     result.problems += checks.find_port_conflicts(result.stacks)
     result.problems += checks.find_unmet_needs(drill, result.stacks, lab.nodes)
     result.warnings += checks.find_bind_warnings(drill, result.stacks, lab.nodes)
@@ -141,6 +132,19 @@ def check_drill(
     return result
 
 
+def _check_services_can_start(
+    result: Preflight, stack: ResolvedStack, lab: LabTraits, provider: Provider, *, are_archives_listed: bool
+) -> None:
+    """Add the stack's placement, reservation and image problems. An idle service is one that gets no task."""
+    result.problems += checks.find_scheduling_errors(stack, lab)
+    idle_services = {key for key, service in stack.services.items() if placement.never_runs(service, lab.nodes)}
+    if provider.host.uses_default_socket:  # reservations are compared with this host, so it must be the lab's host
+        result.problems += checks.find_oversized_reservations(stack, idle_services)
+    if are_archives_listed:  # an image archive that cannot be listed may have any image
+        result.problems += checks.find_missing_images(stack, lab.image_sources, stack.services.keys() - idle_services)
+        result.warnings += checks.find_missing_images(stack, lab.image_sources, idle_services)
+
+
 def find_unknown_step_nodes(drill: LoadedDrill, settings: Settings) -> Iterator[Message]:
     """Yield a problem for each step that names a node which the lab does not have."""
     nodes = placement.lab_nodes(settings.managers, settings.workers, {})
@@ -158,6 +162,7 @@ def _missing_node_error(name: str) -> Message:
 def _describe_placeholders(
     drill: LoadedDrill, stacks: Mapping[str, ResolvedStack], environment: Mapping[str, str]
 ) -> Iterator[Message]:
+    """Yield a line for each kind of thing that the stacks need from outside, and that the lab makes up."""
     external = interpolated_externals(drill.drill, stacks)
     variables = [name for name in external.variables if not environment.get(name) and name not in drill.drill.variables]
     files = [each for each in external.files if not drill.resolve_path(each).is_file()]
@@ -192,7 +197,7 @@ def _null_expectation_warnings(drill: LoadedDrill) -> Iterator[Message]:
     for number, probe in enumerate(drill.drill.probes):
         keys = [key for key in ("contains", "equals") if key in probe.model_fields_set]
         if len(keys) == 1 and getattr(probe, keys[0]) is None:
-            key = keys[0]
+            (key,) = keys
             text = message("{key} is null, so the response is not checked. To expect text, put it in quotes.", key=key)
             yield drill.file.error_at(("probes", number, key), text).message
 
@@ -200,8 +205,8 @@ def _null_expectation_warnings(drill: LoadedDrill) -> Iterator[Message]:
 def _script_warnings(drill: LoadedDrill) -> Iterator[Message]:
     """Warn of `carry` scripts (copied to the nodes) with a byte order mark, CRLF, or no execute permission."""
     commands = "\n".join(step.run for phase in PHASES for step in attrgetter(phase)(drill.drill))
-    carried = map(drill.resolve_path, drill.drill.carry)
-    files_by_entry = (sorted(path.rglob("*")) if path.is_dir() else [path] for path in carried)
+    carry_paths = map(drill.resolve_path, drill.drill.carry)
+    files_by_entry = (sorted(path.rglob("*")) if path.is_dir() else [path] for path in carry_paths)
     for file in chain.from_iterable(files_by_entry):
         if not file.is_file() or not os.access(file, os.R_OK):
             continue
@@ -216,8 +221,6 @@ def _script_warnings(drill: LoadedDrill) -> Iterator[Message]:
         if first_line.endswith(b"\r\n"):
             yield message("{file} has CRLF line endings, which break scripts on Linux. Convert them to LF.", file=file)
         # Match the script's path in command position (`./backup.sh`), not as an argument (`sh ./backup.sh`).
-        as_command = (
-            rf"(?m)(?:^|[;&|(]|\b(?:sudo|exec|then|do) )\s*(?:\w+=\S* +)*[\w./-]*/{re.escape(file.name)}(?![\w.])"
-        )
+        as_command = rf"{_COMMAND_START}[\w./-]*/{re.escape(file.name)}(?![\w.])"
         if not file.stat().st_mode & 0o111 and re.search(as_command, commands):
             yield message("{file} is not executable, but a step runs it. Run `chmod +x` on it.", file=file)

@@ -34,7 +34,7 @@ class SwarmSnapshot:
     networks: Mapping[str, bool]  # the external networks, and whether each is attachable
     secrets: tuple[str, ...]  # only external ones
     configs: tuple[str, ...]  # only external ones
-    volumes: tuple[str, ...] = ()
+    volumes: tuple[str, ...] = ()  # those with the local driver and no options
     network_options: Mapping[str, tuple[str, ...]] = field(default_factory=dict)  # for `docker network create`
     other_engines: tuple[str, ...] = ()  # the Docker versions that differ from the leader's
 
@@ -108,7 +108,7 @@ def _advertised_address(node: Document) -> str:
 
 
 def _local_volumes(services: Sequence[Document]) -> Iterator[str]:
-    """Yield the plain local volumes of the services that have long-running tasks."""
+    """Yield the plain volumes (local driver, no options) of global services and of those with at least one replica."""
     for spec in (each["Spec"] for each in services):
         for mount in (spec["TaskTemplate"].get("ContainerSpec") or {}).get("Mounts") or ():
             driver = (mount.get("VolumeOptions") or {}).get("DriverConfig") or {}

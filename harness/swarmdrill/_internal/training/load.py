@@ -35,9 +35,7 @@ systemctl enable --now {TRAFFIC_PROGRAM}
 
 
 class UserRequest(NamedTuple):
-    """The time of a request, in seconds since the epoch, and whether it succeeded."""
-
-    at: float
+    at: float  # seconds since the epoch
     succeeded: bool
 
 
@@ -52,9 +50,7 @@ class MachineOutage(NamedTuple):
 
 @dataclass(frozen=True)
 class LoadLog:
-    """A game day's requests in order, by machine."""
-
-    requests: Mapping[str, Sequence[UserRequest]]
+    requests: Mapping[str, Sequence[UserRequest]]  # by machine, oldest first
 
     @property
     def sent_count(self) -> int:

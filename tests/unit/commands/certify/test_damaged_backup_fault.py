@@ -20,7 +20,6 @@ SMALL_FILE = StoredFile("client", path="b", size=8000, digest="b", modified=1, a
 
 
 @pytest.mark.parametrize(
-    # `matching` has the generations that the restored state matches, and `truncated` the files damaged in each round.
     ("matching", "truncated", "took_effect"),
     [
         pytest.param(
@@ -33,6 +32,12 @@ SMALL_FILE = StoredFile("client", path="b", size=8000, digest="b", modified=1, a
     ],
 )
 def test_more_files_are_truncated_unless_the_restore_fell_back(matching, truncated, took_effect, monkeypatch):
+    """The restore succeeds, and its state matches the generations in `matching`. `truncated` has each round's files.
+
+    A state that matches the damaged backup shows that the damage went unnoticed, so the next round truncates more
+    files. A state that matches only the older backup shows that the restore noticed the damage and fell back.
+    """
+
     def restore_after_disaster(_files, _generations, accepted):
         """Stop at the first generation that matches, as the real comparison does."""
         first_match = next(each for each in accepted if each in matching)
@@ -44,9 +49,9 @@ def test_more_files_are_truncated_unless_the_restore_fell_back(matching, truncat
     # The fault applies only to a procedure made of steps, on machines that were not replaced (no `predecessors`).
     deployment.context.drill.procedure = deployment.context.roles.predecessors = None
     destinations = MagicMock(unknown_files_reason="")
-    destinations.truncate.return_value = [4500]
+    destinations.truncate.return_value = [4500]  # the size after truncation, which is only reported
     restores = MagicMock(restore_after_disaster=restore_after_disaster)
-    restores.restore_in_place.return_value = GOOD_RESTORE
+    restores.restore_in_place.return_value = GOOD_RESTORE  # a round goes on to the disaster only if this passes
     monkeypatch.setattr(fault_drill, "Destinations", lambda *_: destinations)
     monkeypatch.setattr(fault_drill, "Operator", MagicMock())
     monkeypatch.setattr(fault_drill, "BackupRunner", lambda *_: MagicMock(good_backups=[good_backup]))

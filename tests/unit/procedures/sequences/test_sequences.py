@@ -127,7 +127,11 @@ class TestSteps:
 
 
 class TestExpectedStates:
-    """The Raft model (`predict`) says which states a leader may show. Any other state raises ClaimRefuted."""
+    """The Raft model (`predict`) says which states a leader may show. Any other state raises ClaimRefuted.
+
+    The tracker keeps bounds on each manager's marks: those that it must have, and those that it may have. It is
+    consistent while every manager's state is certain. A test without an assertion passes if no call raises.
+    """
 
     def after_majority_restore(self) -> ExpectedStates:
         """Return the states after two of three managers were restored to before a change. None has started yet."""
@@ -137,7 +141,7 @@ class TestExpectedStates:
         tracker.record_restore(MANAGERS[:2])
         return tracker
 
-    def check_start(self, tracker: ExpectedStates, observed: LeaderState) -> None:
+    def start_with_two_old_logs(self, tracker: ExpectedStates, observed: LeaderState) -> None:
         """Start two managers on the old log and one on the new. Raise ClaimRefuted if the model forbids `observed`."""
         logs = {"manager1": OLD_LOG, "manager2": OLD_LOG, "manager3": NEW_LOG}
         tracker.check_after_start(tracker.predict(logs, predict), observed)
@@ -158,11 +162,12 @@ class TestExpectedStates:
         ids=["restored state", "newer state"],
     )
     def test_either_state_may_win(self, observed: LeaderState) -> None:
-        self.check_start(self.after_majority_restore(), observed)
+        """The two restored managers can elect each other, and can also vote for manager3's newer log."""
+        self.start_with_two_old_logs(self.after_majority_restore(), observed)
 
     def test_any_other_state_is_refuted(self) -> None:
         with pytest.raises(ClaimRefuted, match=r"shows change-2; the model allows change-1; or nothing"):
-            self.check_start(self.after_majority_restore(), leader_state("manager3", "change-2"))
+            self.start_with_two_old_logs(self.after_majority_restore(), leader_state("manager3", "change-2"))
 
     def test_win_by_a_minority_of_old_logs_is_refuted(self) -> None:
         tracker = self.after_majority_restore()
@@ -172,8 +177,9 @@ class TestExpectedStates:
             tracker.check_after_start(prediction, leader_state("manager1"))
 
     def test_followers_states_are_uncertain_after_the_old_state_wins(self) -> None:
+        """manager3 has entries that the new leader lacks, and Raft may leave them in its log."""
         tracker = self.after_majority_restore()
-        self.check_start(tracker, leader_state("manager1"))
+        self.start_with_two_old_logs(tracker, leader_state("manager1"))
         assert not tracker.is_consistent
         assert tracker.directories["manager1"].mark_bounds == MarkBounds.exactly(())
         assert tracker.directories["manager3"].mark_bounds.describe() == "nothing, and possibly change-1"
@@ -182,14 +188,15 @@ class TestExpectedStates:
         tracker.check_after_election(leader_state("manager3", "change-1"), stopped_manager="manager1")
 
     def test_leaders_state_stays_certain_after_the_old_state_wins(self) -> None:
+        """manager1 won without change-1, so it cannot show that mark later while it still leads."""
         tracker = self.after_majority_restore()
-        self.check_start(tracker, leader_state("manager1"))
+        self.start_with_two_old_logs(tracker, leader_state("manager1"))
         with pytest.raises(ClaimRefuted):
             tracker.record_change("change-2", leader_state("manager1", "change-1", "change-2"))
 
     def test_unknown_state_after_a_leader_restart_is_refuted(self) -> None:
         tracker = self.after_majority_restore()
-        self.check_start(tracker, leader_state("manager3", "change-1"))
+        self.start_with_two_old_logs(tracker, leader_state("manager3", "change-1"))
         with pytest.raises(ClaimRefuted):
             tracker.check_after_election(leader_state("manager1", "change-9"), stopped_manager="manager3")
 
@@ -198,7 +205,7 @@ class TestExpectedStates:
         tracker.record_backup(MANAGERS)
         tracker.record_change("change-1", leader_state("manager1", "change-1"))
         tracker.record_restore(MANAGERS[:2])
-        self.check_start(tracker, leader_state("manager1"))
+        self.start_with_two_old_logs(tracker, leader_state("manager1"))
         tracker.record_restore(MANAGERS)
         assert tracker.is_consistent
         tracker.check_after_start(tracker.predict(dict.fromkeys(MANAGERS, OLD_LOG), predict), leader_state("manager2"))

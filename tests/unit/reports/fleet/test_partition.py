@@ -1,4 +1,7 @@
-"""Tests for assigning scenarios to shards (a run's parallel CI jobs) deterministically and evenly."""
+"""Tests for assigning scenarios to shards (a run's parallel CI jobs) deterministically and evenly.
+
+`split_scenarios` returns, for each shard, the indexes of its scenarios. A trial is one run of a repeated scenario.
+"""
 
 import random
 
@@ -22,17 +25,16 @@ SCENARIOS = st.lists(
 def test_each_scenario_is_in_one_shard_regardless_of_order(
     scenarios: list[tuple[str, str, int]], shard_count: int, rng: random.Random
 ) -> None:
-    """Scenarios with the same name get the same shape and duration, as trials do."""
+    """Entries with the same name are trials of one scenario, so all get the shape and duration of the first."""
     estimate_by_name = {name: (shape, seconds) for name, shape, seconds in reversed(scenarios)}
     original_order = [name for name, _, _ in scenarios]
 
     def names_by_shard(names: list[str]) -> list[list[str]]:
         estimates = [ScenarioEstimate(*estimate_by_name[name]) for name in names]
-        parts = split_scenarios(names, estimates, shard_count, BOOT_SECONDS)
-        assert sorted(index for part in parts for index in part) == list(range(len(names)))
-        # Each part has the indexes of one shard's scenarios. It is empty only if there are too few scenarios.
-        assert all(parts) or len(names) < shard_count
-        return [sorted(names[index] for index in part) for part in parts]
+        shards = split_scenarios(names, estimates, shard_count, BOOT_SECONDS)
+        assert sorted(index for shard in shards for index in shard) == list(range(len(names)))
+        assert all(shards) or len(names) < shard_count, "a shard is empty only if there are too few scenarios"
+        return [sorted(names[index] for index in shard) for shard in shards]
 
     shuffled = rng.sample(original_order, len(original_order))
     assert names_by_shard(original_order) == names_by_shard(shuffled)
@@ -46,27 +48,28 @@ def test_longest_shard_is_within_10_percent_of_the_ideal_split(shard_count: int)
     assert len(durations) > 100
     shapes = ["managers=5" if number % 7 == 0 else "" for number in range(len(durations))]
     estimates = [ScenarioEstimate(shape, seconds) for shape, (_, seconds) in zip(shapes, durations, strict=True)]
-    parts = split_scenarios([name for name, _ in durations], estimates, shard_count, BOOT_SECONDS)
-    assert all(parts)
+    shards = split_scenarios([name for name, _ in durations], estimates, shard_count, BOOT_SECONDS)
+    assert all(shards)
 
-    def duration(part: list[int]) -> float:
+    def duration(shard: list[int]) -> float:
         """Return a shard's seconds: those of its scenarios, plus one boot for each lab shape."""
-        return sum(estimates[index].seconds for index in part) + BOOT_SECONDS * len({shapes[index] for index in part})
+        return sum(estimates[index].seconds for index in shard) + BOOT_SECONDS * len({shapes[index] for index in shard})
 
     # No split beats an even share of the work with one boot per shard, or the longest scenario with its boot.
     even_share = (sum(each.seconds for each in estimates) + BOOT_SECONDS * shard_count) / shard_count
     longest_scenario = max(each.seconds for each in estimates) + BOOT_SECONDS
-    assert max(map(duration, parts)) <= 1.1 * max(even_share, longest_scenario)
+    assert max(map(duration, shards)) <= 1.1 * max(even_share, longest_scenario)
 
 
 def test_scenarios_of_one_custom_shape_share_a_shard() -> None:
+    """Each shard boots a lab for each of its shapes, so spreading the three scenarios would cost extra boots."""
     shapes = ["managers=5"] * 3 + [""] * 21
     names = [f"s{number:02}" for number in range(len(shapes))]
     estimates = [ScenarioEstimate(shape, seconds=60) for shape in shapes]
     shard_count = 3
-    parts = split_scenarios(names, estimates, shard_count, BOOT_SECONDS)
-    parts_with_custom_shape = [part for part in parts if any(shapes[index] == "managers=5" for index in part)]
-    assert len(parts_with_custom_shape) == 1
+    shards = split_scenarios(names, estimates, shard_count, BOOT_SECONDS)
+    shards_with_custom_shape = [shard for shard in shards if any(shapes[index] == "managers=5" for index in shard)]
+    assert len(shards_with_custom_shape) == 1
 
 
 def test_label_includes_the_trial_number() -> None:

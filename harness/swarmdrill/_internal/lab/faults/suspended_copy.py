@@ -11,10 +11,8 @@ COPY_START_TIMEOUT_SECONDS = 20
 
 @dataclass(frozen=True)
 class SuspendedCopy:
-    """A suspended `cp` process on a machine."""
-
     machine: Machine
-    pid: int
+    pid: int  # of the `cp` process
 
     def require_alive(self) -> None:
         why = message("check that the copy is still running before the power cut")

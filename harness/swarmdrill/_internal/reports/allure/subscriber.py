@@ -42,7 +42,7 @@ class _OpenStep:
 
     result: Any  # Allure's `TestStepResult`
     root_id: int  # the id of the outermost step that contains it
-    pending: PendingStep  # its entry in the `PollingFilter`, which omits `optional` steps from a passing test
+    pending: PendingStep  # its entry in the `PollingFilter`, which omits optional steps from a passing test
     is_phase: bool  # a main part of a scenario (`trace.phase`)
     has_waited: bool = False
     commands: list[PendingStep] = field(default_factory=list)
@@ -120,14 +120,14 @@ class AllureReport:
             # The step succeeded, so its commands pass too: "no leader yet" is not a failure while waiting for one.
             for command in open_step.commands:
                 command.result.status = AllureStatus.PASSED
-            # If all commands of a plain step are omitted as polling, omit the step too. Phases and waits always stay.
-            is_plain = not (open_step.is_phase or open_step.has_waited)
-            open_step.pending.is_optional = is_plain and bool(open_step.result.steps)
+            # An optional step is omitted only if all its children are omitted as polling. Phases and waits always stay.
+            must_stay = open_step.is_phase or open_step.has_waited
+            open_step.pending.is_optional = not must_stay and bool(open_step.result.steps)
         if event.error:
             open_step.result.statusDetails = model2.StatusDetails(message=_printable(event.error))
         # Commands of parallel threads arrive in the order in which they ended.
         open_step.result.steps.sort(key=lambda child: child.start)
-        # A thread that outlives its step still reports there, until the outermost step around it ends.
+        # Forget a step only when its outermost step ends: until then, a thread that outlives it may report to it.
         self._open_steps = {id_: step for id_, step in self._open_steps.items() if step.root_id != event.id}
 
     def _on_command(self, event: events.CommandFinished) -> None:

@@ -1,8 +1,10 @@
 """Render the claims matrix as Markdown: a row per claim (a statement about Swarm), and a column per lab setup.
 
-A trial is one run of a scenario, and is outdated if the scenario or claim has changed since. `counts.seen` is the
-number of trials with a verdict.
+A trial is one run of a scenario, and is outdated if the scenario or claim has changed since. Evidence is the trials
+that reached a verdict. The ledger lists every stored run, and `matrix.runs` only those with current evidence.
 """
+
+from collections.abc import Iterator
 
 from swarmdrill._internal.base.events import Outcome
 from swarmdrill._internal.base.settings import PROCEDURES
@@ -79,20 +81,21 @@ def _summary_lines(matrix: Matrix) -> list[str]:
     if constant:
         names = ", ".join(claim_link(row.claim.id) for row in constant)
         lines.append(f"- **Expected to vary, but constant so far: {len(constant)}.** {names}.")
+    return [*lines, _describe_runs(matrix, has_other_procedures=bool(left_out))]
+
+
+def _describe_runs(matrix: Matrix, *, has_other_procedures: bool) -> str:
     if matrix.runs:
         first = escape_text(labels.run_date(matrix.runs[0].run))
         last = escape_text(labels.run_date(matrix.runs[-1].run))
         dates = first if first == last else f"{first} to {last}"
-        all_runs = f"[all {len(matrix.ledger)}](#runs)"
-        lines.append(f"- **Runs with current evidence: {len(matrix.runs)}**, {dates}; {all_runs}.")
-    elif left_out:
-        lines.append("- **There is no current evidence for this procedure.** [All runs](#runs).")
-    elif matrix.ledger:
-        number = pluralize(len(matrix.ledger), "stored run")
-        lines.append(f"- **There is no current evidence**: what [{number}](#runs) found is outdated.")
-    else:
-        lines.append("- **Runs: none** is stored yet.")
-    return lines
+        return f"- **Runs with current evidence: {len(matrix.runs)}**, {dates}; [all {len(matrix.ledger)}](#runs)."
+    if has_other_procedures:
+        return "- **There is no current evidence for this procedure.** [All runs](#runs)."
+    if matrix.ledger:
+        run_count = pluralize(len(matrix.ledger), "stored run")
+        return f"- **There is no current evidence**: what [{run_count}](#runs) found is outdated."
+    return "- **Runs: none** is stored yet."
 
 
 def _matrix_table(matrix: Matrix, rows: tuple[ClaimRow, ...]) -> list[str]:
@@ -151,7 +154,7 @@ def _evidence_section(matrix: Matrix, row: ClaimRow) -> list[str]:
     lines.append(f"Source: {source}. Expected: {labels.describe_expectation(row, matrix.engines)}.{because}")
     if provenance := labels.describe_provenance(row):
         lines += ["", escape_text(provenance)]
-    if claim.out_of_reach:
+    if claim.out_of_reach:  # the reason why no scenario can check the claim
         lines += ["", f"Out of reach: {escape_prose(claim.out_of_reach)}"]
     uncompared = [labels.column_name(cell.column) for cell in row.cells if cell.has_too_few_to_compare]
     if uncompared:
@@ -161,28 +164,25 @@ def _evidence_section(matrix: Matrix, row: ClaimRow) -> list[str]:
     head = ["on", "scenario", "found", "observed, newest first"]
     if evidence:
         lines += ["", *table(head, [_evidence_row(row, cell, scenario) for cell, scenario in evidence])]
-        # The candidates are best first, so in reverse each scenario's best command overwrites its others.
+        # A scenario may have several commands that rerun it, best first. Iterating in reverse keeps the best one.
         best_commands = {each.name: " ".join(each.command.split()) for each in reversed(row.rerun_candidates)}
         commands = {scenario.name: best_commands[scenario.name] for _, scenario in evidence}
         lines += ["", "Repeat it:", "", "```sh", *commands.values(), "```"]
-    outdated = ((cell, scenario) for cell in row.cells for scenario in cell.outdated_scenarios)
-    outdated_rows = [
-        _evidence_row(row, cell, scenario) for cell, scenario in outdated if scenario.counts.evidence_count
-    ]
+    outdated = ((cell, each) for cell in row.cells for each in cell.outdated_scenarios if each.counts.evidence_count)
+    outdated_rows = [_evidence_row(row, cell, scenario) for cell, scenario in outdated]
     if outdated_rows:
         lines += ["", "Outdated, from an earlier revision:", "", *table(head, outdated_rows)]
+    return lines if claim.out_of_reach else [*lines, *_not_checked_lines(row)]
+
+
+def _not_checked_lines(row: ClaimRow) -> Iterator[str]:
+    """Yield a paragraph per reason for missing evidence. Omit version changes, and cells with outdated evidence."""
     columns_by_reason: dict[str, list[str]] = {}
     for cell in row.cells:
-        if (
-            cell.reason
-            and not claim.out_of_reach
-            and not cell.column.is_version_change
-            and not cell.outdated_counts.evidence_count
-        ):
+        if cell.reason and not cell.column.is_version_change and not cell.outdated_counts.evidence_count:
             columns_by_reason.setdefault(cell.reason, []).append(labels.column_name(cell.column))
     for reason, columns in columns_by_reason.items():
-        lines += ["", f"Not checked on {escape_text('; '.join(columns))}: {escape_prose(reason)}."]
-    return lines
+        yield from ("", f"Not checked on {escape_text('; '.join(columns))}: {escape_prose(reason)}.")
 
 
 def _evidence_row(row: ClaimRow, cell: Cell, scenario: ScenarioEvidence) -> list[str]:

@@ -167,7 +167,7 @@ def _titles_by_id(tree: ast.AST) -> dict[str, str]:
     """Return the title of each `@scenario(id="restore-one", title=message("..."))` in a module, by id."""
     by_id = {}
     for id_, arguments in _scenario_declarations(tree):
-        # Take the first constant in the title's expression, or else the id.
+        # The title's text is the first constant in its expression. Without a title, use the id.
         title_nodes = ast.walk(arguments.get("title", arguments["id"]))
         by_id[id_] = str(next((each.value for each in title_nodes if isinstance(each, ast.Constant)), ""))
     return by_id

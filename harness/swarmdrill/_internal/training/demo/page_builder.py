@@ -1,7 +1,8 @@
 """Turn a scenario's events into demo pages: an introduction, the steps, quiz questions and a summary.
 
 Each step is shown with its purpose and output. The summary lists the tested claims, which are statements about Docker.
-Pages label each distinct swarm state with a letter. A story is a scenario's written introduction and questions.
+A swarm state is the set of objects that a manager or backup holds, and pages label each distinct one with a letter.
+A story is a scenario's written introduction and questions. A verdict is the result of one of the scenario's checks.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -75,21 +76,19 @@ def build_pages(events: Iterable[Event], claims: Mapping[str, Claim], language: 
     for event in events:
         if isinstance(event, ScenarioStarted | ScenarioFinished):
             is_running = isinstance(event, ScenarioStarted)
-        yield from map(builder.with_context, builder.pages_for(event))
+        yield from map(builder.with_step_and_machines, builder.pages_for(event))
     if is_running:
-        yield from map(builder.with_context, builder.closing_pages("cut off"))
+        yield from map(builder.with_step_and_machines, builder.closing_pages("cut off"))
 
 
 class _ElectionQuestion(NamedTuple):
-    """A question about which swarm state will win a step's leader election."""
-
     number: int
-    state_letters: list[str]  # the states to choose from
+    state_letters: list[str]  # the swarm states that may win the step's leader election
     machines_before: MachineStates
 
 
 class _PageBuilder:
-    """Turns events into pages one at a time. Each phase of the scenario becomes one step of the demo."""
+    """Turns events into pages one at a time. Each phase (a main step of the scenario) becomes one step of the demo."""
 
     def __init__(self, language: str, claims: Mapping[str, Claim]) -> None:
         self._language = language
@@ -106,17 +105,15 @@ class _PageBuilder:
         self._last_shown_states: object = []
         self._already_shown: set[object] = set()
 
-    def with_context(self, page: Page) -> Page:
-        """Add the current step number and the machines' states to a page."""
+    def with_step_and_machines(self, page: Page) -> Page:
         machines, states = self._timeline.machines, self._timeline.state_descriptions
         return replace(page, step=self._step_number, machines=machines, state_descriptions=states)
 
     def pages_for(self, event: Event) -> Iterator[Page]:
-        """Record an event, and yield the pages that it produces."""
         self._timeline.add_event(event)
         match event:
             case ScenarioStarted():
-                yield from self._introduce(event)
+                yield from self._introduction_pages(event)
             case ScenarioFinished():
                 yield from self.closing_pages(event.status)
             case StepStarted(phase=True):
@@ -126,7 +123,7 @@ class _PageBuilder:
                 page = Page(PageKind.RESULT)
                 if question := self._open_questions.pop(event.id, None):
                     page = replace(self._election_answer(question, event), question_number=question.number)
-                yield self._with_machines(replace(page, lines=tuple(self._step_result(event))))
+                yield self._with_swarm_changes(replace(page, lines=tuple(self._step_result(event))))
             case CommandFinished() if is_command_shown(event.command, in_phase=event.step in self._commands_by_phase):
                 if self._commands_by_phase:
                     # A command in a nested step belongs to the innermost open phase, which has the highest id.
@@ -151,10 +148,9 @@ class _PageBuilder:
         yield from self._quiz.close()
         summaries = summarise_claims(self._verdicts, self._claims, has_passed=status == "passed")
         page = Page(PageKind.ENDING, self._translate(_ENDINGS[status]), tuple(map(self._translate, summaries)))
-        yield self._with_machines(page)
+        yield self._with_swarm_changes(page)
 
-    def _introduce(self, event: ScenarioStarted) -> Iterator[Page]:
-        """Yield the story and the terms, and prepare the story's questions."""
+    def _introduction_pages(self, event: ScenarioStarted) -> Iterator[Page]:
         self._scenario_name = event.name
         story = load_story(event.name)
         self._quiz = Quiz(event.name, story.questions if story else (), self._language)
@@ -192,15 +188,7 @@ class _PageBuilder:
         if narration and narration.may_change_leader and len(letters) > 1 and not self._open_questions:
             number = self._quiz.next_number()
             self._open_questions[event.id] = _ElectionQuestion(number, letters, machines)
-            choices = [
-                message(
-                    "state {letter}, now on {machines}: {objects}",
-                    letter=letter,
-                    machines=[name for name, each in machines.items() if each.state_letter == letter],
-                    objects=states[letter],
-                )
-                for letter in letters
-            ]
+            choices = [_describe_state_choice(letter, machines, states[letter]) for letter in letters]
             question = self._translate(message("Which state will the leader hold after this step?"))
             choices.append(message("no leader will be elected"))
             options = tuple(map(self._translate, choices))
@@ -208,13 +196,13 @@ class _PageBuilder:
 
     def _election_answer(self, question: _ElectionQuestion, event: StepFinished) -> Page:
         """Return the answer to an election question. Machine states may be stale unless the step succeeded."""
-        letters = question.state_letters
+        letters = question.state_letters  # the choices are numbered from 1, and "no leader" follows the letters
         machines = self._timeline.machines
         leaders = find_raft_leaders(machines)
         is_known = event.status is StepStatus.OK and all(m.role is not EngineRole.UNKNOWN for m in machines.values())
         if is_known and not leaders:
             no_leader = self._translate(message("There is currently no leader."))
-            return Page(PageKind.ANSWER, no_leader, correct_choice=len(letters) + 1)  # the last choice
+            return Page(PageKind.ANSWER, no_leader, correct_choice=len(letters) + 1)
         state = machines[leaders[0]].state_letter if is_known and len(leaders) == 1 else ""
         if not state:
             return Page(PageKind.ANSWER, self._translate(UNKNOWN_RESULT))
@@ -223,7 +211,7 @@ class _PageBuilder:
             explain_election(leaders[0], question.machines_before, machines),
             message("A follower answers with its leader's state, whatever its own log holds."),
         )
-        choice = letters.index(state) + 1 if state in letters else 0  # choices start at 1
+        choice = letters.index(state) + 1 if state in letters else 0  # 0: the winning state was not offered
         return Page(PageKind.ANSWER, self._translate(answer), tuple(map(self._translate, why)), correct_choice=choice)
 
     def _format_commands(self, commands: Iterable[CommandFinished]) -> Iterator[str]:
@@ -240,9 +228,9 @@ class _PageBuilder:
             yield from (f"  > {line}" for line in more_lines)
             outputs = {name: runs[name].stdout + runs[name].stderr for name in sorted(runs)}
             all_equal = len(set(outputs.values())) == 1
-            longest_name = max(outputs, key=lambda name: len(outputs[name]))
+            most_verbose_machine = max(outputs, key=lambda name: len(outputs[name]))
             for name, output in outputs.items():
-                if name == longest_name or (runs[name].exit_status != 0 and not all_equal):
+                if name == most_verbose_machine or (runs[name].exit_status != 0 and not all_equal):
                     if not all_equal:
                         yield f"  ({name})"
                     yield from self._output_excerpt(output)
@@ -257,12 +245,12 @@ class _PageBuilder:
         error = f": {self._translate(event.error)}" if event.error else ""
         yield self._translate(message("[{status}] {seconds:.1f} s", status=status, seconds=event.duration)) + error
 
-    def _with_machines(self, page: Page) -> Page:
+    def _with_swarm_changes(self, page: Page) -> Page:
         """Add new Raft events to the page, and the machine table if a role, a state or a backup has changed."""
         machines = self._timeline.machines
         raft_scenes = caption_scenes(self._timeline, _RAFT_SCENE_KINDS)
-        news = [f"* {self._translate(caption)}" for scene, caption in raft_scenes if self._is_new((scene.at, caption))]
-        page = replace(page, lines=(*page.lines, *news))
+        new_captions = [caption for scene, caption in raft_scenes if self._is_new((scene.at, caption))]
+        page = replace(page, lines=(*page.lines, *(f"* {self._translate(caption)}" for caption in new_captions)))
         shown_states = [(each.role, each.state_letter, each.backup_letters) for each in machines.values()]
         if shown_states == self._last_shown_states:
             return page
@@ -288,16 +276,21 @@ class _PageBuilder:
         """Yield the answer page if the verdict answers a quiz question, or else a result page if it is worth one."""
         self._verdicts.append(event)
         if answer := self._quiz.answer_from(event):
-            yield self._with_machines(replace(answer, lines=self._pop_pending_lines()))
+            yield self._with_swarm_changes(replace(answer, lines=self._pop_pending_lines()))
         elif is_worth_showing(event, self._claims):
             prose = [_describe_check(event)]
             if event.observed != event.expected:
                 prose.append(message("observed: {observed}", observed=event.observed))
             if frequency := frequency_of(self._scenario_name, event.expected):
-                held, runs = frequency
-                prose.append(message("This varies: it was true in {came} of {runs} stored runs.", came=held, runs=runs))
+                hits, runs = frequency
+                prose.append(message("This varies: it was true in {came} of {runs} stored runs.", came=hits, runs=runs))
             yield from self._flush_pending_lines()
-            yield self._with_machines(Page(PageKind.RESULT, prose=tuple(map(self._translate, prose))))
+            yield self._with_swarm_changes(Page(PageKind.RESULT, prose=tuple(map(self._translate, prose))))
+
+
+def _describe_state_choice(letter: str, machines: MachineStates, objects: Message) -> Message:
+    holders = [name for name, each in machines.items() if each.state_letter == letter]
+    return message("state {letter}, now on {machines}: {objects}", letter=letter, machines=holders, objects=objects)
 
 
 def _describe_check(verdict: VerdictGiven) -> Message:
@@ -317,7 +310,7 @@ def _strip_suffixes(command: str) -> str:
 def is_worth_showing(verdict: VerdictGiven, claims: Mapping[str, Claim]) -> bool:
     """Return whether to show a verdict that answers no question. Passing consistency checks are not shown."""
     if verdict.claims and all(id_ in claims and claims[id_].mended for id_ in verdict.claims):
-        return False  # these are known issues that the drill works around
+        return False  # `mended` marks a known issue that the drill works around
     is_consistency_check = current_wording(verdict.expected.key).startswith(_CONSISTENCY_CHECKS)
     return not (is_consistency_check and verdict.outcome is Outcome.HELD)
 
@@ -340,10 +333,11 @@ def summarise_claims(
     One verdict is enough to refute a claim or reproduce a known issue. The opposite needs all verdicts to agree, in a
     run that passed. For a known issue, HELD means that it was reproduced.
     """
-    tested = dict.fromkeys(id_ for each in verdicts for id_ in each.claims)
-    for claim in (claims[id_] for id_ in tested if id_ in claims):
+    tested_ids = dict.fromkeys(id_ for each in verdicts for id_ in each.claims)
+    for claim in (claims[id_] for id_ in tested_ids if id_ in claims):
         claim_verdicts = [each for each in verdicts if claim.id in each.claims]
-        decisive_outcome = Outcome.REFUTED if claim.kind == "claim" else Outcome.HELD
+        is_known_issue = claim.kind != "claim"
+        decisive_outcome = Outcome.HELD if is_known_issue else Outcome.REFUTED
         outcomes = {each.outcome for each in claim_verdicts}
         if decisive_outcome in outcomes:
             outcome = decisive_outcome
@@ -352,11 +346,11 @@ def summarise_claims(
         expected = claim.expected_outcome(claim_verdicts[0].engine)
         why = from_stored_text(EXPLANATIONS.get(claim.id, claim.because))
         text = from_stored_text(claim.text)
-        if claim.kind == "claim" and outcome is Outcome.HELD and expected is Outcome.VARIED:
+        if not is_known_issue and outcome is Outcome.HELD and expected is Outcome.VARIED:
             yield message("{claim} held in this run, but is not true in general: {text}", claim=claim.id, text=text)
         else:
             yield message("In this run, {verdict}: {text}", verdict=describe_verdict((claim.id,), outcome), text=text)
-        if why and outcome is not Outcome.UNKNOWN and not claim.mended:
+        if why and outcome is not Outcome.UNKNOWN and not claim.mended:  # not for an issue that was worked around
             if expected is Outcome.VARIED:
                 yield message("Why results vary: {why}", why=why)
             elif expected is outcome:

@@ -29,37 +29,32 @@ def draft_from_swarm(
     """
     if not swarm.stacks:
         raise UsageProblem(message("no stack is deployed on that swarm"))
-    managers = min(len(swarm.managers), MAX_MANAGERS)
-    if managers % 2 == 0:  # a lab has an odd number of managers
-        managers -= 1
-    workers = min(len(swarm.workers), MAX_WORKERS)
-    candidates = (*swarm.managers[:managers], *swarm.workers)
-    nodes_by_lab_name = dict(zip(lab_nodes(managers, workers, {}), candidates, strict=False))
+    manager_count = min(len(swarm.managers), MAX_MANAGERS)
+    if manager_count % 2 == 0:  # a lab has an odd number of managers
+        manager_count -= 1
+    worker_count = min(len(swarm.workers), MAX_WORKERS)
+    # Each lab node (manager1, ..., worker1, ...) represents one real node. `zip` drops the surplus workers.
+    real_nodes = (*swarm.managers[:manager_count], *swarm.workers)
+    nodes_by_lab_name = dict(zip(lab_nodes(manager_count, worker_count, declared={}), real_nodes, strict=False))
     lab = {
         "network": "isolated",
-        "managers": managers,
-        "workers": workers,
+        "managers": manager_count,
+        "workers": worker_count,
         "engine": engine,
         "autolock": swarm.autolock,
-        "nodes": {name: _identity_of(node) for name, node in nodes_by_lab_name.items()},
+        "nodes": {name: _node_identity(node) for name, node in nodes_by_lab_name.items()},
     }
-    files = {name: list(map(str, _find_stack_files(name, swarm, stack_files))) for name in swarm.stacks}
-    stacks = dict(_resolve_stacks(files, environment))
+    files_by_stack = {name: list(map(str, _find_stack_files(name, swarm, stack_files))) for name in swarm.stacks}
+    stacks = dict(_resolve_stacks(files_by_stack, environment))
     volumes = [*swarm.volumes, *_bound_volumes(stacks)]
-    draft = Draft(
-        {
-            "stacks": [
-                {"name": name, "file": file, **({"overrides": overrides} if overrides else {})}
-                for name, (file, *overrides) in files.items()
-            ],
-            "lab": lab,
-            "prepare": [{"run": line, "on": "manager1"} for line in _prepare_commands(swarm, nodes_by_lab_name)],
-            "probes": [probe_for(port, port) for port in swarm.ports if port != SSH_PORT],
-            "data": {"volumes": volumes} if volumes else {},
-        },
-        stacks=stacks,
-        hosts=[node.name for node in (*swarm.managers, *swarm.workers)],
-    )
+    sections = {
+        "stacks": [_stack_entry(name, *paths) for name, paths in files_by_stack.items()],
+        "lab": lab,
+        "prepare": [{"run": line, "on": "manager1"} for line in _prepare_commands(swarm, nodes_by_lab_name)],
+        "probes": [probe_for(published_port=port, target_port=port) for port in swarm.ports if port != SSH_PORT],
+        "data": {"volumes": volumes} if volumes else {},
+    }
+    draft = Draft(sections, stacks=stacks, hosts=[node.name for node in (*swarm.managers, *swarm.workers)])
     lab_size, swarm_size = len(nodes_by_lab_name), len(swarm.managers) + len(swarm.workers)
     if lab_size < swarm_size:
         note = message("The lab represents {some} of the swarm's {count} nodes.", some=lab_size, count=swarm_size)
@@ -74,16 +69,20 @@ def draft_from_swarm(
     return draft
 
 
-def _identity_of(node: NodeSnapshot) -> dict[str, str]:
+def _stack_entry(name: str, file: str, *overrides: str) -> dict[str, object]:
+    return {"name": name, "file": file, **({"overrides": list(overrides)} if overrides else {})}
+
+
+def _node_identity(node: NodeSnapshot) -> dict[str, str]:
     """Return the host name and address that `verify --drill` gives the lab node."""
     return {"hostname": node.name} | ({"address": node.address} if is_node_address(node.address) else {})
 
 
 def _resolve_stacks(
-    files: Mapping[str, Sequence[str]], environment: Mapping[str, str]
+    files_by_stack: Mapping[str, Sequence[str]], environment: Mapping[str, str]
 ) -> Iterator[tuple[str, ResolvedStack]]:
     """Yield the stacks whose files exist and are valid. `certify --check` reports the others."""
-    for name, (file, *overrides) in files.items():
+    for name, (file, *overrides) in files_by_stack.items():
         with suppress(UsageProblem):
             sources = [read_compose_yaml(Path(file)), *(read_yaml(Path(each)) for each in overrides)]
             exported = {use.name: environment[use.name] for use in find_uses(sources) if use.name in environment}
@@ -91,7 +90,7 @@ def _resolve_stacks(
 
 
 def _bound_volumes(stacks: Mapping[str, ResolvedStack]) -> list[str]:
-    """Return the volumes with `o: bind` that the backup covers. The swarm's snapshot lists only plain volumes."""
+    """Return the volumes with `o: bind` that `init` would list under `data`. The snapshot has only plain volumes."""
     bound = {
         f"{name}_{key}"
         for name, stack in stacks.items()

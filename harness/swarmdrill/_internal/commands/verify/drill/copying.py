@@ -29,7 +29,7 @@ def copy_backup(request: RealBackupRequest, roles: MachineRoles) -> None:
     """Copy the backup to where the restore steps expect it. Raises LabBroken if that fails or the backup changes."""
     machines = {each.name: each for each in roles.all_machines}
     lab = roles.cluster.lab
-    sftp = request.drill.drill.servers.sftp
+    sftp = request.drill.drill.servers.sftp  # the settings of the lab's SFTP server, if it has one
     with trace.phase("copy the backup into the lab"):
         for part in request.parts:  # each is a file or directory of the backup, with its destination
             if part.kind == "s3":
@@ -38,7 +38,7 @@ def copy_backup(request: RealBackupRequest, roles: MachineRoles) -> None:
                 command = ("python3", "-Ic", program, _MOUNT_POINT, f"{s3.FILER_URL}/buckets/{part.target}/")
                 _run_helper(lab, part, command, network=f"container:{container_name(lab, part.machine)}")
             else:
-                owner = sftp.user if sftp and part.kind == "sftp" else ""
+                owner = sftp.user if sftp and part.kind == "sftp" else ""  # empty: keep the files' owners
                 _copy_files(lab, part, machines[part.machine], owner)
     try:
         is_unchanged = measure_backup(*(each.source for each in request.parts)) == request.size

@@ -249,10 +249,10 @@ class Containers:
             output = self.host.docker(*list_command, "--format", row, "--filter", f"label={DIRECTORY_LABEL}")
             for line in output.splitlines():
                 resource_name, lab, directory = json.loads(line)
-                doubt = NO_MESSAGE
+                exclusion_reason = NO_MESSAGE
                 if kind == "container" and not resource_name.startswith(_name_prefix(lab)):
-                    doubt = message("it is not a lab node; it only inherited the labels from a node's image")
-                labels.append(Label(lab, directory, f"{kind} {resource_name}", exclusion_reason=doubt))
+                    exclusion_reason = message("it is not a lab node; it only inherited the labels from a node's image")
+                labels.append(Label(lab, directory, f"{kind} {resource_name}", exclusion_reason=exclusion_reason))
         return labels
 
     def last_words(self, lab: str) -> dict[str, str]:
