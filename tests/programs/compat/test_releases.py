@@ -2,6 +2,7 @@
 
 import importlib
 import inspect
+import json
 import os
 import shutil
 import subprocess
@@ -72,3 +73,33 @@ def test_released_examples_load(commit, tmp_path):
     procedures = [load_python_procedure(each, loading.load_procedure) for each in drills]
     assert len(drills) >= MIN_EXAMPLES
     assert any(procedures), "at least one example has a Python procedure"
+
+
+def key_paths(schema, definitions, path="", enclosing_refs=()):
+    """Yield the path of every key that a JSON schema describes, such as `/backups/written`."""
+    if not isinstance(schema, dict):
+        return
+    ref = schema.get("$ref")
+    if ref and ref not in enclosing_refs:
+        yield from key_paths(definitions[ref.rpartition("/")[2]], definitions, path, (*enclosing_refs, ref))
+    for key, value in schema.get("properties", {}).items():
+        yield f"{path}/{key}"
+        yield from key_paths(value, definitions, f"{path}/{key}", enclosing_refs)
+    alternatives = [each for keyword in ("anyOf", "oneOf", "allOf") for each in schema.get(keyword, ())]
+    for each in (*alternatives, schema.get("items"), schema.get("additionalProperties")):
+        yield from key_paths(each, definitions, path, enclosing_refs)
+
+
+@pytest.mark.parametrize("commit", RELEASES)
+def test_released_json_keys_still_exist(commit):
+    """The schemas are generated from classes, so renaming a field would silently rename its key."""
+    files = released_files(commit, "harness")
+    released_schemas = {path: json.loads(content) for path, content in files.items() if path.endswith(".schema.json")}
+    assert released_schemas
+    for path, released in released_schemas.items():
+        current_path = moves()["files"][path.removeprefix("harness/swarmdrill/")]
+        current = json.loads((ROOT / "harness/swarmdrill" / current_path).read_bytes())
+        released_keys = set(key_paths(released, released.get("$defs", {})))
+        current_keys = set(key_paths(current, current.get("$defs", {})))
+        assert released_keys, path
+        assert released_keys - current_keys == set(), path

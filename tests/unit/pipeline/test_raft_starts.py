@@ -16,7 +16,7 @@ def test_start_is_found_after_the_clock_went_back() -> None:
     logs = {"manager1": engine_start_line("12:00", entries=7), "manager2": engine_start_line("12:00", entries=7)}
     # A stub cluster whose managers return the current content of `logs`.
     cluster: Any = SimpleNamespace(
-        managers=[SimpleNamespace(name=name, engine_log=lambda _, name=name: logs[name]) for name in logs],
+        managers=[SimpleNamespace(name=name, engine_log=lambda since, name=name: logs[name]) for name in logs],
         on_each=lambda action, machines: {each.name: action(each) for each in machines},
     )
     raft_starts = RaftStarts.from_current_logs(cluster)
