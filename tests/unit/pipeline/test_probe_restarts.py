@@ -1,7 +1,13 @@
 """`ProbeRestarter` replaces the probe service's missing tasks, unless a user's task is joining a network.
 
-It replaces them with `docker service rollback`. The fake swarm has two nodes, with the ids "one" and "two".
-A restart needs two polls in a row without a joining task, so the earliest one comes at second 1.
+The probe service is swarmdrill's own global service, and Swarm does not restart its tasks. If a node joins two overlay
+networks at once, a task can start 30 s late (moby#47396). So restarting the probe while a user's task joins its network
+would lengthen the recovery that the drill measures. A task joins its networks in the state "preparing".
+
+The restart is a `docker service rollback` to an identical spec, because that replaces only the tasks that have ended.
+It needs two polls in a row without a joining task, so the earliest restart comes at second 1.
+
+The fake swarm has two nodes, with the ids "one" and "two". By default, the probe's task on "two" has ended.
 """
 
 import json
@@ -50,7 +56,7 @@ class FakeSwarm(FakeEngine):
         return super().list_objects(what, filters or {}, **options)
 
     def poll_for_restarts(self, seconds):
-        """Poll once a second, and return the seconds at which tasks were replaced."""
+        """Poll once a second, and return the seconds at which tasks were replaced, counted from 0 in each call."""
         manager = machine("manager1", self)
         times = []
         for second in range(seconds):
@@ -82,6 +88,10 @@ def test_missing_task_on_an_unavailable_node_is_not_replaced(swarm, node):
 
 
 def test_rollback_lies_between_two_updates_that_change_nothing(swarm):
+    """The first update makes the rollback's target equal to the current spec.
+
+    The second, once no task is missing, ends the rollback, during which Swarm would restart tasks by itself.
+    """
     swarm.poll_for_restarts(seconds=3)
     swarm.probe_tasks = BOTH_RUNNING
     swarm.poll_for_restarts(seconds=5)
@@ -97,6 +107,7 @@ def test_restart_waits_until_the_users_task_has_joined_its_network(swarm):
 
 
 def test_restart_waits_for_a_node_that_has_not_reconnected(swarm):
+    """After an election, a node is "Unknown" until it reconnects. Only then do its new tasks join their networks."""
     swarm.probe_tasks = [api_task("one", "failed", desired="shutdown"), api_task("two", "running")]
     swarm.second_node = "Unknown Active"
     assert swarm.poll_for_restarts(seconds=5) == []

@@ -23,7 +23,7 @@ def downgrade_disproved_findings(findings: Sequence[Reason], checkpoints: Sequen
     if checkpoints:
         checkpoint = checkpoints[-1]  # the observation of the swarm after the restore
         has_recovered = not checkpoint.assess().problems
-        from_backup = [*_parts_came_from_backup(checkpoint, has_recovered=has_recovered)]
+        from_backup = list(_parts_came_from_backup(checkpoint, has_recovered=has_recovered))
         if any(from_backup):
             refuted.add(Cause.NOTHING_BACKED_UP)
             if has_recovered and all(from_backup):
@@ -39,7 +39,8 @@ def downgrade_disproved_findings(findings: Sequence[Reason], checkpoints: Sequen
 def _parts_came_from_backup(checkpoint: Checkpoint, *, has_recovered: bool) -> Iterator[bool]:
     """Yield whether each destroyed part (swarm state, volume or bind mount) provably came back from the backup.
 
-    A volume or bind mount without such proof is skipped, unless the drill lists it and has a query for it.
+    Missing proof counts against a volume or bind mount only if drill.yaml lists it under `data` and has a query for it:
+    a command whose output must survive the restore. Other unproven ones are skipped.
     """
     if checkpoint.state_source != "untouched":  # the disaster destroyed the swarm state
         yield has_recovered and checkpoint.state_source == "backup"
@@ -54,11 +55,11 @@ def _parts_came_from_backup(checkpoint: Checkpoint, *, has_recovered: bool) -> I
 def _came_from_backup(store: Store, checkpoint: Checkpoint) -> bool:
     """Whether a query or the files prove that a destroyed volume or bind mount (`store`) came back from the backup."""
     baseline, now = checkpoint.baseline, checkpoint.observation
-    destroyed = baseline.data.destroyed_copies(store)
+    destroyed = baseline.data.destroyed_copies(store)  # each node can have its own copy
     if any(is_confirmed_by_query(store, each, baseline, now) for each in destroyed):
         return True
-    only_destroyed = replace(baseline, data=replace(baseline.data, originals=tuple(destroyed)))
-    files = files_in_use(store, only_destroyed, now) if store.compares_files else []
+    destroyed_only_baseline = replace(baseline, data=replace(baseline.data, originals=tuple(destroyed)))
+    files = files_in_use(store, destroyed_only_baseline, now) if store.compares_files else []
     # Two things prove a restore: the drill's marker file, whose content is random, and files that are older than
     # their task (`inherited`), which the application cannot have created.
     if markers := [each for each in files if each.kind == "marker"]:

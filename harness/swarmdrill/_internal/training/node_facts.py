@@ -29,31 +29,31 @@ for at, each in asked.items():
     except OSError:
         print(at)
 """
-# Prints one line per fact, in the order in which `read_node_facts` unpacks them. `%s` takes the addresses to probe. The
-# certificate comes last, after 11 lines, because it is the only output with several lines.
-_FACTS_SCRIPT = f"""
-echo $(systemctl show docker.service --property=LoadState,ActiveState,UnitFileState --value)
-pid=$(pgrep -o -x dockerd)
-echo $(ps -o etimes= -p "${{pid:-0}}" || echo -1)
-[ "$(systemctl show docker.service --property=MainPID --value)" = "$pid" ] && echo unit || echo hand
-[ -n "$(ss --no-header --listening --tcp sport = :{GOSSIP_PORT})" ] && echo listens || echo silent
-echo $(python3 -IS -c '{_FIND_CLOSED_PORTS}' %s)
-echo $(for file in {identity.SETTINGS_FILE} {identity.CERTIFICATE_FILE} {identity.PRIVATE_KEY_FILE} '{WAL_PATTERN}'; do
-    ls {SWARM_DIR}/$file >/dev/null 2>&1 || echo "$file"
-done)
-echo $(dpkg-query --show --showformat='${{db:Status-Status}} ${{Package}}\\n' | sed -En 's/^(unpacked|half-\\S+) //p')
-cat {DAEMON_FILE} 2>/dev/null | tr -d '\\r\\n'; echo
-echo $([ -n "$pid" ] && [ -s {DAEMON_FILE} ] && dockerd --validate 2>&1 | sed -n 's/^unable to configure[^:]*: //p')
-echo $(tac {ENGINE_LOG} | grep -m 1 -oE 'newRaft|(elected|changed|lost) leader')
-date +%%s
-cat {SWARM_DIR}/{identity.CERTIFICATE_FILE} 2>/dev/null || true
-"""
+_STATE_FILES = f"{identity.SETTINGS_FILE} {identity.CERTIFICATE_FILE} {identity.PRIVATE_KEY_FILE} '{WAL_PATTERN}'"
+# These run in order, as one script. Each prints exactly one line (hence `echo $(...)`), except the last.
+# The script is a % template: `%s` takes the addresses to probe. `$pid` is the PID of dockerd, or empty.
+_COMMAND_BY_FACT = {
+    "unit_states": "echo $(systemctl show docker.service --property=LoadState,ActiveState,UnitFileState --value)",
+    "uptime": 'pid=$(pgrep -o -x dockerd)\necho $(ps -o etimes= -p "${pid:-0}" || echo -1)',
+    "starter": '[ "$(systemctl show docker.service --property=MainPID --value)" = "$pid" ] && echo unit || echo hand',
+    "gossip": f'[ -n "$(ss --no-header --listening --tcp sport = :{GOSSIP_PORT})" ] && echo listens || echo silent',
+    "unreachable": f"echo $(python3 -IS -c '{_FIND_CLOSED_PORTS}' %s)",
+    "missing_files": f"echo $(for file in {_STATE_FILES}; do\n"
+    f'    ls {SWARM_DIR}/$file >/dev/null 2>&1 || echo "$file"\ndone)',
+    "half_installed": r"echo $(dpkg-query --show --showformat='${db:Status-Status} ${Package}\n' | "
+    r"sed -En 's/^(unpacked|half-\S+) //p')",
+    "daemon_json": rf"cat {DAEMON_FILE} 2>/dev/null | tr -d '\r\n'; echo",
+    "validation_error": f'echo $([ -n "$pid" ] && [ -s {DAEMON_FILE} ] && dockerd --validate 2>&1 | '
+    "sed -n 's/^unable to configure[^:]*: //p')",
+    "raft_event": f"echo $(tac {ENGINE_LOG} | grep -m 1 -oE 'newRaft|(elected|changed|lost) leader')",  # the latest
+    "now": "date +%%s",
+    "certificate": f"cat {SWARM_DIR}/{identity.CERTIFICATE_FILE} 2>/dev/null || true",
+}
+_FACTS_SCRIPT = "\n".join(["", *_COMMAND_BY_FACT.values(), ""])
 
 
 @dataclass(frozen=True)
 class NodeFacts:
-    """A node's state, as read without the Docker API."""
-
     unit_states: tuple[str, ...]  # of docker.service: loaded or masked, active or failed, enabled or disabled
     uptime_seconds: int  # of dockerd; negative if it is not running
     started_outside_systemd: bool
@@ -93,7 +93,6 @@ class NodeFacts:
 
     @property
     def starts_at_boot(self) -> bool:
-        """Whether Docker's systemd unit is loaded, and neither masked nor disabled."""
         return "loaded" in self.unit_states and not {"masked", "disabled"} & set(self.unit_states)
 
 
@@ -101,26 +100,25 @@ def read_node_facts(machines: Sequence[Machine], machine: Machine) -> NodeFacts:
     """Read the facts of `machine`, and probe the gossip port of all `machines` from it. Raises LabBroken."""
     script = _FACTS_SCRIPT % " ".join(each.address for each in machines)
     result = machine.run(script, why=message("check the node's Docker service, certificate and connectivity"))
-    *lines, certificate_pem = result.stdout.split("\n", 11)
-    unit, uptime, started_by, listens, unreachable, missing, half_installed = lines[:7]
-    daemon_json, validation_error, last_raft_event, now = lines[7:]
+    lines = result.stdout.split("\n", maxsplit=len(_COMMAND_BY_FACT) - 1)
+    output = dict(zip(_COMMAND_BY_FACT, lines, strict=True))
     try:
-        certificate = identity.read_identity(certificate_pem.encode())
+        certificate = identity.read_identity(output["certificate"].encode())
         swarm_id = certificate.cluster_id
-        expired = certificate.valid_until.timestamp() < int(now)
+        expired = certificate.valid_until.timestamp() < int(output["now"])
     except identity.PARSE_ERRORS:
         swarm_id, expired = "", False
     return NodeFacts(
-        unit_states=tuple(unit.split()),
-        uptime_seconds=int(uptime),
-        started_outside_systemd=started_by == "hand",
-        listens_for_gossip=listens == "listens",
-        unreachable_addresses=tuple(unreachable.split()),
+        unit_states=tuple(output["unit_states"].split()),
+        uptime_seconds=int(output["uptime"]),
+        started_outside_systemd=output["starter"] == "hand",
+        listens_for_gossip=output["gossip"] == "listens",
+        unreachable_addresses=tuple(output["unreachable"].split()),
         swarm_id=swarm_id,
         certificate_expired=expired,
-        missing_files=tuple(missing.split()),
-        half_installed_packages=tuple(half_installed.split()),
-        daemon_json=daemon_json,
-        validation_error=validation_error,
-        leaderless=last_raft_event in ("newRaft", "lost leader"),  # etcd logs newRaft at startup, without a leader yet
+        missing_files=tuple(output["missing_files"].split()),
+        half_installed_packages=tuple(output["half_installed"].split()),
+        daemon_json=output["daemon_json"],
+        validation_error=output["validation_error"],
+        leaderless=output["raft_event"] in ("newRaft", "lost leader"),  # newRaft: just started, with no leader yet
     )

@@ -3,6 +3,11 @@
 `own_labs_dir` holds this checkout's labs, and its parent is the state directory. `other_labs_dir` holds another
 checkout's labs. A kept lab was left running on purpose. The provider's `resources` stand for the labs'
 containers, networks and volumes; `add_resource(lab_id, directory)` creates one.
+
+`clean` removes this checkout's labs and other checkouts' dead labs (neither kept nor locked by a process). A lab is
+unverified if its directory does not prove whose it is. If any lab stays, so do the images and the state directory.
+The command fails only if one of this checkout's labs stays, or a user's file is in the state directory.
+`--labs` removes only labs, and `--everybody` also removes other checkouts' kept labs.
 """
 
 import argparse

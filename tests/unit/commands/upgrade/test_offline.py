@@ -25,6 +25,9 @@ EXAMPLE_RULE = (ROOT / "docs/upgrade-risks.md").read_text(encoding="utf-8").spli
 STACK_TEMPLATE = "services:\n  app: {image: '%s', volumes: ['/run/docker.sock:/s']}\nsecrets: {key: {file: missing}}"
 # The inputs that the tests name in options: stacks (.yaml), daemon.json files (.json), custom rules (.toml) and keys.
 # Docker 29.0 rejects the API version of Traefik 2.11 in old.yaml (rule `traefik-api`).
+# The example rule says that Docker 29 breaks log-agent before 4.2. Without it, agent.yaml is only a possible risk,
+# because it mounts the Docker socket. `when = false` disables a rule, and `covers` says for which versions the rules
+# are complete.
 FILES = {
     "old.yaml": STACK_TEMPLATE % "traefik:${TRAEFIK_TAG:-v2.11.2}",
     "agent.yaml": STACK_TEMPLATE % "team/log-agent:4.1",
@@ -86,8 +89,10 @@ def upgrade(tmp_path, monkeypatch, capsys):
         ("--to=100.0.0 --stack=agent.yaml --rules=covers.toml", 3, "complete only up to Docker 99.0"),
         ("--to=29.0.0 --stack=agent.yaml --rules=own.toml", 1, "✗ app (old-log-agent"),
         ("--to=29.0.0 --stack=old.yaml --rules=replace.toml", 0, "Nothing is certain"),
+        # Only the target engine itself can validate a daemon.json, so without it the check is incomplete.
         ("--to=29.0.0 --stack=old.yaml --daemon-json=api.json", 3, "could not run: daemon-json"),
         ("--to=29.0.0 --daemon-json=nft.json", 1, "✗ all nodes (nftables-backend"),
+        # The minimum API is 1.44 from Docker 29.0, and 1.40 from 29.3. Offline, a client can fail but never pass.
         ("--to=29.2.1 --api-client=ci=1.41", 1, "rejects ci=1.41"),
         ("--to=29.3.0 --api-client=ci=1.41", 3, "could not run: clients"),
         ("--to=29.0.0 --api-client=ci=1.24 --daemon-json=api.json", 3, "could not run: daemon-json, clients"),
@@ -183,7 +188,7 @@ def test_an_image_pattern_may_be_a_whole_reference(upgrade, pattern, image, mark
 
 @pytest.mark.parametrize(
     # The service's `environment` and the shell's DOCKER_API_VERSION. Docker 29.0 rejects API 1.40, but not 1.44.
-    ("environment", "exported", "status", "is_unset"),
+    ("environment", "exported", "status", "reports_unset"),
     [
         pytest.param("[DOCKER_API_VERSION]", "1.40", 1, False, id="inherited"),
         pytest.param("[DOCKER_API_VERSION=]", "1.40", 1, False, id="inherited by empty value"),
@@ -197,14 +202,16 @@ def test_an_image_pattern_may_be_a_whole_reference(upgrade, pattern, image, mark
         pytest.param("{DOCKER_API_VERSION: }", "", 0, True, id="not exported by null"),
     ],
 )
-def test_the_api_version_can_come_from_the_environment(upgrade, monkeypatch, environment, exported, status, is_unset):
+def test_the_api_version_can_come_from_the_environment(
+    upgrade, monkeypatch, environment, exported, status, reports_unset
+):
     if exported:
         monkeypatch.setenv("DOCKER_API_VERSION", exported)
     service = f"image: agent, volumes: ['/run/docker.sock:/s'], environment: {environment}"
     Path("own.yaml").write_text(f"services: {{agent: {{{service}}}}}")
     code, output = upgrade("--to=29.0.0 --stack=own.yaml")
     assert code == status, output
-    assert ("unset variables" in output) == is_unset, output
+    assert ("unset variables" in output) == reports_unset, output
 
 
 @pytest.mark.parametrize("path", ["-", "backup.zip/swarm"])

@@ -27,10 +27,11 @@ from swarmdrill._internal.reports.results.evidence import TrialCounts
 
 
 class TestVaries:
-    """A claim that is expected to vary must show both outcomes, in the same share as its reference runs.
+    """A claim that is expected to vary holds in some share of its trials. Its cell is `unexpected` if that share
+    differs significantly in either of two comparisons:
 
-    Reference runs are those that the claim cites in `written.runs`. Later trials are also compared with the first
-    campaign: all runs that started between `evidence.REFERENCE_FROM` and `evidence.REFERENCE_UNTIL`.
+    1. The reference runs, which the claim cites in `written.runs`, against all other current trials.
+    2. The first campaign, a fixed set of all runs from 2026-12-25 18:00 to 2026-12-27, against all later trials.
     """
 
     REFERENCE_RUN = make_run(*trials((HELD,) * 10 + (REFUTED,) * 10), id=run_id(1))
@@ -43,6 +44,7 @@ class TestVaries:
     def test_share_that_differs_from_the_reference_runs_is_unexpected(
         self, current: tuple[Outcome, ...], unexpected: bool
     ) -> None:
+        """The reference held in 10 of 20. One or three successes in a row can be chance, but twenty cannot."""
         claim = make_claim(expected=VARIED, written=Provenance(runs=(run_id(1),)))
         later = make_run(*trials(current), id=run_id(2))
         # The reference run counts whether it is outdated or current.
@@ -77,7 +79,9 @@ class TestVaries:
     def test_first_campaign_is_the_reference_if_other_trials_are_too_few(
         self, reference_ids: tuple[str, ...], mixed_run_date: str, all_held_run_date: str, unexpected: bool
     ) -> None:
-        """2026-12-26 is during the first campaign, 2026-12-24 before it, and 2027-01-01 after it."""
+        """The claim cites too few trials for comparison 1. The shares of 10 in 20 (mixed) and 20 in 20 differ, but are
+        compared only if the mixed run is in the campaign (2026-12-26) and the other is after it (2027-01-01).
+        """
         claim = make_claim(expected=VARIED, written=Provenance(runs=reference_ids))
         single_trial = make_run(*trials((HELD,)), id=run_id(0))
         mixed = make_run(*trials((HELD, REFUTED) * 10), id=run_id(1), started=f"{mixed_run_date}T12:00:00Z")
@@ -88,6 +92,7 @@ class TestVaries:
         assert only_cell(partly_outdated).unexpected is unexpected
 
     def test_first_campaign_does_not_overrule_the_reference_runs(self) -> None:
+        """The later run agrees with the campaign (20 of 20), but both differ from the reference run (10 of 20)."""
         claim = make_claim(expected=VARIED, written=Provenance(runs=(run_id(1),)))
         campaign = make_run(*trials((HELD,) * 20), id=run_id(2), started="2026-12-26T12:00:00Z")
         later = make_run(*trials((HELD,) * 20), id=run_id(3), started="2027-01-01T12:00:00Z")

@@ -1,9 +1,8 @@
 """Compare the backups of several managers: are they consistent, which one is newest, and which managers have none?
 
 A backup is good if nothing prevents its restore. Its state is the swarm's objects and members, rebuilt from its Raft
-log. A backup is locked if the swarm had autolock on: reading its state needs the unlock key, but its log's length and
-terms are unencrypted. `RaftLog.recency_key` is the pair (last term, last index), by which Raft decides which log is
-newer.
+log. With autolock, the backup is locked: its state needs the unlock key, but its log's length and terms are readable.
+`log.state` is Raft's HardState (term, commit index). The newest log has the highest `recency_key`: (last term, index).
 """
 
 from collections import Counter
@@ -48,10 +47,10 @@ class BackupSet:
     twice: tuple[str, ...]  # the managers with more than one backup
     of_one_swarm: bool  # all backups come from the same swarm
     of_one_moment: bool  # the backups are consistent with each other
-    pending: int
-    managers: int
+    pending: int  # the number of log entries that not all backups have
+    managers: int  # the number of managers in the swarm
     without_backup: tuple[str, ...]
-    compared: bool
+    compared: bool  # the states were compared, not only the logs
     outcomes: tuple[str, ...]
     of_majorities: Mapping[str, tuple[str, ...]]
     differing: Mapping[str, tuple[str, ...]]
@@ -82,7 +81,7 @@ def assess_backup_set(
     inspections = [backup.inspection for backup in readable]
     logs = [backup.files.log for backup in readable]
     newest_files, newest = max(readable, key=lambda backup: backup.files.log.recency_key)
-    # Find the managers without a good backup. If the state is locked, only the snapshot's Raft ids show the managers.
+    # Find the managers without a good backup: by node id in the newest state or, if that is locked, by Raft id.
     by_node_id = {each.identity.node_id: each for each in inspections if each.identity}
     manager_ids = newest.state.manager_ids if newest.state else set(by_node_id)
     voter_ids = set() if newest.state else _voter_ids(newest_files)
@@ -90,11 +89,11 @@ def assess_backup_set(
     voters_without_backup = voter_ids - {log.raft_id for log in logs}
     without_backup = [_node_name(node, newest.state) for node in manager_ids - good_node_ids]
     without_backup += [f"the manager with Raft id {raft_id:x}" for raft_id in voters_without_backup]
-    # Check that the backups are consistent, using one log per node.
+    # Consistent backups restore the same state, whichever manager is elected. A node's duplicate log counts once.
     node_logs = {log.node_id: log for log in logs}.values()
-    highest_commit = max(log.state.commit for log in node_logs)
     shortest_log_end = min(log.last_index for log in node_logs)
-    logs_agree = _logs_are_prefixes(newest_files.log, node_logs) and shortest_log_end >= highest_commit
+    all_have_committed_entries = shortest_log_end >= max(log.state.commit for log in node_logs)
+    logs_agree = _logs_are_prefixes(newest_files.log, node_logs) and all_have_committed_entries
     is_consistent = logs_agree and _states_match(readable, unlock_keys)
     # If they are not, predict which state wins. That requires one backup per node, all from the same swarm.
     duplicated_nodes = [node for node, count in Counter(log.node_id for log in logs).items() if count > 1]
@@ -104,7 +103,7 @@ def assess_backup_set(
     differing = {}
     if should_predict and newest.state:
         older = [each for each in inspections if each is not newest]
-        differing = {each.name: _differing_objects(each.state, newest.state) for each in older}
+        differing = {each.name: _list_differing_objects(each.state, newest.state) for each in older}
     return BackupSet(
         newest=newest.name,
         twice=tuple(sorted(_node_name(node, newest.state) for node in duplicated_nodes)),
@@ -126,8 +125,8 @@ def _voter_ids(files: StateFiles) -> frozenset[int]:
     if not snapshots:
         return frozenset()
     newest = snapshots[0]
-    later_entries = (each for each in files.log.entries if each.index > newest.index)
-    return newest.voter_ids if all(each.kind is EntryKind.STATE for each in later_entries) else frozenset()
+    has_member_change = any(each.kind is not EntryKind.STATE for each in files.log.entries if each.index > newest.index)
+    return frozenset() if has_member_change else newest.voter_ids
 
 
 def _logs_are_prefixes(newest: RaftLog, logs: Iterable[RaftLog]) -> bool:
@@ -145,15 +144,14 @@ def _states_match(backups: Sequence[_Backup], unlock_keys: Sequence[bytes]) -> b
     common_index = min((state.index for _, state in latest_states), default=0)
     states = []
     for files, latest in latest_states:
-        with suppress(LookupError):
+        with suppress(LookupError):  # that entry was compacted into a snapshot
             state = latest if latest.index == common_index else state_at(files, common_index, unlock_keys=unlock_keys)
             if state:
                 states.append(state)
     return all(not diff_states(states[0], each) and each.manager_ids == states[0].manager_ids for each in states[1:])
 
 
-def _differing_objects(state: StoredState | None, newest: StoredState) -> tuple[str, ...]:
-    """Return the kind and name of each object, other than tasks, that differs from the newest state."""
+def _list_differing_objects(state: StoredState | None, newest: StoredState) -> tuple[str, ...]:
     objects = [each.object for each in diff_states(state, newest)] if state else []
     return tuple(f"{each.kind} {each.name or each.id}" for each in objects if each.kind is not ObjectKind.TASK)
 
@@ -190,9 +188,9 @@ def _predict_outcomes(logs: Mapping[str, LogPosition]) -> tuple[str, ...]:
     return tuple(sorted(outcome.describe() for outcome in predict(logs).usual_outcomes)) if logs else ()
 
 
-def _outcomes_by_majority(logs: Mapping[str, LogPosition], managers: int) -> dict[str, tuple[str, ...]]:
-    """Predict the outcome of restoring each minimal majority alone, for up to five managers."""
-    quorum = managers // 2 + 1
+def _outcomes_by_majority(logs: Mapping[str, LogPosition], manager_count: int) -> dict[str, tuple[str, ...]]:
+    """Predict the outcome of restoring each minimal majority alone, if there are more backups than a quorum."""
+    quorum = manager_count // 2 + 1
     if not quorum < len(logs) <= _MAX_MANAGERS:
         return {}
     return {

@@ -122,7 +122,6 @@ def read_managers(content: bytes) -> Sequence[object]:
 
 
 def advertised_address(settings: Mapping[str, object]) -> str:
-    """Return the advertised address in the settings, else the local address, else ""."""
     return str(settings.get("AdvertiseAddr") or settings.get("LocalAddr") or "")
 
 

@@ -1,6 +1,6 @@
 """Predict whose swarm state survives, and whether the managers converge, when they start with different Raft logs.
 All managers are stopped, some get an older state directory, and all start again, so each log is a prefix of the newest.
-A manager's "fate" is how its log then relates to the leader's; `ReplicaFate` lists the cases.
+A manager's "fate" is how its log then relates to the leader's. An "old log" is any log other than the newest.
 
 Sources: etcd raft 3.3 to 3.5 (`raft.go`, `log.go`), used by Docker Engine 20.10 to 28, and SwarmKit
 `manager/state/raft/raft.go`. Engine 29 uses raft 3.6, where a leader that believes a follower to be ahead of it sends a
@@ -163,7 +163,7 @@ def predict(logs: Mapping[str, LogPosition]) -> Prediction:
         possible_fates = {ReplicaFate.FROZEN, ReplicaFate.DIVERGED, ReplicaFate.STUCK} if can_old_log_win else set()
         committed_more = _managers_committed_beyond(name, logs)
         if can_old_log_win and all(_could_be_only_empty_entries(logs[name], logs[other]) for other in committed_more):
-            possible_fates.add(ReplicaFate.ALIKE)
+            possible_fates.add(ReplicaFate.ALIKE)  # rule 5: no real change that is committed would have to be undone
         if usual_fate:
             usual.add(StartOutcome(state_name, usual_fate))
             possible_fates.add(usual_fate)
@@ -183,6 +183,7 @@ def _outcome_if_first_candidate(name: str, logs: Mapping[str, LogPosition]) -> t
         return ReplicaFate.LEFT_OUT, message("Its log does not list {managers} as a member.", managers=non_members)
     if not ahead:
         return ReplicaFate.ALIKE, message("No log is newer, so the others catch up.")
+    # Each message below extends `reason` (placeholder {leads}), which says in which term the old log leads.
     term = logs[name].term + 1  # the term in which it leads
     highest = max(other.term for other in logs.values())
     if term < highest:  # rule 2 of `predict`
@@ -190,13 +191,13 @@ def _outcome_if_first_candidate(name: str, logs: Mapping[str, LogPosition]) -> t
             "It leads in term {term} and steps down as soon as it learns of term {highest}.", term=term, highest=highest
         )
         fewest_votes = min(_count_certain_votes(other, ahead, term, logs) for other in ahead)
-        if fewest_votes >= _quorum(name, logs):
+        if fewest_votes >= _quorum(name, logs):  # whichever newer manager campaigns next, it wins
             return None, message(
                 "{leads} With its vote, {newer} can be elected before another election starts.",
                 leads=reason,
                 newer=ahead,
             )
-        term = highest + 1
+        term = highest + 1  # it is re-elected
         reason = message(
             "{leads} Its vote is not enough to elect {newer}, so it can be re-elected in a higher term.",
             leads=reason,
@@ -216,7 +217,7 @@ def _outcome_if_first_candidate(name: str, logs: Mapping[str, LogPosition]) -> t
         return ReplicaFate.ALIKE, message(
             "{leads} The extra entries on {newer} are uncommitted, so they are overwritten.", leads=reason, newer=ahead
         )
-    return ReplicaFate.FROZEN, message(
+    return ReplicaFate.FROZEN, message(  # rule 3
         "{leads} {keep} has committed entries that the leader lacks, so it is considered up to date and receives no "
         "more. All managers show the leader's state.",
         leads=reason,

@@ -3,6 +3,7 @@
 The workers, which xdist calls nodes, send their results to the local pytest process (the controller). A host's workers
 share one SSH connection; `gateway.spec.via` is the name of that host. A host is lost if its connection is gone, and
 unfit if it answers but cannot run drills. A spare is a worker that replaces a worker of a lost or unfit host.
+xdist's `dsession` plugin runs the session. An execnet gateway connects to one host or worker, and a group holds them.
 """
 
 from collections.abc import Callable, Collection, Mapping, Sequence
@@ -51,7 +52,7 @@ class RemoteWorkersPlugin:
         self._heartbeat_seconds = HEARTBEAT_SECONDS * settings.timeout_scale
 
         self._hosts = [each.host for each in hosts]
-        self.places = {each.host.name: each.host_facts for each in hosts}  # stored with the run's results
+        self.places = {each.host.name: each.host_facts for each in hosts}  # facts by host name, stored in the results
         self.given_up = dict(lost_hosts)  # why each host was dropped, by name
         self._lost_hosts: set[str] = set()
         self._unfit_hosts: set[str] = set()
@@ -59,13 +60,13 @@ class RemoteWorkersPlugin:
         self._leases: dict[object, WorkerLease] = {}  # a worker's lease expires if its heartbeats stop
         self._quit_reasons: dict[object, str] = {}  # of the workers that quit because their host is unfit
         self._spares: set[object] = set()
-        self._next_worker_is_spare = False
+        self._next_worker_is_spare = False  # set when a worker dies, and read when its replacement is configured
         self._has_dead_worker = False
 
-        # All three are keyed by (worker, test id). A worker sends a failing verdict early, in case it dies during the
-        # scenario. That copy is not needed once the scenario is finalized: reported as failed, or torn down.
-        self._failing_verdicts: dict[tuple[object, str], Mapping[str, Any]] = {}
-        self._finalized_scenarios: set[tuple[object, str]] = set()
+        # These are keyed by (worker, test id). A worker sends a failing verdict early, in case it dies in the scenario.
+        # That early copy is ignored once the scenario is finalized.
+        self._early_failures: dict[tuple[object, str], Mapping[str, Any]] = {}
+        self._finalized_scenarios: set[tuple[object, str]] = set()  # reported as failed, or torn down
         self._scenarios_with_outcome: set[tuple[object, str]] = set()  # their teardown may be unfinished
 
     def prepare(self, versions: Collection[str]) -> None:
@@ -108,7 +109,7 @@ class RemoteWorkersPlugin:
         node.nodemanager.teardown_nodes = partial(_terminate_workers, node.nodemanager.group)
 
     def _receive(self, node: object, channel: Any, collection_path: str, payload: Any) -> None:
-        """Handle a worker's message according to its type (see `remote_worker`)."""
+        """Handle a message from `remote_worker`. Its Python type says what it is."""
         self._leases[node].renew()
         if payload is False:  # the channel has closed
             self._leases[node].stop()
@@ -117,7 +118,7 @@ class RemoteWorkersPlugin:
         elif isinstance(payload, str):  # why the worker's host is unfit
             self._quit_reasons[node] = payload
         elif isinstance(payload, dict):  # failing verdicts, by test id
-            self._failing_verdicts |= {(node, nodeid): verdict for nodeid, verdict in payload.items()}
+            self._early_failures |= {(node, nodeid): verdict for nodeid, verdict in payload.items()}
         else:  # a file's name, a byte offset and the content from there
             self._write_chunk(collection_path, *payload)
 
@@ -126,8 +127,7 @@ class RemoteWorkersPlugin:
         path = PurePosixPath(name)
         if path.is_absolute() or ".." in path.parts:
             return
-        # A session that selects no scenario has no `collection_path`.
-        if name == remote_worker.COLLECTED_FILE and not collection_path:
+        if name == remote_worker.COLLECTED_FILE and not collection_path:  # the session selects no scenario
             return
         target = Path(collection_path) if name == remote_worker.COLLECTED_FILE else self._reports_dir / path
         target.parent.mkdir(parents=True, exist_ok=True)
@@ -153,7 +153,7 @@ class RemoteWorkersPlugin:
         """Keep a failing verdict even if its worker dies before the scenario ends."""
         key = report.node, crashitem
         if key not in self._finalized_scenarios:
-            vars(report).update(self._failing_verdicts.get(key, {}))
+            vars(report).update(self._early_failures.get(key, {}))
 
     def pytest_terminal_summary(self) -> None:
         """List the dropped hosts in the summary, since a run can pass without them."""
@@ -188,9 +188,9 @@ class RemoteWorkersPlugin:
             self._drop_unfit_host(spec.via, self._quit_reasons[node])
         elif spec.via not in self._lost_hosts:
             if _is_connected(group[spec.via]):
-                return
+                return  # only the worker died, so xdist replaces it on the same host
             self._drop_lost_host(spec.via, group)
-        node.lost = True
+        node.lost = True  # read by `is_lost`
         self._next_worker_is_spare = True
 
     def _drop_unfit_host(self, name: str, reason: str) -> None:
@@ -230,7 +230,7 @@ class RemoteWorkersPlugin:
     def _replace_worker(self, clone_worker: Callable[[Any], Any], node: Any) -> Any:
         """Replace a dead worker, on another host if its own is lost or unfit. With no host left, do not replace it."""
         spec, group = node.gateway.spec, node.gateway._group
-        while True:
+        while True:  # the chosen host may turn out to be lost too; then try the next one
             if self.is_lost(node):
                 if (host := self._next_host()) is None:
                     return node
@@ -239,7 +239,7 @@ class RemoteWorkersPlugin:
                 return clone_worker(node)
             except (OSError, EOFError, AssertionError):
                 if spec.via in self._lost_hosts or _is_connected(group[spec.via]):
-                    raise
+                    raise  # a newly lost host does not explain this error
                 self._drop_lost_host(spec.via, group)
                 node.lost = True
 
@@ -254,14 +254,13 @@ class RemoteWorkersPlugin:
         return node in self._spares
 
     def spares(self) -> Collection[Any]:
-        """Return the spares that are still active."""
         return self._spares.intersection(self._xdist_session()._active_nodes)
 
     def begins_again(self, node: object, nodeid: str) -> bool:
         """Return whether to rerun a lost worker's scenario, and if so discard its reports."""
         # A scenario with an outcome is not rerun. A failing verdict that arrived before the loss counts as one.
-        if (node, nodeid) in self._failing_verdicts and (node, nodeid) not in self._finalized_scenarios:
-            self._xdist_session().handle_crashitem(nodeid, node)
+        if (node, nodeid) in self._early_failures and (node, nodeid) not in self._finalized_scenarios:
+            self._xdist_session().handle_crashitem(nodeid, node)  # reports it through `pytest_handlecrashitem`
             return False
         if (node, nodeid) in self._scenarios_with_outcome:
             return False

@@ -1,6 +1,7 @@
 """Run the steps and queries under `data:` in drill.yaml. Their text and output hold data, so neither is recorded.
 
 A query is a command in a service's container whose output must survive a restore. A store is a volume or bind mount.
+`declared` is the drill's `data:` section, with the services and stores that it names.
 A stand-in service runs a stub in place of its own image, so its steps and queries are skipped.
 """
 
@@ -60,7 +61,7 @@ def run_private_steps(
                 continue
             tasks = [each for each in _all_containers(roles.cluster) if each.service == service]
             if not tasks:
-                require_healthy_lab(roles.cluster)
+                require_healthy_lab(roles.cluster)  # raises LabBroken if the lab, not the drill, is to blame
                 text = message("{service} has no running task", service=service)
                 raise declared.drill.file.error_at((*key_path, number), text)
             machines = tasks[0].machine
@@ -69,7 +70,7 @@ def run_private_steps(
         name = (step.name or "").strip() or ".".join(map(str, (*key_path, number)))
         resolved_step = step.model_copy(update={"run": command, "on": machines, "name": name})
         with trace.hiding_command_output():
-            phase = str(key_path[1]) if key_path[0] == "data" else "disaster"
+            phase = str(key_path[1]) if key_path[0] == "data" else "disaster"  # data.seed has the phase "seed"
             runs = StepRunner(variables, hide_commands=True).run(phase, [resolved_step], roles)
         if not all(each.succeeded for each in runs):
             require_healthy_lab(roles.cluster)
@@ -91,36 +92,39 @@ def record_baseline_queries(
     A result that never becomes steady has its `problem` set. Raises UsageProblem if a query has no steady result.
     """
     results: dict[str, QueryResult] = {}
-    errors: list[str] = []
+    for index in _runnable_query_indexes(declared):
+        results |= _wait_for_steady_results(declared, index, cluster, stores)
+    return results
 
-    def poll_steady(number: int, latest: dict[str, QueryResult]) -> Answer[None]:
-        """Run a query twice, store its results in `latest`, and return Done if both runs agree in every task."""
-        run_query = partial(_run_query, declared, number, cluster, stores, _all_containers(cluster))
+
+def _wait_for_steady_results(
+    declared: DeclaredData, query_index: int, cluster: Cluster, stores: Collection[Store]
+) -> dict[str, QueryResult]:
+    latest_results: dict[str, QueryResult] = {}
+    error_outputs: list[str] = []
+
+    def run_twice_and_compare() -> Answer[None]:
+        run_query = partial(_run_query, declared, query_index, cluster, stores, _all_containers(cluster))
         first_runs = list(run_query())
         has_output = any(run.result.status == 0 and run.result.digest for run in first_runs)
         second_results = {run.key: run.result for run in run_query()} if has_output else {}
-        errors.extend(run.stderr for run in first_runs if run.stderr)
+        error_outputs.extend(run.stderr for run in first_runs if run.stderr)
         problems = {run.key: _why_unusable(run.result, second_results.get(run.key)) for run in first_runs}
-        latest.clear()
+        latest_results.clear()
         for run in first_runs:
             text = message("Before the backup on {machine}: {why}", machine=run.result.machine, why=problems[run.key])
-            latest[run.key] = replace(run.result, problem=text if problems[run.key] else "")
+            latest_results[run.key] = replace(run.result, problem=text if problems[run.key] else "")
         distinct_problems = dict.fromkeys(filter(None, problems.values()))
         return NotYet(join_messages(distinct_problems)) if distinct_problems else Done(None)
 
-    for number in _runnable_query_indexes(declared):
-        latest: dict[str, QueryResult] = {}
-        errors.clear()
-        try:
-            what = message("the query works before the backup")
-            cluster.wait(what, partial(poll_steady, number, latest), seconds=_READY_SECONDS)
-        except ConditionNotMet as problem:
-            require_healthy_lab(cluster, reasons=[timeout_finding(summarize_error(problem))])
-            if all(each.problem for each in latest.values()):
-                text = message("{problems:;}", problems=[summarize_error(problem), *errors[-1:]])
-                raise declared.drill.file.error_at(("data", "queries", number), text) from None
-        results |= latest
-    return results
+    try:
+        cluster.wait(message("the query works before the backup"), run_twice_and_compare, seconds=_READY_SECONDS)
+    except ConditionNotMet as problem:
+        require_healthy_lab(cluster, reasons=[timeout_finding(summarize_error(problem))])
+        if all(each.problem for each in latest_results.values()):  # one steady task would be enough
+            text = message("{problems:;}", problems=[summarize_error(problem), *error_outputs[-1:]])
+            raise declared.drill.file.error_at(("data", "queries", query_index), text) from None
+    return latest_results
 
 
 def _why_unusable(result: QueryResult, repeated: QueryResult | None) -> Message:
@@ -135,28 +139,27 @@ def _why_unusable(result: QueryResult, repeated: QueryResult | None) -> Message:
 
 
 def _runnable_query_indexes(declared: DeclaredData) -> list[int]:
-    """Return the indexes of the queries whose service runs its real image."""
     services = (declared.resolve_services(each.service) for each in declared.data.queries)
     return [number for number, names in enumerate(services) if not names & declared.stand_in_services]
 
 
 def _run_query(
     declared: DeclaredData,
-    query_number: int,
+    query_index: int,
     cluster: Cluster,
     stores: Collection[Store],
     containers: Sequence[RunningContainer],
 ) -> Iterator[_QueryRun]:
     """Yield a query's result for each task of its service. Tasks that see the same data share one execution."""
-    query = declared.data.queries[query_number]
-    query_key = f"data.queries.{query_number}"
+    query = declared.data.queries[query_index]
+    query_key = f"data.queries.{query_index}"
     service = min(declared.resolve_services(query.service))  # the preflight check allows only one match
     declared_names = declared.stores_for_query(query)
     matching_names = [each.name for each in stores if matches_any_name(each, declared_names)]
-    default_store = min(matching_names or declared_names, default="")
+    default_store = min(matching_names or declared_names, default="")  # reported if no task mounts a store
     empty_result = QueryResult(default_store, service, query=query_key)
     oldest_first = sorted((each for each in containers if each.service == service), key=lambda each: each.created_at)
-    # Keep the newest container of each slot or, for a global service, of each machine.
+    # Keep the newest container of each place: a slot (replica number) or, for a global service, a machine.
     tasks = {each.slot or each.machine: each for each in oldest_first}
     task_stores = {place: queried_stores(query, each, stores, declared) for place, each in tasks.items()}
     if not tasks:
@@ -168,13 +171,13 @@ def _run_query(
         result = replace(empty_result, machine=task.machine, status=status, digest=digest, slot=ANY_SLOT)
         yield _QueryRun(query_key, result, stderr)
     else:
-        outputs: dict[object, tuple[int, str, str]] = {}
+        output_by_location: dict[object, tuple[int, str, str]] = {}
         for place, task in sorted(tasks.items()):
             store_names = tuple(each.name for each in task_stores[place])
-            data_location = (task.machine, store_names or task.id)  # the same stores on one machine hold the same data
-            if data_location not in outputs:
-                outputs[data_location] = _exec_in_container(cluster, task, query.exec)
-            status, digest, stderr = outputs[data_location]
+            location = (task.machine, store_names or task.id)  # the same stores on one machine hold the same data
+            if location not in output_by_location:
+                output_by_location[location] = _exec_in_container(cluster, task, query.exec)
+            status, digest, stderr = output_by_location[location]
             # With several stores, it is unknown which of these candidates holds the queried data.
             store = store_names[0] if len(store_names) == 1 else ""
             candidates = () if store else store_names
@@ -183,8 +186,9 @@ def _run_query(
 
 
 def _exec_in_container(cluster: Cluster, task: RunningContainer, command: str) -> tuple[int, str, str]:
-    """Return a command's exit code in a container, the HMAC of its output, and the start of its error output."""
+    """Return a command's exit code in a container, the HMAC of its output (empty if blank), and its first errors."""
     machine = cluster.machine(task.machine)
+    # The command is read from stdin (`$(cat)`), and only a checksum of its output leaves the machine.
     line = f'exec {task.id} sh -c "$(cat)" 2>{_STDERR_FILE} | sha256sum; echo "${{PIPESTATUS[0]}}"'
     with trace.hiding_command_output():
         reply = machine.engine.run_in_shell(line, why=message("read the data"), timeout=_QUERY_SECONDS, stdin=command)

@@ -78,7 +78,7 @@ class Destinations:
         self._context = context
         self._save_numbers = count(1)
         self._resolved_paths_cache: dict[tuple[str, tuple[str, ...]], list[str]] = {}
-        self.unknown_files_reason = _why_unknown(context)
+        self.unknown_files_reason = _why_files_are_unknown(context)
         drill = context.drill
         paths: dict[DestinationKind, Sequence[str]] = {}
         if drill.keep:
@@ -95,14 +95,13 @@ class Destinations:
     def paths_on(self, machine: Machine, kind: DestinationKind | None = None) -> list[str]:
         """Return a machine's resolved destination paths, of one `kind` or of all. They need not exist."""
         is_client = machine == self._context.roles.client
-        kinds_on_machine = [each for each in self.paths if is_client or each == "keep"]
+        kinds_on_machine = [each for each in self.paths if is_client or each == "keep"]  # servers run on the client
         paths = tuple(path for each in kinds_on_machine if kind in (None, each) for path in self.paths[each])
         if (machine.name, paths) not in self._resolved_paths_cache:
             self._resolved_paths_cache[machine.name, paths] = _resolve_paths(machine, paths)
         return self._resolved_paths_cache[machine.name, paths]
 
     def list_files(self) -> Listing:
-        """List every file with the digest of its content."""
         roles = self._context.roles
         if "s3" in self.paths:
             _run_files_script(roles.client, "pull", s3.FILER_URL, S3_MIRROR)
@@ -133,9 +132,9 @@ class Destinations:
         changed_names = {each.machine for each in self.list_files() ^ saved.listing}
 
         def put_back_on(machine: Machine) -> None:
-            # Directories are emptied, not replaced, because containers may have them mounted.
-            empty = '[ ! -e "$path" ] || find "$path" -mindepth "$([ -d "$path" ] && echo 1 || echo 0)" -delete'
-            machine.shell.run_untraced(f"for path in {shlex.join(self.paths_on(machine))}; do {empty}; done")
+            # Delete a file, but only empty a directory (-mindepth 1), which a container may have mounted.
+            clear = '[ ! -e "$path" ] || find "$path" -mindepth "$([ -d "$path" ] && echo 1 || echo 0)" -delete'
+            machine.shell.run_untraced(f"for path in {shlex.join(self.paths_on(machine))}; do {clear}; done")
             for copies in (saved.keep, saved.servers):
                 if copy := copies.get(self._name_before_disaster(machine)):
                     transfer.upload(machine, copy, paths=())
@@ -167,7 +166,7 @@ class Destinations:
         return old_names.get(machine.name, machine.name)
 
 
-def _why_unknown(context: DrillContext) -> Message:
+def _why_files_are_unknown(context: DrillContext) -> Message:
     drill = context.drill
     if not (drill.keep or drill.servers.sftp or drill.servers.s3):
         return message("The drill has no keep path, SFTP server or S3 server")

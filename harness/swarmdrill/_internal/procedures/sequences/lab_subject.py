@@ -50,8 +50,7 @@ class ClusterSubject:
         self._cluster, self._procedure, self._compose_file = cluster, procedure, compose_file
         self._backup = Backup(BACKUP_DIR, {})
         self._restored_since_stop: set[str] = set()
-        # The position in each dockerd log at which all managers were last started.
-        self._logs_at_start = LogMark(dict.fromkeys(cluster.managers, 0))
+        self._logs_at_start = LogMark(dict.fromkeys(cluster.managers, 0))  # offsets at the last start of all managers
 
     @property
     def names(self) -> tuple[str, ...]:

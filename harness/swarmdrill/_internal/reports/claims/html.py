@@ -24,7 +24,6 @@ from swarmdrill._internal.reports.results.trial_groups import translatable_title
 
 # The key for `pluralize`, by kind of claim. A "trouble" is a known issue.
 NOUNS = {"claim": "claim", "trouble": "known trouble"}
-# The legend's explanation of each finding.
 LEGEND = {
     "claim": {
         CellFinding.HELD: message("every trial confirmed the claim"),

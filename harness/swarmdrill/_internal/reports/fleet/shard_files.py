@@ -73,7 +73,7 @@ def _last_run_ids(directory: Path) -> Sequence[str]:
         return sorted(merged_ids) or stored_ids[-1:]
     if attempt.command == attempts.MERGE_COMMAND and not owned_files.read_start_times(directory, include_merged=False):
         return attempt.runs  # no drill has started here since the merge
-    new_ids = [id_ for id_ in stored_ids if id_ not in attempt.earlier]
+    new_ids = [id_ for id_ in stored_ids if id_ not in attempt.earlier]  # `earlier`: stored before the command
     return new_ids[-1:]
 
 

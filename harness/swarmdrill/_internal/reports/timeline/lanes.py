@@ -1,6 +1,7 @@
 """Draw a scenario's timeline as SVG: one lane per machine, with its Raft role and its state.
 
 A state is a version of the swarm's data, identified by a letter. A scene is a snapshot of all machines at one moment.
+A sample is a periodic reading of a machine. A mark is a symbol for an event. A box is a labelled span of time in a row.
 """
 
 from collections.abc import Callable, Iterator
@@ -94,7 +95,7 @@ class _Canvas:
                 title = self.translate(step.what).strip()
                 box_columns = int((right - left) / timing_chart.CHARACTER_WIDTH)
                 short_title = f"{truncate_to_width(title, max(box_columns - 4, 6))}..."
-                # The shortest label is the number of a procedure's step. Only those steps have the argument `who`.
+                # The shortest label is the number of a procedure's step, recognised by `who` in its title (`what`).
                 number = str(step.what.args.get("number", "")) if "who" in step.what.args else ""
                 self._add_box(left, right, THIN_ROW_HEIGHT, "step", title, short_title, number)
         if steps:
@@ -112,7 +113,7 @@ class _Canvas:
         self._end_row(message("leader's state"), ROW_HEIGHT)
 
     def add_machine_lane(self, name: str) -> None:
-        """Add a machine's lane: event marks, its state, and its Raft role."""
+        """Add a machine's three rows: event marks, its state (or its log length while it starts), and its Raft role."""
 
         def entries_at_startup(machines: MachineStates) -> int:
             """Return the log length that the engine reported at startup, until the first sample; otherwise 0."""
@@ -127,12 +128,12 @@ class _Canvas:
             if scene.machine == name and scene.kind in _MARK_LABELS and scene.at >= self._timeline.start_event.at
         ]
         for left, right, entries in self._segments(entries_at_startup):
-            if entries and left > LEFT_X:
+            if entries and left > LEFT_X:  # only for a start during the scenario
                 full_label = message("starts with {entries} entries", entries=entries)
                 self._add_box(left, right, ROW_HEIGHT, "step", full_label, str(entries))
         for left, right, state in self._segments(lambda machines: machines[name].state_letter):
             self._add_state_box(left, right, state)
-        self.texts.append((10, self.top + ROW_HEIGHT + 3, name))
+        self.texts.append((10, self.top + ROW_HEIGHT + 3, name))  # between the state row and the role row
         self.top += ROW_HEIGHT + 1
         for left, right, (role, term) in self._segments(lambda machines: _role_and_term(machines, name)):
             role_and_term = message("{role}, term {term}", role=role, term=term)
@@ -144,7 +145,7 @@ class _Canvas:
         """Add rows for the time until service discovery worked and until users were served, if those were timed."""
         for phase, row_label in _RECOVERY_ROWS.items():
             intervals = [
-                (timing.cluster_spans[0].began, span.ended)
+                (timing.cluster_spans[0].began, span.ended)  # from the start of the recovery to the end of this phase
                 for timing in self._timeline.timings
                 for span in timing.cluster_spans
                 if span.what == phase
@@ -176,7 +177,7 @@ class _Canvas:
 
     def add_legend(self) -> None:
         """Add a key to the roles that occur and to the marks, then a line for each state letter."""
-        self.top += 30
+        self.top += 30  # leaves room for the time axis
         styles = {each.style for each in self.boxes}
         roles = {role.name.lower(): as_message(role) for role in reversed(EngineRole) if role.name.lower() in styles}
         left = 10.0

@@ -32,7 +32,6 @@ def starting_seats(roster: ClassRoster, attempts: Sequence[TraineeAttempt]) -> l
 
 
 def render_board(roster: ClassRoster, language: str, width: int) -> str:
-    """Render the scoreboard, and name the seats whose next challenge is still starting."""
     attempts = class_attempts(roster)
     starting = starting_seats(roster, attempts)
     parts = []

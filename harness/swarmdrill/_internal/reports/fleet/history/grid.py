@@ -16,7 +16,7 @@ from swarmdrill._internal.reports.results.claims import all_claims, outcome_word
 from swarmdrill._internal.reports.results.names import scenario_id_of
 from swarmdrill._internal.reports.results.run_plan import is_same_run
 
-# The outcomes of claims and the statuses of scenarios.
+# The outcomes of claims (held or refuted), of known issues (reproduced or not) and of scenarios (passed or failed).
 _WORST_FIRST = (
     *("refuted", "failed", "unknown", "broken", "varied", "reproduced"),
     *("held", "not reproduced", "passed", "skipped"),
@@ -143,6 +143,7 @@ class Grid:
         if after is None:
             return None
         newest, *older = self.columns
+        # Compare with the latest run that has this row and the same setup. Missing trials are not a change.
         for column, before in zip(older, row.cells[1:], strict=True):
             is_same_setup = column.first.lab_setup == newest.first.lab_setup
             if before is None or not is_same_setup or _is_due_to_missing_trials(column, before, after):
@@ -153,7 +154,7 @@ class Grid:
 
 
 def _is_due_to_missing_trials(column: GridColumn, cell: GridCell, other: GridCell) -> bool:
-    """Whether `column`'s missing scenarios can explain why its `cell` differs from `other`. False if it is worse."""
+    """Whether `cell` may look better than `other` only because its run (`column`) lacks the trials that would fail."""
     is_worse = _WORST_FIRST.index(cell.outcome) < _WORST_FIRST.index(other.outcome)
     return column.missing_count > 0 and cell.trial_count < other.trial_count and not is_worse
 
@@ -163,18 +164,17 @@ def build_history_grid(index: RunIndex, max_runs: int) -> Grid:
     all_columns = list(_group_shards(index.runs()))
     columns = all_columns[:max_runs]
     results = index.results([run for column in columns for run in column.runs])
-    rows = [_row(name, row_results, columns) for (_, name), row_results in group_results(results).items()]
-    order = list(RowKind)
-    rows.sort(key=lambda row: (order.index(row.kind), _natural_sort_key(row.name)))
+    rows = [_build_row(name, row_results, columns) for (_kind, name), row_results in group_results(results).items()]
+    rows.sort(key=lambda row: (list(RowKind).index(row.kind), _natural_sort_key(row.name)))
     return Grid(tuple(columns), tuple(rows), tuple(_group_lab_failures(results)), len(all_columns))
 
 
 def _group_shards(runs: Iterable[IndexedRun]) -> Iterator[GridColumn]:
-    """Group the shards that share a plan (`partition`) and started close together. `runs` must be newest first."""
+    """Make a column of each run's shards, which share a plan and start close together. `runs` are newest first."""
     last_group_by_plan: dict[tuple[str, ...], list[IndexedRun]] = {}
     groups: list[list[IndexedRun]] = []
     for run in runs:
-        plan = (run.partition, run.commit, run.lab_setup)
+        plan = (run.partition, run.commit, run.lab_setup)  # `partition` is a digest of the split into shards, if any
         group = last_group_by_plan.get(plan, []) if run.partition else []
         is_new_shard = run.shard_number not in {shard.shard_number for shard in group}
         if group and is_new_shard and is_same_run(_start_time(group[0]) - _start_time(run)):
@@ -189,7 +189,7 @@ def _start_time(run: IndexedRun) -> datetime:
     return datetime.fromisoformat(run.started)
 
 
-def _row(name: str, results: Sequence[IndexedResult], columns: Sequence[GridColumn]) -> GridRow:
+def _build_row(name: str, results: Sequence[IndexedResult], columns: Sequence[GridColumn]) -> GridRow:
     counts: dict[GridColumn, Counter[str]] = {}
     column_of = {run.path: column for column in columns for run in column.runs}
     for each in results:
@@ -198,7 +198,7 @@ def _row(name: str, results: Sequence[IndexedResult], columns: Sequence[GridColu
     cells = tuple(GridCell(counts[column]) if column in counts else None for column in columns)
     if results[0].kind == "claim":
         claim = all_claims().get(name)
-        kind = RowKind.TROUBLE if claim and claim.kind == "trouble" else RowKind.CLAIM
+        kind = RowKind.TROUBLE if claim and claim.kind == "trouble" else RowKind.CLAIM  # trouble: a known issue
         return GridRow(kind, name, claim.text if claim else "", cells)
     return GridRow(_USER_DRILL_KINDS.get(scenario_id_of(name), RowKind.SCENARIO), name, results[0].title, cells)
 
@@ -215,7 +215,7 @@ def _group_lab_failures(results: Sequence[IndexedResult]) -> list[FailureGroup]:
             by_pattern.setdefault(_VARIABLE_PARTS.sub("#", each.reason), []).append(each)
     groups = []
     for similar in by_pattern.values():
-        newest = max(similar, key=lambda result: Path(result.run_path).name)
+        newest = max(similar, key=lambda result: Path(result.run_path).name)  # the name starts with the time
         names = tuple(sorted({result.name for result in similar}))
         groups.append(FailureGroup(newest.reason, sum(result.trial_count for result in similar), names))
     return sorted(groups, key=lambda group: (-group.occurrences, group.example))
