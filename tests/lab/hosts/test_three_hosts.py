@@ -3,8 +3,8 @@
 SLOW, PULLED_OUT and FULL name the hosts after the fault that each gets in the three-fault test: a CPU limit, a lost
 network and a full disk. Otherwise they are ordinary hosts.
 
-`fleet.says` runs a script on one host and returns its output. `fleet.option` returns the `--hosts` option for the named
-hosts, or for all. The controller is the swarmdrill process on this machine.
+`fleet.run_script` runs a script on one host and returns its output. `fleet.hosts_option` returns the `--hosts` option
+for the named hosts, or for all. The controller is the swarmdrill process on this machine.
 """
 
 import re

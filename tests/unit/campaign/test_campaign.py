@@ -4,6 +4,10 @@ A trial is one run of one scenario. A campaign runs trials until it has stored a
 A column is the profile's requirement for one provider and engine: `trials` of each scenario, `verdicts` on each claim,
 and `varying` verdicts on each claim whose outcome varies.
 
+The verdicts that a claim lacks are divided evenly among the scenarios that judge it, rounding up. A scenario's missing
+trials are its largest such share, or what it lacks of `trials` if that is more.
+
+A trial's `claims` are those that its scenario declares, whether or not the trial gave a verdict on them.
 A trial's `source` is its scenario's digest: "new" is current and "old" is outdated. `record` builds one trial, and
 `make_run` a stored run of several trials.
 """
@@ -86,9 +90,9 @@ def test_varying_claim_needs_more_trials() -> None:
 @pytest.mark.parametrize(
     ("second_verdict", "expected_missing"),
     [
-        (make_verdict(VARYING_CLAIM, UNKNOWN), {"drill-a": 10, "drill-b[leader]": 10}),
-        (make_verdict(VARYING_CLAIM, REFUTED), {"drill-a": 9, "drill-b[leader]": 9}),
-        (make_verdict("D1", HELD), {"drill-a": 19, "drill-b[leader]": 2}),
+        (make_verdict(VARYING_CLAIM, UNKNOWN), {"drill-a": 10, "drill-b[leader]": 10}),  # 19 / 2, rounded up
+        (make_verdict(VARYING_CLAIM, REFUTED), {"drill-a": 9, "drill-b[leader]": 9}),  # 18 / 2
+        (make_verdict("D1", HELD), {"drill-a": 19, "drill-b[leader]": 2}),  # drill-b lacks only 2 of its 3 trials
     ],
     ids=[
         "an unknown verdict is no trial",
@@ -109,7 +113,10 @@ def test_the_scenarios_of_a_claim_share_its_trials(second_verdict: Verdict, expe
 
 @pytest.mark.parametrize(
     ("second_claim", "expected_missing"),
-    [("D1", {"drill-a": 1, "drill-b[leader]": 1}), (VARYING_CLAIM, {"drill-b[leader]": 19, "drill-a": 2})],
+    [
+        ("D1", {"drill-a": 1, "drill-b[leader]": 1}),  # D1 lacks 1 of 3 verdicts, and half of that is rounded up
+        (VARYING_CLAIM, {"drill-b[leader]": 19, "drill-a": 2}),  # it lacks 19 of 20 verdicts, and D1 lacks 2 of 3
+    ],
     ids=["two scenarios share a claim", "each has its own, and one varies"],
 )
 def test_each_claim_needs_its_number_of_verdicts(second_claim: str, expected_missing: dict[str, int]) -> None:
@@ -130,15 +137,20 @@ def test_a_claim_with_enough_verdicts_needs_no_further_trial_of_any_scenario() -
 
 
 @pytest.mark.parametrize(("stored_trials", "expected_missing"), [(1, {"drill-a": 2}), (3, {})])
-def test_scenario_that_switches_engines_needs_verdicts_only_for_that_pair(
+def test_scenario_that_switches_engines_needs_one_trial_per_required_verdict(
     stored_trials: int, expected_missing: dict[str, int]
 ) -> None:
+    """Its verdicts are stored under the pair of versions, so they never count for the column's own engine.
+
+    It is therefore complete after `verdicts` trials, although D1 still has no verdict on 26.1.5.
+    """
     trial = record(make_verdict("D1", HELD), name="drill-a", source="new", claims=("D1",), engine="20.10.24 to 26.1.5")
     column = Column("docker", "26.1.5", trials=1, verdicts=3, only=("drill-a",))
     assert missing_trials(ledger_of(make_run(*[trial] * stored_trials)), column) == expected_missing
 
 
 def test_claim_that_no_trial_judges_requires_no_extra_trials() -> None:
+    """Both scenarios declare the varying claim, but passed three times without judging it. More trials cannot help."""
     trials = [
         record(make_verdict("D1", HELD), name=name, source="new", claims=(VARYING_CLAIM,))
         for name in SECONDS_BY_SCENARIO
@@ -147,6 +159,7 @@ def test_claim_that_no_trial_judges_requires_no_extra_trials() -> None:
 
 
 def test_outdated_trials_reveal_a_scenarios_varying_claims() -> None:
+    """The outdated verdict does not count, but the trial shows that drill-a judges a claim that needs 20."""
     entries = ledger_of(
         make_run(record(make_verdict(VARYING_CLAIM, HELD), name="drill-a", source="old", claims=(VARYING_CLAIM,)))
     )
@@ -176,6 +189,7 @@ def test_failed_trial_without_a_verdict_counts() -> None:
     [(10, "a", 60), (99, "a", 60), (100, "ab", 100), (199, "abc", 140), (240, "abcab", 240), (9999, "abcaba", 300)],
 )
 def test_session_takes_the_trials_that_fit_but_at_least_one(seconds: int, trials: str, planned_seconds: int) -> None:
+    """Trials are taken in rounds (abc, ab, a), so each scenario gets one before any gets a second."""
     missing = [
         MissingTrials("a", trials=3, seconds=60.0),
         MissingTrials("b", trials=2, seconds=40.0),

@@ -79,7 +79,11 @@ class TestElectionDependentEntries:
     def test_counts_entries_that_only_some_possible_winners_have(
         self, log_ends: list[tuple[int, int]], undecided_count: int
     ) -> None:
-        """`log_ends` has the (term, index) of each manager's last Raft entry."""
+        """`log_ends` has the (term, index) of each manager's last Raft entry.
+
+        A manager can win only if its log is at least as new as those of a majority, so it must reach the median log.
+        The count is the difference between the last indexes of the newest and that median log, such as 40 - 33 = 7.
+        """
         logs = {f"manager{number}": start_line(term, index) for number, (term, index) in enumerate(log_ends, 1)}
         assert leadership.count_undecided_entries(mark_with_logs(logs)) == undecided_count
 

@@ -6,6 +6,10 @@ function that changes the simulation (`world`). A verdict is the result of one c
 injects the fault just before the check whose description starts with `text`.
 `with_refusal(pattern, error)` makes the matching Docker commands fail. `DocumentProcedure` is the default cold backup.
 A `Deviation` is a way in which the simulated Docker misbehaves; `world.deviations` holds the active ones.
+
+`outcome_of(claim)` is REFUTED if the fault contradicts the claim. It is UNKNOWN if the fault only broke a precondition
+of the claim's check, so that the run is no evidence either way. D1 claims that the state directory holds the swarm's
+state. D4 and A11 claim that a hot copy (taken while Docker runs) can be restored, A11 with less predictable results.
 """
 
 from collections.abc import Callable
@@ -102,6 +106,7 @@ def test_one_bad_hot_copy_fails_the_scenario_and_leaves_its_claims_unknown(
 def test_hot_copies_must_serve_users(
     action: str, outcome: Outcome, run_case: RunCase, inject_after: InjectAfter
 ) -> None:
+    """An outage after the restore refutes the claim. One that began with the backup says nothing about the restore."""
     assert run_case("hot", inject_after(HotBackup, action, OUTAGE)).outcome_of("D4") is outcome
 
 
@@ -190,6 +195,7 @@ def test_command_that_never_ran_leaves_the_claim_unknown(
 def test_live_backups_that_happen_to_agree_leave_the_claim_unknown(
     run_case: RunCase, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    """A cold backup can also leave one write in flight. So these hot copies do not show less predictable results."""
     monkeypatch.setattr(leadership, "count_undecided_entries", lambda _: 1)
     result = run_case("hot", no_setup)
     assert result.outcome_of("D4") is Outcome.HELD

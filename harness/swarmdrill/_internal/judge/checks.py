@@ -36,7 +36,7 @@ def check_leader(_: Baseline, now: Observation) -> Iterator[Reason]:
     managers = {name: host for name, host in now.hosts.items() if host.manager}
     in_swarm = [host for host in managers.values() if not host.is_outside_swarm]
     final_after = None  # a majority may elect a leader at any time until the deadline
-    if len(in_swarm) <= len(managers) / 2:
+    if len(in_swarm) <= len(managers) / 2:  # no majority is left
         final_after = _MINORITY_SECONDS if in_swarm else SETTLE_SECONDS
     details = [_describe_host(name, host) for name, host in managers.items()]
     yield Reason(Cause.NO_LEADER, message("No leader: {details:;}", details=details), final_after=final_after)
@@ -58,7 +58,7 @@ def check_engines(_: Baseline, now: Observation) -> Findings:
 
 
 def check_nodes(baseline: Baseline, now: Observation) -> Findings:
-    """Every machine is listed once, is ready, and has the availability that it had."""
+    """Every machine (`hosts`) is in the node list (`members`) once, is ready, and has the availability that it had."""
     if now.members is None:
         yield now.report_unread(message("Nodes"), "members")
         return
@@ -67,7 +67,7 @@ def check_nodes(baseline: Baseline, now: Observation) -> Findings:
     for name, host in now.hosts.items():
         if host.running is False:  # `check_engines` reports it
             continue
-        old_name = baseline.old_name(name)
+        old_name = baseline.old_name(name)  # differs from `name` if this machine replaced another
         entries = [each for each in now.members if real_names.get(each.id, each.hostname) == name]
         if host.node_id in real_names:
             text = message(
@@ -144,16 +144,16 @@ def check_probes(baseline: Baseline, now: Observation) -> Findings:
         yield now.report_unread(message("Probes"), "probes")
         return
     root_causes = assess(baseline, now, (check_leader, check_services)).failures
-    is_cause_final = bool(root_causes) and all(each.final_after for each in root_causes)
+    are_causes_final = bool(root_causes) and all(each.final_after for each in root_causes)
     node_failures = assess(baseline, now, (check_engines, check_nodes)).failures
     # A machine that can run tasks (is eligible) is not lost, even if the node list has a stale entry for it.
     lost_machines = {each.machine for each in node_failures if each.final_after} - {*now.eligible_machines}
     for name, probe in now.probes.items():
-        if probe.good >= probe.wanted:
+        if probe.good >= probe.wanted:  # counts of good answers; `problems` has the bad ones, by machine
             continue
         attainable_answers = probe.good + len(probe.problems.keys() - lost_machines)
         needs_lost_machine = bool(lost_machines) and attainable_answers < probe.wanted
-        cannot_recover = needs_lost_machine or is_cause_final
+        cannot_recover = needs_lost_machine or are_causes_final
         details = [
             message("{machine}: {line}", machine=machine, line=problem) if machine else problem
             for machine, problem in probe.problems.items()
@@ -239,6 +239,7 @@ def check_objects(baseline: Baseline, now: Observation) -> Findings:
     if now.state is None or now.marks is None or old_state is None:
         yield now.report_unread(message("Swarm objects"), "state" if now.state is None else "marks")
         return
+    # `same_ids` is False if the procedure recreates the swarm's objects instead of restoring its state.
     if baseline.same_ids and now.state.cluster_id != old_state.cluster_id:
         text = message("The swarm id changed from {old} to {new}", new=now.state.cluster_id, old=old_state.cluster_id)
         yield Reason(Cause.NEW_EMPTY_SWARM, text, final_after=_OBJECT_SECONDS)
@@ -255,7 +256,7 @@ def check_objects(baseline: Baseline, now: Observation) -> Findings:
 
 def check_secrets(baseline: Baseline, now: Observation) -> Findings:
     """Tasks read the same secret contents. Managers never reveal them, so only mounted secrets can be compared."""
-    old_digests = baseline.seen.contents  # for each secret, the digests of its mounted files
+    old_digests = baseline.seen.contents  # `contents` has, for each secret, the digests of its mounted files
     if now.contents is None or old_digests is None:
         yield now.report_unread(message("Secret contents"), "contents")
         return
@@ -277,7 +278,7 @@ def check_identities(baseline: Baseline, now: Observation) -> Findings:
     names_by_id = {host.node_id: name for name, host in baseline.seen.hosts.items() if host.node_id}
     state_owners = {name: names_by_id[host.node_id] for name, host in now.hosts.items() if host.node_id in names_by_id}
     restored_managers = [name for name in state_owners if now.hosts[name].manager]
-    if len(restored_managers) > 1:
+    if len(restored_managers) > 1:  # a single manager may be restored from any manager's backup
         for name, owner in state_owners.items():
             if owner != baseline.old_name(name):
                 text = message("{machine} has the state of {owner}", machine=name, owner=owner)
@@ -289,14 +290,14 @@ def check_restored(baseline: Baseline, now: Observation) -> Findings:
     failures = assess(baseline, now, (check_leader, check_engines, check_nodes, check_objects)).failures
     final_causes = {each.cause for each in failures if each.final_after}
     for name, host in now.hosts.items():
-        may_be_the_cause = final_causes or (failures and host.is_outside_swarm)
-        if host.nested and may_be_the_cause:  # `nested` is the path of a backup that was copied into the live directory
+        has_related_failure = final_causes or (failures and host.is_outside_swarm)
+        if host.nested and has_related_failure:  # `nested`: the path of a backup copied into the live directory
             text = message("The backup is nested inside the state directory: {path}", path=host.nested)
             yield Reason(Cause.NESTED_COPY, text, name, final_after=SETTLE_SECONDS if final_causes else None)
     if baseline.same_ids and final_causes & {Cause.OBJECTS_LOST, Cause.OBJECTS_CHANGED, Cause.OBJECTS_EXTRA}:
-        for name, restarted in now.unrestored.items():  # the managers that kept their state through the restore
+        for name, has_restarted in now.unrestored.items():  # the managers that kept their state through the restore
             text = message("Docker was not restarted on {machine}", machine=name)
-            if restarted:
+            if has_restarted:
                 text = message("{machine} restarted with the state that it had after the disaster", machine=name)
             yield Reason(Cause.NOT_RESTORED, text, name, final_after=_OBJECT_SECONDS)
 

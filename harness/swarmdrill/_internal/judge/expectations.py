@@ -1,6 +1,7 @@
 """Check a swarm that was restored from a real backup against the stacks, volumes and queries of its drill file.
 
 Unlike in a lab drill, the swarm was never observed before, so a `Baseline` supplies only settings, not a past state.
+A failure's `final_after` is how many seconds it must last to end the wait for recovery early.
 """
 
 from collections.abc import Iterator
@@ -29,7 +30,7 @@ def check_expected_services(baseline: Baseline, now: Observation) -> Iterator[Re
         if name not in now.services:
             text = message("The restored swarm has no service {service}", service=name)
             yield Reason(Cause.OBJECTS_LOST, text, subject=name, final_after=SETTLE_SECONDS)
-        elif expected.lacks:
+        elif expected.lacks:  # a text that names what the lab lacks, such as the service's image
             yield NotChecked(message("service {service}", service=name), expected.lacks)
         elif expected.has_replicas:
             yield from _check_tasks(name, expected, now.services[name], baseline.stable_seconds)
@@ -46,7 +47,7 @@ def _check_tasks(
         return
     if _is_batch(expected, service):
         yield NotChecked(what, message("It is a job, or its tasks finish by themselves"))
-    elif stable_count > 0 and stable_count >= service.wanted - expected.unplaceable:
+    elif stable_count > 0 and stable_count >= service.wanted - expected.unplaceable:  # the rest need a larger lab
         why = message("The lab has room for {now} of its {count} tasks", now=stable_count, count=service.wanted)
         yield NotChecked(what, why)
     elif service.mode == "replicated" and not service.wanted:
@@ -63,12 +64,12 @@ def _is_batch(expected: ExpectedService, service: Service) -> bool:
     """Whether a service is a job, has finished its work, or waits for its next run, and no task has crashed."""
     if service.mode == "job":
         return True
-    has_long_restart_delay = service.restart_delay >= BATCH_DELAY_SECONDS
-    # With a scheduled task, the service may be waiting for its next run. Without one, it may run only once.
-    may_be_idle = has_long_restart_delay if service.scheduled else service.may_finish
-    is_idle = not service.running and may_be_idle
-    has_finished = bool(service.completed) or (expected.has_completed and is_idle)
-    return expected.may_exit and service.wanted > 0 and not service.crashed and has_finished
+    if not expected.may_exit or service.wanted <= 0 or service.crashed:  # `may_exit`: no port and no health check
+        return False
+    # With a scheduled task, a long restart delay suggests a periodic run. Without one, the service may run only once.
+    may_be_idle = service.restart_delay >= BATCH_DELAY_SECONDS if service.scheduled else service.may_finish
+    # `service.completed` are the tasks that exited 0 in the lab. `expected.has_completed` includes earlier ones.
+    return bool(service.completed) or (expected.has_completed and not service.running and may_be_idle)
 
 
 def check_expected_data(_: Baseline, now: Observation) -> Iterator[Reason | NotChecked]:
@@ -113,7 +114,7 @@ def _query_failure(query: RestoredQuery) -> Reason | None:
     if query.outcome not in texts:
         return None
     cause = Cause.DATA_STALE if query.outcome is QueryOutcome.TOO_OLD else Cause.QUERY_MISMATCH
-    # A large database refuses queries for as long as it replays its log.
+    # A failed query may still succeed (None), because a large database refuses queries while it replays its log.
     final_after = None if query.outcome is QueryOutcome.FAILED else QUERY_SETTLE_SECONDS
     return Reason(cause, texts[query.outcome], query.machine, subject=query.name, final_after=final_after)
 

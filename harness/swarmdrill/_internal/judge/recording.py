@@ -35,9 +35,8 @@ def hmac_digest(text: str) -> str:
 def conceal_secrets(value: Any, fields: Collection[str] = ("Env", "Data"), enclosing_field: str = "") -> Any:
     """Replace every string below one of `fields` with its HMAC. Environment variables keep their names."""
     if isinstance(value, Mapping):
-        return {
-            key: conceal_secrets(each, fields, key if key in fields else enclosing_field) for key, each in value.items()
-        }
+        enclosing_by_key = {key: key if key in fields else enclosing_field for key in value}
+        return {key: conceal_secrets(each, fields, enclosing_by_key[key]) for key, each in value.items()}
     if isinstance(value, list | tuple):
         return [conceal_secrets(each, fields, enclosing_field) for each in value]
     if isinstance(value, str) and enclosing_field:

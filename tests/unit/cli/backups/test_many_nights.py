@@ -1,4 +1,8 @@
-"""In a directory of nightly backups, `verify --latest` skips old archives only if they cannot change the result."""
+"""In a directory of nightly backups, `verify --latest` skips old archives only if they cannot change the result.
+
+Archives between two that hold the same nodes are skipped, as a guess. The guess is kept only if every manager has a
+good backup that is newer than all skipped archives. Otherwise every archive is read.
+"""
 
 import os
 from datetime import date, timedelta
@@ -120,6 +124,7 @@ def lose_the_times_with_the_newest_backup_in_the_middle():
     ],
 )
 def test_result_equals_that_of_reading_every_night(verify, monkeypatch, change, status, skips_old_archives):
+    """Apply `change` to twenty good nights, then verify them twice: as usual, and with skipping disabled."""
     save_nights(range(NIGHTS))
     change()
     quick_status, quick_output = verify()

@@ -37,7 +37,8 @@ _SKIPPED_FOLDERS = {*_DOCKER_STORAGE_FOLDERS, "blobs"}
 # The name of the first part that split(1) or 7-Zip writes, such as m.tar.aa or m.tar.001.
 _FIRST_SPLIT_PART = re.compile(r"(?P<prefix>.*(?:[._-]|part))(?:aa+|0+[01])", re.DOTALL)
 
-_Result = ScanResult | UnidentifiedFile
+# A `ScanResult` is a state directory (`StateFiles`), an error (`UnreadableBackup`) or a note (`SkippedFile`).
+_Result = ScanResult | UnidentifiedFile  # an unidentified file has no state; `scan` decides whether that is an error
 
 
 class Exclusions:
@@ -71,12 +72,10 @@ def read_backup(backup: Path, unread: list[UsageProblem] | None = None) -> tuple
     results = list(skip_spare_copies(scan(backup, MemoryBudget()), location=backup))
     states = tuple(each for each in results if isinstance(each, StateFiles))
     problems = [each.problem for each in results if isinstance(each, UnreadableBackup)]
-    if problems and (unread is None or not states):
-        if unread is not None:
-            unread += problems[1:]
-        raise problems[0]
     if unread is not None:
-        unread += problems
+        unread += problems if states else problems[1:]  # without any state, the first error is raised instead
+    if problems and (unread is None or not states):
+        raise problems[0]
     return states
 
 
@@ -187,7 +186,7 @@ class _Reader:
 
     def read(self, backup: Path, *, expect_backup: bool = True) -> Iterator[_Result]:
         """Yield one path's results. If `expect_backup`, its name marks it as a backup, so it must be readable."""
-        modified_at = math.inf
+        modified_at = math.inf  # an unknown time counts as the newest
         try:
             if backup != STDIN and backup.is_dir():
                 nested_reader = replace(self, ancestors=(*self.ancestors, backup.resolve()))
@@ -224,7 +223,7 @@ class _Reader:
         states = collector.state_directories()
         yield from states
         yield from map(_exclusion_note, listing.excluded)
-        paths_with_backup: set[Path] = set()
+        paths_with_backup: set[Path] = set()  # the backups (good, bad or skipped), and the folders above them
         other_files = set(listing.other_files)
         if self.old_archives:
             self.old_archives.choose_from(listing.expected_backups)
@@ -271,7 +270,7 @@ class _Reader:
                         collector.add_special_file(relative, message("a link or a device"))
                 elif self.exclusions.matches(path) and not collector.is_state_file(str(relative_folder)):
                     listing.excluded.append(path)
-                    subfolders[:] = [each for each in subfolders if each != name]
+                    subfolders[:] = [each for each in subfolders if each != name]  # stops `os.walk` from entering it
                 elif stat.S_ISREG(status.st_mode) or (is_link and self._should_follow_link(path, data_roots)):
                     if relative_folder not in listing.folders:
                         listing.folders.update((relative_folder, *relative_folder.parents))
@@ -284,7 +283,7 @@ class _Reader:
         """Return whether a symlink may point to a backup outside the directories that are already being read."""
         if any(link.is_relative_to(root) for root in data_roots):
             return False
-        if not link.exists():
+        if not link.exists():  # a dangling link that is named like an archive is a missing backup
             return archives.has_definite_archive_name(link)
         # The files in /proc have no size, and reading one can block.
         is_candidate_file = link.is_file() and (link.stat().st_size > 0 or archives.has_definite_archive_name(link))
@@ -302,7 +301,7 @@ def _read_pipe(path: Path) -> archives.PipedArchive:
 
 
 def _has_possible_archive_name(path: Path) -> bool:
-    return archives.has_archive_name(path) and ".log" not in path.suffixes
+    return archives.has_archive_name(path) and ".log" not in path.suffixes  # m.tar.1 may be an archive, m.tar.log not
 
 
 def _has_decrypted_copy(file: Path) -> bool:
@@ -310,11 +309,9 @@ def _has_decrypted_copy(file: Path) -> bool:
 
 
 def _is_backup_candidate(path: Path) -> bool:
-    return (
-        path.is_dir()
-        or archives.has_definite_archive_name(path)
-        or (_has_possible_archive_name(path) and archives.is_readable_archive(path))
-    )
+    if path.is_dir() or archives.has_definite_archive_name(path):
+        return True
+    return _has_possible_archive_name(path) and archives.is_readable_archive(path)
 
 
 def _raise_walk_error(problem: OSError) -> None:
@@ -326,7 +323,7 @@ class _ArchiveContents:
     inner_results: dict[str, list[_Result]] = field(default_factory=dict)  # for each file that may be an archive
     file_count: int = 0
     named_archive_count: int = 0  # the inner archives that are named like one
-    other_paths_checksum: int = 0  # covers the paths of all files that are not swarm state
+    other_paths_checksum: int = 0  # of the paths of all non-state files; used to recognize similar archives
 
 
 def _read_archive(
@@ -338,12 +335,12 @@ def _read_archive(
     contents = _ArchiveContents()
     header = stream.peek(64)
     non_archive_result: list[_Result] = [UnidentifiedFile(name, modified_at, is_archive=False)]
-    if not (expect_archive or archives.looks_like_archive(Path(name), stream)):
+    if not expect_archive and not archives.looks_like_archive(Path(name), stream):
         return non_archive_result
     try:
         _read_members(source, stream, collector, budget, contents)
     except (*archives.ARCHIVE_ERRORS, OSError, formats.UnsupportedFormat) as error:
-        if not (expect_archive or contents.file_count):
+        if not expect_archive and not contents.file_count:  # it only started like an archive
             return non_archive_result
         problem = _unreadable_archive_error(source, stream, header, error)
         # An encrypted or unsupported file may hold anything, so its name alone does not make it a failed backup.
@@ -367,7 +364,7 @@ def _read_archive(
             results += _note_unreadable_archives(inner_results)
         elif path not in encrypted_copies:  # skip x.tar.gpg if x.tar is there too
             results += inner_results
-    if not contents.file_count:
+    if not contents.file_count:  # an empty archive
         return [UnreadableBackup(name, _no_state_error(name), modified_at)] if expect_archive else non_archive_result
     if not _has_state(results):
         results.append(UnidentifiedFile(name, modified_at, paths_checksum=contents.other_paths_checksum))
@@ -400,7 +397,7 @@ def _read_members(
                 collector.add_file(member.path, member.modified_at, member.open)
                 continue
             contents.other_paths_checksum += zlib.crc32(member.path.encode(errors="replace"))
-            if not isinstance(source, archives.InnerArchive):
+            if not isinstance(source, archives.InnerArchive):  # archives are opened only one level deep
                 _read_inner_archive(archives.InnerArchive(source, member.path), member, budget, contents)
         elif member.link_target:
             collector.add_hard_link(member.path, member.modified_at, member.link_target)
@@ -414,6 +411,7 @@ def _read_inner_archive(
     budget: MemoryBudget,
     contents: _ArchiveContents,
 ) -> None:
+    """Read a member as an archive, and store its results. It must be one if its name is definite, such as m.tar.gz."""
     path = Path(member.path)
     results = contents.inner_results
     has_definite_name = archives.has_definite_archive_name(path)

@@ -16,10 +16,10 @@ def repack_state(files: StateFiles) -> bytes:
     """Return an archive of the state directory, without any other files in the backup."""
     source, root = files.location  # the backup (an archive or directory), and the state directory's path in it
     packed = BytesIO()
-    hard_link_targets: dict[str, str] = {}
+    hard_link_targets: dict[str, str] = {}  # by the link's path; resolved in a second pass over the archive
     with tarfile.open(fileobj=packed, mode="w:gz", compresslevel=1) as output:
         for path, size, mtime, open_file, link_target in _list_files(source, root):
-            if path not in files.contents:
+            if path not in files.contents:  # not a state file
                 continue
             if link_target:  # another file, anywhere in the archive
                 hard_link_targets[path] = link_target

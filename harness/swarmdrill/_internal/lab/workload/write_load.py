@@ -23,9 +23,8 @@ _LARGE_FILE = "/root/large"
 
 def written_config_ids(machine: Machine) -> frozenset[str]:
     """Return the ids of the configs that the load has created. Raises EngineRefused if there is no leader."""
-    reply = machine.engine.list_objects(
-        CONFIGS, {"name": CONFIG_NAME_PREFIX}, why=message("count the completed writes")
-    )
+    why = message("count the completed writes")
+    reply = machine.engine.list_objects(CONFIGS, {"name": CONFIG_NAME_PREFIX}, why=why)
     return frozenset(row["ID"] for row in reply.rows())
 
 
@@ -52,10 +51,9 @@ def write_large_configs(machine: Machine, count: int, size_bytes: int) -> None:
 def continuous_writes(cluster: Cluster, machine: Machine) -> Iterator[None]:
     """Create configs as fast as possible during the block, which begins once the first few exist."""
     with trace.step("{machine} creates configs continuously", machine=machine):
+        command = f"config create {CONFIG_NAME_PREFIX}$n -"
         # Repeats the command in the background until the stop file appears, and then deletes that file.
-        machine.engine.repeat_in_background(
-            _STOP_FILE, f"config create {CONFIG_NAME_PREFIX}$n -", why=message("start the load")
-        )
+        machine.engine.repeat_in_background(_STOP_FILE, command, why=message("start the load"))
         try:
             has_begun = partial(_poll_load_begun, machine)
             cluster.wait(message("the load has begun"), has_begun, seconds=START_TIMEOUT_SECONDS)

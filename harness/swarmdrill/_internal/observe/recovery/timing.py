@@ -68,9 +68,8 @@ class UnfinishedPhase:
         return message("more than {seconds} s", seconds=self.seconds)
 
     def describe(self) -> Message:
-        summary = message(
-            "{phase}: {time} ({why})", phase=self.phase, time=self.duration_text, why=self.last_observation
-        )
+        duration = self.duration_text
+        summary = message("{phase}: {time} ({why})", phase=self.phase, time=duration, why=self.last_observation)
         if not self.task_errors:
             return summary
         by_error: dict[str, list[str]] = {}
@@ -93,7 +92,7 @@ class RestartTimer:
     def __init__(self, cluster: Cluster) -> None:
         self.log_mark = cluster.mark_logs()
         self._cluster = cluster
-        # The start and end time of the latest stop or start command, by its `why` and then by machine name.
+        # The start and end time of each machine's latest stop and start command. A command's `why` tells them apart.
         self._commands: dict[Message, dict[str, tuple[float, float]]] = {STOP_REASON: {}, START_REASON: {}}
 
     def on_event(self, event: Event) -> None:
@@ -114,6 +113,7 @@ class RestartTimer:
             started_at = min(span.began for span in machine_spans)
         managers = {machine.name for machine in self._cluster.managers}
         manager_spans = [span for span in machine_spans if span.machine in managers] or machine_spans
+        # Each phase ends when the slowest manager has finished it, but never before the previous phase ends.
         stop_end = max([started_at, *(span.ended for span in manager_spans if span.what == _STOP)])
         copy_end = max(stop_end, *(span.began for span in manager_spans if span.what == _START))
         start_end = max(copy_end, *(span.ended for span in manager_spans if span.what == _START))
@@ -256,10 +256,10 @@ class Recovery:
         the lab's health is checked before any verdict. Raises LabBroken if a machine is unreachable.
         """
         waits: Mapping[RecoveryPhase, Callable[[], object]] = {
-            RecoveryPhase.ELECT: self._cluster.leader,
+            RecoveryPhase.ELECT: self._cluster.leader,  # waits until there is one
             RecoveryPhase.READY: self._cluster.wait_ready,
             RecoveryPhase.RUN: self._wait_running,
-            RecoveryPhase.FOUND: partial(self._service.wait_dns_exact, self._cluster),
+            RecoveryPhase.FOUND: partial(self._service.wait_dns_exact, self._cluster),  # service discovery
             RecoveryPhase.SERVED: partial(self._service.wait_reachable, self._cluster),
         }
         try:
@@ -293,7 +293,7 @@ class Recovery:
             self.unfinished_phase = UnfinishedPhase(phase, seconds, message_from_error(problem), errors)
             trace.observe(message("unfinished recovery phase"), self.unfinished_phase.describe())
             return False
-        success = result if isinstance(result, ProbeSuccess) else None
+        success = result if isinstance(result, ProbeSuccess) else None  # only the probe service's waits return one
         if success and phase is RecoveryPhase.FOUND:
             self.initial_problems = success.initial_problems
         self._record_phase(phase, success)
@@ -305,19 +305,19 @@ class Recovery:
         for _ in range(UNLOCK_ATTEMPTS if self.unlock_again else 1):
             with suppress(ConditionNotMet):
                 return service.wait_running(cluster, STUCK_SECONDS, give_up=StaleInterfaceWatch(cluster, service))
-            stale = machines_stuck_with(cluster, service, stuck_networks.STALE_INTERFACE_ERROR)
-            inactive_error = stuck_networks.SWARM_INACTIVE_ERROR
+            stale = machines_stuck_with(cluster, service, stuck_networks.STALE_INTERFACE_ERROR)  # libnetwork#1765
+            inactive_error = stuck_networks.SWARM_INACTIVE_ERROR  # moby#34864
             inactive = machines_stuck_with(cluster, service, inactive_error) if self.managers_unlocked else ()
             stuck = _without_duplicates(*stale, *inactive)
-            if not stuck:
+            if not stuck:  # neither bug is the cause, so the workaround cannot help
                 break
             self.cleaned_machines = _without_duplicates(*self.cleaned_machines, *stale)
             self.restarted_after_unlock = _without_duplicates(*self.restarted_after_unlock, *inactive)
-            stuck_networks.remove_stale_interfaces(cluster, stuck)
+            stuck_networks.remove_stale_interfaces(cluster, stuck)  # the workaround
             if self.unlock_again:
                 self.unlock_again(stuck)
             cluster.wait_ready()
-        return service.wait_running(cluster)
+        return service.wait_running(cluster)  # a last wait, whose timeout is not suppressed
 
     def _record_gossip_joins(self) -> None:
         """Record when nodes joined the gossip cluster, which explains the delay of service discovery.
@@ -336,10 +336,10 @@ class Recovery:
     def _ended_at(self) -> float:
         return max((span.ended for span in self.spans if not span.machine), default=self._started_at)
 
-    def _record_phase(self, phase: RecoveryPhase, success: ProbeSuccess | None = None) -> None:
+    def _record_phase(self, phase: RecoveryPhase, success: ProbeSuccess | None) -> None:
         """Record a span from the end of the previous phase until now, and one for each machine in `success`.
 
-        The election's end comes from the logs instead, because the body of `time_recovery` may have outlasted it.
+        The election's end comes from the logs instead, because it can precede the end of the backup or restore itself.
         """
         began = self._ended_at
         what = as_message(phase)

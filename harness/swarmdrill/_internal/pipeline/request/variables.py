@@ -49,7 +49,7 @@ class VariableUse:
 def interpolate(text: str, values: Mapping[str, str]) -> str:
     """Replace the variables in a text. One that is unset becomes its default, or empty."""
 
-    def fill(match: re.Match[str]) -> str:
+    def substitute(match: re.Match[str]) -> str:
         if match[0] == "$$":
             return "$"
         name = match["braced"] or match["bare"]
@@ -58,7 +58,7 @@ def interpolate(text: str, values: Mapping[str, str]) -> str:
             return values.get(name) or default
         return values.get(name, default if operator == "-" else "")
 
-    return _VARIABLE.sub(fill, text)
+    return _VARIABLE.sub(substitute, text)
 
 
 def find_uses(files: Iterable[YamlFile]) -> Iterator[VariableUse]:
@@ -70,7 +70,7 @@ def find_uses(files: Iterable[YamlFile]) -> Iterator[VariableUse]:
                     prefix, suffix = text[: match.start()], text[match.end() :]
                     yield VariableUse(name, match["operator"] or "", file, key_path, prefix, suffix)
             # A list entry `- NAME`, or a key `NAME:` without a value, takes the variable of that name.
-            if key_path[2:-1] == ("environment",):
+            if key_path[2:-1] == ("environment",):  # the path is services.SERVICE.environment.KEY
                 key = key_path[-1]
                 name = text if isinstance(key, int) else key
                 is_inherited = isinstance(key, int) or text in ("", "~", "null")
@@ -81,17 +81,17 @@ def find_uses(files: Iterable[YamlFile]) -> Iterator[VariableUse]:
 def choose_placeholders(files: Iterable[YamlFile], values: Mapping[str, str]) -> dict[str, str]:
     """Return a value of the right kind for each unset variable that the files cannot be deployed without."""
     needed = [each for each in _collect_variables(list(files)) if each.needs_placeholder(values)]
-    ports = count(_FIRST_PORT)
+    ports = count(_FIRST_PORT)  # each variable that is used as a port gets a different one
     candidates = {each.name: each.candidates(values, next(ports) if each.is_port else _FIRST_PORT) for each in needed}
-    # Guess first. The names of Docker objects have a length limit, so they start as short as possible.
+    # Start with a guess for each. The names of Docker objects have a length limit, so they start as short as possible.
     chosen = {each.name: SHORTEST_PLACEHOLDER if each.is_object_name else candidates[each.name][0] for each in needed}
-    # Choose in two passes: variables can form one value together, so each choice depends on the others.
-    known = ChainMap(chosen, dict(values))
+    all_values = ChainMap(chosen, dict(values))  # a live view, which follows the changes to `chosen`
+    # Revise each guess, in two passes: variables can form one value together, so each choice depends on the others.
     for variable in (*needed, *needed):
         name = variable.name
         chosen.pop(name, None)
-        if variable.needs_placeholder(known):
-            errors = {each: variable.count_invalid_uses(known.new_child({name: each})) for each in candidates[name]}
+        if variable.needs_placeholder(all_values):  # the other placeholders may have made it unnecessary
+            errors = {each: variable.count_invalid_uses({**all_values, name: each}) for each in candidates[name]}
             chosen[name] = min(errors, key=errors.__getitem__)  # the first candidate with the fewest invalid uses
     return chosen
 
@@ -122,13 +122,14 @@ class _Variable:
         return sum(1 for text, slot in texts if not slot.accepts(interpolate(text, values)))
 
     def candidates(self, values: Mapping[str, str], port: int) -> list[str]:
-        """Return possible placeholders, the likeliest first."""
-        word = "-".join(["placeholder", *re.findall("[a-z0-9]+", self.name.lower())])[:40].rstrip("-")
+        """Return possible placeholders, the likeliest first. The last resort for DB_USER is `placeholder-db-user`."""
+        fallback = "-".join(["placeholder", *re.findall("[a-z0-9]+", self.name.lower())])[:40].rstrip("-")
         examples: list[str] = []
         for use, slot in self.restricted_uses:
-            examples += slot.candidates(interpolate(use.prefix, values), interpolate(use.suffix, values), word, port)
+            prefix, suffix = interpolate(use.prefix, values), interpolate(use.suffix, values)
+            examples += slot.candidates(prefix, suffix, fallback, port)
         may_be_empty = all(use.operator != ":?" for use in self.uses)
-        return [each for each in (*examples, word) if each or may_be_empty]
+        return [each for each in (*examples, fallback) if each or may_be_empty]
 
 
 def _collect_variables(files: Sequence[YamlFile]) -> Iterator[_Variable]:

@@ -1,4 +1,7 @@
-"""Find what would stop a stack from running in a lab, and yield error messages with the file, line and fix."""
+"""Find what would stop a stack from running in a lab, and yield error messages with the file, line and fix.
+
+A stand-in is a built-in image that replaces a service's own. A `Need` is an external object or path that a stack uses.
+"""
 
 import os
 import re
@@ -122,7 +125,7 @@ def find_scheduling_errors(stack: ResolvedStack, lab: LabTraits) -> Iterator[Mes
             driver = volume.get("driver") or "local"
             if driver != "local":
                 yield stack.with_location(("volumes", key), _missing_plugin_error(driver))
-            elif lab.is_sealed and needs_remote_storage(volume):
+            elif lab.is_sealed and needs_remote_storage(volume):  # a sealed lab reaches no outside host
                 text = message("The lab cannot reach the storage of {name}. Use --stand-in or lab.allow.", name=key)
                 yield stack.with_location(("volumes", key), text)
 
@@ -142,7 +145,7 @@ def find_oversized_reservations(stack: ResolvedStack, idle_services: Collection[
 
 def _exceeds_host(resource: str, amount: object) -> bool:
     """Return whether this host lacks the reserved memory (in bytes), CPUs or generic resources."""
-    if not re.fullmatch(r"\d*\.?\d+", str(amount)):
+    if not re.fullmatch(r"\d*\.?\d+", str(amount)):  # not a number, such as a list of generic resources (GPUs)
         return resource == "generic_resources" and bool(amount)
     available = resources.read_meminfo("MemTotal") if resource == "memory" else (os.cpu_count() or 1)
     return float(str(amount)) > available
@@ -171,7 +174,7 @@ def find_unmet_needs(
 ) -> Iterator[Message]:
     """Yield an error for each external object or path that the drill lacks. `nodes` defaults to the largest lab."""
     mounted = _mounted_paths(stacks, nodes or placement.lab_nodes(placement.MAX_MANAGERS, placement.MAX_WORKERS, {}))
-    for need, entry in _missing_externals(drill, stacks):
+    for need, entry in _missing_externals(drill, stacks):  # `find_bind_warnings` reports the binds that pass here
         if need.kind != "binds" or (need.name in mounted and not binds.may_exist_on_some_nodes(entry)):
             text = message(
                 "{name} does not exist in the lab. Add it to external.{key} in the drill.", name=entry, key=need.kind
@@ -212,19 +215,18 @@ def _missing_externals(drill: LoadedDrill, stacks: Mapping[str, ResolvedStack]) 
         provided[kind] = [str(binds.entry_to_path(each, project)) for each in provided[kind]]
     provided = {kind: set(names) for kind, names in provided.items()}
     for need in find_needs(stacks):
-        # Docker creates a missing volume by itself, and setup steps can create anything but a file on this host.
-        if need.name in provided[need.kind] or need.kind == "volumes":
+        if need.name in provided[need.kind] or need.kind == "volumes":  # Docker creates a missing volume by itself
             continue
         if need.kind == "files":
             yield need, binds.path_to_entry(need.name, project)
-        elif drill.drill.has_setup_steps:
+        elif drill.drill.has_setup_steps:  # they can create anything but a file on this host
             continue
-        elif need.kind != "binds":
-            yield need, need.name
-        else:
+        elif need.kind == "binds":
             entry = binds.bind_entry(need.name, need.mount_target, project)
-            if not binds.may_exist_on_nodes(entry):
+            if not binds.may_exist_on_nodes(entry):  # a system path, such as one below /etc, needs no entry
                 yield need, entry
+        else:
+            yield need, need.name
 
 
 def rejected_settings(name: str, service: Model) -> Iterator[tuple[KeyPath, Message]]:

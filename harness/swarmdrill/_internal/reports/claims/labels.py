@@ -1,7 +1,7 @@
 """Format the labels that the claims reports share. A claim is a public statement about Swarm, and a trial is one run
 that tests it. A cell has one claim's trials on one lab setup, and its finding is their combined result.
 
-`kind` is "claim", or "trouble" for a known issue. `counts.seen` is the number of trials with a verdict.
+`kind` is "claim", or "trouble" for a known issue. `counts.evidence_count` is the number of trials with a verdict.
 """
 
 import re
@@ -72,8 +72,8 @@ def format_counts(kind: str, counts: TrialCounts) -> str:
     For a refuted claim, the first number counts the refutations. A known issue always counts its reproductions.
     """
     if counts.is_unanimous or not counts.evidence_count:
-        number = counts.refuted if kind == "claim" and counts.refuted else counts.held
-        return message("{held} of {seen}", held=number, seen=counts.evidence_count)
+        held_or_refuted = counts.refuted if kind == "claim" and counts.refuted else counts.held
+        return message("{held} of {seen}", held=held_or_refuted, seen=counts.evidence_count)
     if kind == "claim":
         return message("held in {held} of {seen}", held=counts.held, seen=counts.evidence_count)
     return message("seen in {held} of {seen}", held=counts.held, seen=counts.evidence_count)
@@ -88,7 +88,7 @@ def format_interval(interval: tuple[float, float]) -> str:
 
 
 def describe_interval(cell: Cell) -> str:
-    """Return a cell's confidence interval, "by scenario" if several scenarios give mixed results, or ""."""
+    """Return a cell's confidence interval. Mixed results from several scenarios have none, and get "by scenario"."""
     if not cell.counts.evidence_count:
         return ""
     return format_interval(cell.interval) if cell.interval else message("by scenario")
@@ -150,17 +150,20 @@ def _count_failures(runs: Iterable[StoredRun]) -> Message:
 
 
 def describe_uncompared(matrix: Matrix) -> str:
-    """Say how many cells that are expected to vary cannot be compared with earlier results; "" if there are none."""
+    """Say how many cells that are expected to vary cannot be compared with earlier results; "" if there are none.
+
+    Such a cell is judged by comparing its share of "held" trials with that of the reference runs (the baseline).
+    """
     all_cells = (cell for row in matrix.rows for cell in row.cells)
     varying = [cell for cell in all_cells if cell.expected is Outcome.VARIED and cell.counts.evidence_count]
-    number = sum(cell.has_too_few_to_compare for cell in varying)
-    if not number:
+    uncompared = [cell for cell in varying if cell.has_too_few_to_compare]
+    if not uncompared:
         return ""
     return message(
         "{amount} expected to vary; {number} of these cannot be compared with earlier results, because they have too"
         " few trials or are the baseline.",
         amount=pluralize(len(varying), "cell"),
-        number=number,
+        number=len(uncompared),
     )
 
 
@@ -222,7 +225,7 @@ def describe_provenance(row: ClaimRow) -> str:
         day = provenance.since
         if provenance.commit:
             day = message("{since} (commit {commit})", since=provenance.since, commit=provenance.commit)
-        if provenance.hindsight:
+        if provenance.hindsight:  # the outcome was known when the expectation was written
             parts.append(message("Written on {day}, after the outcome had been observed.", day=day))
         else:
             parts.append(message("Written on {day}.", day=day))

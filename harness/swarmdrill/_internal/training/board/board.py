@@ -58,8 +58,7 @@ class Board:
             return
         if status.term:
             yield BoardRow(message("term"), message("{number}", number=status.term))
-        # `STATE_DIR_NAME` is the live state directory. It comes first, then its backups.
-        for directory in sorted(status.logs, key=lambda name: name != STATE_DIR_NAME):
+        for directory in sorted(status.logs, key=lambda name: name != STATE_DIR_NAME):  # the live state, then backups
             yield self._log_row(status, directory, status.logs[directory])
         if status.log:
             yield BoardRow(message("committed"), message("{number}", number=status.log.state.commit))
@@ -109,8 +108,7 @@ class Board:
         for directory in sorted(before.logs.keys() - now.logs.keys()):
             yield message("{directory}/ is gone", directory=directory)
         for directory, log in now.logs.items():
-            # A log is unreadable while it is being copied.
-            if log and not before.logs.get(directory):
+            if log and not before.logs.get(directory):  # a log is unreadable (None) while it is being copied
                 log_text = self._log_row(now, directory, log).text
                 yield message("{directory}/ appeared: {log}", directory=directory, log=log_text)
         if before.log and now.log and not extends_log(now.log, _committed_entries(before.log)):

@@ -33,7 +33,6 @@ PROVEN_STATEMENTS = (
     message("The procedure restored this stack after each listed disaster, in a lab of this size."),
     message("Swarm objects, nodes, tasks and networks match the baseline, except for items listed as not checked."),
 )
-_NOT_DRILLED = message("the run ended before this disaster was tested")
 PROBES_STATEMENT = message("Your probes pass on as many nodes as before.")
 # A stand-in is a built-in image that a service runs in the lab instead of its own.
 STAND_IN_CAVEAT = message("Whether your own programs work after the restore. Stand-ins ran in their place.")
@@ -237,7 +236,7 @@ def _summarize_trials(
         verdicts.append(DrillVerdict.UNKNOWN)
         # `JobError.test` names the pytest test that failed. An error without one concerns every disaster.
         relevant_errors = [each.message for each in errors if not each.test or disaster.value in each.test]
-        causes += relevant_errors or [_NOT_DRILLED]
+        causes += relevant_errors or [message("the run ended before this disaster was tested")]
     return DisasterResult(
         disaster=disaster,
         verdict=worst_verdict(verdicts),

@@ -40,8 +40,7 @@ BYTES_PER_MACHINE = 2_000_000_000
 EMULATION_TIMEOUT_FACTOR = 4.0
 # The name under which vagrant-libvirt looks for a box's disk, in any pool (0.11, handle_box_image).
 BOX_DISK_VOLUME = f"{box.BOX_NAME.replace('/', '-VAGRANTSLASH-')}_vagrant_box_image_{{version}}_box.img"
-# The prefix of a partial upload, with the uploader's PID.
-PARTIAL_UPLOAD = re.compile(r"half-(?P<process>\d+)-")
+PARTIAL_UPLOAD = re.compile(r"half-(?P<process>\d+)-")  # a partial upload's name prefix, with the uploader's PID
 _VERSION = r"\d+\.\d+\.\d+\.\d+"
 _BOX_DISK = re.escape(BOX_DISK_VOLUME).replace(re.escape("{version}"), _VERSION)
 _BOX_FILE = rf"{_BOX_DISK}|(vmlinuz|initrd)-{_VERSION}"
@@ -341,10 +340,9 @@ class Libvirt:
 
 
 def _describe_kept_volume(name: str) -> Message:
+    why = message("that is not a swarmdrill volume name")
     if is_being_uploaded(name):
         why = message("another checkout is uploading it")
-    else:
-        why = message("that is not a swarmdrill volume name")
     return message("not removed: volume {volume} in libvirt pool {pool}: {reason}", volume=name, pool=POOL, reason=why)
 
 
