@@ -1,4 +1,9 @@
-"""The nightly upgrade drills store every result, and detect each publicly reported Docker bug exactly if it occurs."""
+"""The nightly upgrade drills store every result, and detect each publicly reported Docker bug exactly if it occurs.
+
+A drill upgrades a swarm from one Docker version to another (a pair), in a `Variant`: a node order or special workload.
+`find_reproduced` maps the id of each bug that a drill could have shown to whether it occurred. A drill's verdict is GO
+(the upgrade is safe), NO-GO, or UNKNOWN (the drill could not tell).
+"""
 
 from dataclasses import replace
 from pathlib import Path
@@ -61,15 +66,23 @@ def failed_downgrade(*, read: bool | None) -> list[RollbackResult]:
     ]
 
 
-# An outcome that shows each bug, by its id. E4: the old engine cannot read the upgraded state.
+# An outcome that shows each bug, by its id. Versions are mixed after the first step, and equal after the last.
 OUTCOME_BY_BUG = {
+    # The old engine cannot read the upgraded state.
     "E4": upgrade_outcome(way_back=failed_downgrade(read=False)),
+    # A manager that is upgraded before the others has no ingress network.
     "moby#35941": upgrade_outcome(first_step={"ingress": "not joined"}),
+    # A manager does not come back, which stops the upgrade.
     "moby#36712": upgrade_outcome(steps=[step(problem="docker does not start")]),
+    # A membership change fails while versions are mixed.
     "moby#38124": upgrade_outcome(first_step={"calls": [Call("promote", "manager1", problem="no leader")]}),
+    # If the leader is upgraded first, a node is listed with another node's id.
     "swarmsible#11": upgrade_outcome(first_step={"members": "the id of manager1 is listed for manager2"}),
+    # The swarm is lost: no manager answers, so its state cannot be compared.
     "swarmkit#2284": upgrade_outcome(compared=False, changes=[difference_finding(message("nobody manages the swarm"))]),
+    # A downgrade changes an object whose options the older version lacks.
     "moby#38014": upgrade_outcome(changes=[difference_finding(message("service/oom is another one"))]),
+    # The service `host-bits`, whose subnet has host bits set, no longer runs.
     "moby#47331": upgrade_outcome(last_step={"serving": "host-bits does not run"}),
 }
 
@@ -142,6 +155,7 @@ def test_page_shows_every_stored_outcome(tmp_path: Path) -> None:
     )
     records = record.read_records(records_file)
     text = page.update_page(f"{page.BEGIN}\n{page.END}\n", records)
+    # The page has a row for each pair of versions, and then a row for each bug.
     assert "| 20.10.24 | 28.5.2 | ✓ GO 1 of 1 | packages replaced | 0.0 s | 0.4 s | 0 of 1 |" in text
     assert "| 26.1.5 | 28.5.2 | ✓ GO 1 of 3, ✗ NO-GO 1 of 3, ? UNKNOWN 1 of 3 |" in text
     assert "| sometimes: 1 of 3 drills across 2 version pairs | 26.1.5 to 28.5.2, leader last |" in text

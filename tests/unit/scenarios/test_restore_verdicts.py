@@ -1,6 +1,9 @@
 """How the scenario `test_restore_some`, which restores only some managers and then forces a leader change, judges two
 claims on a fake cluster. R1 says that the newest state wins. R2 says that managers that report the same state also
 store the same state.
+
+The old state is the one in the backup. The newest state was written after it, and only the unrestored manager3 has it.
+The scenario raises ClaimRefuted for a result that it does not expect, and only records an expected refutation.
 """
 
 import importlib.util
@@ -29,7 +32,8 @@ from swarmdrill._internal.observe.state_markers import NO_LEADER, ManagerState, 
 # `entries` takes a Raft term and the indexes of its entries.
 OLD_LOG = LogBuilder().entries(1, range(1, 5)).read()
 NEWEST_LOG = LogBuilder().entries(1, range(1, 5)).entries(2, range(5, 9)).read()
-# An old log whose manager became leader in the same term as the newest log's last entries.
+# An old log whose manager became leader in the same term as the newest log's last entries. Its different entry size
+# is what tells the two logs' entries 5 to 8 apart.
 OLD_LOG_CONTINUED = LogBuilder().entries(1, range(1, 5)).entries(2, range(5, 11), size=77).read()
 MANAGERS = ("manager1", "manager2", "manager3")
 # The two restored managers continue the old log, while the third keeps the newest.
@@ -175,6 +179,7 @@ def test_broken_lab_records_no_trial(
 
 
 def test_scenario_fails_if_the_next_leader_shows_another_state_than_its_log_holds(run_scenario: RunScenario) -> None:
+    """The log of manager3 has the newest state, so as the leader it must not report the old one."""
     with pytest.raises(ClaimRefuted, match="the next leader, manager3"):
         run_scenario(DIVERGED_LOGS, ManagerState.OLD, NextLeader("manager3", as_message(ManagerState.OLD)))
 

@@ -22,7 +22,7 @@ _PERMANENT_ERRORS = ("no suitable node", "invalid mount config")
 
 
 def wait_until_settled(cluster: Cluster, baseline: Observation) -> Message:
-    """Wait until Swarm has reacted to a disaster. Return a note if the time ran out first."""
+    """Run `wait_for_reactions` as a phase of the drill. Return a note if the time ran out first."""
     with trace.phase("wait until the swarm has settled after the disaster"):
         try:
             wait_for_reactions(cluster, baseline)
@@ -47,6 +47,7 @@ def wait_for_reactions(cluster: Cluster, baseline: Observation) -> None:
             return NotYet(message("the managers may not have noticed every lost task yet"))
         return Done(None)
 
+    # Allow for the longest restart delay. A service with `completed` tasks (exit status 0) is not waited for.
     delays = (each.restart_delay for each in (baseline.services or {}).values() if not each.completed)
     seconds = SETTLE_SECONDS + min(max(delays, default=0), _LONGEST_RESTART_DELAY)
     cluster.wait(message("the swarm has settled"), poll, seconds=seconds)
@@ -64,17 +65,18 @@ def pending_reactions(baseline: Observation, observation: Observation) -> Iterat
     for member in observation.members or ():
         if member.state == "ready" and member.id not in live_node_ids:
             yield message("{machine} is still listed as ready", machine=member.hostname)
-    if observation.services is None:
+    if observation.services is None:  # they could not be read, and `unread` says why
         yield join_messages(observation.unread.values())
     for name, service in _services_missing_tasks(baseline, observation):
-        all_tasks_run = service.scheduled <= len(service.running)
+        all_tasks_run = service.scheduled <= len(service.running)  # `scheduled`: those that the managers intend to run
         cannot_start = (
             any(error in service.error for error in _PERMANENT_ERRORS)
             or is_missing_image_error(service.error)
             or is_crash_looping(service)
         )
-        is_starting = len(stable_tasks(service, _TASK_START_SECONDS)) < len(stable_tasks(service, 0))
-        if is_starting or not (all_tasks_run or cannot_start):
+        # `stable_tasks` returns the tasks that have run for at least the given seconds.
+        has_new_task = len(stable_tasks(service, _TASK_START_SECONDS)) < len(stable_tasks(service, 0))
+        if has_new_task or not (all_tasks_run or cannot_start):
             yield message("{service} is restarting", service=name)
 
 

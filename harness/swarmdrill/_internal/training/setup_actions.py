@@ -73,6 +73,5 @@ def copy_packages(files: Sequence[Path], machine: Machine) -> None:
     """Copy packages into `PACKAGES_DIR` on a machine. Raises LabBroken."""
     make_directory(machine, PACKAGES_DIR)
     destination = f"{machine.name}:{PACKAGES_DIR}"
-    programs.check_output(
-        "scp", "-F", str(machine.remote.ssh_config), *map(str, files), destination, timeout=COPY_TIMEOUT_SECONDS
-    )
+    command = ("scp", "-F", str(machine.remote.ssh_config), *map(str, files), destination)
+    programs.check_output(*command, timeout=COPY_TIMEOUT_SECONDS)

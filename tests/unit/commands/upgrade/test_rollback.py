@@ -1,5 +1,8 @@
 """The rollback of an upgrade succeeds only if the nodes run the old Docker version again, and it may lose only the
 writes that were made since its backup began.
+
+`RollbackTester.test_rollback` tries a downgrade alone, and then a downgrade with a restore of the backup. Each gives a
+`RollbackResult`, whose `found` describes what happened. The old version is simply called "old".
 """
 
 from pathlib import Path
@@ -18,15 +21,15 @@ from swarmdrill._internal.observe.state import ClusterState, SwarmObject
 from swarmdrill._internal.pipeline.monitoring.monitor import Monitor, TimedWrite
 
 
-def fake_guard(context: object = None) -> Any:
-    """Return a fake overload guard that confirms every problem instead of blaming the lab."""
+def fake_overload_guard(context: object = None) -> Any:
+    """Return a fake of the guard that decides whether an overloaded lab caused a problem. It never blames the lab."""
     deployment = SimpleNamespace(context=context)
     return SimpleNamespace(
         deployment=deployment, confirm_failures=lambda problems, _: "; ".join(each.text for each in problems)
     )
 
 
-def roll_back(
+def roll_back_from_backup(
     monkeypatch: pytest.MonkeyPatch, engine_version: str, restored_writes: set[str]
 ) -> tuple[RollbackResult, list[str]]:
     """Restore a backup taken from second 10 to 20. Return the result, and the canary writes still expected.
@@ -47,14 +50,14 @@ def roll_back(
         rollback, "run_restore", lambda *_, **__: SimpleNamespace(surviving_writes=restored_writes, findings=[])
     )
     monkeypatch.setattr(rollback, "current_leader", lambda *_: "")
-    monkeypatch.setattr(rollback.RollbackTester, "_test_downgrade", lambda *_: [])
-    tester = rollback.RollbackTester(installer, fake_guard(context), "old", [])
+    monkeypatch.setattr(rollback.RollbackTester, "_test_downgrade", lambda *_: [])  # only the restore is under test
+    tester = rollback.RollbackTester(installer, fake_overload_guard(context), "old", [])
     tester.test_rollback(step_number=1, restore_point=SimpleNamespace(state=None))  # type: ignore[arg-type]
     return tester.results[-1], [each.name for each in monitor.timed_writes]
 
 
 def test_writes_since_the_backup_began_may_be_lost(monkeypatch: pytest.MonkeyPatch) -> None:
-    result, expected_writes = roll_back(monkeypatch, engine_version="old", restored_writes={"before"})
+    result, expected_writes = roll_back_from_backup(monkeypatch, engine_version="old", restored_writes={"before"})
     assert result.works
     assert expected_writes == ["before"]
 
@@ -70,7 +73,7 @@ def test_writes_since_the_backup_began_may_be_lost(monkeypatch: pytest.MonkeyPat
 def test_rollback_fails_without_a_downgrade_or_an_effective_restore(
     engine_version: str, restored_writes: set[str], expected: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    result, _ = roll_back(monkeypatch, engine_version, restored_writes)
+    result, _ = roll_back_from_backup(monkeypatch, engine_version, restored_writes)
     assert not result.works
     assert expected in result.found
 
@@ -82,13 +85,14 @@ def test_new_node_ids_are_reported_unless_replaced_on_purpose() -> None:
 
     before = state_with_nodes(a="1", b="2")
     now = state_with_nodes(a="1", b="3", client="4")
-    # Each message starts with the node's name.
+    # Node b has a new id, and client has joined. Each message starts with the node's name.
     assert [each.split()[0] for each in comparison.find_new_members(before, now)] == ["b", "client"]
     assert [each.split()[0] for each in comparison.find_new_members(before, now, replaced_machines=["b"])] == ["client"]
 
 
 @pytest.mark.parametrize(
-    # `problem` is the downgrade's error. For `state_was_read`, None means unknown.
+    # `problem` is the downgrade's error, and `changes` are the findings after it. The old engines failed to read the
+    # state if an object is lost or they were installed and do not start. After any other error, it is unknown (None).
     ("problem", "dockerd_runs", "changes", "state_was_read"),
     [
         pytest.param("", True, [], True, id="success"),
@@ -112,7 +116,7 @@ def test_downgrade_reports_whether_the_old_engines_read_the_state(
     monkeypatch.setattr(rollback.RollbackTester, "_test_restore", lambda *_: [])
     engine_by_node = {"manager1": "" if "apt" in problem else "old"}  # "": the installation failed
     installer: Any = SimpleNamespace(cluster=cluster(machine("manager1")), engine_by_node=engine_by_node)
-    tester = rollback.RollbackTester(installer, fake_guard(), "old", [])
+    tester = rollback.RollbackTester(installer, fake_overload_guard(), "old", [])
     tester.test_rollback(step_number=1, restore_point=SimpleNamespace(state=None))  # type: ignore[arg-type]
     downgrade, restore = tester.results
     assert downgrade.works == (not problem and not changes)

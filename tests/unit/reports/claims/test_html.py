@@ -1,5 +1,6 @@
 """Tests for the HTML claims page: it is complete and self-contained, and escapes recorded text.
 
+A claim is a statement about Docker, and a matrix has each claim's outcome (held, refuted...) on each Docker version.
 `sample_matrix` has four claims (D1 to D4) and four known issues (moby#1 to moby#4). `hostile_matrix` has markup in
 every text. `record` makes one trial, `make_run` a stored run, and `build` a matrix from claims and runs.
 """
@@ -111,14 +112,14 @@ class TestPage:
         (body,) = re.findall(r'<tbody class="claim" id="D2".*?</tbody>', self.page, re.DOTALL)
         engines = re.findall(r'<td role="cell" data-engine="([^"]*)".*?</td>', body, re.DOTALL)
         assert engines == ["20.10.5", "26.1.5"]
-        assert body.count("! unexpected") == 2
+        assert body.count("! unexpected") == 2  # once in the cell, and once in the evidence
         assert body.index('data-engine="26.1.5"') < body.index("! unexpected")
         assert "! unexpected (expected outcome: held)" in body
 
     def test_expected_result_is_not_marked(self) -> None:
         held = build([make_claim()], [make_run(record(make_verdict("D1", HELD)))])
         refuted = build([make_claim()], [make_run(record(make_verdict("D1", REFUTED)))])
-        # Compare two pages, because the legend uses the class too.
+        # Compare two pages, because the legend uses the class too. The 3 marks: the summary, the cell and the evidence.
         assert Page(as_html(refuted)).count_class("unexpected") - Page(as_html(held)).count_class("unexpected") == 3
 
     def test_evidence_shows_observation_date_setup_and_command(self) -> None:
@@ -146,10 +147,12 @@ class TestPage:
     def test_trial_that_failed_before_its_verdict_shows_its_reason(self) -> None:
         failed = record(claims=("D1",), status="failed", reason="timed out")
         page = as_html(build([make_claim()], [make_run(record(make_verdict("D1", HELD)), failed)]))
+        # The cell shows the one trial with a verdict, its 95% confidence interval, and the trial without a verdict.
         assert re.search("<small>1 of 1</small><small>95[^<]*</small><small>1 unknown</small>", page)
         assert "<dd>the scenario failed before this check: timed out</dd>" in page
 
     def test_rationale_is_shown_only_if_the_result_confirms_it(self) -> None:
+        """`because` explains why the claim holds. `out_of_reach` explains why a lab cannot check it."""
         claim = make_claim(because="It is so.", out_of_reach="No such host.")
         for outcome, explanations in ((HELD, ["It is so."]), (REFUTED, []), (UNKNOWN, ["No such host."])):
             page = as_html(build([claim], [make_run(record(make_verdict("D1", outcome)))]))
@@ -161,7 +164,7 @@ class TestPage:
 
     def test_page_is_complete_without_scripts(self) -> None:
         hidden = [attributes.get("id") for _, attributes in self.parsed.elements if "hidden" in attributes]
-        assert hidden == ["filter", "none"]
+        assert hidden == ["filter", "none"]  # only the filter's controls and its note that nothing matches
         assert "4 claims: 2 held" in self.parsed.text
 
     def test_output_is_deterministic(self) -> None:

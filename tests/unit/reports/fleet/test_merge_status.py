@@ -18,7 +18,7 @@ from swarmdrill._internal.reports import attempts
 from swarmdrill._internal.reports.results.records import CHECKPOINTS_DIR, write_run
 
 JUNIT = "junit/scenarios.xml"
-# Exit statuses.
+# Exit statuses. REFUSED: the request or its input is invalid. NO_VERDICT: results are missing, or the lab broke.
 PASSED, FAILED, REFUSED, NO_VERDICT, INTERRUPTED = 0, 1, 2, 3, 130
 
 
@@ -37,7 +37,11 @@ def unused_run_id() -> str:
 
 
 def run_fake_drill(name: str, status: str = "passed", exit_status: int = PASSED, days_ago: int = 0) -> None:
-    """Run `swarmdrill drill` with a fake session that stores one scenario in the directory `name`."""
+    """Run `swarmdrill drill` with a fake session that stores one scenario in the directory `name`.
+
+    The scenario is called `name` too, so a failure in shard "a" is reported as "a failed there". `status` is the
+    scenario's result, and `exit_status` is that of the command.
+    """
 
     def session(*_: object) -> int:
         started = f"{datetime.now(UTC) - timedelta(days=days_ago):%Y-%m-%dT%H:%M:%SZ}"
@@ -141,6 +145,7 @@ def write_checkpoint(name: str, status: str, minutes_ago: int = 1, run_number: i
     ids=["recent failure", "recent pass", "recent broken lab", "day-old failure"],
 )
 def test_recent_failure_before_a_kill_is_reported_as_a_failure(status: str, minutes_ago: int, exit_status: int) -> None:
+    """A killed shard is incomplete, so it cannot pass. A recent failure in its checkpoint still counts."""
     write_checkpoint("a", status, minutes_ago)
     run_fake_drill("b")
     assert main(["merge", "a", "b"]) == exit_status
@@ -190,7 +195,7 @@ def test_failure_before_a_kill_appears_in_terminal_github_summary_and_export(
     # Export the killed shard, and then the merged results.
     assert main(["export", "--reports-dir=a"]) == REFUSED
     assert "a failed there" in capsys.readouterr().out
-    assert main(["export"]) == PASSED
+    assert main(["export"]) == PASSED  # the export itself succeeds, and mentions the merge's status
     assert "exited with status 1" in capsys.readouterr().out
 
 

@@ -15,6 +15,7 @@ from swarmdrill._internal.backup.inspector.results import SAME_RUN_WINDOW, Unide
 from swarmdrill._internal.backup.inspector.state_files import StateFiles
 
 Words = tuple[str, ...]
+_Context = tuple[Words, Words]  # the words before and after one word of a name
 
 # The output of `date +%A` and `date +%B` in common locales. `%a` and `%b` print the first three letters.
 _CALENDAR_WORDS = """
@@ -65,7 +66,7 @@ def name_words(path: str, *, keep_host_numbers: bool = False) -> Words:
 
 
 def _split_words(text: str, keep_host_numbers: bool = False) -> Iterator[str]:
-    """Yield the lower-case words, without dates, hashes and random names. See `name_words` for the option."""
+    """Yield the lower-case words, without dates, hashes and random names. Extensions and rotation words stay."""
     if not keep_host_numbers:
         text = _TIMESTAMPS.sub(" ", _VOLUME_ID.sub(" digest ", text))
     for token in _TOKEN.findall(text):
@@ -83,8 +84,7 @@ def _looks_random(token: str) -> bool:
     return len(token) >= _MIN_RANDOM_LENGTH and len(changes) >= _MIN_CLASS_CHANGES
 
 
-def _word_contexts(words: Words) -> Iterator[tuple[Words, Words]]:
-    """Yield each word's context: the words before it and the words after it."""
+def _word_contexts(words: Words) -> Iterator[_Context]:
     return ((words[:at], words[at + 1 :]) for at in range(len(words)))
 
 
@@ -93,29 +93,28 @@ class BackupSeries:
 
     def __init__(self, location: str) -> None:
         self._location = location
-        # The words of a name -> a backup's path. The second index, with extensions, is for non-archive names.
         self._path_by_words = dict[Words, str]()
-        self._path_by_words_and_extension = dict[Words, str]()
-        self._stems = set[str]()  # the backups' paths without archive extensions
-        # Finds names that differ in one word: the word's context (words before, words after) -> node id -> word -> path
-        self._paths_by_context = defaultdict[tuple[Words, Words], dict[str, dict[str, str]]](lambda: defaultdict(dict))
-        # `StateFiles.other_paths_checksum` (a checksum of file names) -> the time and path of the newest such archive
+        self._path_by_words_and_extension = dict[Words, str]()  # only backups not named like archives, such as m1.bak
+        self._paths_without_extension = set[str]()
+        # Finds names that differ in one word, such as swarm-red and swarm-green: context -> node id -> word -> path
+        self._paths_by_context = defaultdict[_Context, dict[str, dict[str, str]]](lambda: defaultdict(dict))
+        # A checksum of the names of an archive's non-state files -> the time and path of the newest such backup
         self._newest_by_checksum = dict[int, tuple[float, str]]()
 
     def __bool__(self) -> bool:
-        return bool(self._stems)
+        return bool(self._paths_without_extension)
 
     def add_unread(self, archive: Path) -> None:
         """Note an old archive that was not read, so that a copy of it in another format is still recognised."""
-        self._stems.add(_EXTENSIONS.sub("", str(archive)))
+        self._paths_without_extension.add(_EXTENSIONS.sub("", str(archive)))
 
     def add(self, files: StateFiles) -> None:
         """Add a backup to the indexes. For an archive inside another, both names count."""
         source, _ = files.location
         paths = [str(source), str(source.outer)] if isinstance(source, InnerArchive) else [str(source)]
         for path in paths:
-            self._stems.add(_EXTENSIONS.sub("", path))
-            if path == self._location:
+            self._paths_without_extension.add(_EXTENSIONS.sub("", path))
+            if path == self._location:  # it has no name below the location to compare
                 continue
             name = path.removeprefix(self._location + "/")
             words = name_words(name)
@@ -133,11 +132,11 @@ class BackupSeries:
     def find_similar_backup(self, file: UnidentifiedFile) -> str:
         """Return the path of a backup from another run of the job that wrote `file`, or "" if there is none."""
         name = file.path.removeprefix(self._location + "/")
-        if not file.is_archive:
+        if not file.is_archive:  # the extension must match too, so that m1.sha256 does not resemble m1.bak
             if not self._path_by_words_and_extension or Path(name).name.startswith("."):
                 return ""
             return self._path_by_words_and_extension.get(tuple(_split_words(name)), "")
-        if _EXTENSIONS.sub("", file.path) in self._stems:
+        if _EXTENSIONS.sub("", file.path) in self._paths_without_extension:
             return ""  # the same run in another format, such as an encrypted copy
         words = name_words(name)
         similar = self._path_by_words.get(words) or self._match_except_varying_word(words)
@@ -147,16 +146,18 @@ class BackupSeries:
         """Return a backup whose name matches `words` except for a word that varies among its node's backups."""
         for context in _word_contexts(words):
             for paths_by_word in self._paths_by_context.get(context, {}).values():  # one mapping per node
-                if len(paths_by_word) > 1:
+                if len(paths_by_word) > 1:  # the word varies between this node's backups
                     return max(paths_by_word.values())
         return ""
 
     def _match_by_file_names(self, file: UnidentifiedFile, words: Words) -> str:
         """Return an earlier backup that has the same non-state file names as `file`, and shares one of `words`."""
-        backup_time, path = self._newest_by_checksum.get(file.paths_checksum, (file.modified_at, ""))
-        is_later = file.modified_at - backup_time > SAME_RUN_WINDOW.total_seconds()
+        if file.paths_checksum not in self._newest_by_checksum:
+            return ""
+        backup_time, path = self._newest_by_checksum[file.paths_checksum]
+        is_from_later_run = file.modified_at - backup_time > SAME_RUN_WINDOW.total_seconds()
         shared_words = set(words) & set(name_words(path.removeprefix(self._location + "/")))
-        return path if is_later and shared_words else ""
+        return path if is_from_later_run and shared_words else ""
 
 
 def find_stateless_siblings(

@@ -53,7 +53,7 @@ class StateFileCollector:
     """Collects the state files of one archive or directory tree by state directory, within a memory budget."""
 
     def __init__(self, backup: archives.Archive, budget: MemoryBudget) -> None:
-        self._source = backup
+        self._archive = backup
         self._backup_name = _printable(str(backup))
         self._budget = budget
         self._states_by_root: dict[str, StateFiles] = {}
@@ -79,44 +79,44 @@ class StateFileCollector:
         self._states_by_root = {root: state for root, state in states if not root.startswith(prefixes)}
 
     def is_state_file(self, path: str) -> bool:
-        return self._match(path) is not None
+        return self._match_state_file(path) is not None
 
     def add_file(self, path: str, modified_at: float, open_file: Callable[[], BinaryIO]) -> None:
         """Read a file if it belongs to a state directory. `modified_at` is in Unix time."""
-        if match := self._match(path):
-            state = self._state_files_for(match, modified_at)
+        if match := self._match_state_file(path):
+            state = self._register_directory(match, modified_at)
             state.contents[match["path"]] = b""
-            if not path.endswith(".tmp"):  # only its existence matters
+            if not path.endswith(".tmp"):  # of a temporary file, only the existence matters
                 with open_file() as stream:
                     self._read(state, match, stream)
 
     def add_hard_link(self, path: str, modified_at: float, target_path: str) -> None:
         """Add a hard link to the file `target_path`, which was read earlier. `rsync --link-dest` creates such links."""
-        if not (match := self._match(path)):
+        if not (match := self._match_state_file(path)):
             return
-        target = self._match(target_path)
+        target = self._match_state_file(target_path)
         target_state = self._states_by_root.get(target["root"].rstrip("/")) if target else None
         if target is None or target_state is None or target["path"] not in target_state.contents:
             self.add_special_file(path, message("a broken link"))
             return
-        state = self._state_files_for(match, modified_at)
+        state = self._register_directory(match, modified_at)
         state.contents[match["path"]] = target_state.contents[target["path"]]
         if target["path"] in target_state.partly_kept_files:
             state.partly_kept_files[match["path"]] = target_state.partly_kept_files[target["path"]]
 
     def add_special_file(self, path: str, description: Message) -> None:
         """Record a link or device that is in the place of a state file, so that `state_directories` reports it."""
-        if match := self._match(path):
-            self._state_files_for(match, modified_at=0)  # registers the directory
+        if match := self._match_state_file(path):
+            self._register_directory(match, modified_at=0)
             problem = message("{path} is {what}", path=_printable(path), what=description)
             self._special_files.setdefault(match["root"].rstrip("/"), {})[match["path"]] = problem
 
     @staticmethod
-    def _match(path: str) -> re.Match[str] | None:
+    def _match_state_file(path: str) -> re.Match[str] | None:
         return _STATE_FILE.fullmatch(_printable(path))
 
-    def _state_files_for(self, match: re.Match[str], modified_at: float) -> StateFiles:
-        """Return the state directory that a file belongs to, and update its modification time."""
+    def _register_directory(self, match: re.Match[str], modified_at: float) -> StateFiles:
+        """Return the state directory of a matched file, after adding it if new and updating its modification time."""
         root = match["root"].rstrip("/")
         state = self._states_by_root.setdefault(root, StateFiles(name=""))
         if 0 <= modified_at < _MAX_UNIX_TIME:
@@ -143,10 +143,10 @@ class StateFileCollector:
             state.contents[path] = bytes(content)
 
     def _read_segment(self, match: re.Match[str], stream: BinaryIO) -> bytes:
-        """Read a file of the Raft log without its trailing zeros: it is preallocated, so most of it is unused."""
+        """Read a file of the Raft log (WAL): length-prefixed records, then preallocated zeros, which are dropped."""
         content = bytearray()
         records_end = 0  # the end of the last known record
-        skipped_zeros = 0  # zero bytes that were read but not stored
+        skipped_zeros = 0  # zero bytes after the records; they are stored only if other data follows them
         while len(content) + skipped_zeros < _MAX_SEGMENT_BYTES:
             # The records end within `content` if it extends past the length field that follows the last one.
             is_past_records = bool(content) and records_end + LENGTH_BYTES <= len(content)
@@ -162,7 +162,7 @@ class StateFileCollector:
             skipped_zeros = 0
             records_end = end_of_records(content, records_end)
         # Keep only the eight zero bytes that mark the end of the records, and refund the rest to the budget.
-        if not content[records_end:].strip(b"\0"):
+        if not content[records_end:].strip(b"\0"):  # only zeros follow the records
             self._charge_budget(match, -len(content[records_end + LENGTH_BYTES :]))
             del content[records_end + LENGTH_BYTES :]
         return bytes(content)
@@ -185,14 +185,13 @@ class StateFileCollector:
         }
         problems = [each for root in states for each in self._special_files.get(root, {}).values()]
         if problems:
-            raise UsageProblem(
-                message("{backup} cannot be inspected: {wrong:,}", backup=self._backup_name, wrong=problems)
-            )
+            error = message("{backup} cannot be inspected: {wrong:,}", backup=self._backup_name, wrong=problems)
+            raise UsageProblem(error)
         # A state directory inside another one is not returned, only listed in the outer one's `nested_directories`.
         outer_roots = [root for root in states if not any(_is_within(root, other) for other in states)]
         for root in outer_roots:
             states[root].name = f"{self._backup_name}/{root}" if len(outer_roots) > 1 else self._backup_name
-            states[root].location = (self._source, root)
+            states[root].location = (self._archive, root)
             nested_roots = (other for other in sorted(states) if _is_within(other, root))
             states[root].nested_directories = tuple(other.removeprefix(f"{root}/") for other in nested_roots)
         return tuple(states[root] for root in sorted(outer_roots))

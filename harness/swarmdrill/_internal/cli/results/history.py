@@ -54,9 +54,8 @@ def _load_grid(database: Path, directories: list[Path], max_runs: int) -> grid.G
 
 
 def _print_summary(history: grid.Grid) -> None:
-    print_message(
-        message("{stored} stored runs, {columns} shown", stored=history.stored_run_count, columns=len(history.columns))
-    )
+    shown = len(history.columns)
+    print_message(message("{stored} stored runs, {columns} shown", stored=history.stored_run_count, columns=shown))
     if history.incomplete_warning:
         print_message(history.incomplete_warning)
     changes = history.changes

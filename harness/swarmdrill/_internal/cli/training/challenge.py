@@ -101,9 +101,8 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
             raise
     if action != "check" or ending != "repaired":
         raise UsageProblem(_GAME_DAY_OVER)
-    printer.print_message(
-        message("solved: the swarm was repaired, so the game day is over; its terminal shows the debrief")
-    )
+    summary = message("solved: the swarm was repaired, so the game day is over; its terminal shows the debrief")
+    printer.print_message(summary)
     return ExitStatus.GOOD
 
 
@@ -169,9 +168,8 @@ def _start(target: str, printer: Printer, settings: Settings, *, is_self_test: b
             if not lab.is_kept:
                 removal.destroy_and_remove(lab, clock)
     print(f"\n{redact(briefing.challenge_brief(state, printer.language))}\n")
-    printer.print_message(
-        message("log in: swarmdrill ssh manager1    check: swarmdrill challenge check    end: swarmdrill down")
-    )
+    usage = message("log in: swarmdrill ssh manager1    check: swarmdrill challenge check    end: swarmdrill down")
+    printer.print_message(usage)
     printer.print_message(message("hint: swarmdrill challenge hint    this brief: swarmdrill challenge --brief"))
     return ExitStatus.GOOD
 

@@ -117,10 +117,8 @@ class SwarmSize:
 
     def is_complete_plan(self, moves: Sequence[Move]) -> bool:
         """Whether every node ends on the last version."""
-        final_index = {
-            role: target_index for move, target_index in self.with_target_versions(moves) for role in move.roles
-        }
-        return all(final_index.get(each) == self.upgrade_count for each in self.roles)
+        final_version = {role: version for move, version in self.with_target_versions(moves) for role in move.roles}
+        return all(final_version.get(each) == self.upgrade_count for each in self.roles)
 
     def parse_moves(self, text: str) -> Moves:
         """Parse the value of --moves. Raises UsageProblem if it is invalid."""

@@ -78,9 +78,8 @@ class PublishedService:
         with suppress(DaemonError):  # the missing probes are noticed by their count
             if tasks := machine.engine.list_objects(CONTAINERS, label_filter, why=why).rows():
                 exec_line = f"exec {tasks[0]['ID']} sh -c {shlex.quote(self._task_probe_script())}"
-                lines += machine.engine.run_in_shell(
-                    exec_line, why=message("probe the overlay network")
-                ).stdout.splitlines()
+                reply = machine.engine.run_in_shell(exec_line, why=message("probe the overlay network"))
+                lines += reply.stdout.splitlines()
         return dict(line.split("=", 1) for line in lines if "=" in line)  # the scripts print PROBE=ERROR
 
     def _task_probe_script(self) -> str:

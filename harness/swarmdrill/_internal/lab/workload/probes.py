@@ -54,20 +54,16 @@ class ProbeProblems:
     def describe(self, machines: Sequence[str]) -> Message:
         """Describe this problem in one sentence for all `machines` that have it."""
         if self.service_without_task:
-            return message(
-                "no task of {service} runs on {machines}", service=self.service_without_task, machines=machines
-            )
+            service = self.service_without_task
+            return message("no task of {service} runs on {machines}", service=service, machines=machines)
         if self.unreachable_peers:
             return message("{machines} cannot see {unseen}", machines=machines, unseen=self.unreachable_peers)
-        return message(
-            "DNS on {machines} returns {stale}, where no task is running", stale=self.stale_addresses, machines=machines
-        )
+        stale = self.stale_addresses
+        return message("DNS on {machines} returns {stale}, where no task is running", stale=stale, machines=machines)
 
 
 @dataclass(frozen=True)
 class ProbeSuccess:
-    """The result of a successful wait."""
-
     passing_since: Mapping[str, float]  # by machine, the Unix time at which its probes began to pass
     initial_problems: Message  # NO_MESSAGE if the first poll found none
 

@@ -94,13 +94,11 @@ def verify_no_task_on_node(cluster: Cluster, via_manager: Machine, name: str, no
     Raises ConditionNotMet as soon as a task is assigned to the node or the manager lists no desired task.
     """
     what = message("no task of {service} is on the node that returned", service=name)
-    return cluster.require_stable(
-        what, partial(poll_no_task_on_node, via_manager, name, node_id), seconds=WATCH_SECONDS
-    )
+    poll = partial(poll_no_task_on_node, via_manager, name, node_id)
+    return cluster.require_stable(what, poll, seconds=WATCH_SECONDS)
 
 
 def poll_tasks_stopped(via_manager: Machine, name: str, task_ids: Collection[str]) -> Answer[Message]:
-    """Return `Done` once none of the tasks `task_ids` is listed as running."""
     try:
         tasks = [task for task in list_service_tasks(via_manager, name) if task.id in task_ids]
     except DaemonError as problem:

@@ -38,5 +38,4 @@ def list_files(cluster: Cluster, service: str) -> list[str]:
 
 
 def volumes(engine: Engine) -> tuple[str, ...]:
-    """Return the names of the machine's local volumes."""
     return tuple(engine.docker("volume", "ls", "--quiet", why=message("list volumes")).or_raise().split())

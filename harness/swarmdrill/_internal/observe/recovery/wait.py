@@ -1,7 +1,7 @@
 """Wait for a swarm to recover: run all checks under one deadline, and stop early once the verdict cannot change.
 
-A basic observation is cheap and partial; a full one includes the slow tests. A failure is conclusive once it has lasted
-for its `final_after` seconds. One without `final_after` can heal until the deadline.
+A basic observation is cheap and partial; a full one adds the slow tests (`add_details`). A failure that needs an
+operator has a `final_after`, and is conclusive once it has lasted that many seconds. Any other may still heal.
 """
 
 import time
@@ -47,14 +47,14 @@ def wait_for_recovery(
     poller = _RecoveryPoller(observer, baseline, checks, on_observation, reported_keys, time.monotonic())
     try:
         observation = observer.cluster.wait(message("the swarm has recovered"), poller.poll, seconds=seconds)
-        stopped_early = bool(assess(baseline, observation, checks).failures)
-    except ConditionNotMet:
+        stopped_early = bool(assess(baseline, observation, checks).failures)  # done, although checks still fail
+    except ConditionNotMet:  # the deadline has passed
         stopped_early = False
         observation = observer.add_details(observer.observe_basics())
-        # An unmanaged container (one without a task) may still be shutting down, so it cannot be judged yet.
+        # An unmanaged container (one without a task) cannot be judged while it is within its stop grace period.
         if check_containers in checks and any(each.seconds < each.grace for each in observation.unmanaged):
             observation = _wait_out_grace_period(observer, observation)
-    if observation.leader:
+    if observation.leader:  # clean up after the full observations' test of whether tasks get scheduled
         observer.scheduling_test.remove(observer.cluster.machine(observation.leader))
     checkpoint = Checkpoint(stage, baseline, observation, tuple(map(check_id, checks)), stopped_early)
     trace.observe(stage, join_messages(checkpoint.assess().problems, if_empty=message("the swarm has recovered")))
@@ -91,7 +91,7 @@ class _RecoveryPoller:
     pause_seconds: float = 0.0
     last_basic_observation_at: float = _NEVER
     last_full_observation_at: float = _NEVER
-    # For each failure with a `final_after`, the time since which it has been seen without interruption.
+    # By key of each failure with a `final_after`, the time since which it has been seen without interruption.
     failing_since: dict[str, float] = field(default_factory=dict)
     pending_reason: Message = NO_MESSAGE
     had_basic_failures: bool = False  # whether the basic observation had failures when the last full one began
@@ -111,13 +111,14 @@ class _RecoveryPoller:
         self.on_observation(observation)
         assessment = assess(self.baseline, observation, self.checks)
         self.pending_reason = join_messages(assessment.problems)
-        if not assessment.problems or self._is_verdict_decided(assessment.failures):
+        if not assessment.problems:
             return Done(observation)
-        return Done(observation) if self._has_only_reported_losses(assessment) else NotYet(self.pending_reason)
+        is_decided = self._is_verdict_decided(assessment.failures) or self._has_only_reported_losses(assessment)
+        return Done(observation) if is_decided else NotYet(self.pending_reason)
 
     def _observe_basics(self) -> tuple[Observation, Sequence[Reason]]:
         """Return a basic observation and its failures, and set the pause before the next one."""
-        scaled = self.observer.cluster.clock.seconds
+        scaled = self.observer.cluster.clock.seconds  # stretches a duration on a slow host
         self.last_basic_observation_at = time.monotonic()
         observation = self.observer.observe_basics()
         duration = time.monotonic() - self.last_basic_observation_at
@@ -133,11 +134,12 @@ class _RecoveryPoller:
 
     def _is_full_observation_due(self, basic_failures: Sequence[Reason]) -> bool:
         scaled = self.observer.cluster.clock.seconds
-        can_all_heal = not self.failing_since and not any(each.final_after for each in basic_failures)
-        is_starting = bool(basic_failures) and can_all_heal
-        if is_starting and self.last_full_observation_at == _NEVER:  # postpone the first full observation
+        needs_operator = bool(self.failing_since) or any(each.final_after for each in basic_failures)
+        is_starting = bool(basic_failures) and not needs_operator
+        if is_starting and self.last_full_observation_at == _NEVER:
+            # Postpone the first one. The backdating makes it due as soon as the swarm is no longer starting.
             self.last_full_observation_at = self.last_basic_observation_at - scaled(_NORMAL_INTERVAL)
-        # Space full observations further apart as the wait goes on.
+        # In a long wait, the interval grows to 1/30 of the time waited.
         waited = self.last_basic_observation_at - self.started_at
         interval = max(scaled(_STARTUP_INTERVAL if is_starting else _NORMAL_INTERVAL), waited / 30)
         has_just_recovered = self.had_basic_failures and not basic_failures
@@ -159,7 +161,7 @@ class _RecoveryPoller:
         )
 
     def _is_verdict_decided(self, failures: Sequence[Reason]) -> bool:
-        """Whether the conclusive failures alone give the verdict that all failures would."""
+        """Update `failing_since`, and return whether the conclusive failures give the same verdict as all failures."""
         scaled = self.observer.cluster.clock.seconds
         now = self.last_basic_observation_at
         unhealable = [each for each in failures if each.final_after]

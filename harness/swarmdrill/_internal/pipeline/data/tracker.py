@@ -50,11 +50,11 @@ class DataTracker:
         self.lost_images = frozenset[str]()  # set by a disaster that destroys images
         self._declared = declared
         self._scanner = Scanner((), (), declared.data.ignore, directory)  # `start` adds the stores and services
-        self._references: dict[_Place, ReferenceManifests] = {}
+        self._references: dict[_Place, ReferenceManifests] = {}  # each original's manifests from earlier scans
         self._latest_scans: Mapping[_Place, Scan] = {}
         self._wiped: set[_Place] = set()
-        self._is_active = False  # whether there is any store or query to check
-        self._is_damaged_by_steps = False  # whether the steps of a custom disaster have run
+        self._has_data_to_check = False  # any store or query
+        self._has_run_custom_disaster = False
         self.is_damaged = False  # set by `before_restore` if data was lost
         self._unseeded_results: Mapping[str, QueryResult] | None = None  # before the drill wrote data, if it writes any
         self._containers_before_restore = frozenset[str]()  # the ids of those that used a store when the restore began
@@ -78,7 +78,7 @@ class DataTracker:
         long_running = {name for name, each in services.items() if each.mode != "job" and not each.completed}
         stores = [each for each in self.baseline.stores if each.compares_files or each.policy == "query"]
         self._scanner = replace(self._scanner, stores=stores, services=long_running)
-        self._is_active = bool(stores or self._declared.data.queries)
+        self._has_data_to_check = bool(stores or self._declared.data.queries)
 
     def fork(self, expected_from: "DataTracker | None" = None) -> "DataTracker":
         """Return an independent tracker, so that an earlier backup can be restored after later ones were made.
@@ -98,7 +98,7 @@ class DataTracker:
         """Stop checking data, after a loss that no restore will follow."""
         self.baseline = DataBaseline()
         self._scanner = replace(self._scanner, stores=())
-        self._is_active = False
+        self._has_data_to_check = False
 
     def before_backup(self, roles: MachineRoles, backup_number: int, *, is_healthy: bool) -> None:
         """Add a marker file to each original, and record its files.
@@ -107,7 +107,7 @@ class DataTracker:
         """
         if is_healthy:
             commands.run_steps(self._declared, "change", roles, backup_number)
-        if not self._is_active:
+        if not self._has_data_to_check:
             return
         with _private_read_step():
             if is_healthy:
@@ -150,7 +150,7 @@ class DataTracker:
         with _private_read_step():
             self._scan(roles.cluster)
         self.after_backup()  # keep this last scan of the intact data too
-        self._is_damaged_by_steps = True
+        self._has_run_custom_disaster = True
         key_path = "disasters", drill.disaster_names.index(CustomName(name))
         commands.run_private_steps(self._declared, drill.custom_disasters[name], key_path, roles, _LAST_BACKUP_NUMBER)
 
@@ -161,18 +161,19 @@ class DataTracker:
     def before_restore(self, roles: MachineRoles) -> DataBaseline:
         """Return the baseline, marking what cannot prove a restore: surviving data, and trivial queries."""
         results: Mapping[str, QueryResult] = {}
-        if self._is_active:
+        if self._has_data_to_check:
             with _private_read_step():
                 self._scan(roles.cluster)
                 results = commands.run_queries(self._declared, roles.cluster, self.baseline.stores)
         scans = self._latest_scans.values()
         self._containers_before_restore = frozenset(id_ for scan in scans for id_ in scan.owner_ids)
-        old_names = {new: old for new, (old, _address) in roles.predecessors.items()}
+        old_name_by_new = {new: old for new, (old, _address) in roles.predecessors.items()}
         # Find each baseline query's current result. That needs only the data and the renamed machines' old names.
-        baseline = Baseline(Observation({}), former=old_names, data=self.baseline)
+        baseline = Baseline(Observation({}), former=old_name_by_new, data=self.baseline)
         current = {key: find_counterpart(key, results, baseline) for key in self.baseline.queries}
         expected = self.baseline.queries.items()
         changed_queries = [each for key, each in expected if current[key] and not matches_baseline(each, current[key])]
+        changed_queries = [each for each in changed_queries if not each.problem]  # a `problem` makes a baseline invalid
         survived: dict[str, tuple[str, ...]] = {}
         for store in self._scanner.stores:
             copies = self.baseline.original_copies(store)
@@ -181,7 +182,7 @@ class DataTracker:
                 survived[store.name] = tuple(each.machine for each in survivors)
         data = replace(self.baseline, survived=survived, lost_images=tuple(sorted(self.lost_images)))
         has_lost_files = any(map(data.destroyed_copies, data.stores))
-        self.is_damaged = has_lost_files or any(not each.problem for each in changed_queries)
+        self.is_damaged = has_lost_files or bool(changed_queries)
         queries = {
             key: replace(old, trivial=_is_trivial_query(key, current[key], data, self._unseeded_results))
             for key, old in data.queries.items()
@@ -191,25 +192,24 @@ class DataTracker:
     def _copy_survived(
         self, store: Store, original: NodeCopy, roles: MachineRoles, changed_queries: Collection[QueryResult]
     ) -> bool:
-        """Whether a copy is in place before the restore, because the disaster spared it or the lab put it back."""
+        """Whether a copy is in place before the restore, because the disaster spared it or the lab put it back.
+
+        Also keep the latest manifest of a spared or damaged copy, for the comparison after the restore.
+        """
         place = store.name, original.machine
-        new_names = {old: new for new, (old, _address) in roles.predecessors.items()}
-        machine = new_names.get(original.machine, original.machine)
+        new_name_by_old = {old: new for new, (old, _address) in roles.predecessors.items()}
+        machine = new_name_by_old.get(original.machine, original.machine)
         if store.is_anonymous and not self._is_same_volume(original):
             return False
         if machine in roles.replacement_names or place in self._wiped:
             return self._is_supplied_by_lab(store, original.machine, machine)
-        if self._is_damaged_by_steps:
+        if self._has_run_custom_disaster:
             scan = self._latest_scans[place]
-            # The disaster's steps caused every change since the scan before them, unless the file was already changing.
-            compared = self._compare_copy(replace(scan, tasks_created_at=math.inf))  # so that no task explains a change
+            # A file written after `tasks_created_at` normally counts as the application's work. Infinity turns that
+            # off, so that the disaster is blamed for every change, unless the file was already changing.
+            compared = self._compare_copy(replace(scan, tasks_created_at=math.inf))
             file_groups = compared.files.get(original.machine, ())
-            has_changed_query = any(
-                (each.covers(store) or store.name in each.candidates)
-                and (each.machine == original.machine or each.slot == ANY_SLOT)
-                for each in changed_queries
-                if not each.problem
-            )
+            has_changed_query = any(_may_read_copy(query, store, original.machine) for query in changed_queries)
             if has_changed_query or any(map(damage_kind, file_groups)):
                 if place in self._references:
                     self._references[place] = replace(self._references[place], after_damage=scan.manifest)
@@ -224,15 +224,16 @@ class DataTracker:
 
         def read(observation: Observation) -> DataState:
             task_ids = frozenset(task.id for each in (observation.services or {}).values() for task in each.running)
-            # While `discovery` reports a problem, no observation can pass (for up to a minute), so skip the slow read.
+            # While service discovery fails (for up to a minute), no observation can pass, so skip the slow read.
             if observation.discovery and task_ids in undamaged_cache:
                 return undamaged_cache[task_ids]
             state = self._read(cluster)
-            baseline = Baseline(observation, data=replace(self.baseline, survived={}))
+            baseline = Baseline(observation, data=replace(self.baseline, survived={}))  # check every copy
             now = replace(observation, data=state)
             results = [each for store in self._scanner.stores for each in compare_store(store, baseline, now)]
             results += compare_queries(None, baseline, now)
             undamaged_cache.clear()
+            # The checks yield only failures and `NotChecked` notes. Optional notes alone mean that there is no damage.
             if all(isinstance(each, NotChecked) and not each.required for each in results):
                 undamaged_cache[task_ids] = state
             return state
@@ -241,7 +242,7 @@ class DataTracker:
 
     def _read(self, cluster: Cluster) -> DataState:
         """Compare every copy with the originals, and run the queries. Raises LabBroken."""
-        if not self._is_active:
+        if not self._has_data_to_check:
             return DataState()
         with _private_read_step():
             self._scan(cluster)
@@ -275,10 +276,8 @@ class DataTracker:
             for (store, node), reference in self._references.items()
             if store == scan.copy.store and scan.manifest
         }
-        containers_never_restarted = scan.owner_ids & self._containers_before_restore
-        is_late = (
-            bool(containers_never_restarted) or summarize_manifest(scan.manifest).marker_created_at >= scan.started_at
-        )
+        has_unrestarted_task = bool(scan.owner_ids & self._containers_before_restore)
+        is_late = has_unrestarted_task or summarize_manifest(scan.manifest).marker_created_at >= scan.started_at
         return replace(scan.copy, files=files, late=scan.copy.late or is_late)
 
     def _find_originals(self, store: Store) -> list[_Place]:
@@ -297,13 +296,18 @@ class DataTracker:
             self._references[place] = replace(reference, later_scans=(*reference.later_scans, manifest))
 
     def _is_supplied_by_lab(self, store: Store, old_machine: str, new_machine: str) -> bool:
-        """Whether the lab put a destroyed copy back itself, as a backup destination (`keep`) or by provisioning."""
+        """Whether the lab itself put a destroyed copy back: as a backup destination, or intact by provisioning."""
         groups = self._compare_copy(self._latest_scans[store.name, new_machine]).files.get(old_machine, ())
         drill = self._declared.drill.drill
         is_checked_bind = store.kind == "bind" and store.is_listed and not store.unsupported
-        is_in_keep = any(PurePosixPath(store.path).is_relative_to(path) for path in drill.keep)
+        is_in_keep = any(PurePosixPath(store.path).is_relative_to(path) for path in drill.keep)  # paths of backups
         is_backup_destination = is_in_keep and not drill.strict and not is_checked_bind
         return is_backup_destination or (count_files(groups) > 0 and not any(map(damage_kind, groups)))
+
+
+def _may_read_copy(query: QueryResult, store: Store, machine: str) -> bool:
+    may_read_store = query.covers(store) or store.name in query.candidates
+    return may_read_store and (query.machine == machine or query.slot == ANY_SLOT)
 
 
 def _is_trivial_query(
@@ -311,13 +315,11 @@ def _is_trivial_query(
 ) -> bool:
     """Whether a query proves nothing, because it prints the same when its data is destroyed or not yet seeded."""
     original = data.queries[key]
-    stores = [each for each in data.stores if original.covers(each) or each.name in original.candidates]
-    machines = (copy.machine for store in stores for copy in data.destroyed_copies(store))
-    is_destroyed = any(original.slot == ANY_SLOT or each == original.machine for each in machines)
+    destroyed = [(store, copy.machine) for store in data.stores for copy in data.destroyed_copies(store)]
     if before_restore and before_restore.status == 0:
         if not matches_baseline(original, before_restore):
-            return False
-        if is_destroyed:
+            return False  # the disaster changed the output
+        if any(_may_read_copy(original, store, machine) for store, machine in destroyed):
             return True
     # The disaster gave no evidence either way, so compare with the output before the drill wrote any data.
     baseline = Baseline(Observation({}), data=data)

@@ -28,6 +28,7 @@ from swarmdrill._internal.judge.images import check_registry
 from swarmdrill._internal.judge.observation import STABLE_SECONDS, Baseline, Observation
 from swarmdrill._internal.judge.queries import QUERY_SETTLE_SECONDS
 from swarmdrill._internal.judge.recording import Checkpoint
+from swarmdrill._internal.observe.observer import Observer
 from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS, wait_for_recovery
 from swarmdrill._internal.pipeline.backups.transfer import TakenBackup
 from swarmdrill._internal.pipeline.context import Deployment, DrillRequest, Journal
@@ -52,14 +53,14 @@ from swarmdrill._internal.pipeline.settle_wait import wait_until_settled
 
 _SWARM_CHECKS = (*RUNNING_CHECKS, check_registry, checks.check_secrets, checks.check_identities)
 _CONTENT_CHECKS = tuple(map(checks.check_id, (checks.check_objects, check_data)))
-# Each tuple starts with the disaster that leaves the most to restore. None stands for a custom disaster.
+# In order of preference: the disaster that leaves the most to restore comes first. None stands for a custom disaster.
 _DATA_LOSSES = (Disaster.VOLUMES_LOST, Disaster.WORKER_LOST, None)
 _STATE_LOSSES = (
     *(Disaster.STACK_REMOVED, Disaster.ALL_MANAGERS_LOST, Disaster.SWARM_LEFT),
     *(Disaster.SECRETS_REMOVED, Disaster.NEW_MACHINES),
 )
 _MINOR_LOSSES = (Disaster.REGISTRY_LOST, Disaster.BAD_UPDATE, Disaster.QUORUM_LOST, Disaster.ONE_MANAGER_LOST)
-_Generations = Mapping[Generation, SwarmContents]
+_Generations = Mapping[Generation, SwarmContents]  # a `restore_point` has the swarm's objects, and `data` its data
 _Expectations = Mapping[Generation, tuple[Baseline, DataTracker]]
 
 
@@ -78,7 +79,7 @@ def choose_disaster(request: DrillRequest) -> DisasterName:
 class RestoreRunner:
     """Runs the restores of one fault drill. `assumptions` lists what the lab supplied for the first restore.
 
-    `operator` makes the repairs that a person would, such as starting stopped engines and services.
+    `destinations` hold the backup files. `operator` makes the repairs that a person would, such as starting engines.
     """
 
     def __init__(
@@ -101,33 +102,35 @@ class RestoreRunner:
         """
         context = self._context
         self._destinations.put_back(files)
-        damaged_data = self._cause_disaster(generations["live"])
+        damaged_tracker = self._cause_disaster(generations["live"])
         with trace.phase("copy the backup back to the nodes"):
             # Pass the saved files as the journal's last backup. Its times are not used.
             live_state = generations["live"].restore_point.state
             backup = TakenBackup(live_state, started_at=0, ended_at=0, machine_backups=files.keep)
-            restore_context = replace(context, journal=Journal(backups=[backup]), data_tracker=damaged_data)
+            restore_context = replace(context, journal=Journal(backups=[backup]), data_tracker=damaged_tracker)
             assumptions = prepare_machines_for_restore(restore_context)
         if self.assumptions is None:
             self.assumptions = assumptions
         wait_until_settled(context.cluster, self._deployment.baseline)
-        expected = self._build_expectations(generations, damaged_data)
+        expected = self._build_expectations(generations, damaged_tracker)
         first_step_index = len(context.step_runner.runs)
-        began = time.time()
+        started_at = time.time()
         steps = self._run_steps()
         self._operator.restart_stopped_services(stopped_services)  # those that Swarm may not restart by itself
-        return self._add_lab_failures(self._observe(steps, began, expected, accepted), accepted, first_step_index)
+        restore = self._observe_restored_swarm(steps, started_at, expected, accepted)
+        return self._add_lab_failures(restore, accepted, first_step_index)
 
     def restore_in_place(self, generations: _Generations) -> RestoreObservation:
         """Restore on the running swarm, whose contents are the `live` generation, and watch what is stopped."""
         expected = self._build_expectations(generations, generations["live"].data)
         first_step_index = len(self._context.step_runner.runs)
-        began = time.time()
+        started_at = time.time()
         with watching(self._deployment, self._destinations) as activity:
             steps = self._run_steps()
         # A failed restore must change nothing.
         accepted = LIVE_GENERATION_ONLY if steps.failures else ANY_BACKUP_GENERATIONS
-        restore = replace(self._observe(steps, began, expected, accepted), stopped=activity.describe_stops())
+        restore = self._observe_restored_swarm(steps, started_at, expected, accepted)
+        restore = replace(restore, stopped=activity.describe_stops())
         return self._add_lab_failures(restore, accepted, first_step_index)
 
     def recover(self, files: SavedFiles, generations: _Generations) -> bool:
@@ -139,57 +142,61 @@ class RestoreRunner:
                 restore = self.restore_after_disaster(files, generations, ANY_BACKUP_GENERATIONS)
             else:
                 expected = self._build_expectations(generations, generations["live"].data)
-                began = time.time()
-                restore = self._observe(self._run_steps(), began, expected, ANY_BACKUP_GENERATIONS)
+                started_at = time.time()
+                restore = self._observe_restored_swarm(self._run_steps(), started_at, expected, ANY_BACKUP_GENERATIONS)
+        # Ignore failed steps: only the state of the swarm matters for the next test.
         return not assess_restore(replace(restore, steps=StepResults()), ANY_BACKUP_GENERATIONS).problems
 
     def _cause_disaster(self, live: SwarmContents) -> DataTracker:
         """Cause the disaster, and return a tracker that knows which data it destroyed."""
         context = self._context
-        damaged_data = live.data.fork()
+        damaged_tracker = live.data.fork()
         earlier_renames = context.roles.predecessors
         if current_leader(context.cluster):  # replacing machines needs no leader
             context.refresh_roles()
         registry = servers.registry_of(context.drill, context.roles.client)
         stack_names = tuple(context.request.stacks)
-        target = DisasterTarget(context.roles, stack_names, live.restore_point.state, damaged_data, registry)
+        target = DisasterTarget(context.roles, stack_names, live.restore_point.state, damaged_tracker, registry)
         roles = cause_disaster(self._disaster, target)
         # Machines that were renamed by an earlier disaster keep their new names.
         context.assign_roles(replace(roles, predecessors=earlier_renames or roles.predecessors))
-        return damaged_data
+        return damaged_tracker
 
-    def _build_expectations(self, generations: _Generations, damaged_data: DataTracker) -> _Expectations:
+    def _build_expectations(self, generations: _Generations, damaged_tracker: DataTracker) -> _Expectations:
         """Return each generation's baseline and data tracker. Generations with the same restore point share both."""
         context = self._context
-        by_point: dict[int, tuple[Baseline, DataTracker]] = {}
+        by_point_id: dict[int, tuple[Baseline, DataTracker]] = {}
         for contents in generations.values():
             point = contents.restore_point
-            if id(point) not in by_point:
-                tracker = damaged_data.fork(expected_from=contents.data)
+            if id(point) not in by_point_id:
+                tracker = damaged_tracker.fork(expected_from=contents.data)
                 same_ids = context.requires_same_ids
                 baseline = build_restore_baseline(point, self._deployment.baseline, context.roles, same_ids=same_ids)
                 baseline = replace(baseline, data=tracker.before_restore(context.roles))
-                by_point[id(point)] = (baseline, tracker)
-        return {name: by_point[id(contents.restore_point)] for name, contents in generations.items()}
+                by_point_id[id(point)] = (baseline, tracker)
+        return {name: by_point_id[id(contents.restore_point)] for name, contents in generations.items()}
+
+    def _create_observer_without_data(self, since: float) -> Observer:
+        return replace(create_quick_observer(self._deployment, since), read_data=lambda _: DataState())
 
     def _run_steps(self) -> StepResults:
         with trace.phase("restore"):
             return summarize_steps(self._context.procedure.restore(self._context.roles))
 
-    def _observe(
-        self, steps: StepResults, began: float, expected: _Expectations, accepted: Collection[Generation]
+    def _observe_restored_swarm(
+        self, steps: StepResults, started_at: float, expected: _Expectations, accepted: Collection[Generation]
     ) -> RestoreObservation:
         stable_seconds = max(self._context.drill.judge.stable_for or 0, STABLE_SECONDS)
         live_baseline, _tracker = expected["live"]
         baseline = replace(live_baseline, stable_seconds=stable_seconds)
-        observer = replace(create_quick_observer(self._deployment, began), read_data=lambda _: DataState())
+        observer = self._create_observer_without_data(started_at)
         with trace.phase("check the restored swarm"):
             # A failed step has decided the result. The swarm is then observed only for the evidence.
             seconds = 2 * stable_seconds if steps.failures else RECOVERY_SECONDS + stable_seconds
-            swarm = wait_for_recovery(message("restore"), observer, baseline, _SWARM_CHECKS, seconds=seconds)
-            if swarm.assess().problems:
-                return RestoreObservation(steps, swarm)
-            return RestoreObservation(steps, swarm, self._compare_contents(swarm.observation, expected, accepted))
+            health = wait_for_recovery(message("restore"), observer, baseline, _SWARM_CHECKS, seconds=seconds)
+            if health.assess().problems:  # only a healthy swarm's contents are compared with the generations
+                return RestoreObservation(steps, health)
+            return RestoreObservation(steps, health, self._compare_contents(health.observation, expected, accepted))
 
     def _compare_contents(
         self, first_observation: Observation, expected: _Expectations, accepted: Collection[Generation]
@@ -197,14 +204,14 @@ class RestoreRunner:
         """Compare objects and data with each generation. Retry until an accepted one matches: databases load slowly."""
         cluster = self._context.cluster
         contents: dict[Generation, Checkpoint] = {}
-        observer = replace(create_quick_observer(self._deployment, time.time()), read_data=lambda _: DataState())
+        observer = self._create_observer_without_data(time.time())
         unused_observations = iter([first_observation])  # saves the first poll from observing again
-        accepted_first = [name for name in dict.fromkeys([*accepted, *expected]) if name in expected]
+        names_accepted_first = [name for name in dict.fromkeys([*accepted, *expected]) if name in expected]
 
         def poll() -> Answer[None]:
             observation = next(unused_observations, None) or observer.add_details(observer.observe_basics())
             contents.clear()
-            for name in accepted_first:
+            for name in names_accepted_first:
                 baseline, tracker = expected[name]
                 with_data = replace(observation, data=tracker.create_reader(cluster)(observation))
                 contents[name] = Checkpoint(message("restore"), baseline, with_data, _CONTENT_CHECKS)

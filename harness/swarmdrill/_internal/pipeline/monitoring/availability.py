@@ -4,7 +4,7 @@ An *outage* of a probe is a period in which no node answers it. Service is *degr
 the baseline, which includes outages. A *management outage* is a period in which no manager names a leader.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 from swarmdrill._internal.pipeline.monitoring.monitor import NODE_SEPARATOR, Sample, Samples, find_outages
 from swarmdrill._internal.pipeline.monitoring.probe_counts import combine_samples
@@ -23,20 +23,22 @@ def samples_of(samples: Samples, probe: str) -> Samples:
 def service_outages(samples: Samples, probe: str, since: float, until: float) -> list[Period]:
     """Return the periods in which every node failed the probe or kept its requests waiting."""
     probe_samples = samples_of(samples, probe)
-    combined = combine_samples(probe_samples, required_responses={probe: 1})
+    combined = combine_samples(probe_samples, required_responses={probe: 1})  # passes if any one node answers
     periods = find_outages(combined, since, min(until, combined[-1].at)) if combined else []
     all_samples = (sample for series in probe_samples.values() for sample in series)
-    passed = (each for each in all_samples if each.passed and since <= each.at < until)
-    # Add the stalls: a request was outstanding, and no node answered for longer than the resolution.
-    requests = ((each.at + each.delay_seconds, each.duration_seconds) for each in passed)  # (sent at, seconds)
-    responses = sorted((sent_at + seconds, sent_at) for sent_at, seconds in requests)  # in order of arrival
+    passed = [each for each in all_samples if each.passed and since <= each.at < until]
+    return merge_periods([*periods, *_find_stalls(passed, since)])
+
+
+def _find_stalls(passed_samples: Iterable[Sample], since: float) -> Iterator[Period]:
+    """Yield the periods in which a request was outstanding and no node answered for longer than the resolution."""
+    requests = ((each.at + each.delay_seconds, each.duration_seconds) for each in passed_samples)  # (sent at, seconds)
     last_response_at = since
-    for received_at, sent_at in responses:
+    for received_at, sent_at in sorted((sent_at + seconds, sent_at) for sent_at, seconds in requests):
         waiting_since = max(sent_at, last_response_at)
         if received_at - waiting_since > RESOLUTION_SECONDS:
-            periods.append((waiting_since, received_at))
+            yield waiting_since, received_at
         last_response_at = received_at
-    return merge_periods(periods)
 
 
 def merge_periods(periods: Iterable[Period]) -> list[Period]:

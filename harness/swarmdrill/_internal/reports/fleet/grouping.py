@@ -25,17 +25,15 @@ class WorkUnit:
     indices_by_shape: dict[str, list[int]] = field(default_factory=lambda: defaultdict(list))
 
     def seconds_with(self, estimate: ScenarioEstimate, boot_seconds: float) -> float:
-        """Return the unit's duration in seconds with one more scenario added."""
+        """Return the unit's duration with one more scenario, which costs a boot if its shape is new to the unit."""
         return self.seconds + estimate.seconds + (0 if estimate.shape in self.indices_by_shape else boot_seconds)
 
 
 def group_into_units(estimates: Sequence[ScenarioEstimate], workers: int, boot_seconds: float) -> list[list[int]]:
     """Group the indices of `estimates` into units, in the order in which the workers should start them.
 
-    Units with custom lab shapes come first, then one unit per scenario of the default shape, each group longest first.
-    There are as few custom units as possible. A unit takes at most `MAX_UNIT_SHARE` of a worker's share of the time, or
-    the longest scenario plus `boot_seconds` if that is more. Several shapes share a unit if they fit, because a worker
-    boots a default lab after its unit anyway.
+    Custom lab shapes come first, in as few units as possible. Several shapes may share a unit, because a worker boots a
+    default lab after its unit anyway. Then each scenario of the default shape is a unit. Both groups are longest first.
     """
     default_shaped = [index for index, each in enumerate(estimates) if not each.shape]
     custom_shaped = [index for index, each in enumerate(estimates) if each.shape]
@@ -43,19 +41,19 @@ def group_into_units(estimates: Sequence[ScenarioEstimate], workers: int, boot_s
     for index in custom_shaped:
         seconds_by_shape[estimates[index].shape] += estimates[index].seconds
     seconds = [each.seconds for each in estimates]
-    share_limit = MAX_UNIT_SHARE * sum(seconds) / max(workers, 1)
-    limit = max(share_limit, max(seconds, default=0) + boot_seconds)
+    worker_share_limit = MAX_UNIT_SHARE * sum(seconds) / max(workers, 1)
+    unit_limit = max(worker_share_limit, max(seconds, default=0) + boot_seconds)  # the longest scenario must still fit
     units: list[WorkUnit] = []
     # Place the shapes with the most work first, and within a shape the longest scenarios.
     custom_shaped.sort(key=lambda i: (-seconds_by_shape[estimates[i].shape], estimates[i].shape, -estimates[i].seconds))
     for index in custom_shaped:
         estimate = estimates[index]
-        fitting = [unit for unit in units if unit.seconds_with(estimate, boot_seconds) <= limit]
-        if not fitting:
-            fitting = [WorkUnit()]
-            units += fitting
+        units_with_room = [unit for unit in units if unit.seconds_with(estimate, boot_seconds) <= unit_limit]
+        if not units_with_room:
+            units_with_room = [WorkUnit()]
+            units += units_with_room
         # Prefer a unit that already boots this shape.
-        unit = next((unit for unit in fitting if estimate.shape in unit.indices_by_shape), fitting[0])
+        unit = next((unit for unit in units_with_room if estimate.shape in unit.indices_by_shape), units_with_room[0])
         unit.seconds = unit.seconds_with(estimate, boot_seconds)
         unit.indices_by_shape[estimate.shape].append(index)
     units.sort(key=lambda unit: -unit.seconds)

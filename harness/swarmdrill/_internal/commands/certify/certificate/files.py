@@ -34,9 +34,8 @@ def remove(directory: Path) -> None:
 
     Raises UsageProblem if one of its files was not written by swarmdrill.
     """
-    owned_files.remove_documents(
-        directory, (CERTIFICATE_FILE, ENVELOPE_FILE, PAGE_FILE, BADGE_FILE, recording.OBSERVATIONS_FILE)
-    )
+    names = (CERTIFICATE_FILE, ENVELOPE_FILE, PAGE_FILE, BADGE_FILE, recording.OBSERVATIONS_FILE)
+    owned_files.remove_documents(directory, names)
 
 
 def ensure_signing_key(key_path: str | Path | None, state_dir: Path) -> Path:
@@ -95,7 +94,7 @@ def read_certificate_history(
         except ValidationError as invalid:
             why = describe_validation_error(invalid)
             problems.append(message("{file} is not a certificate: {problem}", file=path, problem=why))
-        else:
+        else:  # the envelope holds the certificate and the signed digest of each of its files
             digests.add(statement.digests.get(CERTIFICATE_FILE, ""))
             if json_digest is not None and json_digest != statement.digests.get(CERTIFICATE_FILE):
                 problems.append(message("{file} does not match its signature", file=json_file))
@@ -107,7 +106,7 @@ def read_certificate_history(
 
 
 def find_chain_gaps(certificates: Sequence[Certificate], digests: Collection[str]) -> Iterator[Message]:
-    """Report each certificate that is missing between two others. Each one holds its predecessor's digest.
+    """Report each certificate that is missing between two others. `previous` holds a predecessor's digest.
 
     `certificates` are those of one key, oldest first; older ones may have been pruned. `digests` has the SHA-256 of
     every stored certificate, whoever signed it.
@@ -159,18 +158,18 @@ def find_removed_disasters(
 
 
 def _read_newest_first(directories: Iterable[Path]) -> Iterator[Certificate]:
-    """Yield the certificates of the histories, skipping invalid files."""
     paths = [path for each in directories for path in _history_files(each)]
     paths.sort(key=lambda path: path.name, reverse=True)
     for path in paths:
-        with suppress(ValidationError):
+        with suppress(ValidationError):  # skip invalid files
             yield CERTIFICATE_ADAPTER.validate_json(path.read_bytes())
 
 
 def find_last_passes(certificates: Sequence[Certificate]) -> Mapping[str, Certificate | None]:
     """Return each drill's newest passing certificate, or None, by name. `certificates` are sorted oldest first.
 
-    A pass counts only if it covers every disaster of its drill, and every disaster of the previous complete pass.
+    A pass counts only if it skipped (`left_out`) no disaster or fault, and covers the disasters of the last pass that
+    skipped no disaster. So the first pass after a disaster is removed from the drill file does not count.
     """
     newest_pass: dict[str, Certificate | None] = {}
     required_disasters: dict[str, set[DisasterName]] = {}
@@ -184,7 +183,7 @@ def find_last_passes(certificates: Sequence[Certificate]) -> Mapping[str, Certif
         # A certificate that is dated in the future would satisfy any --max-age.
         if is_complete and disasters and age(certificate) > timedelta(0):
             newest_pass[certificate.name] = certificate
-        if not certificate.left_out:  # it ran all disasters in its drill file, so later passes must cover them
+        if not certificate.left_out:
             required_disasters[certificate.name] = disasters
     return newest_pass
 
