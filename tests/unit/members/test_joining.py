@@ -41,8 +41,9 @@ def check_join(*answers: CannedReply) -> tuple[bool, str]:
     log = "raft.node: 5d8f is starting a new election at term 3"
 
     def read_log(command: str) -> CommandResult:
-        """Report an empty dockerd log to `wc -c`, so that `log` counts as new lines when it is read later."""
-        return CommandResult(exit_status=0, stdout="0" if command.endswith("wc -c") else log, stderr="", duration=0.0)
+        """The check notes the size of dockerd's log, and later reads what was added. Size 0 makes all of `log` new."""
+        asks_for_size = command.endswith("wc -c")
+        return CommandResult(exit_status=0, stdout="0" if asks_for_size else log, stderr="", duration=0.0)
 
     manager = machine("manager2", engine, run=read_log)
     return joining.swarm_works_with(cluster(manager, clock=Clock(1)), manager, new_manager=machine("manager3"))
@@ -52,7 +53,10 @@ LEADER = ("manager2", "Leader")
 
 
 def test_join_fails_if_quorum_is_lost_after_the_newcomer_was_reachable() -> None:
-    """A real leader lasted 13 s after such a join: docs/results/20261217T203510Z-docker-26.1.5-f3b262.json."""
+    """The first node list looks healthy, so the check must keep watching.
+
+    A real leader lasted 13 s after such a join: docs/results/20261217T203510Z-docker-26.1.5-f3b262.json.
+    """
     is_working, evidence = check_join(node_list(LEADER, ("manager3", "Reachable")), DEADLINE_EXCEEDED, NO_LEADER)
     assert not is_working
     assert "won 0" in evidence  # the number of elections that manager2 won

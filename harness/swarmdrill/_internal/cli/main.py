@@ -124,7 +124,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
 def run_and_record_attempt(argv: Sequence[str], command: Callable[[Sequence[str]], int]) -> int:
     """Run `command(argv)` and return its exit status. For a shardable command, record its start and end (an attempt).
 
-    Even a shard that rejects its options leaves this record, so that `merge` ignores its older results.
+    A shard is one CI job's part of a run. Even one with invalid options must leave this record, so that `merge` ignores
+    its older results. The options are therefore read leniently here, before the real parser sees them.
     """
     with translating_argparse():
         parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
@@ -209,7 +210,7 @@ def _run(argv: list[str]) -> int:
     """Parse the arguments, read the settings, prepare the state directory and run the subcommand."""
     words = [] if argv[:1] == ["--completion"] else argv  # in `--completion bash`, "bash" is not a subcommand
     name = next((word for word in words if not word.startswith("-")), "")
-    subcommand = SUBCOMMANDS.get(name)
+    subcommand = SUBCOMMANDS.get(name)  # None also if no command is given, as in `swarmdrill --help`
     if name and not subcommand:
         choices = [known for known, each in SUBCOMMANDS.items() if each.help]
         error = message(
@@ -218,7 +219,7 @@ def _run(argv: list[str]) -> int:
             there=choices,
         )
         raise UsageProblem(error)
-    if subcommand and not subcommand.is_read_only and os.name == "nt":  # these cannot be imported on Windows
+    if subcommand and not subcommand.is_read_only and os.name == "nt":  # its module cannot load on Windows
         from swarmdrill._internal.host import support  # noqa: PLC0415
 
         support.require_supported_host(provider="docker")

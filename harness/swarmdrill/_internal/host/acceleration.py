@@ -58,10 +58,8 @@ def detect_acceleration() -> Acceleration:
 
 
 def probe_acceleration(kernel: Path | None = None) -> Acceleration:
-    """Test whether KVM works, by booting the Linux image `kernel` if one is given (up to 20 s).
-
-    The device node is no proof: in a sandbox, /dev/kvm can exist and respond, yet hang every ordinary kernel.
-    """
+    """Test whether KVM works, by booting the Linux image `kernel` if one is given (up to 20 s)."""
+    # The device node is no proof: in a sandbox, /dev/kvm can exist and respond, yet hang every ordinary kernel.
     if not KVM_DEVICE.exists():
         return emulated_acceleration(message("no {device}", device=KVM_DEVICE))
     flag = next((each for each in ("vmx", "svm") if each in _cpu_flags()), None)  # Intel's or AMD's virtualization

@@ -34,12 +34,9 @@ def pin_path() -> Path:
 
 
 def client_path() -> str:
-    """Return the pinned client, else the first in PATH, else the bare name `docker`.
-
-    The link's target is returned, because a client that is itself a link may check the name it was called by.
-    """
+    """Return the pinned client, else the first in PATH, else the bare name `docker`."""
     if os.access(pin_path(), os.X_OK):
-        return str(pin_path().readlink())
+        return str(pin_path().readlink())  # not the link, because a client may check the name that it was called by
     return tools.find_program(PROGRAM) or PROGRAM
 
 
@@ -69,7 +66,6 @@ def check_any_client() -> ToolStatus:
 
 
 def check_pinned_client() -> ToolStatus:
-    """Check that setup pinned a client and that it still works."""
     if not os.access(pin_path(), os.X_OK):
         return ToolStatus(problem=message("no client selected"))
     status = tools.check_program(str(pin_path().readlink()), minimum=MINIMUM_VERSION)

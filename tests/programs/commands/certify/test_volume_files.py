@@ -2,6 +2,7 @@
 
 A scan lists a volume's files with their checksums (a manifest). `compare` matches a scan after the restore against
 earlier ones. Files that were modified after the tasks were created may be the application's own writes.
+The marker is a file that the drill adds before each backup. Its content shows which backup was restored.
 """
 
 import subprocess
@@ -41,8 +42,9 @@ def volume(tmp_path, monkeypatch):
 
     path = str(tmp_path / "volume")
     monkeypatch.setattr(nodes, "CHECKSUM_CACHE", str(tmp_path / "cache"))
-    # Files with the text "planted" (one has a name that is not UTF-8), an empty directory, and a link that leads out.
-    run(r"mkdir dir ../outside; echo planted | tee planted log a.tmp $'\xff\n#' ../outside/file; ln -s ../outside link")
+    run("mkdir dir ../outside; ln -s ../outside link")  # an empty directory, and a link that leads out of the volume
+    # Every file has the text "planted". The fourth has a name that is not UTF-8 and contains a line break.
+    run(r"echo planted | tee planted log a.tmp $'\xff\n#' ../outside/file")
     return SimpleNamespace(scan=scan, run=run)
 
 
@@ -81,7 +83,16 @@ def volume(tmp_path, monkeypatch):
     ],
 )
 def test_damage_is_told_apart_from_the_applications_own_writes(volume, restore, application, cause):
-    """`restore` changes the volume before its tasks are created, and `application` afterwards; `:` does nothing."""
+    """`restore` changes the volume before its tasks are created, and `application` afterwards; `:` does nothing.
+
+    `cause` is the expected finding. What a file may do depends on how it behaved around the backup:
+
+        planted    constant: the application may append to it, but the restore may not change it
+        log        small and growing: its content may differ, but it may not vanish or be emptied
+        ledger     large and growing: it may not shrink either
+        compacted  has shrunk before, so it may shrink again
+        a.tmp      ignored
+    """
     volume.run("truncate -s 20K ledger compacted")
     # Scan before each of the two backups. Then the application appends to two files and shrinks a third.
     before_first_backup = volume.scan(marker="first")
@@ -96,6 +107,7 @@ def test_damage_is_told_apart_from_the_applications_own_writes(volume, restore, 
     volume.run(f"sleep 0.02; {application}")  # file times lag by up to a clock tick
 
     file_groups = compare(reference, volume.scan(), tasks_created_at)
+    # Wrap the comparison in an observation of one volume, "v", on one node, as `check_data` expects.
     copy = NodeCopy(store="v", machine="node", services=("db",), files={"node": file_groups})
     observation = Observation(hosts={}, data=DataState((copy,)))
     store = Store("volume", name="v", path="", policy="files")
@@ -107,6 +119,7 @@ def test_damage_is_told_apart_from_the_applications_own_writes(volume, restore, 
 
 
 def test_growing_file_restored_from_the_previous_backup_counts_as_truncated(volume):
+    """The file grows from scan to scan, and is then restored with the size that it had before the first backup."""
     scans = []
     for size in ("10K", "20K", "30K", "10K"):
         volume.run(f"truncate -s {size} ledger")
@@ -141,7 +154,10 @@ def test_marking_and_wiping_follow_no_link(volume, tmp_path):
     ],
 )
 def test_rotated_files_are_told_apart_from_lost_ones(volume, application, replaced, lost):
-    """A file counts as `replaced` if the application rewrote it, or rotated it to a name with another number."""
+    """A file counts as `replaced` if the application rewrote it, or rotated it to a name with another number.
+
+    Vanished files count as rotated only if at least as many appeared whose paths are the same except for numbers.
+    """
     volume.run("echo 1 | tee aof.1.base aof.1.incr manifest photo1 photo2")
     before_backup = volume.scan()
     tasks_created_at = time.time()
@@ -153,6 +169,7 @@ def test_rotated_files_are_told_apart_from_lost_ones(volume, application, replac
 
 
 def test_disasters_writes_are_not_attributed_to_the_application(volume):
+    """The file is newer than the tasks, like an application's write, but is still as the disaster left it."""
     before_backup = volume.scan()
     tasks_created_at = time.time()
     volume.run("sleep 0.02; echo encrypted > planted")

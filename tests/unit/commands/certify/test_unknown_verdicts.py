@@ -1,4 +1,8 @@
-"""The verdict of `certify` is unknown, and says why, if the lab or a Docker bug may have caused the failure."""
+"""The verdict of `certify` is unknown, and says why, if the lab or a Docker bug may have caused the failure.
+
+A finding (`Reason`) is something wrong with the swarm, and its `Cause` is its type. The `unknown_causes` explain why
+the findings cannot be blamed on the user's backup procedure.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -20,7 +24,7 @@ from swarmdrill._internal.pipeline.execution.steps import CommandExit, StepRun
 from swarmdrill._internal.pipeline.outcome import Costs, DrillOutcome
 from swarmdrill._internal.pipeline.request.drill_file import Disaster, Step, Targets
 
-# The machine's clock, which is far behind the host's.
+# The machine's clock, which is far behind the host's. A log line's age must be measured by this clock.
 MACHINE_TIME = 1000
 
 
@@ -71,7 +75,7 @@ class OneMachine:
 
 
 def make_context(machine: OneMachine, *causes: Cause, runs: tuple[StepRun, ...] = ()) -> Any:
-    """Return a fake drill context with one finding for each cause. `runs` are the executed steps."""
+    """Return a fake drill context with one finding for each cause. `runs` are the procedure's executed steps."""
     client = OneMachine("client")
     return SimpleNamespace(
         cluster=machine,
@@ -137,7 +141,14 @@ def test_possible_lab_or_docker_fault_makes_a_bad_verdict_unknown(machine: OneMa
 def test_verdict_stands_if_neither_lab_nor_docker_explains_it(
     machine: OneMachine, cause: Cause, verdict: DrillVerdict
 ) -> None:
-    """`DOES_NOT` is the verdict 'does not restore'."""
+    """`DOES_NOT` is the verdict 'does not restore'. The cases, in order:
+
+    1. The engine was shut down properly, so it did not crash.
+    2. The Docker bug was logged too long ago to be the cause.
+    3. A leftover network interface cannot explain a missing leader.
+    4. A new, empty swarm proves that the restore failed, whatever is wrong with the lab.
+    5. A hot copy (taken while Docker ran) is only a warning, so there is no failure to explain.
+    """
     assert build_outcome(machine, cause).verdict is verdict
 
 
@@ -150,17 +161,22 @@ def make_step_runs(phase: str, *, cut_off: bool = False) -> tuple[StepRun, ...]:
 @pytest.mark.parametrize(
     ("runs", "problem", "leader", "in_disaster"),
     [
-        (make_step_runs("prepare"), ConditionNotMet, "", False),
-        (make_step_runs("backup"), ConditionNotMet, "manager1", False),
-        (make_step_runs("backup"), LabBroken, "", False),
-        (make_step_runs("backup"), ConditionNotMet, "", True),
+        pytest.param(make_step_runs("prepare"), ConditionNotMet, "", False, id="before any backup"),
+        pytest.param(make_step_runs("backup"), ConditionNotMet, "manager1", False, id="with a leader"),
+        pytest.param(make_step_runs("backup"), LabBroken, "", False, id="lab failure"),
+        pytest.param(make_step_runs("backup"), ConditionNotMet, "", True, id="in the disaster"),
     ],
-    ids=["before any backup", "with a leader", "lab failure", "in the disaster"],
 )
 def test_aborted_drill_is_blamed_on_the_lab(
     monkeypatch: pytest.MonkeyPatch, runs: tuple[StepRun, ...], problem: type[LabBroken], leader: str, in_disaster: bool
 ) -> None:
-    """The procedure is blamed only for a timeout after a backup step that left no leader. Each case lacks one part."""
+    """The procedure is blamed for a missing leader only if four conditions hold. Each case breaks one of them:
+
+    1. One of its steps has run, other than preparation.
+    2. There is no leader.
+    3. The error is a timeout (`ConditionNotMet`), not a lab failure.
+    4. The drill was not in the middle of causing its disaster.
+    """
     monkeypatch.setattr(run, "current_leader", lambda _: leader)
     context = make_context(OneMachine(), runs=runs)
     run._record_abort(context, problem(message("timed out")), during_disaster=in_disaster)

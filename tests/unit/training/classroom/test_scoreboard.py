@@ -1,4 +1,8 @@
-"""A class's scoreboard of attempts at challenges: its cells, its CSV export, and the journal that it is read from."""
+"""A class's scoreboard of attempts at challenges: its cells, its CSV export, and the journal that it is read from.
+
+A challenge is a broken swarm to repair. Each trainee has a seat, with a lab and a journal of events. The `class_roster`
+fixture is a class whose first two seats are trainee01 and trainee02.
+"""
 
 import unicodedata
 
@@ -17,7 +21,8 @@ from swarmdrill._internal.training.classroom.scores import ScoreEntry, TraineeAt
 def _attempts(*events_per_attempt: str) -> list[TraineeAttempt]:
     """Return one trainee's attempts at the challenge "lost". Each argument has one attempt's space-separated events.
 
-    Attempts start every 1000 s, take 20 s to set up, and then log an event per minute. Now is 5000.
+    Attempts are created every 1000 s, log "started" 20 s later, and then log one event per minute. The current time is
+    5000 s, so a first attempt that is still in progress has run for 4980 s, or 83:00.
     """
     journal = []
     for number, events in enumerate(events_per_attempt):
@@ -37,7 +42,10 @@ def _attempts(*events_per_attempt: str) -> list[TraineeAttempt]:
     ],
 )
 def test_cell_shows_state_time_and_hints(events_per_attempt: list[str], cell: str, solved_count: int) -> None:
-    """Each "?" is one hint. "shown" means that the trainee used `challenge solve`."""
+    """A cell has the state, the minutes and seconds since the start, and one "?" per hint.
+
+    "shown" means that the trainee gave up and had the solution shown, with `challenge solve`.
+    """
     attempts = _attempts(*events_per_attempt)
     lines = scoreboard.render_table(["trainee01", "trainee02"], attempts, "en", width=100).splitlines()
     _header, first_seat, second_seat, total, *_ = lines
@@ -47,6 +55,7 @@ def test_cell_shows_state_time_and_hints(events_per_attempt: list[str], cell: st
 
 
 def test_the_csv_has_every_attempt() -> None:
+    """The columns are the trainee, challenge, start, state, seconds and hints. "left" means abandoned."""
     assert scoreboard.as_csv(_attempts("hint", "solved")).splitlines()[1:] == [
         "trainee01,lost,1970-01-01T00:00:20+00:00,left,,1",
         "trainee01,lost,1970-01-01T00:17:00+00:00,solved,60,0",
@@ -86,5 +95,6 @@ def test_invalid_journal_is_named_in_the_error(class_roster: ClassRoster) -> Non
 
 
 def test_the_fault_of_a_game_day_is_not_revealed(class_roster: ClassRoster) -> None:
+    """A game day is a challenge whose name is `hidden`, because the name would give its fault away."""
     scores.record_score(class_roster.seats[0].lab, ChallengeState("lost-key", at=1, held=(), hidden=True), "hint")
     assert [each.challenge for each in scoreboard.class_attempts(class_roster)] == ["gameday"]

@@ -248,9 +248,8 @@ def stream_members(archive: Archive | BufferedReader) -> Iterator[TarMember | Zi
             unpacked_bytes += member.size
             if number > _MAX_MEMBERS or unpacked_bytes > _MAX_UNPACKED_BYTES:
                 limit = f"{_MAX_UNPACKED_BYTES >> 30} GiB and {_MAX_MEMBERS:,} files"
-                raise ArchiveTooLarge(
-                    f"larger than any state directory at {member.path} (the limits are {limit})", member.path
-                )
+                reason = f"larger than any state directory at {member.path} (the limits are {limit})"
+                raise ArchiveTooLarge(reason, member.path)
             yield member
 
 

@@ -1,4 +1,7 @@
-"""Skip the backups that a restore does not need: those of workers, and stray copies such as `manager1.bak`."""
+"""Skip the backups that a restore does not need: those of workers, and stray copies such as `manager1.bak`.
+
+A `ScanResult` describes one file or directory at the backup location. For a readable backup, it is a `StateFiles`.
+"""
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
@@ -17,17 +20,17 @@ from swarmdrill._internal.base.messages import message
 def skip_spare_copies(results: Iterable[ScanResult], location: Path) -> Iterator[ScanResult]:
     """Replace each spare copy in `results` with a `SkippedFile` note.
 
-    A spare copy is not named like an archive, and either duplicates the node of a properly named backup or belongs
-    to a different swarm than all properly named backups. Without a properly named backup, nothing is skipped.
+    A backup is properly named if it is a directory, has an archive extension, or is `location` itself. Any other is
+    spare if its node has a properly named backup too, or if properly named backups exist only for other swarms.
     """
     results = list(results)
     backups = [each for each in results if isinstance(each, StateFiles)]
-    named_identities = [each.identity for each in backups if not _lacks_backup_name(each, location)]
+    named_identities = [each.identity for each in backups if _is_properly_named(each, location)]
     named_nodes = {identity.node_id for identity in named_identities if identity}
     named_swarms = {identity.cluster_id for identity in named_identities if identity}
 
     def is_spare(files: StateFiles) -> bool:
-        if not (named_swarms and _lacks_backup_name(files, location) and files.identity):
+        if not named_swarms or _is_properly_named(files, location) or not files.identity:
             return False
         return files.identity.node_id in named_nodes or files.identity.cluster_id not in named_swarms
 
@@ -39,12 +42,11 @@ def skip_spare_copies(results: Iterable[ScanResult], location: Path) -> Iterator
             yield each
 
 
-def _lacks_backup_name(files: StateFiles, location: Path) -> bool:
-    """Whether the state came from a file inside `location` that has no archive extension."""
+def _is_properly_named(files: StateFiles, location: Path) -> bool:
     source, _ = files.location  # the directory or archive that was read
     path = Path(str(source))
     has_archive_name = archives.has_archive_name(path) or archives.has_definite_archive_name(path)
-    return not (path == location or has_archive_name or path.is_dir())
+    return path == location or has_archive_name or path.is_dir()
 
 
 def skip_worker_backups(
@@ -52,26 +54,27 @@ def skip_worker_backups(
 ) -> Iterator[ScanResult]:
     """Replace each worker's backup with a `SkippedFile` note, if there are managers' backups too.
 
-    A worker's backup is kept if it was taken where a manager's should have been, as after an unnoticed demotion.
+    A worker's backup is kept if its node seems to be a former manager, because that demotion may have gone unnoticed.
     """
     results = list(results)
-    managers = [each for each in results if isinstance(each, StateFiles) and not each.is_worker]
-    if not managers or not any(map(_may_be_worker, results)):
+    manager_backups = [each for each in results if isinstance(each, StateFiles) and not each.is_worker]
+    if not manager_backups or not any(map(_may_be_worker, results)):
         yield from results
         return
-    newest_backup = max(managers, key=lambda files: files.modified_at)
+    newest_backup = max(manager_backups, key=lambda files: files.modified_at)
     state = inspect(newest_backup, now, unlock_keys=unlock_keys).state
     manager_ids = state.manager_ids if state else set()
     nodes = state.of_kind(ObjectKind.NODE) if state else ()
-    # The short host names that belong only to workers.
+    # Collect the host names, without their domains, that belong to a worker and to no manager.
     worker_hosts = {each.name.partition(".")[0] for each in nodes if each.name and each.id not in manager_ids}
     worker_hosts -= {each.name.partition(".")[0] for each in nodes if each.id in manager_ids}
     for each in results:
         if isinstance(each, StateFiles) and each.is_worker:
-            was_manager = each.node_id in manager_ids or any(_is_later_run(each, manager) for manager in managers)
+            was_manager = each.node_id in manager_ids or any(_is_later_run(each, other) for other in manager_backups)
             yield each if was_manager else _worker_note(each.name)
         elif isinstance(each, UnreadableBackup) and each.similar_backup:
-            # The file only resembles a backup. It is a worker's if it names a worker that the similar backup doesn't.
+            # The file is unreadable, and counts as a backup only because its name resembles that of `similar_backup`.
+            # It is a worker's if the two names differ by a worker's host name: worker1.tar beside manager1.tar.
             named_workers = (host for host in worker_hosts if _mentions_host(each.path, host))
             is_from_worker = any(not _mentions_host(each.similar_backup, host) for host in named_workers)
             yield _worker_note(each.path) if is_from_worker else each
@@ -90,7 +93,7 @@ def _may_be_worker(result: ScanResult) -> bool:
 
 
 def _is_later_run(worker: StateFiles, manager: StateFiles) -> bool:
-    """Return whether a worker's backup is a later run of the job that used to back up a manager."""
+    """Return whether the same job wrote `worker` in a later run than `manager`, judging by their times and names."""
     if worker.modified_at - manager.modified_at <= SAME_RUN_WINDOW:
         return False
     return name_words(worker.name, keep_host_numbers=True) == name_words(manager.name, keep_host_numbers=True)

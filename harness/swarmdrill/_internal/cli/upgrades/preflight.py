@@ -7,6 +7,7 @@ import argparse
 import json
 import re
 from collections.abc import Iterator, Sequence
+from itertools import pairwise
 from pathlib import Path
 
 from swarmdrill._internal.backup.inspector.source import STDIN
@@ -49,9 +50,8 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         arguments.daemon_json = settings.daemon_json
     has_rehearsal_option = any(vars(arguments).get(name) for name in _REHEARSAL_OPTIONS)
     if arguments.depth != Depth.QUICK or has_rehearsal_option or arguments.max_failed == 0:  # 0 is set, but falsy
-        raise UsageProblem(
-            message("rehearsal options require --from=VERSION; without it only the preflight checks run")
-        )
+        error = message("rehearsal options require --from=VERSION; without it only the preflight checks run")
+        raise UsageProblem(error)
     target_version = "" if arguments.after is None else _resolve_target(arguments, settings)
     results = run_checks(arguments, settings, [target_version] if target_version else [])
     status = exit_status(results)
@@ -74,9 +74,9 @@ def run_checks(
 ) -> list[Check]:
     """Check the inputs and `extra_swarms` against each target version. `current_version` is --from, if given."""
     daemon_text = read_daemon_json(arguments)
-    clients = arguments.api_client
+    api_clients = arguments.api_client
     rule_files = getattr(arguments, "rules", ())
-    if not target_versions and (daemon_text or clients or rule_files):
+    if not target_versions and (daemon_text or api_clients or rule_files):
         raise UsageProblem(message("--daemon-json, --api-client and --rules require --to=VERSION"))
     rules = load_rules(rule_files)
     daemon_config = json.loads(daemon_text) if daemon_text else None
@@ -90,23 +90,22 @@ def run_checks(
         if current_version:
             results += check_start_version(swarm, current_version)
     if not target_versions:
-        results.append(
-            Check(KNOWN_RISKS_CHECK_ID, CheckResult.UNKNOWN, message("not checked: add --to=VERSION"), source="Docker")
-        )
-    # An empty start version makes the rules use the versions that the user's nodes run.
+        finding = message("not checked: add --to=VERSION")
+        results.append(Check(KNOWN_RISKS_CHECK_ID, CheckResult.UNKNOWN, finding, source="Docker"))
+    # Check each hop of the upgrade. An empty start version makes the risk rules use the versions of the user's nodes.
     start_version = "" if any(each.nodes for each in swarms) else current_version
-    for previous, target in zip((start_version, *target_versions), target_versions, strict=False):
+    for previous, target in pairwise([start_version, *target_versions]):
         results += check_risks(rules, target, swarms, daemon_config, previous)
-        if (daemon_text or clients) and target in releases.known_releases():
-            results += _check_with_engine(target, daemon_text, clients, settings)
+        if (daemon_text or api_clients) and target in releases.known_releases():
+            results += _check_with_engine(target, daemon_text, api_clients, settings)
         else:
             why = message("not checked: this needs the target engine; pass the path to its packages as --to")
-            results += check_without_engine(target, daemon_config, clients, why, rules.default_min_api(target))
+            results += check_without_engine(target, daemon_config, api_clients, why, rules.default_min_api(target))
     return results
 
 
 def _resolve_target(arguments: argparse.Namespace, settings: Settings) -> str:
-    """Return the engine or version that --to names. A version need not be in the catalogue."""
+    """Return the version that --to names, which may be an unknown release, or its engine if a check must run that."""
     requested = arguments.after
     name = releases.resolve_version(requested)
     if name in releases.known_releases():

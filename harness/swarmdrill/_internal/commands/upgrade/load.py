@@ -32,25 +32,25 @@ def summarize_requests(
     """Summarize the requests between two Unix times. `required_responses` is how many nodes must answer each probe."""
     samples = _http_samples(monitor)
     expected = _expected_samples(samples, required_responses)
-    in_period = [(name, each) for name, each in expected if since <= each.at < until]
+    in_period = [(target, sample) for target, sample in expected if since <= sample.at < until]
     if not in_period:
         return Requests()
-    failed_targets = [name for name, each in in_period if not each.passed]
+    failed_targets = [target for target, sample in in_period if not sample.passed]
     lag = _histogram(each.delay_seconds for _, each in in_period)
-    # Latency counts from the scheduled time, to avoid coordinated omission.
+    # Latency counts from the scheduled time. Otherwise it would hide a stall's late requests (coordinated omission).
     latency = _histogram(each.delay_seconds + each.duration_seconds for _, each in in_period if each.passed)
     probes = [name for probe, name in monitor.probe_names.items() if probe.http]
     return Requests(
         sent=len(in_period),
         failed=len(failed_targets),
         outages={name: _longest_service_outage(samples, name, since, until) for name in probes},
-        late=_percentile_seconds(lag, percentile=99),
+        late=_percentile_seconds(lag, percentile=99),  # how far behind schedule the requests were sent
         median=_percentile_seconds(latency, percentile=50),
         slow=_percentile_seconds(latency, percentile=99),
-        elsewhere=sum(_node_of(target) not in upgraded_nodes for target in failed_targets),
+        elsewhere=len([target for target in failed_targets if _node_of(target) not in upgraded_nodes]),
         failures=dict(Counter(map(_probe_of, failed_targets))),
         histogram=latency.encode().decode(),
-        latest=max(each.delay_seconds for _, each in in_period),
+        latest=max(each.delay_seconds for _, each in in_period),  # the greatest lag
         gap=max(_longest_gap_seconds(availability.samples_of(samples, name), since, until) for name in probes),
     )
 
@@ -64,7 +64,7 @@ def _node_of(target: str) -> str:
 
 
 def rate_divisor(slowdown: float) -> float:
-    """Return the factor by which a slow lab reduces the request rate."""
+    """Return the number to divide the request rate by. `slowdown` is above 1 in a slow lab, such as an emulated one."""
     return _EMULATED_RATE_DIVISOR if slowdown > 1 else 1.0
 
 
@@ -79,20 +79,22 @@ def _expected_samples(samples: Samples, required_responses: Mapping[str, int]) -
     A host-mode port is open only where a task runs. So a node's failures count only after it has answered once,
     and only until enough other nodes answer the probe, which shows that its task has moved.
     """
-    must_answer, answering = set[str](), set[str]()
-    named_samples = [(name, each) for name, series in samples.items() for each in series]
-    for name, sample in sorted(named_samples, key=lambda pair: pair[1].at):
-        probe = _probe_of(name)
+    must_answer: set[str] = set()  # the targets whose failures count
+    answering: set[str] = set()  # the targets whose latest sample passed
+    all_samples = [(target, sample) for target, series in samples.items() for sample in series]
+    for target, sample in sorted(all_samples, key=lambda pair: pair[1].at):
         if sample.passed:
-            must_answer.add(name)
-            answering.add(name)
-            yield name, sample
+            must_answer.add(target)
+            answering.add(target)
+            yield target, sample
             continue
-        answering.discard(name)
-        if sum(_probe_of(target) == probe for target in answering) >= required_responses[probe]:
-            must_answer.discard(name)
-        elif name in must_answer:
-            yield name, sample
+        answering.discard(target)
+        probe = _probe_of(target)
+        answering_node_count = sum(1 for other in answering if _probe_of(other) == probe)
+        if answering_node_count >= required_responses[probe]:
+            must_answer.discard(target)
+        elif target in must_answer:
+            yield target, sample
 
 
 def _histogram(seconds: Iterable[float]) -> HdrHistogram:
@@ -137,8 +139,8 @@ def find_unmonitored_targets(monitor: Monitor, until: float) -> Sequence[str]:
 
 
 def _has_management_blind_spot(monitor: Monitor, until: float) -> bool:
-    """Whether a working swarm went unobserved for long enough to hide an outage."""
-    # A gap next to an outage is expected: nodes that are being replaced cannot be reached.
+    """Return whether the polls of a working swarm's managers have a gap that is long enough to hide an outage."""
+    # A gap that begins or ends at an outage is expected: nodes that are being replaced cannot be reached.
     outage_boundaries = {edge for period in find_outages(monitor.management_samples, 0, until) for edge in period}
     return any(
         ended - began > SILENCE_SECONDS * monitor.interval_factor and not outage_boundaries & {began, ended}

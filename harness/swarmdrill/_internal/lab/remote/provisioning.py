@@ -63,10 +63,7 @@ def run_on_hosts(hosts: Sequence[RemoteHost], action: Callable[[RemoteHost], T])
 
 
 def set_up_hosts(hosts: Sequence[RemoteHost], settings: Settings) -> None:
-    """Install this swarmdrill and its requirements on each host. Raises LabBroken.
-
-    Completed steps are skipped, so an interrupted setup resumes and a repeated one changes nothing.
-    """
+    """Install this swarmdrill and its requirements on each host, skipping completed steps. Raises LabBroken."""
     with TemporaryDirectory(prefix="swarmdrill-") as temporary:
         constraints = Path(temporary) / "constraints.txt"
         constraints.write_text(package.pinned_constraints(), encoding="utf-8")

@@ -44,11 +44,9 @@ def configure_name_and_trust(host: Machine, machine: Machine, addresses: Mapping
 
 
 def start_dns(lab: Lab, host: Machine, addresses: Mapping[str, str]) -> None:
-    """Start a DNS server for the names and their subdomains, because containers do not see their node's /etc/hosts.
-
-    Other names are refused, so resolvers go on to their next server.
-    """
+    """Start a DNS server for the names and their subdomains, because containers do not see their node's /etc/hosts."""
     units.install(lab, host, "dnsmasq-base")
+    # With --no-resolv, other names are refused, so resolvers go on to their next server.
     command = ["dnsmasq", "--keep-in-foreground", "--no-resolv", "--no-hosts", "--bind-interfaces"]
     command += [f"--listen-address={host.address}"]
     for name, address in addresses.items():

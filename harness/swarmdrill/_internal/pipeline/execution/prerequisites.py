@@ -74,11 +74,11 @@ def _binds_by_entry(
     binds = {}
     for entry in interpolated_externals(drill.drill, stacks).binds:
         bind = read_bind(entry, drill.directory)
-        # A directory is kept even if all its files are excluded.
-        always_kept = (bind.path,) if bind.is_directory else ()
         excluded = {path for path in bind.content if any(path.is_relative_to(each) for each in excluded_paths)}
-        content = tuple(each for each in bind.content if each in always_kept or each not in excluded)
-        # Drop the bind of a single excluded file. One that never had content is kept, and created empty.
+        if bind.is_directory:  # `content` lists the directory itself, which is kept even if all its files are excluded
+            excluded.discard(bind.path)
+        content = tuple(path for path in bind.content if path not in excluded)
+        # Drop the bind of a single excluded file. A bind that never had content is kept, and created empty.
         if content or not bind.content:
             binds[entry] = replace(bind, content=content)
     return binds
@@ -114,7 +114,7 @@ def create_binds(
         return
     names_in_archive = {path: str(path) for bind in binds for path in bind.content}
     archive = pack_files(names_in_archive.items(), follow_links=False)
-    lines = ["set -e"]
+    lines = ["set -e"]  # a script that creates the paths which the archive lacks; `rm` removes a dangling link
     for bind in sorted(binds, key=lambda each: each.path):
         path = shlex.quote(str(bind.path))
         options = "-d -m 777" if bind.is_directory else "-D -m 666 /dev/null"
@@ -143,14 +143,15 @@ def load_images_and_volumes(
     Images pinned by digest are loaded on every node.
     """
     images = sorted({image for stack in stacks.values() for image in stack.adaptation.host_images})
-    image_by_archive = {file: image for image in images if (file := _export_image(image, cluster.lab, drill.drill))}
-    image_by_archive |= {drill.resolve_path(each): "" for each in drill.drill.images}  # the user's own, of unknown name
+    archive_by_image = {image: _export_image(image, cluster.lab, drill.drill) for image in images}
+    image_by_archive = {file: image for image, file in archive_by_image.items() if file}
+    image_by_archive |= {drill.resolve_path(each): "" for each in drill.drill.images}  # the user's files; names unknown
     why = message("load the stack's images")
     # A stand-in is a service that runs the lab's built-in image in place of its own.
     has_stand_ins = any(stack.adaptation.stand_ins for stack in stacks.values())
 
     def load(node: Machine) -> None:
-        # With --registry, a node boots without the built-in image and expects to pull nginx.
+        # With --registry, a node boots without the built-in image. Stand-ins need it, and an isolated lab cannot pull.
         if (drill.drill.lab.is_isolated or has_stand_ins) and cluster.lab.plan().registry:
             node.run("load-workload", why=why, timeout=LOAD_SECONDS)
         if has_stand_ins:
@@ -217,8 +218,7 @@ def create_external_objects(drill: Drill, stacks: Mapping[str, ComposeFile], man
 
 
 def _run_docker(node: Machine, *argv: str, stdin: str = "") -> None:
-    reply = node.engine.run_in_shell(
-        shlex.join(argv), why=message("create the stack's external resources"), stdin=stdin
-    )
+    why = message("create the stack's external resources")
+    reply = node.engine.run_in_shell(shlex.join(argv), why=why, stdin=stdin)
     if not reply.succeeded:
         raise UsageProblem(message("{name}: {why}", name=shlex.join(["docker", *argv]), why=reply.text))

@@ -99,16 +99,13 @@ def _poll_leader(cluster: Cluster) -> Answer[Machine]:
 
 
 def current_leader(cluster: Cluster) -> str:
-    """Return the leader's name according to the first manager that answers at once; empty if there is none.
-
-    This uses an extra engine socket, because a request to /run/docker.sock would make systemd start a stopped engine.
-    """
+    """Return the leader's name according to the first manager that answers at once; empty if there is none."""
 
     def ask_for_leader(machine: Machine) -> str:
+        why = message("find the leader")
         try:
-            nodes = machine.engine.list_objects(
-                NODES, why=message("find the leader"), timeout=NODE_LIST_TIMEOUT_SECONDS
-            ).rows()
+            # This uses an extra engine socket: a request to /run/docker.sock would make systemd start a stopped engine.
+            nodes = machine.engine.list_objects(NODES, why=why, timeout=NODE_LIST_TIMEOUT_SECONDS).rows()
         except DaemonError:
             return ""
         return next((node["Hostname"] for node in nodes if node["ManagerStatus"] == "Leader"), "")

@@ -1,5 +1,6 @@
 """Adapt the user's probes, which test their services, to the lab.
 
+A probe is an HTTP request, a TCP connection, or a command in a service's container (`exec`).
 A stand-in is a stub server that replaces a service's real image, so a probe cannot expect the real content from it.
 A probe with `status: baseline` must keep returning the HTTP status that it returned before the first backup.
 """
@@ -55,16 +56,20 @@ def failing_content_probes(
     """Return the service behind each probe that checks content and does not pass now, by the probe's name."""
     service_by_probe = {}
     for probe, name in monitor.probe_names.items():
-        targets_lab = probe.http and probe_counts.targets_lab_machine(probe)
-        port = probe_counts.find_published_port(probe, stacks) if targets_lab else None
-        full_names = (f"{stack}_{probe.service}" for stack, each in stacks.items() if probe.service in each.services)
-        # An HTTP probe reaches the service that publishes its port. An exec probe names its service.
-        service = port.service if port else next(full_names, probe.service)
+        service = _probed_service(probe, stacks)
         if service and (probe.contains or probe.equals):
             service_by_probe[name] = service
     results = probe_counts.probe_results(monitor.fresh_samples(), required_responses) if service_by_probe else {}
-    failing = {name for name, result in results.items() if result.good < result.wanted}
+    failing = {name for name, result in results.items() if result.good < result.wanted}  # too few good responses
     return {name: service for name, service in service_by_probe.items() if name in failing}
+
+
+def _probed_service(probe: Probe, stacks: Mapping[str, ComposeFile]) -> str | None:
+    """Return the service that publishes an HTTP probe's port, or that an exec probe names, with its stack's prefix."""
+    targets_lab = probe.http and probe_counts.targets_lab_machine(probe)
+    port = probe_counts.find_published_port(probe, stacks) if targets_lab else None
+    full_names = (f"{prefix}_{probe.service}" for prefix, stack in stacks.items() if probe.service in stack.services)
+    return port.service if port else next(full_names, probe.service)
 
 
 def pin_baseline_statuses(monitor: Monitor) -> list[Message]:
@@ -72,6 +77,7 @@ def pin_baseline_statuses(monitor: Monitor) -> list[Message]:
 
     def poll_statuses(probe: Probe) -> Answer[list[int]]:
         urls = sorted({probe.url.replace("{node}", each.address) for each in monitor.cluster.machines})
+        # `ask-pages` is the script that sends HTTP probes. With "once", it requests each URL and prints the statuses.
         request = {"once": urls, "headers": probe.headers, "timeout": monitor.timeout_seconds}
         output = run_watcher_once(monitor.client, "ask-pages", json.dumps(request))
         statuses = sorted({each for each in map(int, output.split()) if each < HTTPStatus.INTERNAL_SERVER_ERROR})
@@ -82,7 +88,7 @@ def pin_baseline_statuses(monitor: Monitor) -> list[Message]:
         statuses = monitor.cluster.wait(what, partial(poll_statuses, probe), seconds=_BASELINE_SECONDS)
         monitor.baseline_statuses[probe] = statuses
     if monitor.baseline_statuses:
-        monitor.start_network_probes()
+        monitor.start_network_probes()  # restarts them with the required statuses
     return [
         message("{probe} answered with status {statuses:,} in the baseline", probe=probe.name, statuses=each)
         for probe, each in monitor.baseline_statuses.items()

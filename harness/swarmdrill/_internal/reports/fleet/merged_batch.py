@@ -1,12 +1,13 @@
 """Merge the results of a batch of `certify` or `upgrade` jobs that was split into shards, one per CI runner.
 
-Each shard writes a record: a file with its plan, and the results of the jobs that `ended`. A profile is a file that
-lists the jobs which the batch must include. The merged result has every job once, with its signed documents unchanged.
+Each shard writes a record: a file with the whole batch's plan, and the results of its own finished jobs (`ended`).
+A job leaves signed documents, such as a certificate, and stored runs: the results files of its pytest sessions.
+A profile is a file that lists the jobs which the batch must include.
 """
 
 import json
 import shutil
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import timedelta
 from pathlib import Path
@@ -21,7 +22,7 @@ from swarmdrill._internal.reports.results.records import read_run
 
 @dataclass(frozen=True)
 class MergedBatch:
-    """The job results of all shards, and messages about the jobs without a result."""
+    """The result of every job once, with its documents unchanged, and messages about the jobs without a result."""
 
     jobs: Mapping[Path, batch.JobRecord]  # by job directory
     missing_results: Sequence[Message]  # about jobs that were planned
@@ -37,7 +38,7 @@ class MergedBatch:
 
 
 def is_batch_shard(directory: Path) -> bool:
-    """Whether a reports directory was last used by a batch: it has a batch record, and no later transcript."""
+    """Return whether a directory was last used by a batch: it has a record, and no pytest session began there since."""
     if not (directory / batch.RECORD_FILE).exists():
         return False
     try:
@@ -48,7 +49,7 @@ def is_batch_shard(directory: Path) -> bool:
 
 
 def _died_early(directory: Path) -> bool:
-    """Whether a shard died before it wrote its record. It then has no stored run, or its newest is a job's."""
+    """Return whether a shard died before writing its record. It is no shard if its newest run is not a job's."""
     run_ids = attempts.stored_run_ids(directory)
     if (directory / batch.RECORD_FILE).exists():
         return False
@@ -98,7 +99,7 @@ def read_fresh_records(
         else:
             fresh.append((shard_dir, record))
             all_passed = all(job.status == ExitStatus.GOOD for job in record.ended.values())
-            if all_passed and not record.unmet_requirements and attempt and attempt.status:
+            if all_passed and not record.unmet_requirements and attempt and attempt.status:  # a non-zero exit
                 problems.append(describe_exit_status(shard_dir, attempt.status))
     if not fresh:
         raise UsageProblem(problems[0])
@@ -114,35 +115,39 @@ def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> Me
         problem = message("{directory} is not a shard: run certify or upgrade with --shard", directory=non_shards[0])
         raise UsageProblem(problem)
     shards, shard_problems = read_fresh_records(directories, max_age)
-    merging.require_same("version", [(path, record.version) for path, record in shards])
-    merging.require_same("partition", [(path, record.shard.partition) for path, record in shards])
-    merging.require_same("profile", [(path, ", ".join(record.profile) or "none") for path, record in shards])
+    _require_one_batch(shards)
     _, plan = shards[0]  # every shard's record has the plan of the whole batch
-    for name in plan.requests:  # compare the digests of each job's request
-        merging.require_same(name, [(path, record.requests.get(name, "")[:12]) for path, record in shards])
-    merging.require_no_duplicates([(path, list(record.ended)) for path, record in shards])
     jobs = {path / batch.JOBS_DIR / name: job for path, record in shards for name, job in record.ended.items()}
     changed = [path for path, job in jobs.items() if batch.document_digests(path) != job.documents]
     missing = [message("{directory}: its documents are missing or were changed", directory=path) for path in changed]
-    missing += [*shard_problems, *find_damaged_junit(jobs)]
-    job_names = {path.name for path in jobs}
-    missing += [
-        message("missing: {name}, from shard {number}/{of}", name=name, number=number, of=plan.shard.shard_count)
-        for number, planned in enumerate(plan.shard.planned, start=1)
-        for name in planned
-        if name not in job_names
-    ]
+    missing += [*shard_problems, *find_damaged_junit(jobs), *_describe_missing_jobs(plan, {path.name for path in jobs})]
     missing += [message("{directory}: no shard is recorded there", directory=path) for path in died_early]
-    # A job with damaged or changed files loses those files, and cannot count as passed.
+    # A job with damaged or changed files cannot pass. Its runs are dropped, and so are its documents if they changed.
     for path, job in jobs.items():
         if damage := _describe_damage(path, job):
             missing.append(damage)
+        if damage or path in changed:
             status = batch.worst_exit_status([job.status, ExitStatus.LAB_BROKE])
-            jobs[path] = batch.JobRecord(status, documents=job.documents, runs=())
-    for path in changed:
-        status = batch.worst_exit_status([jobs[path].status, ExitStatus.LAB_BROKE])
-        jobs[path] = batch.JobRecord(status, documents={}, runs=())
+            jobs[path] = batch.JobRecord(status, documents={} if path in changed else job.documents, runs=())
     return MergedBatch(jobs, missing, plan.unmet_requirements, plan)
+
+
+def _require_one_batch(shards: Sequence[tuple[Path, batch.BatchRecord]]) -> None:
+    merging.require_same("version", [(path, record.version) for path, record in shards])
+    merging.require_same("partition", [(path, record.shard.partition) for path, record in shards])
+    merging.require_same("profile", [(path, ", ".join(record.profile) or "none") for path, record in shards])
+    _, first_record = shards[0]
+    for name in first_record.requests:  # compare the digests of each job's request
+        merging.require_same(name, [(path, record.requests.get(name, "")[:12]) for path, record in shards])
+    merging.require_no_duplicates([(path, list(record.ended)) for path, record in shards])
+
+
+def _describe_missing_jobs(plan: batch.BatchRecord, finished_jobs: set[str]) -> Iterator[Message]:
+    shard_count = plan.shard.shard_count
+    for number, planned_jobs in enumerate(plan.shard.planned, start=1):
+        for name in planned_jobs:
+            if name not in finished_jobs:
+                yield message("missing: {name}, from shard {number}/{of}", name=name, number=number, of=shard_count)
 
 
 def write(merged: MergedBatch, reports: Path) -> Path:
@@ -178,7 +183,7 @@ def collect_job_results(merged: MergedBatch, reports: Path) -> Path:
         if job.documents and not job.runs and (job_dir / "certificates").is_dir():
             # A damaged run must not remove its job's verdict from the certificate history.
             shutil.copytree(job_dir / "certificates", reports / "certificates", dirs_exist_ok=True)
-        # A failed job must also show as failed in the merged JUnit file and Allure results.
+        # If none of a failed job's own runs shows a failure, add one to the merged JUnit file and Allure results.
         if job.status is ExitStatus.FAILED and not (job.runs and merged_files.has_failure(job_dir)):
             reason = merged.failure_reasons.get(job_dir, batch.job_status_line(job_dir.name, job.status))
             merged_files.add_failure(reason, reports)

@@ -95,9 +95,8 @@ def _format_risk(check: Check, risk: RiskMatch) -> Iterator[str]:
 
 
 def _format_title(check: Check, title: str) -> list[str]:
-    return _wrap(
-        f"{RESULT_SYMBOLS[check.result]} {localized(title)} ({check.id}, {localized(check.source)})", "  ", "    "
-    )
+    text = f"{RESULT_SYMBOLS[check.result]} {localized(title)} ({check.id}, {localized(check.source)})"
+    return _wrap(text, first_indent="  ", indent="    ")
 
 
 def _wrap(text: str, first_indent: str = "      ", indent: str = "      ") -> list[str]:

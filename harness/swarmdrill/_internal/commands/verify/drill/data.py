@@ -1,5 +1,7 @@
 """Read a restored backup's volumes, and run the drill's queries: commands that print an application's data.
-The data stays on the nodes or in the private log, a file that only its owner can read.
+
+The data stays on the nodes or in the private log, a file that only its owner can read. Files in a volume do not prove
+a restore, since a task may have created them. Only a file created while no task mounted the volume counts as restored.
 """
 
 import json
@@ -28,8 +30,8 @@ _QUERY_FILE = "/run/swarmdrill-query"
 # The errors of PostgreSQL, MySQL and SQLite.
 _MISSING_TABLE = re.compile(r"relation \S+ does not exist|Table \S+ doesn't exist|no such table")
 _NUMBER = re.compile(r"-?\d+(\.\d+)?", re.ASCII)
-# An awk program that reads each file's birth time, or else its change time. It prints an index into `_CONTENT_BY_CODE`:
-# 0 if there are no files, 1 if all were created within the `lifetimes` (pairs of start and end times), otherwise 2.
+# An awk program that reads a line per file: its birth time (0 if unknown) and its change time. It prints 0 if there are
+# no files, 1 if all were created within the `lifetimes` (pairs of start and end times), and 2 at the first other file.
 _CLASSIFY_FILES = """
 BEGIN { count = split(lifetimes, limits) }
 { found = 2; born = $1 > 0 ? $1 : $2 }
@@ -65,15 +67,11 @@ def judge_output(query: Query, output: str, restore_began: float) -> QueryOutcom
 
 
 def judge_error(error_output: str) -> QueryOutcome:
-    """Return NO_TABLE if the database answered that a table is missing, and FAILED for any other error."""
     return QueryOutcome.NO_TABLE if _MISSING_TABLE.search(error_output) else QueryOutcome.FAILED
 
 
 def classify_files_command(path: str, lifetimes: Sequence[tuple[float, float]], ignored: Sequence[str]) -> str:
-    """Return a command that prints 0 if `path` has no data, 1 if tasks may have written all of it, else 2.
-
-    `lifetimes` are the (start, end) Unix times of the tasks that mounted it. A file created outside them was restored.
-    """
+    """Return a command that runs `_CLASSIFY_FILES` on `path`. `lifetimes` are its tasks' (start, end) Unix times."""
     # An `ignored` pattern with a leading or inner slash is relative to `path`. Any other matches at every depth.
     patterns = [f"{path}/{each.strip('/')}" if "/" in each.rstrip("/") else f"*/{each.strip('/')}" for each in ignored]
     skipped = "".join(f" -path {shlex.quote(each)} -prune -o" for each in patterns)
@@ -87,7 +85,7 @@ def classify_files_command(path: str, lifetimes: Sequence[tuple[float, float]], 
 
 
 def listed_mounts(declared: DeclaredData) -> list[Mount]:
-    """Return each service's mount of the volumes and binds that `data` lists, including an image's VOLUME."""
+    """Return each service's mount of the volumes and binds in the drill's `data`, including an image's VOLUME."""
     names = declared.resolve_stores(*declared.data.volumes, *declared.data.binds)
     mounts = [each for each in declared.mounts if each.name in names]
     # The remaining names have the form SERVICE:PATH, and refer to a VOLUME of the service's image.
@@ -126,9 +124,8 @@ class DataReader:
         mounts = listed_mounts(self._declared)
         volumes: list[RestoredVolume] = []
         for name in dict.fromkeys(each.name for each in mounts):
-            volumes += self._read_volume(
-                [each for each in mounts if each.name == name], tasks, machines, placeholder_services
-            )
+            volume_mounts = [each for each in mounts if each.name == name]
+            volumes += self._read_volume(volume_mounts, tasks, machines, placeholder_services)
         queries: list[RestoredQuery] = []
         for number in range(len(self._declared.data.queries)):
             queries += self._run_query(number, tasks)
@@ -137,9 +134,9 @@ class DataReader:
     def measure_bytes(self) -> int:
         """Return the size of the listed volumes that were found."""
         total = 0
-        for name, path in self._contents:
+        for machine, path in self._contents:
             command = f"du --summarize --bytes --dereference-args {shlex.quote(path)} 2>/dev/null | cut -f1"
-            total += int(self._cluster.machine(name).shell.run_untraced(command, timeout=READ_SECONDS) or 0)
+            total += int(self._cluster.machine(machine).shell.run_untraced(command, timeout=READ_SECONDS) or 0)
         return total
 
     def _read_volume(
@@ -147,7 +144,7 @@ class DataReader:
         mounts: Sequence[Mount],
         tasks: Sequence[RunningContainer],
         machines: Collection[str],
-        stand_ins: Collection[str],
+        placeholder_services: Collection[str],
     ) -> Iterator[RestoredVolume]:
         """Yield a volume's content as each task that mounts it sees it, or one result if no such task runs."""
         name, service = mounts[0].name, mounts[0].service
@@ -161,7 +158,7 @@ class DataReader:
             yield RestoredVolume(name, task.service, task.machine, content, self._is_queried(mount))
         if not mounted_by:
             # A job has no running task, so any node may hold its volume.
-            can_search = mounts[0].kind == "volume" and service not in stand_ins
+            can_search = mounts[0].kind == "volume" and service not in placeholder_services
             candidates = machines if can_search else ()
             holder = next((each for each in candidates if self._has_restored_volume(each, name)), "")
             content = VolumeContent.RESTORED_FILES if holder else VolumeContent.NO_TASK
@@ -176,8 +173,8 @@ class DataReader:
         """Tell restored files from those that Docker copied from an image, or that an application created."""
         if self._contents.get((machine.name, path)) is not VolumeContent.RESTORED_FILES:
             tasks = (each for each in containers if "com.docker.swarm.task.id" in (each["Config"]["Labels"] or {}))
-            lifetimes = [_lifetime(each) for each in tasks if any(one["Source"] == path for one in each["Mounts"])]
-            # Files from before the copy of the backup were not restored either, so treat that time as a lifetime.
+            lifetimes = [_lifetime(each) for each in tasks if any(mount["Source"] == path for mount in each["Mounts"])]
+            # Files from before the backup entered the lab were not restored either, so add that period as a lifetime.
             lifetimes += [(0.0, self._copy_began), *_removed_task_lifetimes(machine, path)]
             command = classify_files_command(path, lifetimes, self._declared.data.ignore)
             code = int(machine.shell.run_untraced(command, timeout=READ_SECONDS))
@@ -185,7 +182,7 @@ class DataReader:
         return self._contents[machine.name, path]
 
     def _is_queried(self, mount: Mount) -> bool:
-        """Whether a query with a `min` or `max_age` checks this mount, and no other."""
+        """Return whether a query with a `min` or `max_age` checks this mount and no other mount."""
         declared = self._declared
         writable = {each.name for each in declared.mounts if each.service == mount.service and not each.read_only}
         queries = (each for each in declared.data.queries if each.min is not None or each.max_age is not None)
@@ -196,23 +193,24 @@ class DataReader:
     def _run_query(self, number: int, tasks: Sequence[RunningContainer]) -> Iterator[RestoredQuery]:
         query = self._declared.data.queries[number]
         name = f"data.queries.{number}"
-        service = min(self._declared.resolve_services(query.service))
+        service = min(self._declared.resolve_services(query.service))  # the first by name, if several match
         service_tasks = [each for each in tasks if each.service == service]
         if not service_tasks:
             yield RestoredQuery(name, service, "", QueryOutcome.NO_TASK)
         for task in service_tasks:
-            status = 0
+            exit_code = 0
             outcome = self._outcomes.get((number, task.id))
             if outcome is None or outcome not in (QueryOutcome.MET, QueryOutcome.NO_EXPECTATION):
-                status, output, error = self._execute(name, query, task)
-                outcome = judge_error(error) if status else judge_output(query, output, self._copy_began)
+                exit_code, output, error = self._execute(name, query, task)
+                outcome = judge_error(error) if exit_code else judge_output(query, output, self._copy_began)
                 self._outcomes[number, task.id] = outcome
-            yield RestoredQuery(name, service, task.machine, outcome, status)
+            yield RestoredQuery(name, service, task.machine, outcome, exit_code)
 
     def _execute(self, name: str, query: Query, task: RunningContainer) -> tuple[int, str, str]:
         """Return a query's exit code and the start of its output and errors. The rest is discarded on the node."""
         machine = self._cluster.machine(task.machine)
         keep_start = f"{{ head --bytes={_MAX_OUTPUT_BYTES} > {_QUERY_FILE}.out; cat > /dev/null; }}"
+        # `docker exec` runs the query, which `$(cat)` reads from stdin. Only its exit code is printed.
         line = f'exec {task.id} sh -c "$(cat)" 2>{_QUERY_FILE}.err | {keep_start}; echo "${{PIPESTATUS[0]}}"'
         why = message("read the data")
         reply = machine.engine.run_in_shell(line, why=why, timeout=_QUERY_TIMEOUT_SECONDS, stdin=query.exec)
@@ -242,7 +240,7 @@ def _removed_task_lifetimes(machine: Machine, path: str) -> Iterator[tuple[float
 
 
 def _lifetime(container: Document) -> tuple[float, float]:
-    """Return from when to when a container could create files. Docker fills a new volume when it creates it."""
+    """Return the period in which a container could create files. It starts at creation, when Docker fills volumes."""
     created = datetime.fromisoformat(container["Created"]).timestamp()
     ended = math.inf
     with suppress(ValueError):

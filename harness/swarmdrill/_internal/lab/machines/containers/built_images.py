@@ -23,10 +23,7 @@ _UNTAGGED = "<none>:<none>"
 
 
 def remove_built_images(host: Host) -> list[Message]:
-    """Remove swarmdrill's images, and return a message for each labelled image that was kept.
-
-    Images in use are kept. Removal is by name, so tags that others added survive. Raises ClientFailed.
-    """
+    """Remove swarmdrill's unused images, and return a note for each labelled image kept. Raises ClientFailed."""
     options = ("--no-trunc", "--filter", f"label={LABEL}", "--format", "{{.Repository}}:{{.Tag}} {{.ID}}")
     own_images, notes = [], []
     for line in host.docker("images", *options).splitlines():
@@ -45,7 +42,7 @@ def remove_built_images(host: Host) -> list[Message]:
         with trace.phase("remove the node images"):
             for image in own_images:
                 try:
-                    host.docker("rmi", image)
+                    host.docker("rmi", image)  # by name if it has one, so that tags that others added survive
                 except ClientFailed as problem:
                     notes.append(message("not removed: image {image}: {problem}", image=image, problem=problem.stderr))
     return notes

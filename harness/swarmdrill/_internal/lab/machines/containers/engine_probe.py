@@ -26,7 +26,8 @@ _PARSE_SCRIPT = 'printf %s "$DAEMON_JSON" > /tmp/daemon.json; dockerd --config-f
 _ROOT_CHECK_ERROR = "needs to be started with root"
 _NOBODY_UID = "65534"
 # Storage drivers, log options and swarm mode are checked only by an engine that really starts.
-# The script prints `_FORMED` if it created a swarm, or `_REFUSED` and the last line of Docker's error.
+# The script prints `_FORMED` if it created a swarm, or `_REFUSED` and the last line of Docker's error. It fails if a
+# signal killed dockerd (status 128 or more), which says nothing about the configuration.
 _FORMED, _REFUSED = "formed", "refused: "
 _SWARM_INIT_SCRIPT = f"""mount -o remount,rw /sys 2> /dev/null
 printf %s "$1" > /tmp/daemon.json
