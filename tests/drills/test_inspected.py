@@ -141,7 +141,7 @@ def test_inspected_unusual(cluster: Cluster, stack: Stack, tmp_path: Path) -> No
     manager, worker = cluster.machines
     manager.run(MAKE_INTERMEDIATE_CA)
     rotate = "swarm ca --rotate --quiet --ca-cert /tmp/swarm.crt --ca-key /tmp/swarm.key"
-    manager.engine.run_in_shell(rotate, timeout=180).or_raise()
+    manager.engine.typed(rotate, timeout=180).or_raise()
     manager.run("cmp /tmp/swarm.crt /var/lib/docker/swarm/certificates/swarm-root-ca.crt")
     # Empty the task store, and take the backup.
     cluster.stop_docker([manager])
@@ -188,7 +188,7 @@ def leave_and_rejoin(cluster: Cluster) -> None:
     member = next(machine for machine in cluster.managers if machine != leader)
     (old_id,) = (node.id for node in membership.read_members(leader) if node.hostname == member.name)
     membership.leave(member).or_raise()
-    leader.engine.run_in_shell(f"node demote {old_id}").or_raise()
+    leader.engine.typed(f"node demote {old_id}").or_raise()
     membership.remove(old_id, through=leader, force=True).or_raise()
     membership.join_with_token(member, membership.read_join_tokens(leader).manager, leader).or_raise()
 
@@ -324,4 +324,4 @@ def inspect_all(engine: Engine, kind: ObjectKind) -> Sequence[Mapping[str, Any]]
     """Inspect all objects of a kind. The cluster object has no inspect command, so use `docker info`."""
     if kind is not ObjectKind.CLUSTER:
         return inspect_objects(engine, kind)
-    return [json.loads(engine.run_in_shell("info --format '{{json .Swarm.Cluster}}'").or_raise())]
+    return [json.loads(engine.typed("info --format '{{json .Swarm.Cluster}}'").or_raise())]

@@ -56,7 +56,7 @@ def compare_rows(engine: Engine, endpoint: lists.ListEndpoint) -> Message:
     service_ids = engine.docker("service", "ls", "--quiet").or_raise().split() if substitution else []
     no_trunc = ["--no-trunc"] if endpoint in ENDPOINTS_WITH_SHORT_IDS else []
     client_rows = engine.docker(*command.split(), *service_ids, *no_trunc, "--format", "{{json .}}").rows()
-    api_rows = engine.list_objects(endpoint).rows()
+    api_rows = engine.listed(endpoint).rows()
     pairs = [
         (api_row, client_row)
         for api_row in api_rows
@@ -76,7 +76,7 @@ def compare_rows(engine: Engine, endpoint: lists.ListEndpoint) -> Message:
 def compare_volumes(engine: Engine) -> Message:
     """Compare cluster volumes, for which the client prints a table regardless of --format."""
     table = engine.docker(*lists.CLUSTER_VOLUMES.command.split()).or_raise().splitlines()
-    from_api = [*engine.list_objects(lists.CLUSTER_VOLUMES).rows()]
+    from_api = [*engine.listed(lists.CLUSTER_VOLUMES).rows()]
     from_client = [{"Name": line.split()[0]} for line in table[1:]]
     return NO_MESSAGE if from_api == from_client == [{"Name": "of-the-swarm"}] else describe_both(from_api, from_client)
 
@@ -86,7 +86,7 @@ def compare_documents(engine: Engine, endpoint: lists.ListEndpoint) -> Message:
     object_type = endpoint.command.split()[0]  # "node" in "node ls"
     ids = engine.docker(object_type, "ls", "--quiet").or_raise().split()
     from_client = json.loads(engine.docker(object_type, "inspect", *ids).or_raise())
-    from_api = engine.list_objects(endpoint.full_documents).documents()
+    from_api = engine.listed(endpoint.full_documents).documents()
     # The order of the documents and of their fields differs.
     are_equal = all(each in from_client for each in from_api) and len(from_api) == len(from_client) > 0
     return NO_MESSAGE if are_equal else describe_both(from_api, from_client)

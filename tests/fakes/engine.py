@@ -51,9 +51,7 @@ class FakeEngine:
         self.client_calls.append(words)
         return self._reply(" ".join(words))
 
-    def list_objects(
-        self, what: ListEndpoint, filters: Filters = NO_FILTERS, *, why: str = "", timeout: float = 0
-    ) -> Reply:
+    def listed(self, what: ListEndpoint, filters: Filters = NO_FILTERS, *, why: str = "", timeout: float = 0) -> Reply:
         """Convert the canned reply to rows. It may be a JSON list, JSON lines, or one word per column."""
         self.client_calls.append((what.command, *(f"{name}={one}" for name, one in filters.items())))
         reply = self._reply(what.command)
@@ -65,7 +63,7 @@ class FakeEngine:
         )
         return replace(reply, stdout="".join(f"{json.dumps(dict.fromkeys(what.columns, '') | row)}\n" for row in rows))
 
-    def run_in_shell(self, line: str, *, why: str = "", timeout: float = 0, stdin: str = "") -> Reply:
+    def typed(self, line: str, *, why: str = "", timeout: float = 0, stdin: str = "") -> Reply:
         self.shell_commands.append(line)
         return self._reply(line)
 

@@ -144,7 +144,7 @@ def secret_digests(cluster: Cluster, state: ClusterState) -> Mapping[str, str]:
         if dockerd_pids(machine)
         for each in TaskReader().read_running_containers(machine, clock_offset=0)
     ]
-    tasks = working_manager(cluster).engine.list_objects(TASKS.full_documents).documents()
+    tasks = working_manager(cluster).engine.listed(TASKS.full_documents).documents()
     digests = hash_mounted_files(cluster, containers, tasks)  # the distinct digests of each "secret/NAME"
     return {each.name: digests[str(each)][0] for each in state.objects_with_prefix("secret/") if str(each) in digests}
 

@@ -19,7 +19,7 @@ def remove_objects(engine: Engine, *, service: str, secret: str, config: str, ne
         client.config.remove(config)
         client.network.remove(network)
 
-    engine.call_with_client(remove, why=message("remove the manually created objects"))
+    engine.ask(remove, why=message("remove the manually created objects"))
 
 
 @dataclass(frozen=True)

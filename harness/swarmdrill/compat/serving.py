@@ -64,7 +64,7 @@ def _long_running_services(cluster: Cluster) -> list[str]:
     why = message("list the services")
     names = []
     with trace.hiding_command_output():
-        services = cluster.client.list_objects(SERVICES.full_documents, why=why).documents()
+        services = cluster.client.listed(SERVICES.full_documents, why=why).documents()
     for each in services:
         spec = each["Spec"]
         policy = spec["TaskTemplate"].get("RestartPolicy") or {}

@@ -45,7 +45,7 @@ class SimulatedEngine:
     ) -> Reply:
         return self._ask(words, _CONNECTION_CLOSED, timeout)
 
-    def list_objects(
+    def listed(
         self,
         what: ListEndpoint,
         filters: Filters = NO_FILTERS,
@@ -69,26 +69,24 @@ class SimulatedEngine:
         options = [f"--label={key}={value}" for key, value in labels.items()]
         return self._ask(["config", "create", *options, name, "-"], _CONNECTION_CLOSED, CALL_SECONDS, content.decode())
 
-    def run_in_shell(
+    def typed(
         self, line: str, *, why: Message = NO_MESSAGE, timeout: float = SHELL_CALL_SECONDS, stdin: str = ""
     ) -> Reply:
         return self._ask(shlex.split(line), _NO_DAEMON, timeout, stdin)
 
-    def repeat_in_shell(
+    def type_often(
         self, count: int, line: str, *, why: Message = NO_MESSAGE, timeout: float = SHELL_CALL_SECONDS
     ) -> Reply:
         for number in range(1, count + 1):
-            last = self.run_in_shell(line.replace("$n", str(number)), timeout=timeout)
+            last = self.typed(line.replace("$n", str(number)), timeout=timeout)
             if not last.succeeded:
                 break
         return last
 
-    def repeat_in_background(self, file: str, line: str, *, why: Message = NO_MESSAGE) -> None:
+    def type_until(self, file: str, line: str, *, why: Message = NO_MESSAGE) -> None:
         self._world.loads[file] = self.name, line, 1
 
-    def call_with_client(
-        self, question: Callable[[Any], T], *, why: Message = NO_MESSAGE, timeout: float = CALL_SECONDS
-    ) -> T:
+    def ask(self, question: Callable[[Any], T], *, why: Message = NO_MESSAGE, timeout: float = CALL_SECONDS) -> T:
         return question(
             fake_whales_client(lambda *words: self._ask(words, _CONNECTION_CLOSED, timeout).or_raise().strip())
         )
@@ -99,7 +97,7 @@ class SimulatedEngine:
     def close(self) -> None:
         """There is no connection to close."""
 
-    def close_permanently(self) -> None:
+    def end(self) -> None:
         """There is no connection to close."""
 
     def _ask(self, words: Sequence[str], no_daemon: str, timeout: float, stdin: str = "") -> Reply:

@@ -104,12 +104,12 @@ class FakeMachine:
     engine: str = "28.5.2"
     log: str = ""
     # The injected faults. ENGINE means that Docker was stopped on purpose.
-    injected_faults: set[InjectedFault] = field(default_factory=lambda: {InjectedFault.ENGINE})
+    taken: set[InjectedFault] = field(default_factory=lambda: {InjectedFault.ENGINE})
 
-    def read_whole_engine_log(self) -> str:
+    def saved_log(self) -> str:
         return f"log of {self.name}"
 
-    def write_previous_engine_log(self, text: str) -> None:
+    def keep_log(self, text: str) -> None:
         self.log = text
 
 
@@ -156,7 +156,7 @@ class TestEngineChange:
         upgrade_to_28_5_2(fake_cluster, machine)
         assert fake_cluster.calls == ["stop manager2", "disconnect", "recreate manager2 with manager2 28.5.2", "wait"]
         assert machine.log == "log of manager2"
-        assert machine.injected_faults == set(), "the new engine is subject to health checks again"
+        assert machine.taken == set(), "the new engine is subject to health checks again"
         # `made_from` is the image of a node that was replaced.
         assert [node.made_from for node in fake_cluster.lab.plan().nodes] == [None, "node:28.5.2", None]
 

@@ -1,6 +1,6 @@
 """The lab's health check reports each accidental machine failure, but not the faults that a scenario causes on purpose.
 
-`simulation.die` causes an accidental failure. `Machine.injected_faults` is the set of faults injected on purpose.
+`simulation.die` causes an accidental failure. `Machine.taken` is the set of faults injected on purpose.
 """
 
 from collections.abc import Callable
@@ -134,10 +134,10 @@ FaultAction = Callable[[Cluster, Machine], None]
 def test_injected_fault_is_not_reported(cluster: Cluster, inject: FaultAction, repair: FaultAction) -> None:
     victim = cluster.managers[1]
     inject(cluster, victim)
-    assert victim.injected_faults != set()
+    assert victim.taken != set()
     assert find_lab_problems(cluster) == ""
     repair(cluster, victim)
-    assert victim.injected_faults == set(), "the repair ends the exemption from health checks"
+    assert victim.taken == set(), "the repair ends the exemption from health checks"
     assert find_lab_problems(cluster) == ""
 
 
@@ -154,13 +154,13 @@ def test_injected_fault_is_not_reported(cluster: Cluster, inject: FaultAction, r
 def test_injected_fault_does_not_excuse_another(
     simulation: Simulation, cluster: Cluster, fault: InjectedFault, failure: MachineFailure
 ) -> None:
-    cluster.managers[1].injected_faults.add(fault)
+    cluster.managers[1].taken.add(fault)
     simulation.inject_failure("manager2", failure)
     assert str(find_lab_problems(cluster)).startswith("manager2")
 
 
 def test_powered_off_machine_is_skipped(simulation: Simulation, cluster: Cluster) -> None:
-    cluster.managers[1].injected_faults.add(InjectedFault.POWER)
+    cluster.managers[1].taken.add(InjectedFault.POWER)
     simulation.inject_failure("manager2", MachineFailure.UNREACHABLE)
     assert find_lab_problems(cluster) == ""
 

@@ -47,7 +47,7 @@ def fake_cluster():
         volume_names |= {mount.source for mount in mounts if mount.kind == "volume"}
     volumes = [{"Name": name, "Driver": "local", "Mountpoint": f"/v/{name}"} for name in volume_names]
     volume_reply = SimpleNamespace(documents=lambda: volumes)
-    machine = SimpleNamespace(engine=SimpleNamespace(list_objects=lambda *_, **__: volume_reply))
+    machine = SimpleNamespace(engine=SimpleNamespace(listed=lambda *_, **__: volume_reply))
     return SimpleNamespace(machines=[machine], on_each=lambda *_: {"node": containers})
 
 

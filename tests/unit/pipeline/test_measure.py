@@ -62,7 +62,7 @@ def test_leader_sample_is_unobserved_if_most_managers_are_unreachable(errors, ob
     def raise_next_error(*_, **__):
         raise next(remaining)
 
-    managers = [SimpleNamespace(engine=SimpleNamespace(list_objects=raise_next_error))] * 3
+    managers = [SimpleNamespace(engine=SimpleNamespace(listed=raise_next_error))] * 3
     monitor = monitor_with(cluster=SimpleNamespace(managers=managers))
     _manager, error, sampled_at = monitor._find_manager()
     assert Sample(sampled_at, error).was_observed is observed

@@ -49,11 +49,11 @@ class FakeSwarm(FakeEngine):
         self._restarter = ProbeRestarter()
         self.service_commands = []
 
-    def list_objects(self, what, filters=None, **options):
+    def listed(self, what, filters=None, **options):
         """Answer a list request from the current attributes. A request with filters gets only the probe's tasks."""
         self.set_reply("node ls", f"one manager1 Ready Active\ntwo worker1 {self.second_node}")
         self.set_reply("service ps", json.dumps(self.probe_tasks + ([] if filters else self.user_tasks)))
-        return super().list_objects(what, filters or {}, **options)
+        return super().listed(what, filters or {}, **options)
 
     def poll_for_restarts(self, seconds):
         """Poll once a second, and return the seconds at which tasks were replaced, counted from 0 in each call."""

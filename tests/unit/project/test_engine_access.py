@@ -195,7 +195,7 @@ def test_every_guarded_folder_and_shell_function_exists() -> None:
 
 @pytest.mark.parametrize("rule", [direct_docker_commands, stored_docker_commands, uncalled_run_methods])
 def test_node_code_runs_docker_only_through_engine(rule) -> None:
-    assert violations(NODE_SOURCES, rule) == {}, "use `machine.engine.run_in_shell` or `machine.engine.docker`"
+    assert violations(NODE_SOURCES, rule) == {}, "use `machine.engine.typed` or `machine.engine.docker`"
 
 
 def test_other_packages_pass_no_docker_command_to_a_shell() -> None:
@@ -253,7 +253,7 @@ def test_machines_are_not_compared_by_identity() -> None:
         ('machine.run("systemctl stop docker")', []),
         ('machine.run("systemctl stop docker && ! pgrep -x dockerd")', []),
         ('machine.run("tail /var/log/docker.log")', []),
-        ('machine.engine.run_in_shell("node ls", why="docker node ls")', []),
+        ('machine.engine.typed("node ls", why="docker node ls")', []),
         ('machine.run("true", why="what docker says")', []),
     ],
 )

@@ -60,7 +60,7 @@ SHELL_SYNTAX = re.compile(r"^-|\s-|[|;&$`<>*\\]|\{\{")
 def find_command_methods() -> set[str]:
     """Return the methods of machines, shells and engines that take a command or a docker client callback."""
     # These two give access to the docker client, which their parameter names don't show.
-    method_names = {"call_with_client", "connect"}
+    method_names = {"ask", "connect"}
     for kind in (Machine, Shell, Engine, SshConnection):
         for name, method in inspect.getmembers(kind, inspect.isfunction):
             parameters = inspect.signature(method).parameters.values()
@@ -198,9 +198,9 @@ def test_command_methods_are_discovered() -> None:
         "run",
         "run_untraced",
         "docker",
-        "run_in_shell",
-        "repeat_in_background",
-        "call_with_client",
+        "typed",
+        "type_until",
+        "ask",
         "ssh_command_line",
     } <= COMMAND_METHODS
     assert "swarmdrill._internal.lab.workload.tasks.exec_in_service" in COMMAND_FUNCTIONS
@@ -211,9 +211,9 @@ def test_command_methods_are_discovered() -> None:
     [
         'machine.run("true")',
         "cluster.on_each(lambda machine: machine.run(LINE), machines)",
-        'machine.engine.run_in_shell("node ls")',
+        'machine.engine.typed("node ls")',
         'machine.engine.docker("node", "ls")',
-        "machine.engine.call_with_client(lambda client: client.node.list())",
+        "machine.engine.ask(lambda client: client.node.list())",
         'machine.shell.run_untraced("true")',
         'from swarmdrill._internal.lab.workload.tasks import exec_in_service\nexec_in_service(cluster, "web", "true")',
         'from swarmdrill._internal.lab.workload import tasks\ntasks.exec_in_service(cluster, "web", "true")',

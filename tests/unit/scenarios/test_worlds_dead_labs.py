@@ -51,9 +51,7 @@ class DyingLab:
         assert self._running is not None
         world, cluster = self._running
         # A wrong clock does no damage.
-        undamaged = [
-            machine.name for machine in reversed(cluster.machines) if machine.injected_faults <= {InjectedFault.CLOCK}
-        ]
+        undamaged = [machine.name for machine in reversed(cluster.machines) if machine.taken <= {InjectedFault.CLOCK}]
         if undamaged and not self.victim:
             self.victim = undamaged[0]
             world.inject_failure(self.victim, self._failure)

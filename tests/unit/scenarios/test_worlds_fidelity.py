@@ -32,7 +32,7 @@ class TestUnknownCommands:
     def test_unknown_docker_command_raises(self, simulation: tuple[Simulation, Cluster], line: str) -> None:
         simulator, cluster = simulation
         with pytest.raises(NotSimulated):
-            cluster.managers[0].engine.run_in_shell(line)
+            cluster.managers[0].engine.typed(line)
         assert len(simulator.unknown_commands) == 1
 
     def test_unknown_shell_command_raises(self, simulation: tuple[Simulation, Cluster]) -> None:

@@ -34,18 +34,16 @@ MANAGEMENT_COMMANDS = (
 def set_autolock(machine: Machine, *, enabled: bool) -> None:
     """Turn autolock on or off for the whole swarm. Raises EngineRefused."""
     line = f"swarm update --autolock={'true' if enabled else 'false'}"
-    machine.engine.run_in_shell(line, why=message("change the autolock setting")).or_raise()
+    machine.engine.typed(line, why=message("change the autolock setting")).or_raise()
 
 
 def read_unlock_key(machine: Machine) -> str:
     """Return the current unlock key. Raises EngineRefused if the manager cannot provide it."""
-    return (
-        machine.engine.run_in_shell("swarm unlock-key --quiet", why=message("read the unlock key")).or_raise().strip()
-    )
+    return machine.engine.typed("swarm unlock-key --quiet", why=message("read the unlock key")).or_raise().strip()
 
 
 def _run_unlock_key_command(machine: Machine) -> Reply:
-    return machine.engine.run_in_shell("swarm unlock-key --quiet", why=message("ask for the unlock key"))
+    return machine.engine.typed("swarm unlock-key --quiet", why=message("ask for the unlock key"))
 
 
 def request_unlock_key(machine: Machine) -> Reply:
@@ -81,20 +79,18 @@ def _poll_key_refused(machine: Machine) -> Answer[Message]:
 def try_management_commands(machine: Machine) -> tuple[Reply, ...]:
     """Run `MANAGEMENT_COMMANDS` and return the replies. The only write sets a default again, changing nothing."""
     why = message("check that the node is an active manager")
-    return tuple(machine.engine.run_in_shell(line, why=why) for line in MANAGEMENT_COMMANDS)
+    return tuple(machine.engine.typed(line, why=why) for line in MANAGEMENT_COMMANDS)
 
 
 def rotate_key(machine: Machine) -> str:
     """Rotate the unlock key and return the new one. Raises EngineRefused."""
-    machine.engine.run_in_shell("swarm unlock-key --rotate --quiet", why=message("rotate the unlock key")).or_raise()
+    machine.engine.typed("swarm unlock-key --rotate --quiet", why=message("rotate the unlock key")).or_raise()
     return read_unlock_key(machine)
 
 
 def unlock(machine: Machine, key: str) -> Reply:
     """Run `docker swarm unlock` with the given key. The command returns only once the swarm has a leader."""
-    return machine.engine.run_in_shell(
-        "swarm unlock", stdin=f"{key}\n", why=message("unlock"), timeout=ELECTION_SECONDS
-    )
+    return machine.engine.typed("swarm unlock", stdin=f"{key}\n", why=message("unlock"), timeout=ELECTION_SECONDS)
 
 
 def unlock_managers(cluster: Cluster, key: str, machines: Sequence[Machine]) -> None:

@@ -93,7 +93,7 @@ def poll_worker_role(via_manager: Machine, member: Machine) -> Answer[None]:
     if node is None or node.reachability:  # only managers have a reachability
         return NotYet(view.describe())
     why = message("check whether the node is still a manager")
-    reply = member.engine.run_in_shell("info --format '{{.Swarm.ControlAvailable}}'", why=why)
+    reply = member.engine.typed("info --format '{{.Swarm.ControlAvailable}}'", why=why)
     if reply.text != "false":
         return NotYet(message("manager status reported by {member}: {text}", member=member, text=reply.text))
     role = pki.read_certificate(member).role
@@ -105,7 +105,7 @@ def poll_worker_role(via_manager: Machine, member: Machine) -> Answer[None]:
 def poll_known_manager(member: Machine, manager_endpoint: str) -> Answer[Message]:
     """Check that the only manager known to the member is `manager_endpoint`, given as `address:port`."""
     why = message("list the managers known to the node")
-    reply = member.engine.run_in_shell("info --format '{{json .Swarm.RemoteManagers}}'", why=why)
+    reply = member.engine.typed("info --format '{{json .Swarm.RemoteManagers}}'", why=why)
     remote_managers = json.loads(reply.text) if reply.succeeded else None  # Docker prints null if it knows none
     addresses = [str(entry["Addr"]) for entry in remote_managers or []]
     shown = addresses or message("no address")
@@ -149,7 +149,7 @@ def count_elections(mark: LogMark) -> ElectionCounts:
 
 def list_members(machine: Machine) -> Reply:
     """List the nodes. This succeeds only if the manager can reach a leader."""
-    return machine.engine.list_objects(NODES, why=message("check that the node is an active manager"))
+    return machine.engine.listed(NODES, why=message("check that the node is an active manager"))
 
 
 def poll_leaderless(cluster: Cluster, machines: Sequence[Machine]) -> Answer[Message]:

@@ -40,7 +40,7 @@ def rotate_tokens(machine: Machine) -> JoinTokens:
 
 def join_with_token(machine: Machine, token: str, via_manager: Machine, *, port: int = 2377) -> Reply:
     line = f"swarm join --advertise-addr {machine.address} --token {token} {via_manager.address}:{port}"
-    return machine.engine.run_in_shell(line, why=message("join through {through}", through=via_manager))
+    return machine.engine.typed(line, why=message("join through {through}", through=via_manager))
 
 
 def leave(machine: Machine, *, force: bool = True) -> Reply:
@@ -51,9 +51,7 @@ def leave(machine: Machine, *, force: bool = True) -> Reply:
     """
 
     def try_leave() -> Answer[Reply]:
-        reply = machine.engine.run_in_shell(
-            "swarm leave --force" if force else "swarm leave", why=message("leave the swarm")
-        )
+        reply = machine.engine.typed("swarm leave --force" if force else "swarm leave", why=message("leave the swarm"))
         return NotYet(reply.describe()) if reply.refused("context deadline exceeded") else Done(reply)
 
     return machine.engine.wait(message("{machine} leaves the swarm", machine=machine), try_leave, seconds=READY_SECONDS)
@@ -61,18 +59,18 @@ def leave(machine: Machine, *, force: bool = True) -> Reply:
 
 def demote(member: Machine, *, through: Machine) -> Reply:
     """Run `docker node demote` for `member` on the manager `through`, and return the reply, which may be a refusal."""
-    return through.engine.run_in_shell(f"node demote {member.name}")
+    return through.engine.typed(f"node demote {member.name}")
 
 
 def promote(*members: Machine, through: Machine) -> Reply:
     """Run a single `docker node promote` for all `members` on the manager `through`."""
-    return through.engine.run_in_shell(f"node promote {' '.join(member.name for member in members)}")
+    return through.engine.typed(f"node promote {' '.join(member.name for member in members)}")
 
 
 def advertised_address(machine: Machine) -> str:
     """Return the `address:port` that a manager lists for itself. Raises EngineRefused on a worker or with no leader."""
     line = "node inspect self --format '{{.ManagerStatus.Addr}}'"
-    return machine.engine.run_in_shell(line, why=message("read the listed address")).or_raise().strip()
+    return machine.engine.typed(line, why=message("read the listed address")).or_raise().strip()
 
 
 def host_of(endpoint: str) -> str:
@@ -92,7 +90,7 @@ class JoinCommand:
 
 
 def read_join_command(via_manager: Machine) -> JoinCommand:
-    reply = via_manager.engine.run_in_shell("swarm join-token worker", why=message("read the join command for workers"))
+    reply = via_manager.engine.typed("swarm join-token worker", why=message("read the join command for workers"))
     lines = [line.strip() for line in reply.text.splitlines()]
     if not reply.succeeded or not lines:
         return JoinCommand(address="", command_line=reply.text)
@@ -111,7 +109,7 @@ def wait_knows_manager(cluster: Cluster, member: Machine, endpoint: str) -> Mess
 
 def remove(member: str, *, through: Machine, force: bool = False) -> Reply:
     """Run `docker node rm` for a node name or id on the manager `through`."""
-    return through.engine.run_in_shell(f"node rm{' --force' if force else ''} {member}")
+    return through.engine.typed(f"node rm{' --force' if force else ''} {member}")
 
 
 def wait_members(

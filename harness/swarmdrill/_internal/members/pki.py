@@ -49,9 +49,9 @@ def set_cert_lifetime(machine: Machine, lifetime: timedelta) -> Reply:
     """Set the lifetime of future certificates, rounded to whole minutes, with `docker swarm update --cert-expiry`."""
     minutes = round(lifetime.total_seconds() / 60)
     duration = f"{minutes // 60}h" if minutes % 60 == 0 else f"{minutes}m"
-    return machine.engine.run_in_shell(f"swarm update --cert-expiry {duration}")
+    return machine.engine.typed(f"swarm update --cert-expiry {duration}")
 
 
 def rotate_root_ca(machine: Machine) -> None:
     """Run `docker swarm ca --rotate`, which returns once every node has a new certificate. Raises EngineRefused."""
-    machine.engine.run_in_shell("swarm ca --rotate --quiet", why=message("rotate the root CA"), timeout=180).or_raise()
+    machine.engine.typed("swarm ca --rotate --quiet", why=message("rotate the root CA"), timeout=180).or_raise()

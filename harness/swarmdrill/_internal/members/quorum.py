@@ -71,9 +71,7 @@ def try_management_calls(machine: Machine, name: str) -> tuple[Reply, ...]:
         f"service create --detach --no-resolve-image --name {name} nginx",
         f"network create --driver overlay {name}",
     )
-    return tuple(
-        machine.engine.run_in_shell(line, why=message("check that the node is an active manager")) for line in lines
-    )
+    return tuple(machine.engine.typed(line, why=message("check that the node is an active manager")) for line in lines)
 
 
 def running_containers(machine: Machine, service: str) -> tuple[str, ...]:
@@ -83,7 +81,7 @@ def running_containers(machine: Machine, service: str) -> tuple[str, ...]:
 
 def attempt_write(machine: Machine) -> Reply:
     """Attempt a write, which needs a majority. It only sets a default value again, so nothing changes."""
-    return machine.engine.run_in_shell("swarm update --task-history-limit 5", why=message("attempt a write"))
+    return machine.engine.typed("swarm update --task-history-limit 5", why=message("attempt a write"))
 
 
 def can_manage(cluster: Cluster, machine: Machine) -> tuple[bool, Message]:

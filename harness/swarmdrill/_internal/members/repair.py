@@ -35,13 +35,13 @@ def request_new_cluster(
     if data_path_port is not None:
         parts.append(f"--data-path-port {data_path_port}")
     why = message("force a new cluster from this manager's state")
-    return machine.engine.run_in_shell(" ".join(parts), why=why, timeout=FORCE_NEW_CLUSTER_SECONDS)
+    return machine.engine.typed(" ".join(parts), why=why, timeout=FORCE_NEW_CLUSTER_SECONDS)
 
 
 def request_new_cluster_without_address(machine: Machine) -> Reply:
     """Run `docker swarm init --force-new-cluster` without an address, so that Docker must choose one to advertise."""
     why = message("force a new cluster without an address")
-    return machine.engine.run_in_shell("swarm init --force-new-cluster", why=why, timeout=FORCE_NEW_CLUSTER_SECONDS)
+    return machine.engine.typed("swarm init --force-new-cluster", why=why, timeout=FORCE_NEW_CLUSTER_SECONDS)
 
 
 def force_new_cluster(cluster: Cluster, machine: Machine) -> None:
@@ -90,7 +90,7 @@ def rejoin(leader: Machine, machines: Sequence[Machine]) -> None:
             what = message("{machine} is a member again", machine=machine)
             leader.engine.wait(what, partial(_try_join, leader, machine, token, stale_ids), seconds=READY_SECONDS)
         for node_id in stale_ids:
-            leader.engine.run_in_shell(f"node demote {node_id}", why=message("demote the former manager"))
+            leader.engine.typed(f"node demote {node_id}", why=message("demote the former manager"))
             membership.remove(node_id, through=leader, force=True).or_raise()
 
 

@@ -82,13 +82,13 @@ def change_engine(cluster: Cluster, machines: Sequence[Machine], version: str) -
     image = prepare_engine_image(cluster, version)
     with trace.phase("{names:,}: switch to Docker {version}", names=names, version=version):
         cluster.stop_docker(machines)
-        logs = cluster.on_each(lambda machine: machine.read_whole_engine_log(), machines)  # for the new machines
+        logs = cluster.on_each(lambda machine: machine.saved_log(), machines)  # for the new machines
         cluster.disconnect(machines)
         cluster.lab.plan_engine_change(names, version, image)  # tells Vagrant which image to boot
         vagrant.recreate_machines(cluster.lab, names, cluster.clock)
-        cluster.on_each(lambda machine: machine.write_previous_engine_log(logs[machine.name]), machines)
+        cluster.on_each(lambda machine: machine.keep_log(logs[machine.name]), machines)
         for machine in machines:
-            machine.injected_faults.discard(InjectedFault.ENGINE)  # clear the record that Docker was stopped on purpose
+            machine.taken.discard(InjectedFault.ENGINE)  # clear the record that Docker was stopped on purpose
         cluster.wait_engines(machines)
         cluster.on_each(lambda machine: require_version(machine.engine, version), machines)
 
@@ -156,7 +156,7 @@ def wait_for_listed_version(cluster: Cluster, machine: Machine, version: str) ->
         """Return what the manager lists instead of `version`, or NO_MESSAGE if it lists that."""
         why = message("read the engine version of {machine}", machine=machine)
         try:
-            nodes = manager.engine.list_objects(NODES, why=why).rows()
+            nodes = manager.engine.listed(NODES, why=why).rows()
         except DaemonError as problem:
             return message("{manager} reports: {words}", manager=manager, words=short_error(problem.stderr))
         listed_version = "".join(node["EngineVersion"] for node in nodes if node["Hostname"] == machine.name)

@@ -46,7 +46,7 @@ def collect_diagnostics(cluster: Cluster, log_mark: LogMark) -> None:
 def _docker_output(machine: Machine, line: str) -> str:
     """Return a docker command's output, or its error, so that the remaining diagnostics are still collected."""
     try:
-        reply = machine.engine.run_in_shell(line, timeout=DIAGNOSTICS_SECONDS, why=_REASON)
+        reply = machine.engine.typed(line, timeout=DIAGNOSTICS_SECONDS, why=_REASON)
     except DockerCallFailed as problem:
         return problem.stderr
     return reply.stdout + reply.stderr

@@ -78,10 +78,10 @@ echo
 
 def read_health(cluster: Cluster, deliberate_faults: Collection[MachineFault] = ()) -> LabHealth:
     """Read each powered-on machine's health. Mark its injected faults and the `deliberate_faults` as intended."""
-    powered_on = [each for each in cluster.machines if InjectedFault.POWER not in each.injected_faults]
+    powered_on = [each for each in cluster.machines if InjectedFault.POWER not in each.taken]
 
     def read(machine: Machine) -> MachineHealth:
-        injected = [_AS_MACHINE_FAULT[each] for each in machine.injected_faults]
+        injected = [_AS_MACHINE_FAULT[each] for each in machine.taken]
         faults = frozenset({*deliberate_faults, *injected})
         try:
             health = _read_machine_health(machine, [each.address for each in powered_on if each != machine])
@@ -102,7 +102,7 @@ def _read_machine_health(machine: Machine, peer_addresses: Sequence[str]) -> Mac
     after = time.time()
     state, ping_reply, free_mb, machine_time, image_reply, restarts, unreachable_peers = result.stdout.splitlines()
     load_state, _, active_state = state.partition(" ")
-    is_stopped_on_purpose = load_state == "masked" or InjectedFault.ENGINE in machine.injected_faults
+    is_stopped_on_purpose = load_state == "masked" or InjectedFault.ENGINE in machine.taken
     is_down = not is_stopped_on_purpose and active_state not in ("active", "activating", "reloading", "deactivating")
     is_silent = state == "loaded active" and ping_reply != "OK"
     is_clock_right = before - COMMAND_SECONDS < int(machine_time) < after + COMMAND_SECONDS

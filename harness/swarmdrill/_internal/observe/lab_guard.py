@@ -29,7 +29,7 @@ def find_lab_problems(cluster: Cluster) -> Message:
     """Describe each machine's health problems, or return NO_MESSAGE if the lab is healthy.
 
     The checks cover command latency, the network, disk space, the clock, and whether the engine runs, answers and
-    has its image. Faults that the scenario injected (`Machine.injected_faults`) are exempt. So is an engine's own
+    has its image. Faults that the scenario injected (`Machine.taken`) are exempt. So is an engine's own
     panic or fatal error, which is Docker's behaviour and not a problem of the lab.
     """
     with trace.step("every node passes its health check"), trace.polling():
@@ -40,7 +40,7 @@ def find_lab_problems(cluster: Cluster) -> Message:
 def find_engine_crashes(cluster: Cluster, problem: LabBroken) -> Message:
     """Describe the engine crashes behind `problem`, or return NO_MESSAGE if it has any other cause."""
     # An engine that the scenario stopped or killed has not crashed.
-    candidates = {each.name: each for each in cluster.machines if InjectedFault.ENGINE not in each.injected_faults}
+    candidates = {each.name: each for each in cluster.machines if InjectedFault.ENGINE not in each.taken}
     crashes = []
     causes = problem.causes.values() if isinstance(problem, MachineErrors) else [problem]
     for cause in causes:

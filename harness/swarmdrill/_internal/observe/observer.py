@@ -166,7 +166,7 @@ class SchedulingTest:
             )
             manager.engine.docker("service", "create", *options, why=why, timeout=_CALL_SECONDS).or_raise()
             self._is_created = True
-        return manager.engine.list_objects(TASKS.full_documents, {"service": self._name}, why=why).documents()
+        return manager.engine.listed(TASKS.full_documents, {"service": self._name}, why=why).documents()
 
     def remove(self, manager: Machine) -> None:
         """Remove the service if possible. Comparisons ignore one that is left behind."""
@@ -289,8 +289,8 @@ class Observer:
         """Summarize the user's services and the probe service, from the leader's lists and each node's containers."""
         leader = self.cluster.machine(observation.leader)
         why = message("list the services")
-        self._services = leader.engine.list_objects(SERVICES.full_documents, why=why).documents()
-        self._tasks = leader.engine.list_objects(TASKS.full_documents, why=why).documents()
+        self._services = leader.engine.listed(SERVICES.full_documents, why=why).documents()
+        self._tasks = leader.engine.listed(TASKS.full_documents, why=why).documents()
 
         def read_containers(machine: Machine) -> list[Container]:
             return self.task_reader.read_running_containers(machine, self._machines[machine.name].clock_offset)

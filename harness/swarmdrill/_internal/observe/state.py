@@ -101,14 +101,14 @@ def _try_read(engine: Engine, condition: Callable[[ClusterState], bool]) -> Answ
 def _read_state(engine: Engine) -> ClusterState:
     why = message("read the cluster's state")
     objects = [_parse_object("cluster", name="", inspected=_read_cluster_object(engine, why))]
-    for node in engine.list_objects(NODES.full_documents, why=why).documents():
+    for node in engine.listed(NODES.full_documents, why=why).documents():
         objects.append(_parse_object("node", node["Description"].get("Hostname", ""), node))
     task_states = _read_desired_task_states(engine, why)
     for service in listing.inspect_objects(engine, "service", why=why):
         with_tasks = {**service, "Tasks": task_states.get(service["ID"])}
         objects.append(_parse_object("service", service["Spec"]["Name"], with_tasks))
     for kind, endpoint in (("secret", SECRETS), ("config", CONFIGS)):
-        documents = engine.list_objects(endpoint.full_documents, why=why).documents()
+        documents = engine.listed(endpoint.full_documents, why=why).documents()
         objects += [_parse_object(kind, each["Spec"]["Name"], _decode_data(each)) for each in documents]
     for network in _read_networks(engine, why):
         objects.append(_parse_object("network", network["Name"], network))
@@ -122,7 +122,7 @@ def _read_networks(engine: Engine, why: Message) -> tuple[Any, ...]:
     api/server/router/network, getNetworksList).
     """
     networks = listing.inspect_objects(engine, "network", "--no-trunc", *SWARM_NETWORKS, why=why)
-    engine.list_objects(NODES, why=why).or_raise()  # fails without a leader
+    engine.listed(NODES, why=why).or_raise()  # fails without a leader
     current_ids = engine.docker("network", "ls", "--quiet", "--no-trunc", *SWARM_NETWORKS, why=why).or_raise().split()
     if {each["Id"] for each in networks} != set(current_ids):
         # The words "no such" make `_try_read` start over.
@@ -153,7 +153,7 @@ def _read_cluster_object(engine: Engine, why: Message) -> dict[str, Any]:
 def _read_desired_task_states(engine: Engine, why: Message) -> dict[str, dict[str, str]]:
     """Return the tasks' desired states by service id, then by slot or, without a slot, by node id."""
     states: dict[str, dict[str, str]] = {}
-    for task in engine.list_objects(TASKS, {"desired-state": CURRENT_TASK_STATES}, why=why).rows():
+    for task in engine.listed(TASKS, {"desired-state": CURRENT_TASK_STATES}, why=why).rows():
         # A replacement task's desired state is "ready" before it is "running" (swarmkit, orchestrator/restart).
         state = task["DesiredState"].lower().replace("ready", "running")
         states.setdefault(task["ServiceID"], {})[task["Slot"] or task["NodeID"]] = state

@@ -73,7 +73,7 @@ class TaskReader:
     def read_running_containers(self, machine: Machine, clock_offset: float) -> list[Container]:
         """Return the machine's running, healthy task containers. Raises DaemonError or LabBroken."""
         why = message("list the node's task containers")
-        listed = machine.engine.list_objects(_ALL_CONTAINERS, why=why).documents()
+        listed = machine.engine.listed(_ALL_CONTAINERS, why=why).documents()
         task_containers = (each for each in listed if _TASK_ID_LABEL in (each["Labels"] or {}))
         containers = [each for each in task_containers if each["State"] in ("running", "exited")]
         running_labels = (each["Labels"] for each in containers if each["State"] == "running")
@@ -81,7 +81,7 @@ class TaskReader:
         new_ids = [each["Id"] for each in containers if (each["Id"], each["State"]) not in self._inspected_containers]
         for id_ in new_ids:
             endpoint = ListEndpoint(f"container inspect {id_}", f"/containers/{id_}/json", {})
-            reply = machine.engine.list_objects(endpoint, why=why)
+            reply = machine.engine.listed(endpoint, why=why)
             for document in reply.documents() if reply.succeeded else ():  # it may have been removed meanwhile
                 container = _parse_container(machine, document, clock_offset)
                 self._inspected_containers[document["Id"], document["State"]["Status"]] = container

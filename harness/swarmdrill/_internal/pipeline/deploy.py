@@ -57,7 +57,7 @@ def _prepare_lab(context: DrillContext) -> None:
     if drill.lab.swarm_init_options:
         recreate_swarm(roles.cluster, drill.lab.swarm_init_options)
     if drill.lab.autolock:
-        roles.cluster.client.run_in_shell("swarm update --autolock=true", why=message("enable autolock")).or_raise()
+        roles.cluster.client.typed("swarm update --autolock=true", why=message("enable autolock")).or_raise()
     network.isolate(drill.lab, roles.cluster.lab)
     provisioning.provision(request.drill, roles, roles.all_machines, stacks=request.stacks)
     prerequisites.create_external_objects(drill, request.stacks, roles.cluster.managers[0])

@@ -65,7 +65,7 @@ def list_live_objects(manager: Machine) -> ObjectListing:
     """List the swarm's objects through a manager's API. Raises DaemonError if that fails."""
     listing: dict[tuple[str, str], ListedObject] = {}
     for kind, (endpoint, readers) in COMPARED_KINDS.items():
-        reply = manager.engine.list_objects(endpoint.full_documents, why=message("list every {kind}", kind=kind))
+        reply = manager.engine.listed(endpoint.full_documents, why=message("list every {kind}", kind=kind))
         for each in reply.documents():
             if each.get("Scope", "swarm") == "swarm":
                 listing[kind, each.get("ID") or each["Id"]] = object_from_api(each, readers)

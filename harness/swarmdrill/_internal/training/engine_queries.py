@@ -22,7 +22,7 @@ QUERY_TIMEOUT_SECONDS = 2
 
 
 class ShortTimeoutEngine(Engine):
-    """Caps an engine's timeouts at `QUERY_TIMEOUT_SECONDS`. It supports only `list_objects`, `docker` and `wait`."""
+    """Caps an engine's timeouts at `QUERY_TIMEOUT_SECONDS`. It supports only `listed`, `docker` and `wait`."""
 
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
@@ -31,7 +31,7 @@ class ShortTimeoutEngine(Engine):
     def name(self) -> str:
         return self._engine.name
 
-    def list_objects(
+    def listed(
         self,
         what: ListEndpoint,
         filters: Filters = NO_FILTERS,
@@ -39,7 +39,7 @@ class ShortTimeoutEngine(Engine):
         why: Message = NO_MESSAGE,
         timeout: float = QUERY_TIMEOUT_SECONDS,
     ) -> Reply:
-        return self._engine.list_objects(what, filters, why=why, timeout=min(timeout, QUERY_TIMEOUT_SECONDS))
+        return self._engine.listed(what, filters, why=why, timeout=min(timeout, QUERY_TIMEOUT_SECONDS))
 
     def docker(
         self, *words: str, why: Message = NO_MESSAGE, timeout: float = QUERY_TIMEOUT_SECONDS, recorded: bool = True
@@ -99,6 +99,6 @@ def query_engine(machine: Machine) -> EngineStatus:
 
 def _get_or_empty(engine: Engine, endpoint: ListEndpoint, why: Message) -> Document:
     try:
-        return engine.list_objects(endpoint, why=why).documents()[0]
+        return engine.listed(endpoint, why=why).documents()[0]
     except DaemonError:
         return {}

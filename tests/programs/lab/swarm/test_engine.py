@@ -1,4 +1,4 @@
-"""`Engine.call_with_client` tells refusals, silence and lab failures apart.
+"""`Engine.ask` tells refusals, silence and lab failures apart.
 
 It queries Docker through python-on-whales. The docker client is a fake.
 """
@@ -73,11 +73,11 @@ class TestAsk:
         recorder.write_text("#!/bin/sh\necho 'Cannot open: Too many open files' >&2; exit 125\n", encoding="utf-8")
         recorder.chmod(0o755)
         with pytest.raises(LabBroken, match="the docker client was not run: Cannot open: Too many"):
-            engine.call_with_client(lambda client: client.swarm.join_token("worker"))
+            engine.ask(lambda client: client.swarm.join_token("worker"))
 
     def test_result_is_returned(self, install_program: InstallProgram, engine: Engine) -> None:
         install_program("docker", "echo SWMTKN-token")
-        assert engine.call_with_client(lambda client: client.swarm.join_token("worker")) == "SWMTKN-token"
+        assert engine.ask(lambda client: client.swarm.join_token("worker")) == "SWMTKN-token"
 
     @pytest.mark.parametrize(
         ("stderr", "error_class"),
@@ -92,14 +92,14 @@ class TestAsk:
     ) -> None:
         install_program("docker", f"echo '{stderr}' >&2; exit 1")
         with pytest.raises(error_class, match=stderr):
-            engine.call_with_client(lambda client: client.swarm.join_token("worker"))
+            engine.ask(lambda client: client.swarm.join_token("worker"))
 
     def test_hanging_client_times_out(
         self, install_program: InstallProgram, engine: Engine, command_events: list[CommandFinished]
     ) -> None:
         install_program("docker", "exec sleep 60")
         with pytest.raises(EngineSilent, match="no answer within 1 s"):
-            engine.call_with_client(lambda client: client.swarm.join_token("worker"), timeout=1)
+            engine.ask(lambda client: client.swarm.join_token("worker"), timeout=1)
         assert command_events[0].exit_status is None
 
     @pytest.mark.parametrize("length", [10, 200])

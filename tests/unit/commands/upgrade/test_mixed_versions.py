@@ -27,9 +27,7 @@ def run_with_failing_update(status, stderr):
         return classify_reply("manager1", " ".join(argv), exit_status, stdout, error, seconds, timeout_seconds=60)
 
     tasks = SimpleNamespace(documents=lambda: [{"Status": {"Err": KNOWN_RACE_ERROR}}, {"Status": {}}])
-    manager = SimpleNamespace(
-        name="manager1", engine=SimpleNamespace(docker=docker, list_objects=lambda *_, **__: tasks)
-    )
+    manager = SimpleNamespace(name="manager1", engine=SimpleNamespace(docker=docker, listed=lambda *_, **__: tasks))
     return [*mixed_versions._run_object_calls(Mock(), manager, "web", "file")]
 
 

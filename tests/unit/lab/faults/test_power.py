@@ -19,7 +19,7 @@ from swarmdrill._internal.lab.swarm.machine import InjectedFault, Machine
 
 def powered_off(victim: Machine) -> Cluster:
     """Return a cluster in which `victim` is powered off."""
-    victim.injected_faults.add(InjectedFault.POWER)
+    victim.taken.add(InjectedFault.POWER)
     result = cluster(victim)
     result.hypervisor = cast(Any, SimpleNamespace(power_on=lambda _: None))
     return result
@@ -28,7 +28,7 @@ def powered_off(victim: Machine) -> Cluster:
 def test_booted_machine_is_no_longer_marked_as_powered_off() -> None:
     victim = machine("manager2", run=lambda _: CommandResult(0, stdout="running\n", stderr="", duration=0.0))
     power_on(powered_off(victim), [victim])
-    assert victim.injected_faults == set()
+    assert victim.taken == set()
 
 
 def test_unreachable_machine_is_a_lab_failure() -> None:

@@ -28,8 +28,8 @@ def test_slow_reconnect_does_not_leave_the_clock_behind(monkeypatch: pytest.Monk
         return SimpleNamespace(stdout=str(now))
 
     monkeypatch.setattr(clock, "time", SimpleNamespace(time=lambda: now))
-    machine: Any = SimpleNamespace(run=run, injected_faults={clock.InjectedFault.CLOCK})
+    machine: Any = SimpleNamespace(run=run, taken={clock.InjectedFault.CLOCK})
     clock.sync_with_host(machine)
     # The clock is behind only by one command's latency, not by the reconnect.
     assert offsets == [pytest.approx(-COMMAND_SECONDS)]
-    assert machine.injected_faults == set()
+    assert machine.taken == set()

@@ -1,4 +1,4 @@
-"""Running docker on the host (`Engine.docker`) or a machine (`Engine.run_in_shell`): output, errors, timeouts.
+"""Running docker on the host (`Engine.docker`) or a machine (`Engine.typed`): output, errors, timeouts.
 
 EngineSilent means that the daemon did not answer, and EngineRefused that it answered with an error.
 """
@@ -75,7 +75,7 @@ def test_connection_reopens_after_close_but_not_after_the_final_shutdown(
     engine.close()
     engine.docker("node", "ls")
     assert list((tmp_path / "sockets").iterdir())
-    engine.close_permanently()  # the final shutdown
+    engine.end()  # the final shutdown
     (tmp_path / "sockets").rmdir()
     with pytest.raises(MachineUnreachable, match="manager1: the connection to its lab is already closed"):
         engine.docker("node", "ls")
@@ -141,7 +141,7 @@ def failure(stderr: str) -> CommandResult:
 
 
 class TestClientOnTheMachine:
-    """`Engine.run_in_shell` runs the machine's own client in its shell."""
+    """`Engine.typed` runs the machine's own client in its shell."""
 
     @pytest.fixture
     def commands(self) -> list[str]:
@@ -159,7 +159,7 @@ class TestClientOnTheMachine:
         return Engine(machine("manager1", run=run).shell, tmp_path, "docker")
 
     def test_success_returns_the_output(self, commands: list[str], tmp_path: Path) -> None:
-        reply = self.make_engine(commands, success("done\n"), tmp_path).run_in_shell("service rm web")
+        reply = self.make_engine(commands, success("done\n"), tmp_path).typed("service rm web")
         assert reply.text == "done"
         assert reply.seconds == 0.5
         assert reply.command == "docker service rm web"
@@ -167,7 +167,7 @@ class TestClientOnTheMachine:
 
     def test_refusal_is_returned_without_a_retry(self, commands: list[str], tmp_path: Path) -> None:
         result = failure("Error response from daemon: no")
-        assert self.make_engine(commands, result, tmp_path).run_in_shell("service rm web").refused("no")
+        assert self.make_engine(commands, result, tmp_path).typed("service rm web").refused("no")
         assert len(commands) == 1
 
     @pytest.mark.parametrize(
@@ -179,22 +179,22 @@ class TestClientOnTheMachine:
         error = "Error response from daemon: rpc error: code = Unknown desc = update out of sequence"
         results = [failure(error)] * conflicts + [success("promoted")]
         engine = Engine(machine("manager1", run=lambda _: results.pop(0)).shell, tmp_path, "docker")
-        assert engine.run_in_shell("node promote worker1").succeeded is succeeds
+        assert engine.typed("node promote worker1").succeeded is succeeds
         # At the limit, the engine gives up before it reaches the successful result.
         assert len(results) == (0 if succeeds else 1)
 
     def test_connection_error_counts_as_a_silent_daemon(self, commands: list[str], tmp_path: Path) -> None:
         result = failure("Cannot connect to the Docker daemon at unix:///var/run/docker.sock.")
         with pytest.raises(EngineSilent, match="Cannot connect"):
-            self.make_engine(commands, result, tmp_path).run_in_shell("service rm web")
+            self.make_engine(commands, result, tmp_path).typed("service rm web")
 
     def test_timeout_counts_as_unanswered(self, commands: list[str], tmp_path: Path) -> None:
         with pytest.raises(EngineSilent, match="manager1: docker service rm web: no answer within"):
-            self.make_engine(commands, CommandTimeout(message("late")), tmp_path).run_in_shell("service rm web")
+            self.make_engine(commands, CommandTimeout(message("late")), tmp_path).typed("service rm web")
 
     def test_unreachable_machine_error_propagates(self, commands: list[str], tmp_path: Path) -> None:
         with pytest.raises(MachineUnreachable, match="gone"):
-            self.make_engine(commands, MachineUnreachable(message("gone")), tmp_path).run_in_shell("service rm web")
+            self.make_engine(commands, MachineUnreachable(message("gone")), tmp_path).typed("service rm web")
 
 
 def test_undecodable_output_is_replaced(install_program: Shim, engine: Engine) -> None:

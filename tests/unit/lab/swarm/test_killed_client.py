@@ -14,7 +14,7 @@ def test_reading_a_manager_view_raises_if_the_client_is_killed(monkeypatch):
     def killed(*_, **__):
         raise ClientKilled("manager1", "node ls", "signal 9 ended the client")
 
-    monkeypatch.setattr(FakeEngine, "list_objects", killed)
+    monkeypatch.setattr(FakeEngine, "listed", killed)
     with pytest.raises(ClientKilled):
         read_manager_view(FakeEngine("manager1"))
 

@@ -58,9 +58,9 @@ def test_start_and_wipe_clear_the_injected_fault() -> None:
     for restart in (Machine.start_docker, Machine.wipe_engine):
         stopped = machine(stop_seconds=0)
         stopped.stop_docker()
-        assert stopped.injected_faults == {InjectedFault.ENGINE}
+        assert stopped.taken == {InjectedFault.ENGINE}
         restart(stopped)
-        assert stopped.injected_faults == set()
+        assert stopped.taken == set()
 
 
 def test_longer_systemd_stop_timeout_extends_the_wait(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -95,7 +95,7 @@ class TestTaskPlacement:
     def test_stopped_engine_is_not_queried(self, fault: InjectedFault) -> None:
         """A request to its socket would start it again."""
         stopped = machine_with_answers("worker1", {"ps": "c2 web task2\n"})
-        stopped.injected_faults.add(fault)
+        stopped.taken.add(fault)
         assert wait_for_any_container([MANAGER, stopped], "web") == "1 on manager1"
         assert cast(FakeEngine, stopped.engine).client_calls == []
 

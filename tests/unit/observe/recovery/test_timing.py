@@ -311,7 +311,7 @@ def test_election_end_comes_from_the_logs_unless_the_clock_was_moved(
     elected = line(f"raft.node: {A} elected leader {A} at term 3", second=5.5)
     swarm.logs |= dict.fromkeys(MANAGERS, f"{RAFT_STARTED}\n{elected}\n")
     if is_clock_moved:
-        swarm.cluster.managers[0].injected_faults.add(InjectedFault.CLOCK)
+        swarm.cluster.managers[0].taken.add(InjectedFault.CLOCK)
     with time_recovery(swarm.cluster, ProbeService("web", "mesh"), message("the restore")):
         simulate_restart(fake_clock)
         for why in (STOP_REASON, START_REASON):

@@ -87,7 +87,7 @@ class DockerInstaller:
                 self.cluster.on_each(partial(self.install, engine=engine), machines)
                 # Time the leader election from here, so that the installation does not count as time without a leader.
                 # Keep the earlier start if the installation stopped an engine or caused an election.
-                has_stopped = any(InjectedFault.ENGINE in each.injected_faults for each in machines)
+                has_stopped = any(InjectedFault.ENGINE in each.taken for each in machines)
                 if not has_stopped and watch.leaderless_seconds() is None:
                     watch = LeaderWatch.start(watched_managers)
                 self.restart(machines)

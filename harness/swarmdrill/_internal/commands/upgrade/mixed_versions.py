@@ -93,7 +93,7 @@ def _task_errors(manager: Machine, service: str) -> list[str]:
     """Return a service's task errors. The Docker client only reports that the update was paused."""
     try:
         why = message("read the task errors")
-        tasks = manager.engine.list_objects(TASKS.full_documents, {"service": service}, why=why)
+        tasks = manager.engine.listed(TASKS.full_documents, {"service": service}, why=why)
         errors = (each["Status"].get("Err") for each in tasks.documents())
         return list(dict.fromkeys(error for error in errors if error))
     except DaemonError:

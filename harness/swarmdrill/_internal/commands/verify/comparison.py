@@ -87,7 +87,7 @@ def _read_listing(machine: Machine) -> ManagerListing:
     engine = machine.engine
     objects: dict[ObjectKind, Mapping[str, Row]] = {}
     for kind, endpoint in LIST_ENDPOINTS.items():
-        rows = engine.list_objects(endpoint, why=message("list every {kind}", kind=kind.value)).rows()
+        rows = engine.listed(endpoint, why=message("list every {kind}", kind=kind.value)).rows()
         objects[kind] = {row["ID"]: row for row in rows}
     # An engine that cannot read the swarm's state silently omits its networks (moby network_routes.go,
     # getNetworksList). The requests before and after the list of networks confirm that the state is readable.

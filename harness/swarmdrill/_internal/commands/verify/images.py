@@ -79,8 +79,8 @@ def unpin_image_digest(manager: Machine, service: StoredObject, images: LabImage
     if service.details["image"] == name or service.details["image"] in images.matched_by_digest:
         return NO_MESSAGE
     argv = ("service", "update", "--detach", "--no-resolve-image", *UPDATE_OPTIONS, f"--image={name}", service.id)
-    # A new leader writes to services too. `run_in_shell` repeats an update that loses this race.
-    reply = manager.engine.run_in_shell(shlex.join(argv), why=message("remove the digest from the service's image"))
+    # A new leader writes to services too. `typed` repeats an update that loses this race.
+    reply = manager.engine.typed(shlex.join(argv), why=message("remove the digest from the service's image"))
     if not reply.succeeded:
         return message(
             "{service} is still pinned to a digest that no image in the lab has: {why}", service=service, why=reply.text

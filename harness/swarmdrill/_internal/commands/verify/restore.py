@@ -106,7 +106,7 @@ class RestoredBackup:
 
         def unlock(machine: Machine) -> Reason | None:
             key = self._unlock_keys[self._members[machine].address]
-            reply = machine.engine.run_in_shell("swarm unlock", stdin=f"{key}\n", why=message("the backup is locked"))
+            reply = machine.engine.typed("swarm unlock", stdin=f"{key}\n", why=message("the backup is locked"))
             text = message("{machine} cannot be unlocked: {why}", machine=machine, why=reply.text)
             return None if reply.succeeded else Reason(Cause.NODES_LOST, text, machine.name)
 
@@ -224,7 +224,7 @@ def replace_state_directory(machine: Machine, member: BackedUpManager) -> None:
 
 def force_new_cluster(machine: Machine, member: BackedUpManager, *options: str) -> Reply:
     line = shlex.join(["swarm", "init", "--force-new-cluster", "--advertise-addr", member.address, *options])
-    return machine.engine.run_in_shell(line, why=message("too few managers to elect a leader"))
+    return machine.engine.typed(line, why=message("too few managers to elect a leader"))
 
 
 def _missing_image(service: StoredObject, images: LabImages) -> list[UnmetRequirement]:

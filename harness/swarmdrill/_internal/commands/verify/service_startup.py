@@ -77,7 +77,7 @@ def _wait_for_listing(cluster: Cluster, manager: Machine, endpoint: ListEndpoint
 
 
 def _try_listing(manager: Machine, endpoint: ListEndpoint) -> Answer[Sequence[Row]]:
-    return try_with_leader(manager, lambda: manager.engine.list_objects(endpoint, why=_WHY).rows())
+    return try_with_leader(manager, lambda: manager.engine.listed(endpoint, why=_WHY).rows())
 
 
 def _read_resources(machine: Machine, paths: Sequence[str]) -> NodeResources:

@@ -16,7 +16,7 @@ def fill_disk(machine: Machine, directory: str, *, free_megabytes: int) -> None:
 
     Space reserved for root counts as free, because the copies run as root (statfs(2): f_bfree, not f_bavail).
     """
-    machine.injected_faults.add(InjectedFault.DISK)  # so that health checks know that the full disk is intended
+    machine.taken.add(InjectedFault.DISK)  # so that health checks know that the full disk is intended
     machine.run(  # $1 is the number of free blocks, and $2 the block size
         f"set -- $(stat --file-system --format '%f %S' {directory}) && "
         f"fallocate --length $(($1 * $2 / 1048576 - {free_megabytes}))M {directory}/{_FILLER_FILE}",
@@ -26,7 +26,7 @@ def fill_disk(machine: Machine, directory: str, *, free_megabytes: int) -> None:
 
 def free_disk(machine: Machine, directory: str) -> None:
     machine.run(f"rm {directory}/{_FILLER_FILE}", why=message("free the disk space"))
-    machine.injected_faults.discard(InjectedFault.DISK)
+    machine.taken.discard(InjectedFault.DISK)
 
 
 @dataclass(frozen=True)

@@ -20,7 +20,7 @@ def kill_engines(cluster: Cluster, machines: Sequence[Machine]) -> None:
 
 
 def _kill_engine(machine: Machine) -> None:
-    machine.injected_faults.add(InjectedFault.ENGINE)  # records the fault, so that health checks expect the outage
+    machine.taken.add(InjectedFault.ENGINE)  # records the fault, so that health checks expect the outage
     machine.log_deliberate_stop()  # marks the kill as deliberate in the engine's log
     machine.run(
         "systemctl kill --signal=KILL docker.service containerd.service; systemctl stop docker.socket; "

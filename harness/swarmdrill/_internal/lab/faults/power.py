@@ -21,7 +21,7 @@ def cut_power(cluster: Cluster, machines: Sequence[Machine]) -> None:
     """Power off `machines` immediately. Data that they have not flushed to disk is lost."""
     with trace.step("cut the power to {machines:,}", machines=machines):
         for machine in machines:
-            machine.injected_faults.add(InjectedFault.POWER)
+            machine.taken.add(InjectedFault.POWER)
         cluster.hypervisor.cut_power([machine.name for machine in machines])
         cluster.disconnect(machines)
 
@@ -52,7 +52,7 @@ def power_on(cluster: Cluster, machines: Sequence[Machine]) -> None:
             raise
         clock.sync_with_host(machine)
         machine.log_deliberate_stop()  # notes in the engine's log that the earlier exit was no crash
-        machine.injected_faults.difference_update((InjectedFault.POWER, InjectedFault.ENGINE))
+        machine.taken.difference_update((InjectedFault.POWER, InjectedFault.ENGINE))
 
     with trace.step("power on {machines:,}", machines=machines):
         cluster.hypervisor.power_on([machine.name for machine in machines])

@@ -65,7 +65,7 @@ def boot(lab: Lab, settings: Settings, clock: Clock) -> Cluster:
 
 
 def require_version(engine: Engine, version: str) -> None:
-    server = engine.call_with_client(lambda client: client.version().server, why=message("read the Docker version"))
+    server = engine.ask(lambda client: client.version().server, why=message("read the Docker version"))
     actual = str(server.version) if server else "nothing"
     if actual.partition("+")[0] != version.partition("+")[0]:  # ignore build suffixes such as +dfsg1
         problem = message(

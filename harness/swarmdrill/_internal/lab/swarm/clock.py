@@ -24,14 +24,14 @@ def sync_with_host(machine: Machine) -> None:
     """
     machine.run(_PRINT_UNIX_TIME, why=message("read the clock before it is set"))
     machine.run(f"date --utc --set=@{time.time():.3f}", why=message("reset the clock"))
-    machine.injected_faults.discard(InjectedFault.CLOCK)
+    machine.taken.discard(InjectedFault.CLOCK)
 
 
 def shift_clocks(cluster: Cluster, *, days: int) -> None:
     target = datetime.now(UTC) + timedelta(days=days)
     with trace.step("move every machine's clock to {time} UTC", time=f"{target:%Y-%m-%d %H:%M}"):
         for machine in cluster.machines:
-            machine.injected_faults.add(InjectedFault.CLOCK)  # tells health checks that the wrong time is intended
+            machine.taken.add(InjectedFault.CLOCK)  # tells health checks that the wrong time is intended
         why = message("{days} days later", days=days)
         set_clock = f"date --utc --set=@{target.timestamp():.0f}"
         cluster.on_each(lambda machine: machine.run(set_clock, why=why), cluster.machines)

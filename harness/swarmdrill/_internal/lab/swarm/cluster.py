@@ -262,7 +262,7 @@ class Cluster:
         engine = machine.engine
         why = message("check that Docker answers")
         try:
-            images = engine.list_objects(IMAGES, {"reference": WORKLOAD_IMAGE}, why=why, timeout=10).rows()
+            images = engine.listed(IMAGES, {"reference": WORKLOAD_IMAGE}, why=why, timeout=10).rows()
         except DaemonError as problem:
             error = read_start_error(machine) if self.daemon_json else ""
             if error:
@@ -290,7 +290,7 @@ class Cluster:
         """Close the connections to all machines permanently."""
         machines = (*self.machines, self.client_machine) if self.client_machine else self.machines
         for machine in machines:
-            machine.engine.close_permanently()
+            machine.engine.end()
             machine.remote.close()
 
 

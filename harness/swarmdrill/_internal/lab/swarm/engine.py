@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from python_on_whales import DockerClient
 
 T = TypeVar("T")
-# The client that `Engine.call_with_client` passes to its callback. Only this module imports python-on-whales.
+# The client that `Engine.ask` passes to its callback. Only this module imports python-on-whales.
 WhalesClient: TypeAlias = "DockerClient"
 
 CALL_SECONDS = 30
@@ -53,14 +53,14 @@ NO_FILTERS: Filters = {}
 class Engine:
     """The Docker Engine of one machine.
 
-    A call returns the daemon's `Reply` even if it is a refusal; `Reply.or_raise` and `call_with_client` raise
+    A call returns the daemon's `Reply` even if it is a refusal; `Reply.or_raise` and `ask` raise
     EngineRefused instead. Problems of the lab raise DaemonSilent (no answer from the daemon) or MachineUnreachable.
 
     There are four ways to call it:
-    - `list_objects` queries the API directly. It is ten times as fast as the client, so use it for polling.
+    - `listed` queries the API directly. It is ten times as fast as the client, so use it for polling.
     - `docker` runs this host's docker client through an SSH tunnel to the engine's socket.
-    - `run_in_shell` runs the machine's own docker client in a shell, as an operator would.
-    - `call_with_client` uses python-on-whales, which has keyword arguments for options.
+    - `typed` runs the machine's own docker client in a shell, as an operator would.
+    - `ask` uses python-on-whales, which has keyword arguments for options.
     """
 
     def __init__(self, shell: Shell, sockets: Path, client: str) -> None:
@@ -79,7 +79,7 @@ class Engine:
     def name(self) -> str:
         return self._shell.name
 
-    def list_objects(
+    def listed(
         self,
         what: ListEndpoint,
         filters: Filters = NO_FILTERS,
@@ -181,7 +181,7 @@ class Engine:
                 self.name, command, status, result.stdout, stderr, result.seconds, timeout_seconds=limit
             )
 
-    def run_in_shell(
+    def typed(
         self, line: str, *, why: Message = NO_MESSAGE, timeout: float = SHELL_CALL_SECONDS, stdin: str = ""
     ) -> Reply:
         """Run `docker LINE` in a shell on the machine, and return the reply.
@@ -190,7 +190,7 @@ class Engine:
         is retried (`replies.OUT_OF_SEQUENCE`).
 
         Example:
-            first.engine.run_in_shell("service rm web", why=message("lose a service")).or_raise()
+            first.engine.typed("service rm web", why=message("lose a service")).or_raise()
         """
         for _ in range(MAX_CONFLICT_RETRIES):
             reply = self._run_on_machine(f"docker {line}", line, why, timeout, stdin)
@@ -198,7 +198,7 @@ class Engine:
                 break
         return reply
 
-    def repeat_in_shell(
+    def type_often(
         self, count: int, line: str, *, why: Message = NO_MESSAGE, timeout: float = SHELL_CALL_SECONDS
     ) -> Reply:
         """Run `docker LINE` on the machine `count` times or until it fails, and return the last reply.
@@ -218,7 +218,7 @@ class Engine:
             self.name, line, result.exit_status, result.stdout, result.stderr, result.duration, timeout_seconds=limit
         )
 
-    def repeat_in_background(self, file: str, line: str, *, why: Message = NO_MESSAGE) -> None:
+    def type_until(self, file: str, line: str, *, why: Message = NO_MESSAGE) -> None:
         """Repeat `docker LINE` in the background on the machine until `file` exists, then remove the file.
 
         In `line`, `$n` counts the runs. The command also gets this number on stdin. Its output and exit status are
@@ -230,7 +230,7 @@ class Engine:
             why=why,
         )
 
-    def call_with_client(
+    def ask(
         self, question: Callable[[WhalesClient], T], *, why: Message = NO_MESSAGE, timeout: float = CALL_SECONDS
     ) -> T:
         """Call `question` with a python-on-whales client of this engine, and return its result. Thread-safe.
@@ -283,7 +283,7 @@ class Engine:
             with suppress(OSError):  # it holds another machine's directory, or never existed
                 self._client_directory.parent.rmdir()
 
-    def close_permanently(self) -> None:
+    def end(self) -> None:
         """Remove the tunnel's files permanently, so that a thread still polling after Ctrl-C cannot recreate them."""
         with self._tunnel_lock:
             self._is_closed_permanently = True

@@ -25,7 +25,7 @@ def ensure_swarm_formed(cluster: Cluster) -> None:
         with trace.step("form the swarm"):
             why = message("initialise the swarm")
             address = first_manager.address
-            first_manager.engine.call_with_client(lambda client: client.swarm.init(advertise_address=address), why=why)
+            first_manager.engine.ask(lambda client: client.swarm.init(advertise_address=address), why=why)
             join(cluster, "manager", cluster.managers[1:], via_manager=first_manager)
             join(cluster, "worker", cluster.workers, via_manager=first_manager)
     cluster.wait_ready()
@@ -50,7 +50,7 @@ def join_token(via_manager: Machine, role: str, *, rotate: bool = False) -> str:
     """Return the secret join token for `role`. Raises EngineRefused if the manager has no leader."""
     why = message("rotate the {role} token", role=role) if rotate else message("read the {role} token", role=role)
     engine = via_manager.engine
-    return engine.call_with_client(lambda client: str(client.swarm.join_token(role, rotate=rotate)), why=why)
+    return engine.ask(lambda client: str(client.swarm.join_token(role, rotate=rotate)), why=why)
 
 
 def join(cluster: Cluster, role: str, machines: Sequence[Machine], *, via_manager: Machine) -> None:
@@ -64,7 +64,7 @@ def join(cluster: Cluster, role: str, machines: Sequence[Machine], *, via_manage
 
     for machine in machines:
         try:
-            machine.engine.call_with_client(partial(join_swarm, machine), why=message("join as {role}", role=role))
+            machine.engine.ask(partial(join_swarm, machine), why=message("join as {role}", role=role))
         except EngineRefused as refusal:
             if JOIN_TIMEOUT_ERROR not in refusal.stderr:
                 raise
@@ -83,4 +83,4 @@ def configure_raft_snapshots(via_manager: Machine, *, interval_entries: int, kee
     """Snapshot the Raft logs every `interval_entries`, and keep `keep_old_snapshots` old ones. Raises EngineRefused."""
     line = f"swarm update --snapshot-interval {interval_entries} --max-snapshots {keep_old_snapshots}"
     why = message("snapshot the log every {number} entries", number=interval_entries)
-    via_manager.engine.run_in_shell(line, why=why).or_raise()  # runs `docker LINE` on the machine
+    via_manager.engine.typed(line, why=why).or_raise()  # runs `docker LINE` on the machine

@@ -50,14 +50,14 @@ class InjectedFault(StrEnum):
 class Machine:
     """A lab machine: its entry in the lab's plan (`node`), its root shell and its Docker Engine.
 
-    Code that injects or repairs a fault must update `injected_faults`. Machines are equal if their names are, even at
+    Code that injects or repairs a fault must update `taken`. Machines are equal if their names are, even at
     another address (`Cluster.with_addresses`).
     """
 
     node: Node
     shell: Shell
     engine: Engine
-    injected_faults: set[InjectedFault] = field(default_factory=set)
+    taken: set[InjectedFault] = field(default_factory=set)  # the faults that are currently injected
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Machine) and self.name == other.name
@@ -114,7 +114,7 @@ class Machine:
 
         Raises CommandFailed if dockerd outlives its unit's stop timeout, which systemctl reports as success.
         """
-        self.injected_faults.add(InjectedFault.ENGINE)
+        self.taken.add(InjectedFault.ENGINE)
         seconds = docker_unit.stop_timeout_seconds() + STOP_MARGIN_SECONDS
         stop = "systemctl stop docker.socket docker && ! pgrep -x dockerd"
         result = self.run(stop, why=STOP_REASON, check=False, timeout=seconds)
@@ -134,14 +134,14 @@ class Machine:
         An engine that fails on its state raises nothing; the caller can read the reason in its log. Raises
         CommandFailed only if the engine was not started at all. (systemctl exits with 1 in both cases.)
         """
-        self.injected_faults.discard(InjectedFault.ENGINE)
+        self.taken.discard(InjectedFault.ENGINE)
         start = "systemctl start docker || systemctl is-failed --quiet docker"
         self.run(start, why=START_REASON, timeout=START_SECONDS)
 
     def wipe_engine(self) -> None:
         """Delete all of the engine's state except its images, and start it."""
         self.log_deliberate_stop()
-        self.injected_faults.discard(InjectedFault.ENGINE)
+        self.taken.discard(InjectedFault.ENGINE)
         self.run("wipe-engine", why=message("wipe the engine's state"))
 
     def send(self, path: str, to: "Machine") -> None:
@@ -177,10 +177,10 @@ class Machine:
         with trace.polling():
             return self.run(command, why=message("read the engine log"), check=False).stdout
 
-    def read_whole_engine_log(self) -> str:
-        """Return the engine's whole log. See `write_previous_engine_log` for moving it to a new machine."""
+    def saved_log(self) -> str:
+        """Return the engine's whole log. See `keep_log` for moving it to a new machine."""
         return self.shell.run_untraced(CAT_ENGINE_LOGS + " || true")
 
-    def write_previous_engine_log(self, text: str) -> None:
+    def keep_log(self, text: str) -> None:
         """Store `text` on the machine as the log of its previous engine."""
         self.shell.run_untraced(f"cat > {PREVIOUS_ENGINE_LOG}", text)

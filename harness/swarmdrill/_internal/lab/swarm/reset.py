@@ -15,7 +15,7 @@ def reset(cluster: Cluster) -> None:
     try:
         with trace.phase("reset to an empty swarm"):
             for machine in cluster.machines:
-                machine.injected_faults.clear()  # forget the faults that were injected
+                machine.taken.clear()  # forget the faults that were injected
             if cluster.hypervisor.has_snapshot(GOLDEN_SNAPSHOT, names):
                 roll_back(cluster, GOLDEN_SNAPSHOT)
                 cluster.hypervisor.delete_snapshots_except(GOLDEN_SNAPSHOT, names)

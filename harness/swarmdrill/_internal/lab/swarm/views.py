@@ -85,7 +85,7 @@ def read_manager_view(engine: Engine, *, why: Message = VIEW_REASON) -> ManagerV
 
 def list_node_views(engine: Engine, *, why: Message) -> tuple[NodeView, ...]:
     """Return the nodes that a manager lists, sorted by host name. Raises EngineRefused if it has no leader."""
-    nodes = map(_parse_node, engine.list_objects(NODES, why=why, timeout=VIEW_SECONDS).rows())
+    nodes = map(_parse_node, engine.listed(NODES, why=why, timeout=VIEW_SECONDS).rows())
     return tuple(sorted(nodes, key=lambda node: node.hostname))
 
 

@@ -42,7 +42,7 @@ class PublishedService:
         """Create the service and its network. `subnet` is in CIDR notation."""
         manager = cluster.managers[0]
         line = f"network create --driver overlay --subnet {subnet} {self.network}"
-        manager.engine.run_in_shell(line, why=message("create the network of {name}", name=self)).or_raise()
+        manager.engine.typed(line, why=message("create the network of {name}", name=self)).or_raise()
         services.create(manager, self.name, is_global=True, networks=[self.network], port=self.port)
 
     def wait_reachable(self, cluster: Cluster) -> Message:
@@ -76,9 +76,9 @@ class PublishedService:
         label_filter = {"label": f"com.docker.swarm.service.name={self.name}"}
         why = message("find a local task of {name}", name=self)
         with suppress(DaemonError):  # the missing probes are noticed by their count
-            if tasks := machine.engine.list_objects(CONTAINERS, label_filter, why=why).rows():
+            if tasks := machine.engine.listed(CONTAINERS, label_filter, why=why).rows():
                 exec_line = f"exec {tasks[0]['ID']} sh -c {shlex.quote(self._task_probe_script())}"
-                reply = machine.engine.run_in_shell(exec_line, why=message("probe the overlay network"))
+                reply = machine.engine.typed(exec_line, why=message("probe the overlay network"))
                 lines += reply.stdout.splitlines()
         return dict(line.split("=", 1) for line in lines if "=" in line)  # the scripts print PROBE=ERROR
 
@@ -122,13 +122,13 @@ INGRESS_SANDBOX = "ingress-sbox"
 def read_ingress_network_id(machine: Machine) -> str:
     """Return the id of the machine's ingress network, or the engine's error if it has none."""
     why = message("read the id of the ingress network")
-    return machine.engine.run_in_shell("network inspect ingress --format '{{.Id}}'", why=why).text
+    return machine.engine.typed("network inspect ingress --format '{{.Id}}'", why=why).text
 
 
 def poll_ingress_joined(machine: Machine, network_id: str) -> Answer[Message]:
     why = message("inspect the ingress network")
     try:
-        reply = machine.engine.run_in_shell("network inspect ingress --format '{{json .}}'", why=why)
+        reply = machine.engine.typed("network inspect ingress --format '{{json .}}'", why=why)
     except DaemonSilent as problem:
         return NotYet(problem.message)
     if not reply.succeeded:

@@ -29,7 +29,7 @@ def create_config(engine: Engine, name: str, content: str) -> None:
         file.write(content)
         file.flush()
         why = message("create config {name}", name=name)
-        engine.call_with_client(lambda client: str(client.config.create(name, Path(file.name))), why=why)
+        engine.ask(lambda client: str(client.config.create(name, Path(file.name))), why=why)
 
 
 def create_config_with_retry(cluster: Cluster, machine: Machine, name: str, content: str) -> None:
@@ -68,7 +68,7 @@ def remove(engine: Engine, kind: str, name: str) -> None:
 
 
 def remove_config(engine: Engine, name: str) -> None:
-    engine.call_with_client(lambda client: client.config.remove(name), why=message("remove config {name}", name=name))
+    engine.ask(lambda client: client.config.remove(name), why=message("remove config {name}", name=name))
 
 
 def remove_config_with_retry(cluster: Cluster, machine: Machine, name: str) -> None:
@@ -82,19 +82,19 @@ def configs(engine: Engine) -> tuple[str, ...]:
 
 
 def list_object_names(engine: Engine, kind: str) -> tuple[str, ...]:
-    rows = engine.list_objects(_ENDPOINT_BY_KIND[kind], why=message("list every {kind}", kind=kind)).rows()
+    rows = engine.listed(_ENDPOINT_BY_KIND[kind], why=message("list every {kind}", kind=kind)).rows()
     return tuple(row["Name"] for row in rows)
 
 
 def create_secret(engine: Engine, name: str, content: str) -> None:
     """Create a secret. The machine's client is used, because python-on-whales 0.81.0 prints a stray line here."""
     line = shlex.join(["secret", "create", name, "-"])
-    engine.run_in_shell(line, stdin=content, why=message("create secret {name}", name=name)).or_raise()
+    engine.typed(line, stdin=content, why=message("create secret {name}", name=name)).or_raise()
 
 
 def create_network(engine: Engine, name: str, subnet: str | None = None, *, attachable: bool = False) -> None:
     """Create an overlay network. Without `subnet`, Swarm picks one. `attachable` admits standalone containers."""
-    engine.call_with_client(
+    engine.ask(
         lambda client: str(client.network.create(name, driver="overlay", subnet=subnet, attachable=attachable)),
         why=message("create overlay network {name}", name=name),
     )
@@ -109,9 +109,9 @@ def unlabel_node(engine: Engine, hostname: str, key: str) -> None:
 
 
 def _update_node(engine: Engine, hostname: str, *options: str) -> None:
-    # After a restart the managers write to nodes too. `run_in_shell` repeats an update that loses this race.
+    # After a restart the managers write to nodes too. `typed` repeats an update that loses this race.
     line = shlex.join(["node", "update", *options, hostname])
-    engine.run_in_shell(line, why=message("update node {hostname}", hostname=hostname), timeout=CALL_SECONDS).or_raise()
+    engine.typed(line, why=message("update node {hostname}", hostname=hostname), timeout=CALL_SECONDS).or_raise()
 
 
 def wait_for_same_configs(cluster: Cluster) -> frozenset[str]:

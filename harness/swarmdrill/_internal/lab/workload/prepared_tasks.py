@@ -20,14 +20,10 @@ def prepare_replacement_task(cluster: Cluster, machine: Machine, service: str) -
     created within 90 s (scaled).
     """
     kill_command = f"kill {' '.join(list_running_containers(machine, service))}"
-    machine.engine.run_in_shell(
-        kill_command, why=message("kill the container of {service}", service=service)
-    ).or_raise()
+    machine.engine.typed(kill_command, why=message("kill the container of {service}", service=service)).or_raise()
 
     def poll_created() -> Answer[str]:
-        reply = machine.engine.list_objects(
-            CONTAINERS, {"status": "created"}, why=message("list the node's containers")
-        )
+        reply = machine.engine.listed(CONTAINERS, {"status": "created"}, why=message("list the node's containers"))
         ids = [each["ID"] for each in reply.rows() if each["Service"] == service]
         return Done(ids[0]) if ids else NotYet(message("no container has been created"))
 

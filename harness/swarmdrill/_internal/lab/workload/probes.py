@@ -91,7 +91,7 @@ class ProbeService:
         port = PORT if published and supports_vips(cluster) else None
         manager = cluster.managers[0]
         docker_arguments = f"network create --driver overlay {network}"
-        manager.engine.run_in_shell(docker_arguments, why=message("create the network of {name}", name=name)).or_raise()
+        manager.engine.typed(docker_arguments, why=message("create the network of {name}", name=name)).or_raise()
         services.create(manager, name, is_global=True, networks=[network], port=port)
         return cls(name, network, port)
 

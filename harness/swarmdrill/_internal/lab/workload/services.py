@@ -72,7 +72,7 @@ def create(
         *options.repeat_option("oom-score-adj", [] if oom_score is None else [oom_score]),
     ]
     line = shlex.join(["service", "create", "--detach", "--no-resolve-image", "--name", name, *arguments, image])
-    machine.engine.run_in_shell(line, why=message("create service {name}", name=name)).or_raise()
+    machine.engine.typed(line, why=message("create service {name}", name=name)).or_raise()
 
 
 def read_oom_score(machine: Machine, name: str) -> int:
@@ -85,7 +85,7 @@ def read_oom_score(machine: Machine, name: str) -> int:
 
 def remove(machine: Machine, name: str) -> None:
     """Remove a service. Raises EngineRefused."""
-    machine.engine.run_in_shell(f"service rm {name}", why=message("remove service {name}", name=name)).or_raise()
+    machine.engine.typed(f"service rm {name}", why=message("remove service {name}", name=name)).or_raise()
 
 
 def update(
@@ -109,13 +109,11 @@ def rebalance(machine: Machine, name: str) -> Reply:
 
 
 def _update(machine: Machine, name: str, *arguments: str) -> Reply:
-    return machine.engine.run_in_shell(
-        shlex.join(["service", "update", "--detach", "--no-resolve-image", *arguments, name])
-    )
+    return machine.engine.typed(shlex.join(["service", "update", "--detach", "--no-resolve-image", *arguments, name]))
 
 
 def roll_back(machine: Machine, name: str) -> Reply:
-    return machine.engine.run_in_shell(f"service rollback --detach {name}")
+    return machine.engine.typed(f"service rollback --detach {name}")
 
 
 @dataclass(frozen=True)
@@ -131,7 +129,7 @@ class TaskContainer:
 def list_task_containers(machine: Machine) -> tuple[TaskContainer, ...]:
     """Return the running task containers of the machine's own engine. Raises DaemonSilent if Docker is down."""
     label_filter = {"label": "com.docker.swarm.task.id"}
-    rows = machine.engine.list_objects(CONTAINERS, label_filter, why=message("list the node's task containers")).rows()
+    rows = machine.engine.listed(CONTAINERS, label_filter, why=message("list the node's task containers")).rows()
     return tuple(TaskContainer(machine.name, each["ID"], each["Service"], each["Task"]) for each in rows)
 
 
@@ -143,7 +141,7 @@ def list_desired_task_ids(machine: Machine) -> frozenset[str]:
     """Return the ids of all tasks whose desired state is running. Raises EngineRefused if there is no leader."""
     state_filter = {"desired-state": "running"}
     why = message("list the tasks that should run")
-    return frozenset(each["ID"] for each in machine.engine.list_objects(TASKS, state_filter, why=why).rows())
+    return frozenset(each["ID"] for each in machine.engine.listed(TASKS, state_filter, why=why).rows())
 
 
 @dataclass(frozen=True)
@@ -172,7 +170,7 @@ def read_running_containers(cluster: Cluster, via_manager: Machine) -> Answer[Ru
     Returns `NotYet` if one cannot answer. Engines that the scenario stopped are skipped: a request would start them.
     """
     outage_faults = {InjectedFault.ENGINE, InjectedFault.POWER}
-    online = [machine for machine in cluster.machines if machine.injected_faults.isdisjoint(outage_faults)]
+    online = [machine for machine in cluster.machines if machine.taken.isdisjoint(outage_faults)]
     # Read the containers first, so that a task that starts between the two reads does not look orphaned.
     answers = cluster.on_each(_containers_or_error, online).values()
     if errors := [each for each in answers if isinstance(each, Message)]:

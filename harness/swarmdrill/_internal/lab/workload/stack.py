@@ -94,7 +94,7 @@ class Stack:
     def deploy(self, cluster: Cluster) -> None:
         """Run `docker stack deploy` on the first manager, without resolving images: every node has them."""
         files: list[str | Path] = [quote_compose_path(self.compose_file)]
-        cluster.client.call_with_client(
+        cluster.client.ask(
             lambda client: client.stack.deploy(self.name, files, resolve_image="never"),
             why=message("deploy the stack"),
             timeout=60,
@@ -108,7 +108,7 @@ class Stack:
     def remove(self, cluster: Cluster) -> None:
         """Run `docker stack rm` on the first manager, without waiting for the objects to disappear."""
         why = message("remove the stack")
-        cluster.client.call_with_client(lambda client: client.stack.remove(self.name), why=why, timeout=60)
+        cluster.client.ask(lambda client: client.stack.remove(self.name), why=why, timeout=60)
 
     def bring_up(self, cluster: Cluster) -> None:
         """Deploy the stack and wait until it runs, as one phase. Raises ConditionNotMet."""
@@ -131,7 +131,7 @@ class Stack:
 
     def _read_view(self, engine: Engine, why: Message) -> StackView:
         def list_objects(endpoint: lists.ListEndpoint) -> tuple[Row, ...]:
-            return engine.list_objects(endpoint, self._label_filter, why=why).rows()
+            return engine.listed(endpoint, self._label_filter, why=why).rows()
 
         services = list_objects(SERVICES)
         if services:
@@ -181,7 +181,7 @@ class Stack:
     def _poll_containers_gone(self, cluster: Cluster) -> Answer[None]:
         why = message("list the containers of the stack")
         containers_by_machine = cluster.on_each(
-            lambda machine: machine.engine.list_objects(CONTAINERS, self._label_filter, why=why).rows(),
+            lambda machine: machine.engine.listed(CONTAINERS, self._label_filter, why=why).rows(),
             cluster.machines,
         )
         descriptions = [
@@ -207,7 +207,7 @@ class Stack:
             return containers_poll
         try:
             why = message("list the services of the stack")
-            names = _sorted_names(cluster.client.list_objects(SERVICES, self._label_filter, why=why).rows())
+            names = _sorted_names(cluster.client.listed(SERVICES, self._label_filter, why=why).rows())
         except DaemonError as problem:
             return NotYet(problem.message)
         placements = {name: containers_poll.value.placement(name) for name in names}

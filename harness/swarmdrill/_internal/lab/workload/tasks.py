@@ -171,7 +171,7 @@ def _try_command(cluster: Cluster, service: str, command: str, retry_statuses: f
     machine, container = located.value
     why = message("run the command in {service}'s container", service=service)
     try:
-        reply = machine.engine.run_in_shell(f"exec {container} {command}", why=why)
+        reply = machine.engine.typed(f"exec {container} {command}", why=why)
     except DaemonSilent as problem:
         return NotYet(problem.message)
     if reply.exit_status == 0:

@@ -10,11 +10,11 @@ from swarmdrill._internal.lab.workload.tasks import exec_in_service
 
 
 def create_volume(engine: Engine, name: str) -> None:
-    engine.call_with_client(lambda client: str(client.volume.create(name)), why=message("create a volume"))
+    engine.ask(lambda client: str(client.volume.create(name)), why=message("create a volume"))
 
 
 def remove_volume(engine: Engine, name: str) -> None:
-    engine.call_with_client(lambda client: client.volume.remove(name), why=message("remove the volume"))
+    engine.ask(lambda client: client.volume.remove(name), why=message("remove the volume"))
 
 
 def remove_volume_when_unused(cluster: Cluster, machine: Machine, name: str) -> None:

@@ -24,7 +24,7 @@ _LARGE_FILE = "/root/large"
 def written_config_ids(machine: Machine) -> frozenset[str]:
     """Return the ids of the configs that the load has created. Raises EngineRefused if there is no leader."""
     why = message("count the completed writes")
-    reply = machine.engine.list_objects(CONFIGS, {"name": CONFIG_NAME_PREFIX}, why=why)
+    reply = machine.engine.listed(CONFIGS, {"name": CONFIG_NAME_PREFIX}, why=why)
     return frozenset(row["ID"] for row in reply.rows())
 
 
@@ -32,7 +32,7 @@ def write_configs(machine: Machine, count: int) -> None:
     """Create `count` configs in sequence. Raises EngineRefused if there is no leader."""
     with trace.step("{machine} creates {count} configs", machine=machine, count=count):
         for number in range(1, count + 1):
-            machine.engine.run_in_shell(f"config create {CONFIG_NAME_PREFIX}{number} -", stdin=str(number)).or_raise()
+            machine.engine.typed(f"config create {CONFIG_NAME_PREFIX}{number} -", stdin=str(number)).or_raise()
 
 
 def write_large_configs(machine: Machine, count: int, size_bytes: int) -> None:
@@ -43,7 +43,7 @@ def write_large_configs(machine: Machine, count: int, size_bytes: int) -> None:
         batch_size = min(LARGE_CONFIGS_PER_BATCH, count - start)
         line = f"config create large{start}-$n {_LARGE_FILE}"  # $n counts the repetitions from 1
         why = message("create {count} configs from the file", count=batch_size)
-        machine.engine.repeat_in_shell(batch_size, line, why=why, timeout=BATCH_TIMEOUT_SECONDS).or_raise()
+        machine.engine.type_often(batch_size, line, why=why, timeout=BATCH_TIMEOUT_SECONDS).or_raise()
     machine.run(f"rm {_LARGE_FILE}", why=message("release the disk space"))
 
 
@@ -53,7 +53,7 @@ def continuous_writes(cluster: Cluster, machine: Machine) -> Iterator[None]:
     with trace.step("{machine} creates configs continuously", machine=machine):
         command = f"config create {CONFIG_NAME_PREFIX}$n -"
         # Repeats the command in the background until the stop file appears, and then deletes that file.
-        machine.engine.repeat_in_background(_STOP_FILE, command, why=message("start the load"))
+        machine.engine.type_until(_STOP_FILE, command, why=message("start the load"))
         try:
             has_begun = partial(_poll_load_begun, machine)
             cluster.wait(message("the load has begun"), has_begun, seconds=START_TIMEOUT_SECONDS)

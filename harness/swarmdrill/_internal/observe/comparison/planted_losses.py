@@ -186,7 +186,7 @@ def node_losses(name: str) -> tuple[PlantedLoss, ...]:
 def run_docker_commands(machine: Machine, lines: Sequence[str]) -> None:
     """Run docker command lines on a manager, in order. Raises EngineRefused."""
     for line in lines:
-        machine.engine.run_in_shell(line).or_raise()
+        machine.engine.typed(line).or_raise()
 
 
 def wait_until_detected(engine: Engine, before: ClusterState, fields: Collection[str]) -> Message:

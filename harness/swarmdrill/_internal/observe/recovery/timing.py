@@ -139,7 +139,7 @@ class RestartTimer:
 
     def _find_event_time(self, machine: Machine, kind: ElectionKind, now: float) -> float | None:
         """Return the time of the engine's last event of this kind, or None if there is none or its clock was moved."""
-        if InjectedFault.CLOCK in machine.injected_faults:
+        if InjectedFault.CLOCK in machine.taken:
             return None
         events = events_since_last_start(parse_raft_events(self.log_mark.read_since(machine)))
         times = [event.time for event in events if event.kind == kind]
@@ -324,7 +324,7 @@ class Recovery:
 
         Skipped while the scenario has moved the clocks, because the logs' times are then useless.
         """
-        if any(InjectedFault.CLOCK in machine.injected_faults for machine in self._cluster.machines):
+        if any(InjectedFault.CLOCK in machine.taken for machine in self._cluster.machines):
             return
         joins = parse_gossip_joins(self._cluster, self._restart_timer.log_mark.read_all())
         lines = [join.describe(self._started_at) for join in joins]

@@ -191,7 +191,7 @@ def _exec_in_container(cluster: Cluster, task: RunningContainer, command: str) -
     # The command is read from stdin (`$(cat)`), and only a checksum of its output leaves the machine.
     line = f'exec {task.id} sh -c "$(cat)" 2>{_STDERR_FILE} | sha256sum; echo "${{PIPESTATUS[0]}}"'
     with trace.hiding_command_output():
-        reply = machine.engine.run_in_shell(line, why=message("read the data"), timeout=_QUERY_SECONDS, stdin=command)
+        reply = machine.engine.typed(line, why=message("read the data"), timeout=_QUERY_SECONDS, stdin=command)
         checksum, _file_name, status = reply.stdout.split()
         error = machine.shell.run_untraced(f"head --bytes=300 {_STDERR_FILE}").strip() if int(status) else ""
     return int(status), "" if checksum in _BLANK_CHECKSUMS else hmac_digest(checksum), error

@@ -55,7 +55,7 @@ class RunningContainer:
 def running_containers(machine: Machine) -> list[RunningContainer]:
     """Return a machine's containers, newest first; none if its engine is stopped. Raises DaemonError or LabBroken."""
     try:
-        documents = machine.engine.list_objects(CONTAINERS.full_documents, why=message("read the data")).documents()
+        documents = machine.engine.listed(CONTAINERS.full_documents, why=message("read the data")).documents()
     except DaemonError:
         if dockerd_pids(machine):
             raise

@@ -65,7 +65,7 @@ def _find_stores(spec_mounts: Sequence[Model], running: Sequence[RunningContaine
     volumes: dict[str, Document] = {}
     if any(kind == "volume" for kind, _ in mounted | spec_sources):
         for machine in cluster.machines:
-            documents = machine.engine.list_objects(VOLUMES, why=message("read the data")).documents()
+            documents = machine.engine.listed(VOLUMES, why=message("read the data")).documents()
             volumes |= {each["Name"]: each for each in documents}
     # List a source such as `data-{{.Task.Slot}}` itself only if no container mounts an expansion of it.
     unmounted = {

@@ -205,9 +205,7 @@ def _store_paths(
         for task in reversed(tasks)  # oldest first, so that the newest task's volume wins
         if store.is_anonymous and (mount := task.mount_of(store))
     }
-    volumes = (
-        machine.engine.list_objects(containers.VOLUMES, why=message("read the data")).documents() if anonymous else []
-    )
+    volumes = machine.engine.listed(containers.VOLUMES, why=message("read the data")).documents() if anonymous else []
     mount_points = {each["Name"]: each["Mountpoint"] for each in volumes}
     anonymous_paths = {store: mount_points[name] for store, name in anonymous.items() if name in mount_points}
     return {store: store.path for store in stores if not store.is_anonymous} | anonymous_paths

@@ -219,6 +219,6 @@ def create_external_objects(drill: Drill, stacks: Mapping[str, ComposeFile], man
 
 def _run_docker(node: Machine, *argv: str, stdin: str = "") -> None:
     why = message("create the stack's external resources")
-    reply = node.engine.run_in_shell(shlex.join(argv), why=why, stdin=stdin)
+    reply = node.engine.typed(shlex.join(argv), why=why, stdin=stdin)
     if not reply.succeeded:
         raise UsageProblem(message("{name}: {why}", name=shlex.join(["docker", *argv]), why=reply.text))

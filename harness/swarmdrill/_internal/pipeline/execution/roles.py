@@ -105,7 +105,7 @@ def current_leader(cluster: Cluster) -> str:
         why = message("find the leader")
         try:
             # This uses an extra engine socket: a request to /run/docker.sock would make systemd start a stopped engine.
-            nodes = machine.engine.list_objects(NODES, why=why, timeout=NODE_LIST_TIMEOUT_SECONDS).rows()
+            nodes = machine.engine.listed(NODES, why=why, timeout=NODE_LIST_TIMEOUT_SECONDS).rows()
         except DaemonError:
             return ""
         return next((node["Hostname"] for node in nodes if node["ManagerStatus"] == "Leader"), "")

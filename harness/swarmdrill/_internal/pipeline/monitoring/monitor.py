@@ -184,7 +184,7 @@ class Monitor:
         why = message("list the node's task containers")
         for machine in self.cluster.machines:
             with suppress(LabBroken, DaemonError):
-                reply = machine.engine.list_objects(CONTAINERS, _TASK_FILTER, why=why, timeout=REQUEST_TIMEOUT_SECONDS)
+                reply = machine.engine.listed(CONTAINERS, _TASK_FILTER, why=why, timeout=REQUEST_TIMEOUT_SECONDS)
                 running |= {each["Task"] for each in reply.rows() if not each["Service"].startswith(OWN_NAME_PREFIX)}
         self.task_samples.append((time.time(), frozenset(running)))
 
@@ -322,7 +322,7 @@ class Monitor:
             sent_at = time.time()
             why = message("check that the swarm can be managed")
             try:
-                nodes = machine.engine.list_objects(NODES, why=why, timeout=REQUEST_TIMEOUT_SECONDS).rows()
+                nodes = machine.engine.listed(NODES, why=why, timeout=REQUEST_TIMEOUT_SECONDS).rows()
             except DaemonError as error:
                 problem = str(summarize_error(error))
                 continue

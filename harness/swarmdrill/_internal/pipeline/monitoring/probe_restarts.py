@@ -93,11 +93,11 @@ def _update_without_change(manager: Machine) -> None:
 
 
 def _list_tasks(manager: Machine, filters: Filters) -> Sequence[Document]:
-    return manager.engine.list_objects(TASKS.full_documents, filters, why=_WHY, timeout=_CALL_SECONDS).documents()
+    return manager.engine.listed(TASKS.full_documents, filters, why=_WHY, timeout=_CALL_SECONDS).documents()
 
 
 def _list_nodes(manager: Machine) -> Sequence[Row]:
-    return manager.engine.list_objects(NODES, why=_WHY, timeout=_CALL_SECONDS).rows()
+    return manager.engine.listed(NODES, why=_WHY, timeout=_CALL_SECONDS).rows()
 
 
 def _is_joining(task: Document) -> bool:

@@ -114,7 +114,7 @@ class TimelineSampler:
     def _on_event(self, event: Event) -> None:
         """Add the event to the timeline, and queue any kill, backup or restore for its machine's next sample."""
         self.timeline.add_event(event)
-        powered_off = {each.name for each in self._pollers if InjectedFault.POWER in each.injected_faults}
+        powered_off = {each.name for each in self._pollers if InjectedFault.POWER in each.taken}
         for name in powered_off - self._powered_off:
             self._pending_actions[name].put(EngineMoment(event.at, "killed"))
         self._powered_off = powered_off
@@ -128,7 +128,7 @@ class TimelineSampler:
         trace.EVENTS_SUPPRESSED.set(True)  # `on_each` gives each thread a context of its own
         queue = self._pending_actions[machine.name]
         actions = [queue.get() for _ in range(queue.qsize())]
-        is_off = InjectedFault.POWER in machine.injected_faults
+        is_off = InjectedFault.POWER in machine.taken
         status = NodeStatus(machine.name, SwarmRole.UNREACHABLE) if is_off else self._pollers[machine].poll()
         now = time.time()
         engine_events = self._extract_engine_events(status, now)

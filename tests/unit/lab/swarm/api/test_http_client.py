@@ -1,4 +1,4 @@
-"""Listing objects over the Engine API (`Engine.list_objects`) from a fake daemon: success, errors and timeouts."""
+"""Listing objects over the Engine API (`Engine.listed`) from a fake daemon: success, errors and timeouts."""
 
 import socket
 import threading
@@ -86,7 +86,7 @@ def test_rows_and_trace_event_have_only_the_selected_columns(
     engine: Engine, set_response: SetResponse, command_events: list[CommandFinished]
 ) -> None:
     set_response(http_response("200 OK", CONFIG_LIST))
-    assert engine.list_objects(CONFIGS, why=message("which are there?")).rows() == ({"ID": "c1", "Name": "page"},)
+    assert engine.listed(CONFIGS, why=message("which are there?")).rows() == ({"ID": "c1", "Name": "page"},)
     (event,) = command_events
     assert event.machine == "manager1"
     assert event.command == "GET /configs"
@@ -114,7 +114,7 @@ def test_refusal_has_the_daemons_message(
     with pytest.raises(
         EngineRefused, match=r"manager1: docker config ls: Error response from daemon: rpc error: The sw"
     ):
-        engine.list_objects(CONFIGS).rows()
+        engine.listed(CONFIGS).rows()
     assert command_events[0].exit_status == 1
 
 
@@ -128,7 +128,7 @@ def test_incomplete_or_invalid_response_counts_as_unanswered(
 ) -> None:
     set_response(response)
     with pytest.raises(EngineSilent, match="manager1: docker config ls: no answer: "):
-        engine.list_objects(CONFIGS).rows()
+        engine.listed(CONFIGS).rows()
     assert command_events[0].exit_status is None
 
 
@@ -141,7 +141,7 @@ def test_daemon_that_sends_nothing_times_out(engine: Engine, remote: SimpleNames
 
         remote.forward_socket = listen
         with pytest.raises(EngineSilent, match="no answer within 1 s"):
-            engine.list_objects(CONFIGS, timeout=1).rows()
+            engine.listed(CONFIGS, timeout=1).rows()
 
 
 def test_trickling_response_times_out(engine: Engine, remote: SimpleNamespace) -> None:
@@ -164,7 +164,7 @@ def test_trickling_response_times_out(engine: Engine, remote: SimpleNamespace) -
         remote.forward_socket = listen
         try:
             with pytest.raises(EngineSilent, match="no answer within 1 s"):
-                engine.list_objects(CONFIGS, timeout=1).rows()
+                engine.listed(CONFIGS, timeout=1).rows()
         finally:
             test_finished.set()
 
@@ -175,4 +175,4 @@ def test_lost_ssh_connection_is_not_blamed_on_the_daemon(
     set_response(b"")
     remote.is_connected = False
     with pytest.raises(MachineUnreachable, match="connection lost: manager1: docker config ls: no answer"):
-        engine.list_objects(CONFIGS).rows()
+        engine.listed(CONFIGS).rows()

@@ -120,7 +120,7 @@ def _remove_absent_nodes(cluster: Cluster, swarm_copy: SwarmCopy) -> None:
     for node in (each for each in wait_for_members(cluster) if each.id not in restored_ids):
         what = message("{machine} is removed after its demotion", machine=node.hostname)
         if node.reachability:  # only managers have one
-            manager.engine.run_in_shell(f"node demote {shlex.quote(node.id)}", why=what).or_raise()
+            manager.engine.typed(f"node demote {shlex.quote(node.id)}", why=what).or_raise()
         remove = partial(membership.remove, shlex.quote(node.id), through=manager, force=True)
         cluster.wait(what, partial(conditions.poll_reply, remove, lambda reply: reply.succeeded), seconds=READY_SECONDS)
 
@@ -134,7 +134,7 @@ def _join_stand_ins(cluster: Cluster, machines: Sequence[Machine], swarm_copy: S
         spec = swarm_copy.nodes[machine.name]["Spec"]
         labels = (f"--label-add={name}={value}" for name, value in spec["Labels"].items())
         line = shlex.join(["node", "update", f"--availability={spec['Availability']}", *labels, machine.name])
-        manager.engine.run_in_shell(line, why=message("update node {hostname}", hostname=machine.name)).or_raise()
+        manager.engine.typed(line, why=message("update node {hostname}", hostname=machine.name)).or_raise()
 
 
 @dataclass(frozen=True)

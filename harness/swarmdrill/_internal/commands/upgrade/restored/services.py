@@ -71,7 +71,7 @@ def restart_services(cluster: Cluster, names: Collection[str]) -> None:
 
 def _list_services(cluster: Cluster, **filters: str) -> dict[str, Document]:
     with trace.hiding_command_output():
-        documents = cluster.client.list_objects(SERVICES.full_documents, filters, why=_TRACE_REASON).documents()
+        documents = cluster.client.listed(SERVICES.full_documents, filters, why=_TRACE_REASON).documents()
     by_name = {each["Spec"]["Name"]: each for each in documents}
     return {name: by_name[name] for name in sorted(by_name) if not name.startswith(OWN_PREFIX)}
 

@@ -213,7 +213,7 @@ class DataReader:
         # `docker exec` runs the query, which `$(cat)` reads from stdin. Only its exit code is printed.
         line = f'exec {task.id} sh -c "$(cat)" 2>{_QUERY_FILE}.err | {keep_start}; echo "${{PIPESTATUS[0]}}"'
         why = message("read the data")
-        reply = machine.engine.run_in_shell(line, why=why, timeout=_QUERY_TIMEOUT_SECONDS, stdin=query.exec)
+        reply = machine.engine.typed(line, why=why, timeout=_QUERY_TIMEOUT_SECONDS, stdin=query.exec)
         output = machine.shell.run_untraced(f"cat {_QUERY_FILE}.out")
         error = machine.shell.run_untraced(f"head --bytes={_MAX_OUTPUT_BYTES} {_QUERY_FILE}.err")
         self._log.write(f"{name} on {task.machine} (exit {reply.stdout.strip()})", output + error)

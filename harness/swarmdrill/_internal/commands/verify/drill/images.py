@@ -55,9 +55,7 @@ class ImageSupplier:
         with trace.polling(), trace.hiding_command_output():
             for manager in self._cluster.managers if self._pending_services else ():
                 with suppress(DaemonError, LabBroken, ConditionNotMet):
-                    reply = manager.engine.list_objects(
-                        SERVICES.full_documents, why=message("list the services"), timeout=5
-                    )
+                    reply = manager.engine.listed(SERVICES.full_documents, why=message("list the services"), timeout=5)
                     for service in reply.documents():
                         if service["Spec"]["Name"] in self._pending_services:
                             with suppress(EngineRefused):  # an image id cannot be a stand-in's tag, for example
@@ -83,7 +81,7 @@ class ImageSupplier:
         if local_image != image:
             options = ("--detach", "--no-resolve-image", *UPDATE_OPTIONS, f"--image={local_image}")
             line = shlex.join(["service", "update", *options, name])
-            manager.engine.run_in_shell(line, why=message("remove the digest from the service's image")).or_raise()
+            manager.engine.typed(line, why=message("remove the digest from the service's image")).or_raise()
             self.unpinned[name] = tag
 
     def _is_on_any_node(self, image: str) -> bool:

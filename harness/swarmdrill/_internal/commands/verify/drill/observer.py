@@ -218,12 +218,12 @@ class RealBackupObserver(Observer):
 
 def _read_nodes_and_networks(manager: Machine) -> Iterator[StoredObject]:
     why = message("check which services can run in the lab")
-    for node in manager.engine.list_objects(NODES.full_documents, why=why).documents():
+    for node in manager.engine.listed(NODES.full_documents, why=why).documents():
         spec, address = node["Spec"], node["Status"].get("Addr", "")
         hostname = (node.get("Description") or {}).get("Hostname", "")
         details = {"role": spec["Role"], "availability": spec["Availability"], "address": address}
         labels = spec.get("Labels") or {}
         yield StoredObject(ObjectKind.NODE, node["ID"], hostname, version=0, labels=labels, details=details)
-    for network in manager.engine.list_objects(NETWORKS.full_documents, why=why).documents():
+    for network in manager.engine.listed(NETWORKS.full_documents, why=why).documents():
         details = {"driver": network["Driver"]}
         yield StoredObject(ObjectKind.NETWORK, network["Id"], network["Name"], version=0, details=details)

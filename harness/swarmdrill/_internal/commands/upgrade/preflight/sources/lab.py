@@ -14,11 +14,11 @@ def read_lab(cluster: Cluster) -> SwarmFacts:
     why = message("collect data for the preflight checks")
     with trace.hiding_command_output():
         nodes, services, networks = (
-            leader.engine.list_objects(kind.full_documents, why=why).documents() for kind in (NODES, SERVICES, NETWORKS)
+            leader.engine.listed(kind.full_documents, why=why).documents() for kind in (NODES, SERVICES, NETWORKS)
         )
     return SwarmFacts(nodes, services, networks, cluster_volume_names=list_cluster_volume_names(leader))
 
 
 def list_cluster_volume_names(manager: Machine) -> list[str]:
     """Return the names of the cluster volumes. Engines before 23 list none."""
-    return [each["Name"] for each in manager.engine.list_objects(CLUSTER_VOLUMES, why=message("list volumes")).rows()]
+    return [each["Name"] for each in manager.engine.listed(CLUSTER_VOLUMES, why=message("list volumes")).rows()]
