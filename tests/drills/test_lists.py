@@ -31,6 +31,7 @@ def test_lists(cluster: Cluster) -> None:
     for volume in ("--driver=absent --type=mount of-the-swarm", "of-the-machine"):
         cluster.managers[0].engine.docker("volume", "create", *volume.split()).or_raise()
     endpoints = [each for each in vars(lists).values() if isinstance(each, lists.ListEndpoint)]
+    # The client ignores --format for cluster volumes, so `compare_volumes` handles those.
     endpoints_with_format = [each for each in endpoints if each is not lists.CLUSTER_VOLUMES]
     for engine in (machine.engine for machine in cluster.managers):
         differences = [compare_rows(engine, endpoint) for endpoint in endpoints_with_format]
@@ -49,15 +50,16 @@ def test_lists(cluster: Cluster) -> None:
 def compare_rows(engine: Engine, endpoint: lists.ListEndpoint) -> Message:
     """Describe both lists if their objects or shared columns differ; otherwise return an empty message.
 
-    The client truncates service ids, and appends the age to a task's state.
+    Values are compared by prefix, because the client truncates service ids, and appends the age to a task's state.
     """
     # `command` is the equivalent client command. For tasks, it ends in a `$(...)` that lists the services.
+    # No shell runs here, so that part is replaced by the service ids.
     command, _, substitution = endpoint.command.partition(" $(")
     service_ids = engine.docker("service", "ls", "--quiet").or_raise().split() if substitution else []
     no_trunc = ["--no-trunc"] if endpoint in ENDPOINTS_WITH_SHORT_IDS else []
     client_rows = engine.docker(*command.split(), *service_ids, *no_trunc, "--format", "{{json .}}").rows()
     api_rows = engine.listed(endpoint).rows()
-    pairs = [
+    rows_of_same_object = [
         (api_row, client_row)
         for api_row in api_rows
         for client_row in client_rows
@@ -65,11 +67,11 @@ def compare_rows(engine: Engine, endpoint: lists.ListEndpoint) -> Message:
     ]
     columns_match = all(
         str(client_row[column]).startswith(api_row[column])
-        for api_row, client_row in pairs
+        for api_row, client_row in rows_of_same_object
         for column in api_row.keys() & client_row.keys()
         if column != "ID"
     )
-    all_rows_paired = bool(pairs) and len(pairs) == len(api_rows) == len(client_rows)
+    all_rows_paired = bool(rows_of_same_object) and len(rows_of_same_object) == len(api_rows) == len(client_rows)
     return NO_MESSAGE if columns_match and all_rows_paired else describe_both(api_rows, client_rows)
 
 
@@ -88,8 +90,9 @@ def compare_documents(engine: Engine, endpoint: lists.ListEndpoint) -> Message:
     from_client = json.loads(engine.docker(object_type, "inspect", *ids).or_raise())
     from_api = engine.listed(endpoint.full_documents).documents()
     # The order of the documents and of their fields differs.
-    are_equal = all(each in from_client for each in from_api) and len(from_api) == len(from_client) > 0
-    return NO_MESSAGE if are_equal else describe_both(from_api, from_client)
+    are_equal = all(each in from_client for each in from_api) and len(from_api) == len(from_client)
+    # Two empty lists would prove nothing.
+    return NO_MESSAGE if are_equal and from_client else describe_both(from_api, from_client)
 
 
 def describe_both(from_api: Sequence[lists.Document], from_client: Sequence[lists.Document]) -> Message:

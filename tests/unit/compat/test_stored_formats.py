@@ -1,7 +1,13 @@
 """Files that an earlier release wrote are read without loss. The imports use that release's paths on purpose.
 
-`STORED` is a module's pydantic adapter for its file format. `kept.begun` reads the challenge in progress in a lab.
-`signature.opened` and `contents.checked` verify and read a signed document and an offline bundle.
+The files are in the directory `released`. Some of that release's names need explaining:
+- `STORED` is a module's pydantic adapter for its file format;
+- `kept.begun` reads the challenge in progress in a lab;
+- `attempts.last` reads the record of the last command that was started in a reports directory;
+- `signature.opened` verifies and reads a signed document, and `contents.checked` an offline bundle;
+- `batch.expected` reads the names of the drills that a batch should have;
+- `recorded.named` reads a demo's recording;
+- `listed` reads the remote hosts in a hosts file.
 """
 
 import gzip
@@ -104,6 +110,7 @@ def test_claims_table_round_trips():
     ],
 )
 def test_json_output_keeps_its_released_fields(name, command, status, monkeypatch, capsys):
+    """The file `name` holds the earlier release's output of `command`. `diff` exits with 1 as the backups differ."""
     monkeypatch.chdir(RELEASED)
     assert main([*command.split(), "backup.tar.gz"]) == status
     # The time of the inspection ("looked") and its duration differ in each run.
@@ -118,6 +125,7 @@ def test_released_backup_fingerprint_matches_only_its_backup(monkeypatch):
 
 
 def test_history_works_with_the_released_cache(tmp_path, monkeypatch):
+    """The first run creates the cache. It is then replaced by the released one, with which the second run must work."""
     monkeypatch.setenv("SWARMDRILL_STATE_DIR", str(tmp_path / "state"))
     command = ["history", f"--results={RELEASED / 'results'}", f"--out={tmp_path / 'out'}"]
     assert main(command) == 0

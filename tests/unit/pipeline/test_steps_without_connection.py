@@ -1,4 +1,9 @@
-"""A step survives a lost connection, and its result is read when the machine answers again."""
+"""A step survives a lost connection, and its result is read when the machine answers again.
+
+A step is one of the user's shell scripts, which runs on a machine as a systemd unit. If it ends without an exit status,
+it counts as status 1. The script is stored in memory: if it is still "uploaded", its shell was killed, and otherwise
+the machine rebooted. A step that times out has the status None, and is killed.
+"""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -114,12 +119,13 @@ def test_step_that_systemd_cannot_start_is_a_lab_failure() -> None:
         run_script(FlakyMachine("degraded failed uploaded"), name="1", timeout=20)  # type: ignore[arg-type]
 
 
-def test_a_machine_that_never_comes_back_is_lost(fake_time: Iterator[None]) -> None:
+def test_machine_that_never_reconnects_is_unreachable(fake_time: Iterator[None]) -> None:
     with pytest.raises(MachineUnreachable):
         run_script(FlakyMachine(None), name="1", timeout=20)  # type: ignore[arg-type]
 
 
 def test_wait_ends_at_once_when_the_lab_is_removed(tmp_path):
+    """Ctrl-C removes the lab's directory, which holds the SSH configuration. Polling must then stop."""
     machine = FlakyMachine(None)
     machine.remote.ssh_config = tmp_path / "removed-lab" / "ssh-config"
     with pytest.raises(MachineUnreachable, match="no route to host"):

@@ -1,8 +1,12 @@
 """Mutation-test the scenarios on simulated swarms: negating any one verdict must change a scenario's reported result.
 
-A verdict is the result of one check in a scenario, and a case is a scenario with fixed parameters. A simulation is a
-case with a setup of the simulated swarm. Most cases test a claim about Docker, and are paired: they have the usual
-setup, and one that gives the opposite verdict. An unpaired case has only the usual setup.
+A scenario that still reports the same result does not really depend on that verdict. The terms are:
+- verdict: the result of one check in a scenario, which usually tests a claim about Docker;
+- case: a scenario with fixed parameters;
+- setup: a change to the simulated swarm before a case runs;
+- simulation: one case with one setup;
+- paired case: one that has a usual setup, and an opposite setup under which a claim gets the opposite verdict;
+- unpaired case: one that runs only on the unchanged simulator.
 """
 
 from collections.abc import Iterator
@@ -20,11 +24,12 @@ from fakes.verdict_checks.unpaired import EXCLUDED_SCENARIOS, UNPAIRED
 from fakes.verdict_checks.verdict_hooks import VerdictHooks
 from swarmdrill._internal.base.events import Outcome
 
-# A verdict's module and line, and the number of earlier verdicts on that line.
+# ((module, line), the number of earlier verdicts on that line). This identifies a verdict across simulations.
 VerdictLocation = tuple[tuple[str, int], int]
 # The paired cases (`DRILLS`) and the unpaired ones, by name.
 ALL_CASES = {**DRILLS, **UNPAIRED}
-# Three hot copies that agree cannot refute a warning, so this verdict holds or is unknown. Another one can refute A11.
+# Claim A11 is a warning about hot copies (backups taken while Docker runs). Three copies that happen to agree cannot
+# refute a warning, so this verdict holds or is unknown. Another verdict can refute A11.
 IRREFUTABLE_VERDICT = "test_hot_copy: A11: the survival of more than one change depends on which manager is elected"
 
 
@@ -107,7 +112,11 @@ def test_unpaired_scenario_passes(case_name: str, fake_time: FakeClock, tmp_path
 def test_negating_any_verdict_changes_the_reported_result(
     case_name: str, fake_time: FakeClock, tmp_path: Path, tally: Tally
 ) -> None:
-    """The first simulation decides which verdicts to negate. Each negation must be detected in some simulation."""
+    """Run the case once to list its verdicts, and then once more for each verdict, with that verdict negated.
+
+    A negation is detected if the status or a claim's outcome changes. One that the first simulation does not detect is
+    tried again in the following simulations, until one of them detects it.
+    """
     undetected: set[VerdictLocation] | None = None  # None until the first simulation has run
     for case, setup in simulations_for(case_name):
         recorder = VerdictHooks()
@@ -117,10 +126,10 @@ def test_negating_any_verdict_changes_the_reported_result(
             undetected = set(numbers)
             tally.negated += len(undetected)
         for location in sorted(undetected & numbers.keys()):
-            hooks = VerdictHooks(negated=numbers[location])
-            negated = ALL_CASES[case].run(fake_time, tmp_path, setup=setup, hooks=hooks)
+            hooks = VerdictHooks(negated=numbers[location])  # negates the verdict with this sequence number
+            mutated = ALL_CASES[case].run(fake_time, tmp_path, setup=setup, hooks=hooks)
             reached_the_verdict = hooks.verdict_count >= numbers[location]
-            if reached_the_verdict and status_and_outcomes(negated) != status_and_outcomes(original):
+            if reached_the_verdict and status_and_outcomes(mutated) != status_and_outcomes(original):
                 undetected.remove(location)
                 tally.caught += 1
         if not undetected:
@@ -141,8 +150,10 @@ def test_each_verdict_can_be_refuted(fake_time: FakeClock, tmp_path: Path) -> No
         extra_simulations = [(case_name, setup) for setup in EXTRA_SETUPS.get(case_name, ())]
         for case, setup in [*simulations_for(case_name), *extra_simulations]:
             hooks = VerdictHooks()
+            # A `SetupAtVerdict` changes the swarm only when the scenario reaches a certain verdict.
             initial_setup = setup.begin(hooks) if isinstance(setup, SetupAtVerdict) else setup
             ALL_CASES[case].run(fake_time, tmp_path, setup=initial_setup, hooks=hooks)
+            # Paired cases pool their results by scenario file, so a sibling case may refute a verdict.
             label = case_name if case_name in UNPAIRED else Path(DRILLS[case].file).stem
             with_claims = hooks.results_with_claims
             without_claims = hooks.results_without_claims if case_name in UNPAIRED else {}

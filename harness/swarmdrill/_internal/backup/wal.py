@@ -152,19 +152,18 @@ _KINDS = {int(kind): kind for kind in RecordKind}
 
 @dataclass(frozen=True)
 class Segment:
-    """A WAL file. `content` may omit the unused, preallocated end."""
+    """A WAL file. `content` may omit the unused, preallocated end. The properties raise DamagedLog for a bad name."""
 
     name: str
     content: bytes
 
     @property
     def sequence(self) -> int:
-        """The segment's sequence number. Raises DamagedLog if its name is invalid."""
         return self._number_from_name("sequence")
 
     @property
     def index(self) -> int:
-        """The index of the segment's first entry. Raises DamagedLog if its name is invalid."""
+        """The index of the segment's first entry."""
         return self._number_from_name("index")
 
     def _number_from_name(self, part: str) -> int:
@@ -194,9 +193,9 @@ class DamagedLog(ValueError):
 class RecordReader:
     """Iterates over the records of WAL segments, which may be given in any order.
 
-    A torn write at the end of the last segment is not damage, because an engine repairs it at startup. After the
-    iteration, `torn_write_location` is its location, and `lost_records_location` is the location of records past the
-    log's end, which an engine drops silently. Both are empty if there are none.
+    A torn (partly written) record at the end of the last segment is not damage: an engine repairs it at startup. After
+    the iteration, `torn_write_location` is its location, and `lost_records_location` is that of records past the log's
+    end, which an engine drops silently. Both are empty if there are none.
 
     Iterating raises DamagedLog if a segment is missing or misnamed, or a record is corrupt.
     """
@@ -220,22 +219,21 @@ class RecordReader:
         for frame in frames(segment.content):
             end = frame.end_offset
             payload = segment.content[frame.offset + LENGTH_BYTES : end]
-            problem = ""
-            if end > len(segment.content):
-                problem = "the file ends within this record"
+            is_truncated = end > len(segment.content)
+            try:
+                if is_truncated:
+                    raise _InvalidRecord("the file ends within this record")
+                record = self._parse_record(segment, frame, payload[: frame.size])
+            except InvalidProtobuf as error:
+                problem = f"invalid record: {error}"
+            except _InvalidRecord as error:
+                problem = str(error)
             else:
-                try:
-                    record = self._parse_record(segment, frame, payload[: frame.size])
-                except InvalidProtobuf as error:
-                    problem = f"invalid record: {error}"
-                except _WrongChecksum:
-                    problem = "the checksum is wrong"
-            if not problem:
                 if record is not None:
                     yield record
                 continue
             # Only the last segment can have a torn write (etcd's decoder.go, isTornEntry).
-            if is_last and (end > len(segment.content) or _has_all_zero_sector(frame, payload)):
+            if is_last and (is_truncated or _has_all_zero_sector(frame, payload)):
                 self.torn_write_location = f"{segment.name}, byte {frame.offset}: {problem}"
                 self._find_lost_records(segment, frame.offset + 1)
                 return
@@ -261,19 +259,19 @@ class RecordReader:
         if kind == RecordKind.CHECKSUM:
             # The first remaining segment starts with the checksum of deleted ones, which cannot be verified.
             if self._checksum not in (0, checksum):
-                raise _WrongChecksum
+                raise _InvalidRecord("the checksum is wrong")
             self._checksum = checksum
             return None
         self._checksum = google_crc32c.extend(self._checksum, data)
         if checksum != self._checksum:
-            raise _WrongChecksum
+            raise _InvalidRecord("the checksum is wrong")
         if kind not in _KINDS:
             raise InvalidProtobuf(f"unknown record type {kind}")
         return Record(_KINDS[kind], data, segment.name, frame.offset)
 
 
-class _WrongChecksum(Exception):
-    """A record's data does not match its checksum."""
+class _InvalidRecord(Exception):
+    """A record is truncated, or its data does not match its checksum."""
 
 
 def _has_all_zero_sector(frame: Frame, payload: bytes) -> bool:

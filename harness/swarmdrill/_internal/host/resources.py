@@ -48,12 +48,12 @@ def _read_cgroup_file(file: str) -> list[str]:
 
 def measure_cpu_pressure(seconds: float) -> float:
     """Measure for `seconds`, and return the fraction of time in which a task waited for a CPU (0 without PSI)."""
-    before = _stalled_seconds()
+    before = _cpu_wait_seconds_since_boot()
     if before is None:
         return 0.0
     started = time.monotonic()
     time.sleep(seconds)
-    after = _stalled_seconds() or before
+    after = _cpu_wait_seconds_since_boot() or before
     return min(1.0, (after - before) / (time.monotonic() - started))
 
 
@@ -63,8 +63,7 @@ def recent_cpu_pressure() -> float:
     return float(pressure["avg10"]) / 100 if pressure else 0.0
 
 
-def _stalled_seconds() -> float | None:
-    """Return the total seconds since boot in which a task waited for a CPU."""
+def _cpu_wait_seconds_since_boot() -> float | None:
     pressure = _read_psi_fields()
     return int(pressure["total"]) / 1_000_000 if pressure else None
 

@@ -3,7 +3,6 @@
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 from enum import StrEnum
-from itertools import islice
 
 from swarmdrill._internal.base.messages import Message, message, quoted
 from swarmdrill._internal.base.serialization import Text
@@ -12,7 +11,7 @@ from swarmdrill._internal.judge.reasons import Cause, Reason
 
 DOCKER_FAILED = message("Docker itself failed, so this run cannot say whether the procedure is good")
 MIN_FREE_MB = 50
-# The causes of findings that only mean that a wait timed out. A slow host can produce them.
+# The causes (kinds) of findings (failed checks) that only mean that a wait timed out. A slow host can produce them.
 TIMEOUT_CAUSES = frozenset(
     {
         Cause.NO_LEADER,
@@ -44,10 +43,10 @@ class Culprit(StrEnum):
 class MachineFault(StrEnum):
     """A condition of a machine that is a lab failure unless it was caused on purpose."""
 
-    ENGINE_STOPPED = "engine-stopped"
-    ENGINE_SIGNALLED = "engine-signalled"
-    ENGINE_DOWN = "engine-down"
-    ENGINE_RESTARTED = "engine-restarted"
+    ENGINE_STOPPED = "engine-stopped"  # dockerd is down after a stop through systemd, or for lack of containerd
+    ENGINE_SIGNALLED = "engine-signalled"  # dockerd got a SIGTERM or SIGINT that did not come from systemd
+    ENGINE_DOWN = "engine-down"  # dockerd is down or does not answer, for any reason
+    ENGINE_RESTARTED = "engine-restarted"  # dockerd exited for any reason, and was started again
     NETWORK = "network"
     DISK = "disk"
     CLOCK = "clock"
@@ -110,7 +109,8 @@ def difference_finding(text: Message) -> Reason:
 
 def is_timeout(reason: Reason) -> bool:
     """Whether a finding only means that a wait ran out, which a slow host can cause."""
-    return reason.cause in TIMEOUT_CAUSES and not reason.final_after  # with `final_after`, waiting could not help
+    # A failure that needs an operator becomes conclusive after `final_after` seconds, so more time would not help.
+    return reason.cause in TIMEOUT_CAUSES and not reason.final_after
 
 
 def find_culprit(causes: Collection[Cause], health: LabHealth) -> Attribution:
@@ -121,8 +121,8 @@ def find_culprit(causes: Collection[Cause], health: LabHealth) -> Attribution:
         return Attribution(Culprit.LAB, tuple(map(quoted, health.servers)))
     if cause_set & _PROCEDURE_ONLY_CAUSES:
         return Attribution(Culprit.PROCEDURE)
-    # Report only the first fault of each machine.
-    faults = [fault for machine in health.machines for fault in islice(_describe_lab_faults(machine), 1)]
+    first_fault_per_machine = (next(_describe_unintended_faults(machine), None) for machine in health.machines)
+    faults = [fault for fault in first_fault_per_machine if fault is not None]
     slow = [machine.name for machine in health.machines if machine.overloaded]
     if slow and cause_set & TIMEOUT_CAUSES:
         text = message("overloaded nodes: {machines:,}; the cause may be this host or the procedure", machines=slow)
@@ -152,8 +152,7 @@ def _find_engine_bugs(health: LabHealth) -> Iterator[DockerFailure]:
                 yield DockerFailure(line, explains=TIMEOUT_CAUSES | {Cause.STEP_FAILED, Cause.ENGINE_LEFT_STOPPED})
 
 
-def _describe_lab_faults(machine: MachineHealth) -> Iterator[Message]:
-    """Describe each of a machine's faults that was not intended."""
+def _describe_unintended_faults(machine: MachineHealth) -> Iterator[Message]:
     name, intended = machine.name, machine.intended
     if machine.unreachable:
         yield quoted(machine.unreachable)
@@ -177,16 +176,20 @@ def _describe_lab_faults(machine: MachineHealth) -> Iterator[Message]:
 def _describe_unintended_exit(name: str, engine_exit: EngineExit, intended: Collection[MachineFault]) -> Message | None:
     """Describe an engine exit that is the lab's failure. Return None for a crash or an intended stop."""
     fatal = message("{machine}'s engine could not continue: {words}", machine=name, words=engine_exit.line)
-    if engine_exit.kind is ExitKind.EXHAUSTED:  # out of memory or threads
+    if engine_exit.kind is ExitKind.EXHAUSTED:  # out of memory or threads, which is never intended
         return fatal
-    fault = MachineFault.ENGINE_RESTARTED if engine_exit.restarted else MachineFault.ENGINE_DOWN
-    if engine_exit.kind is ExitKind.CRASHED or fault in intended:
-        return None
-    was_stopped = engine_exit.kind in (ExitKind.STOPPED, ExitKind.NO_CONTAINERD)
-    if was_stopped and (engine_exit.restarted or MachineFault.ENGINE_STOPPED in intended):
-        return None
-    if engine_exit.kind is ExitKind.SIGNALLED and MachineFault.ENGINE_SIGNALLED in intended:
+    # A crash is either a Docker bug (see `_find_engine_bugs`) or Docker's rejection of what the procedure gave it.
+    if engine_exit.kind is ExitKind.CRASHED or _is_intended_exit(engine_exit, intended):
         return None
     if engine_exit.restarted:
         return message("{machine}'s engine exited and was restarted unexpectedly", machine=name)
     return fatal if engine_exit.line else message("{machine}'s engine was killed or stopped unexpectedly", machine=name)
+
+
+def _is_intended_exit(engine_exit: EngineExit, intended: Collection[MachineFault]) -> bool:
+    general_fault = MachineFault.ENGINE_RESTARTED if engine_exit.restarted else MachineFault.ENGINE_DOWN
+    if general_fault in intended:
+        return True
+    if engine_exit.kind in (ExitKind.STOPPED, ExitKind.NO_CONTAINERD):  # a script can stop Docker or containerd
+        return engine_exit.restarted or MachineFault.ENGINE_STOPPED in intended  # an orderly restart is always allowed
+    return engine_exit.kind is ExitKind.SIGNALLED and MachineFault.ENGINE_SIGNALLED in intended

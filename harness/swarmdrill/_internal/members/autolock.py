@@ -118,7 +118,6 @@ def _wait_for_state(cluster: Cluster, machines: Sequence[Machine], state: str) -
 
 
 def poll_swarm_states(cluster: Cluster, machines: Sequence[Machine], state: str) -> Answer[Message]:
-    """Return `Done` once all `machines` report the swarm state `state`, such as `locked`."""
     states = cluster.on_each(lambda machine: swarm_state(machine.engine), machines)
     summary = join_messages(each.describe() for each in states.values())
     return done_if(summary, holds=all(each.state == state for each in states.values()))

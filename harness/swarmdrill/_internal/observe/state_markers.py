@@ -130,7 +130,6 @@ def _poll_config_list(machine: Machine) -> Answer[tuple[str, ...]]:
 
 
 def common_state(states: Mapping[str, ManagerState]) -> Message:
-    """Return the state that all managers have, or `MANAGERS_DISAGREE`."""
     distinct = set(states.values())
     return as_message(distinct.pop()) if len(distinct) == 1 else MANAGERS_DISAGREE
 

@@ -34,7 +34,7 @@ class RestorePoint:
 
     state: ClusterState  # without the `ignored_fields`
     secret_digests: Mapping[str, str]  # of the readable secrets
-    timed_write_names: Sequence[str]  # configs that the monitor created at known times before that backup
+    timed_write_names: Sequence[str]  # timed writes: configs that the monitor created at known times before the backup
     node_ids: Mapping[str, str]
     newest_log_position: tuple[int, int]  # the Raft log's last term and index before the disaster
     required_responses: Mapping[str, int]  # the number of nodes that must answer each probe
@@ -54,7 +54,7 @@ def read_restore_point(deployment: Deployment) -> RestorePoint:
     context = deployment.context
     contents = deployment.baseline.contents or {}  # the digests of each mounted object, by a name like "secret/NAME"
     backup = context.journal.backups[-1]
-    newest_position = read_raft_log(wait_for_leader(context.cluster)).recency_key  # the last term and index
+    leader_log = read_raft_log(wait_for_leader(context.cluster))
     secrets = {name.removeprefix("secret/"): each for name, each in contents.items() if name.startswith("secret/")}
     writes_before_backup = (each for each in context.monitor.timed_writes if each.acknowledged_at < backup.started_at)
     return RestorePoint(
@@ -62,7 +62,7 @@ def read_restore_point(deployment: Deployment) -> RestorePoint:
         secret_digests={name: digests[0] for name, digests in secrets.items()},
         timed_write_names=[each.name for each in writes_before_backup],
         node_ids=read_node_ids(context.cluster),
-        newest_log_position=newest_position,
+        newest_log_position=leader_log.recency_key,
         required_responses=deployment.required_responses,
         canaries=deployment.canaries,
         ignored_fields=context.ignored_fields,
@@ -88,7 +88,7 @@ def run_restore(
     cluster, journal = context.cluster, context.journal
     earlier_finding_count = len(journal.findings)
     impact = assess_state_impact(deployment, disaster, baseline)
-    raft_starts = RaftStarts.from_current_logs(cluster)
+    raft_starts = RaftStarts.from_current_logs(cluster)  # tracks the Raft log position of each later engine start
     # A Python procedure may check, as the built-in one does, that the managers hold nothing newer than its backup.
     writes_paused = context.monitor.pause_writes() if context.request.python_procedure else nullcontext()
     with writes_paused, trace.phase("restore"):
@@ -109,14 +109,14 @@ def run_restore(
             context, message("restore"), observer, baseline, on_observation=record, reported_keys=reported_keys
         )
     observed = checkpoint.observation
-    source = find_state_source(
+    source = find_state_source(  # whether the swarm's state really came from the backup
         context, impact, baseline, observed, managers_with_log={*log_positions}, restore_started_at=times.began
     )
-    journal.checkpoints[-1] = replace(checkpoint, state_source=source)
+    journal.checkpoints[-1] = replace(checkpoint, state_source=source)  # `check_recovery` appended this checkpoint
     failures = [*checkpoint.assess().failures]
     journal.findings += failures
-    surviving_writes = frozenset(observed.marks or ())
-    return RestoreResult(failures, surviving_writes, journal.findings[earlier_finding_count:])
+    surviving_writes = frozenset(observed.marks or ())  # `marks` are the timed writes
+    return RestoreResult(failures, surviving_writes, findings=journal.findings[earlier_finding_count:])
 
 
 def _prepare_restore(deployment: Deployment, restore_point: RestorePoint, disaster: DisasterName | None) -> Baseline:
@@ -127,13 +127,14 @@ def _prepare_restore(deployment: Deployment, restore_point: RestorePoint, disast
     unsettled_note = wait_until_settled(context.cluster, deployment.baseline) if disaster else None
     if unsettled_note:
         context.step_runner.add_remark(unsettled_note)
-    data = context.data_tracker.before_restore(context.roles)
-    if any(data.destroyed_copies(store) for store in data.stores):  # a store is a volume or bind mount
+    data_baseline = context.data_tracker.before_restore(context.roles)
+    if any(data_baseline.destroyed_copies(store) for store in data_baseline.stores):  # volumes and bind mounts
+        # A probe that fails while the data is gone depends on that data, so it can show that the data is back.
         failing = probes.failing_content_probes(context.monitor, context.request.stacks, deployment.required_responses)
-        data = replace(data, probes=failing)
+        data_baseline = replace(data_baseline, probes=failing)
     same_ids = context.requires_same_ids
     baseline = build_restore_baseline(restore_point, deployment.baseline, context.roles, same_ids=same_ids)
-    return replace(baseline, data=data)
+    return replace(baseline, data=data_baseline)
 
 
 def failure_keys_blamed_on_backups(journal: Journal) -> set[str]:
@@ -148,7 +149,7 @@ def build_restore_baseline(
 ) -> Baseline:
     """Combine the observation after the deployment with the objects, node ids and timed writes at the backup."""
     hosts = {name: replace(host, node_id=restore_point.node_ids.get(name, "")) for name, host in deployed.hosts.items()}
-    marks = tuple(restore_point.timed_write_names)
-    observation = replace(deployed, hosts=hosts, state=restore_point.state, marks=marks)
+    timed_writes = tuple(restore_point.timed_write_names)
+    observation = replace(deployed, hosts=hosts, state=restore_point.state, marks=timed_writes)
     old_names = {new_name: old_name for new_name, (old_name, _address) in roles.predecessors.items()}
     return Baseline(observation, same_ids, former=old_names)

@@ -118,7 +118,6 @@ def pytest_collection_finish(session: pytest.Session) -> None:
 
 
 def _is_dry_run(config: pytest.Config) -> bool:
-    """Whether pytest was only asked to list tests, fixtures or its setup plan."""
     listing_options = ("collectonly", "showfixtures", "show_fixtures_per_test", "setupplan")
     return any(getattr(config.option, name, False) for name in listing_options)
 

@@ -70,18 +70,17 @@ def junit_file_path(reports: Path) -> Path:
     return path
 
 
-def _title_pattern(title: str) -> re.Pattern[str]:
-    """Return a pattern that matches this page title in any supported language."""
+def _title_in_any_language(title: str) -> re.Pattern[str]:
     return re.compile("|".join(f"<title>{re.escape(translated(title, each))}</title>" for each in LANGUAGES))
 
 
 def require_own_claims(out: Path) -> None:
-    _require_signature(out / "index.html", _title_pattern(_CLAIMS_TITLE), "--out", out)
+    _require_signature(out / "index.html", _title_in_any_language(_CLAIMS_TITLE), "--out", out)
     _require_signature(out / "claims.json", _CLAIMS_SIGNATURE, "--out", out)
 
 
 def require_own_history(out: Path, title: str) -> None:
-    _require_signature(out / "index.html", _title_pattern(title), "--out", out)
+    _require_signature(out / "index.html", _title_in_any_language(title), "--out", out)
     _require_signature(out / "history.json", _HISTORY_SIGNATURE, "--out", out)
 
 

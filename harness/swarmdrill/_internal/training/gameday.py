@@ -88,12 +88,11 @@ def run_game_day(
     ended_at = time.time()
     # Record this before the lab is removed, so that a concurrent `challenge check` can tell why it is gone.
     scores.record_score(lab, state, "repaired" if day_over.is_repaired else "stopped")
-    _collect_logs(cluster, lab, ended_at)
+    _collect_requests_and_commands(cluster, lab, ended_at)
     GameDayEvent.ENDED.emit(plan.challenge, at=ended_at)
 
 
-def _collect_logs(cluster: Cluster, lab: Lab, ended_at: float) -> None:
-    """Collect the user requests and the team's commands from every machine that is still reachable."""
+def _collect_requests_and_commands(cluster: Cluster, lab: Lab, ended_at: float) -> None:
     with suppress(ConditionNotMet, LabBroken):  # the debrief reports gaps in the measurement
         _wait_for_requests(cluster, since=ended_at + load.RESPONSE_TIMEOUT_SECONDS)
     for machine in cluster.machines:

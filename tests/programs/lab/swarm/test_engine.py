@@ -39,6 +39,7 @@ def install_program(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> InstallP
 
 @pytest.fixture
 def engine(tmp_path: Path) -> Iterator[Engine]:
+    """An engine without a real SSH tunnel, whose client is the `docker` that `install_program` writes."""
     remote = SimpleNamespace(forward_socket=lambda local, remote_path: None, is_connected=True)
     engine = Engine(
         SimpleNamespace(name="manager1", clock=Clock(), remote=remote),
@@ -112,6 +113,7 @@ class TestAsk:
         bound_sockets = []
 
         def forward(local: Path, remote_path: str) -> None:
+            """Stand in for the SSH tunnel by creating its local socket."""
             del remote_path
             bound_sockets.append(socket.socket(socket.AF_UNIX))
             bound_sockets[0].bind(str(local))

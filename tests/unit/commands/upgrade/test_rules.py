@@ -1,6 +1,7 @@
 """Every built-in upgrade risk rule matches the setup that should trigger it, and none that is slightly different.
 
 For each rule, rule_cases.yaml has the expected result, the triggering setup, and near misses: small changes to it.
+A rule's result is "error" or "warning". A rule that does not match has no result.
 """
 
 import json
@@ -65,7 +66,8 @@ def test_rule_matches_its_trigger_and_no_near_miss(rule, tmp_path):
     expected, trigger, *near_misses = CASES[rule]
     assert check_rule(tmp_path, rule, trigger) == [expected]
     assert near_misses
-    assert [each for each in near_misses if check_rule(tmp_path, rule, trigger, each)] == []
+    matching_near_misses = [each for each in near_misses if check_rule(tmp_path, rule, trigger, each)]
+    assert matching_near_misses == []
 
 
 @pytest.mark.parametrize(
@@ -81,8 +83,20 @@ def test_rule_matches_its_trigger_and_no_near_miss(rule, tmp_path):
         ("local-volume-unpinned", "deploy: {placement: {constraints: [node.role == manager]}}"),
         ("local-volume-unpinned", "nodes: [], deploy: {placement: {constraints: [node.labels.n == 0]}}"),
     ],
+    ids=[
+        "image tag without a patch version",
+        "image without a tag",
+        "no visible access to the Docker socket",
+        "service without tasks",
+        "target without a patch version",
+        "current version unknown",
+        "bind mount instead of a volume",
+        "constraint that several nodes meet",
+        "constraint with unknown nodes",
+    ],
 )
 def test_an_uncertain_match_is_a_warning(rule, change, tmp_path):
+    """`change` alters the rule's trigger so that the risk is neither certain nor ruled out."""
     _, trigger, *_ = CASES[rule]
     assert check_rule(tmp_path, rule, trigger, parse_mapping(change)) == ["warning"]
 
@@ -105,6 +119,7 @@ def test_an_uncertain_match_is_a_warning(rule, change, tmp_path):
     ],
 )
 def test_rule_matches_its_other_forms(rule, settings, expected, tmp_path):
+    """These setups differ from the rule's trigger in rule_cases.yaml, and must match too."""
     assert check_rule(tmp_path, rule, parse_mapping(settings)) == [expected]
 
 
@@ -121,13 +136,13 @@ services:
     healthcheck: {{test: 'curl -f http://localhost/'}}
 networks: {{public: {{external: true}}}}
 """)
-    config = {"log-driver": "local", "exec-opts": ["native.cgroupdriver=systemd"], "features": {"buildkit": True}}
-    matched = {each.id for each in check_risks(RULES, target, [read_stack(file, {})], config) if each.risk}
-    expected = {
+    daemon_json = {"log-driver": "local", "exec-opts": ["native.cgroupdriver=systemd"], "features": {"buildkit": True}}
+    matched = {each.id for each in check_risks(RULES, target, [read_stack(file, {})], daemon_json) if each.risk}
+    expected_by_target = {
         "28.5.2": {"containerd-open-files"},
         "29.9.0": {"open-files-limit", "image-store-new-nodes", "ingress-ipv6-exposure"},
     }
-    assert matched == expected.get(target, set())
+    assert matched == expected_by_target.get(target, set())
 
 
 @pytest.mark.parametrize(

@@ -22,6 +22,7 @@ from swarmdrill._internal.commands.upgrade.risks.subjects import ATTRIBUTES, swa
 
 RECORDED = Path(__file__).with_name("recorded")
 API = json.loads((RECORDED / "api.json").read_bytes())
+# The swarm's facts, as read from its API.
 LIVE = SwarmFacts(
     nodes=API["/nodes"],
     services=sorted(API["/services"], key=lambda each: each["Spec"]["Name"]),
@@ -48,13 +49,17 @@ def attributes(facts):
 def test_a_backup_has_the_same_attributes_as_the_api(backup):
     from_backup = attributes(backup)
     assert from_backup == attributes(LIVE)
+    # The network "lan" and the service "shop_db" show that the comparison covers every attribute.
     assert from_backup["lan"]["config_from"]
     assert set(from_backup["shop_db"]) == set(ATTRIBUTES["service"])
     assert set(from_backup["lan"]) == set(ATTRIBUTES["network"])
 
 
 def walk_set_fields(value, object_type, path=""):
-    """Yield the path and value of every field that a rule can test and that is set."""
+    """Yield the path and value of every field that a rule can test and that is set.
+
+    `visible_fields` gives the type of each such field of an API type, by name. It is empty for a plain value.
+    """
     if isinstance(value, list) and visible_fields(object_type):
         for index, each in enumerate(value):
             yield from walk_set_fields(each, object_type, f"{path}[{index}]")
@@ -78,6 +83,7 @@ def fields_by_path(facts):
 
 def test_a_backup_has_the_same_fields_as_the_api(backup):
     assert fields_by_path(backup) == fields_by_path(LIVE)
+    # A sample value, 0.5 s in nanoseconds, shows that the comparison reaches nested fields.
     assert fields_by_path(backup)["shop_idle.TaskTemplate.ContainerSpec.Healthcheck.StartInterval"] == 500_000_000
 
 
@@ -106,6 +112,8 @@ def test_compose_file_differs_from_the_api_only_in_pinning_and_subnets():
     [("constraints", "shop_pinned"), ("updates", ": updating"), ("known", "options (VolumeOptions.Subpath)")],
 )
 def test_general_checks_read_a_backup_like_the_api(backup, check, text):
+    """`check` is a check's id, and `text` is part of its finding. "known" finds options that Docker 19.03 lacks."""
+
     def finding_text(facts):
         return {each.id: each.finding for each in run_preflight_checks(facts, "19.03")}[check]
 

@@ -45,7 +45,7 @@ def test_zero_replicas_is_passed_explicitly() -> None:
     assert only_command(engine) == f"{CREATE} --replicas 0 nginx"
 
 
-def test_everywhere_option_creates_a_global_service() -> None:
+def test_is_global_creates_a_global_service() -> None:
     engine = FakeEngine("manager1")
     services.create(machine("manager1", engine), "web", is_global=True, port=8080)
     assert only_command(engine) == f"{CREATE} --mode global --publish 8080:80 nginx"

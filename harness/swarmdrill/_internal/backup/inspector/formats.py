@@ -69,22 +69,25 @@ def split_zip_error(file: str, header: bytes, tail: bytes, size: int) -> Unsuppo
     - The first part from `zip -s`: it has no end record, and starts with `_SPLIT_ZIP_SIGNATURE`.
     """
     end_record = tail[tail.rfind(_ZIP_END_SIGNATURE) :] if _ZIP_END_SIGNATURE in tail else b""
-    if len(end_record) >= _ZIP_END_RECORD.size:
-        disk_number, directory_size, directory_offset, comment_length = _ZIP_END_RECORD.unpack_from(end_record)
-        if len(end_record) != _ZIP_END_RECORD.size + comment_length:  # the signature occurred by chance
-            return None
-        if disk_number == 0:  # either whole, or cut with split(1) or 7-Zip, so that offsets count from the first part
-            is_whole = directory_offset + directory_size <= size or header.startswith(b"PK\x03\x04")  # a zip's start
-            if is_whole or directory_offset == _ZIP64_OFFSET:
-                return None
-            return UnsupportedFormat(
-                message("{file} is the last part of a split zip archive. Join the parts with cat first.", file=file)
-            )
-    elif not header.startswith(_SPLIT_ZIP_SIGNATURE):
+    if len(end_record) < _ZIP_END_RECORD.size:
+        return _multi_part_zip_error(file) if header.startswith(_SPLIT_ZIP_SIGNATURE) else None
+    disk_number, directory_size, directory_offset, comment_length = _ZIP_END_RECORD.unpack_from(end_record)
+    if len(end_record) != _ZIP_END_RECORD.size + comment_length:  # the signature occurred by chance
         return None
+    if disk_number > 0:
+        return _multi_part_zip_error(file)
+    # The zip is either whole, or cut with split(1) or 7-Zip, so that its offsets count from the first part.
+    is_whole = directory_offset + directory_size <= size or header.startswith(b"PK\x03\x04")  # a zip's start
+    if is_whole or directory_offset == _ZIP64_OFFSET:
+        return None
+    text = message("{file} is the last part of a split zip archive. Join the parts with cat first.", file=file)
+    return UnsupportedFormat(text)
+
+
+def _multi_part_zip_error(file: str) -> UnsupportedFormat:
+    """Return the error for a part from `zip -s`, which names the parts NAME.z01, NAME.z02, ..., NAME.zip."""
     last_part = str(PurePath(file).with_suffix(".zip")) if re.search(r"\w\.z\d+$", file) else file
     # Suggest 7z, because Info-ZIP 3.0's own `zip -s 0` wrote a corrupt file when it joined six parts.
     command = f"7z x {shlex.quote(last_part)}" if last_part != "-" else "7z x FILE.zip"  # "-" is stdin
-    return UnsupportedFormat(
-        message("{file} is part of a split zip archive. Extract it first: {command}", file=file, command=command)
-    )
+    text = message("{file} is part of a split zip archive. Extract it first: {command}", file=file, command=command)
+    return UnsupportedFormat(text)

@@ -5,7 +5,7 @@ import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from functools import partial
-from pathlib import PurePosixPath
+from pathlib import Path, PurePosixPath
 
 from swarmdrill._internal.base import programs, trace
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken, UsageProblem
@@ -56,7 +56,7 @@ class EngineChange:
 
 @dataclass
 class DockerInstaller:
-    """Installs, configures and restarts Docker on a drill's nodes."""
+    """Installs Docker's packages on a drill's nodes, or replaces the nodes if they cannot take the packages."""
 
     context: DrillContext
     engine_by_node: dict[str, str]  # a node's entry is empty after a failed installation
@@ -115,24 +115,24 @@ class DockerInstaller:
         files = packages.download_engine_packages(releases.find_release(engine))
         if not files:
             return message("no packages are available for this version")
-
-        def find_problem(machine: Machine) -> Message:
-            directory = f"{PACKAGE_DIRECTORY}/{engine}"
-            if not machine.shell.run_untraced(f"mkdir -p {directory}; ls {directory}"):
-                scp = ("scp", "-F", str(machine.remote.ssh_config))
-                programs.check_output(*scp, *map(str, files), f"{machine.name}:{directory}", timeout=600)
-            current_engine = self.engine_by_node[machine.name]
-            if current_engine and releases.find_release(current_engine).programs:
-                return message("the current engine was installed from static binaries")
-            why = message("check that the packages can be installed")
-            simulation = machine.run(f"{APT_INSTALL} --simulate {directory}/*.deb", why=why, check=False)
-            unmet = [" ".join(line.split()) for line in simulation.stdout.splitlines() if "Depends:" in line]
-            error = unmet[0] if unmet else simulation.stderr.strip()
-            problem = message("{machine} reported: {words}", machine=machine, words=error)
-            return problem if simulation.exit_status else NO_MESSAGE
-
-        problems = self.cluster.on_each(find_problem, machines).values()
+        problems = self.cluster.on_each(partial(self._stage_on_node, engine=engine, files=files), machines).values()
         return next((each for each in problems if each), NO_MESSAGE)
+
+    def _stage_on_node(self, machine: Machine, engine: str, files: Sequence[Path]) -> Message:
+        directory = f"{PACKAGE_DIRECTORY}/{engine}"
+        already_staged = machine.shell.run_untraced(f"mkdir -p {directory}; ls {directory}")
+        if not already_staged:
+            scp = ("scp", "-F", str(machine.remote.ssh_config))
+            programs.check_output(*scp, *map(str, files), f"{machine.name}:{directory}", timeout=600)
+        current_engine = self.engine_by_node[machine.name]
+        if current_engine and releases.find_release(current_engine).programs:
+            return message("the current engine was installed from static binaries")
+        why = message("check that the packages can be installed")
+        simulation = machine.run(f"{APT_INSTALL} --simulate {directory}/*.deb", why=why, check=False)
+        dependency_errors = [" ".join(line.split()) for line in simulation.stdout.splitlines() if "Depends:" in line]
+        error = dependency_errors[0] if dependency_errors else simulation.stderr.strip()
+        problem = message("{machine} reported: {words}", machine=machine, words=error)
+        return problem if simulation.exit_status else NO_MESSAGE
 
     def install(self, machine: Machine, engine: str) -> None:
         """Replace the packages on a running node. Raises ConditionNotMet with apt's error.
@@ -141,13 +141,13 @@ class DockerInstaller:
         """
         line = f"{APT_INSTALL} {PACKAGE_DIRECTORY}/{engine}/*.deb"
         if parse_version(engine) < parse_version(self.engine_by_node[machine.name]):
-            # Downgrading containerd orphans running containers (docs/findings.md).
+            # Downgrading containerd orphans running containers (docs/findings.md), so keep Docker stopped meanwhile.
             machine.stop_docker()
             line = (
                 f"printf '#!/bin/sh\\nexit 101\\n' > {_POLICY_RC_PATH}; chmod +x {_POLICY_RC_PATH}; "
                 f"trap 'rm {_POLICY_RC_PATH}' EXIT; {line}"
             )
-        self.engine_by_node[machine.name] = ""
+        self.engine_by_node[machine.name] = ""  # the version is unknown unless apt succeeds
         result = machine.run(line, why=message("replace the packages"), check=False, timeout=INSTALL_SECONDS)
         if result.exit_status:
             error = _last_line(result.stderr or result.stdout)
@@ -226,13 +226,13 @@ class DockerInstaller:
         context = self.context
         try:
             self.build_replacement_image(engine)
-        except UsageProblem as problem:  # only the upgrade direction was validated, so this is a lab limit
+        except UsageProblem as problem:  # a rollback's engine was not validated beforehand, so this is a lab limit
             raise LabBroken(problem.message) from None
         paths = sorted({path for each in machines for path in _kept_paths(each)})
         # Also keep the drill's volumes and bind mounts that lie outside these directories.
         kept_roots = (*paths, machines[0].data_root())
-        stores = (PurePosixPath(each.path) for each in context.data_tracker.baseline.stores if not each.unsupported)
-        paths += [str(each) for each in stores if not any(map(each.is_relative_to, kept_roots))]
+        data_paths = (PurePosixPath(each.path) for each in context.data_tracker.baseline.stores if not each.unsupported)
+        paths += [str(path) for path in data_paths if not any(path.is_relative_to(root) for root in kept_roots)]
         copies = transfer.download(machines, paths, self.cluster.lab.directory / "beside", preexisting_files={})
         self.engine_by_node |= {each.name: engine for each in machines}
         try:
@@ -255,10 +255,11 @@ def _last_line(text: str) -> str:
 
 
 def _kept_paths(machine: Machine) -> list[str]:
-    """Return `KEPT_DIRECTORIES` without the data root, which stays on disk and is in use while files are put back."""
+    """Return `KEPT_DIRECTORIES` without a mounted data root, which stays and is in use while files are put back."""
     root = PurePosixPath(machine.data_root())
     paths = list(KEPT_DIRECTORIES)
-    if not machine.shell.run_untraced(f"! mountpoint -q {root} || echo mounted"):
+    is_mount_point = machine.shell.run_untraced(f"! mountpoint -q {root} || echo mounted")
+    if not is_mount_point:
         return paths
     # Replace each directory that contains the data root by its entries, down to the data root itself.
     for parent in map(str, reversed(root.parents)):

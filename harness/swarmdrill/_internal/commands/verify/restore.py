@@ -1,6 +1,7 @@
 """Restore backups on empty machines, compare the resulting swarm with their contents, and try its services.
 
-A stand-in is the lab's own image, which a service runs if its image is not available.
+A stand-in is the lab's own image, which a service runs if its image is not available. An `absent` image is missing and
+cannot have a stand-in. A member is a backed-up manager, which is restored on one machine of the lab.
 """
 
 import shlex
@@ -45,7 +46,7 @@ _EXTRACT_SPARSE = "tar --extract --gzip --sparse --same-owner --file=- --directo
 
 @dataclass
 class VerifyJob:
-    """The input and output of a `verify` run in a lab. The plan's `members` are the backed-up managers."""
+    """The input and output of a `verify` run in a lab."""
 
     plan: RestorePlan
     images: tuple[Path, ...] = ()  # `docker save` archives
@@ -61,7 +62,7 @@ class RestoredBackup:
     def __init__(self, job: VerifyJob, cluster: Cluster) -> None:
         self._plan, self._cluster = job.plan, cluster
         self._image_archives, self._unlock_keys = job.images, job.unlock_keys
-        self._members = dict(zip(cluster.managers, job.plan.members, strict=True))
+        self._member_by_machine = dict(zip(cluster.managers, job.plan.members, strict=True))
         self._uncommitted_ids = job.uncommitted_ids
         self.findings: list[Reason] = []
         self.notes: list[Message] = []
@@ -77,7 +78,7 @@ class RestoredBackup:
 
     def run(self) -> None:
         """Restore the backup and check the swarm. Raises LabBroken if the lab fails."""
-        cluster = self._cluster
+        cluster, members = self._cluster, self._member_by_machine
         services = [each for each in self._plan.objects if each.kind is ObjectKind.SERVICE]
         images = load_images(cluster, services, self._image_archives)
         if names := sorted(images.stand_ins):
@@ -87,8 +88,8 @@ class RestoredBackup:
             self.notes.append(note)
         # The extra options for `swarm init --force-new-cluster`: () runs it with none, and None skips the command.
         force_options = () if self._plan.forces_cluster else None
-        isolate_machines = partial(isolate, cluster, self._members)
-        with restoring_managers(cluster, self._members, isolate_machines, self._start, force_options) as reply:
+        isolate_machines = partial(isolate, cluster, members)
+        with restoring_managers(cluster, members, isolate_machines, self._start_managers, force_options) as reply:
             if reply is not None and not reply.succeeded:
                 text = message("cannot force a new cluster from the backup: {why}", why=reply.text)
                 self.findings.append(Reason(Cause.NO_LEADER, text))
@@ -101,11 +102,11 @@ class RestoredBackup:
                     self._try_services(services, images)
         self.traffic = read_outbound_traffic(cluster)
 
-    def _start(self) -> None:
-        """Start the managers. Unlock them all at once, because the command returns only when there is a quorum."""
+    def _start_managers(self) -> None:
+        """Start Docker, and unlock all managers at once, because `swarm unlock` returns only when there is a quorum."""
 
         def unlock(machine: Machine) -> Reason | None:
-            key = self._unlock_keys[self._members[machine].address]
+            key = self._unlock_keys[self._member_by_machine[machine].address]
             reply = machine.engine.typed("swarm unlock", stdin=f"{key}\n", why=message("the backup is locked"))
             text = message("{machine} cannot be unlocked: {why}", machine=machine, why=reply.text)
             return None if reply.succeeded else Reason(Cause.NODES_LOST, text, machine.name)
@@ -130,13 +131,14 @@ class RestoredBackup:
         assessment = checkpoint.assess()
         why = message("A backup does not record which network paths worked")
         self.not_checked += [*assessment.not_checked, NotChecked(message("Overlay traffic"), why)]
-        # `intended` faults are changes that `verify` itself made to the machines, so they are not lab failures.
+        # `problems` are the failed checks (`failures`) and those that could not run. Ask whether the lab caused them.
+        # `ISOLATION_FAULTS` are changes that `verify` itself made to the machines, so they are not lab failures.
         health = read_drill_health(self._cluster, intended_faults=ISOLATION_FAULTS) if assessment.problems else None
         self.recording = Recording((checkpoint,), health).dump()
         if health:
-            lab_causes = find_culprit([each.cause for each in assessment.failures], health).explanation
-            if lab_causes or not assessment.failures:
-                raise LabBroken(join_messages([*lab_causes, *assessment.problems]))
+            lab_or_docker_faults = find_culprit([each.cause for each in assessment.failures], health).explanation
+            if lab_or_docker_faults or not assessment.failures:
+                raise LabBroken(join_messages([*lab_or_docker_faults, *assessment.problems]))
         self.findings += assessment.failures
         self.advice |= {each.cause.value: each.cause.advice for each in assessment.failures}
         return bool(checkpoint.observation.leader)
@@ -144,7 +146,7 @@ class RestoredBackup:
     def compare_with_backup(self) -> None:
         """Compare every manager's objects with the backup. Raises LabBroken if the lab keeps one from answering."""
         by_machine, errors = list_manager_objects(self._cluster)
-        for machine, member in self._members.items():
+        for machine, member in self._member_by_machine.items():
             if machine.name in errors:
                 text = message("{node} is not an active manager: {why}", node=member, why=errors[machine.name])
                 self.findings.append(Reason(Cause.NODES_LOST, text, machine.name))
@@ -152,7 +154,7 @@ class RestoredBackup:
                 now = by_machine[machine.name].node_id
                 text = message("{node} has node ID {now} instead of {was}", node=member, now=now, was=member.node_id)
                 self.findings.append(Reason(Cause.WRONG_MACHINE, text, machine.name))
-        original_names = {machine.name: member.name for machine, member in self._members.items()}
+        original_names = {machine.name: member.name for machine, member in self._member_by_machine.items()}
         by_manager = {original: by_machine[name] for name, original in original_names.items() if name in by_machine}
         if not by_manager:
             return
@@ -173,7 +175,7 @@ class RestoredBackup:
         services = [each for each in services if each.id not in lost_ids]
         should_run = {each.id: each for each in services if _should_have_tasks(each)}
         node_ids = [member.node_id for member in self._plan.members]
-        blockers = find_startup_blockers(cluster, manager, self._plan.objects, node_ids)
+        blockers = find_startup_blockers(cluster, manager, self._plan.objects, node_ids)  # unmet needs by service id
         startable = {
             id_: each for id_, each in should_run.items() if not blockers[id_] and image_name(each) not in images.absent
         }

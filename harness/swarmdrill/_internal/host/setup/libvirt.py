@@ -42,9 +42,8 @@ def start(daemons: Sequence[Daemon] | None = None) -> None:
     if answer.is_access_denied:
         raise steps.UserMustAct(_JOIN_GROUP_ADVICE)
     if answer.error:
-        raise steps.StepFailed(
-            message("virsh --connect {uri} uri\n  libvirt was started, but: {error}", uri=URI, error=answer.error)
-        )
+        text = message("virsh --connect {uri} uri\n  libvirt was started, but: {error}", uri=URI, error=answer.error)
+        raise steps.StepFailed(text)
 
 
 def started_by_us(daemons: Sequence[Daemon] | None = None) -> bool:

@@ -256,7 +256,7 @@ class Engine:
             try:
                 return question(whales)
             except DockerException as problem:
-                command = _subcommand(problem.docker_command)
+                command = _strip_connection_options(problem.docker_command)
                 seconds = time.monotonic() - started
                 stdout, stderr = problem.stdout or "", problem.stderr or ""
                 if not ledger.read():
@@ -310,7 +310,6 @@ class Engine:
         self._shell.remote.forward_socket(self._socket, SOCKET)
 
     def _scaled_timeout(self, timeout: float) -> float:
-        """Return the scaled timeout in whole seconds, at least one."""
         return max(round(self._shell.clock.seconds(timeout)), 1)
 
     @contextmanager
@@ -329,7 +328,7 @@ class Engine:
         for call in calls:
             trace.emit_command_finished(
                 self.name,
-                "docker " + _subcommand(call.argv),
+                "docker " + _strip_connection_options(call.argv),
                 exit_status=None if call.status in TIMEOUT_STATUSES else call.status,
                 stdout=call.stdout,
                 stderr=call.stderr,
@@ -339,8 +338,7 @@ class Engine:
             )
 
 
-def _subcommand(argv: Sequence[str]) -> str:
-    """Return the docker command line without the connection options."""
+def _strip_connection_options(argv: Sequence[str]) -> str:
     arguments = [str(word) for word in argv]
     if "--host" in arguments:
         arguments = arguments[arguments.index("--host") + 2 :]

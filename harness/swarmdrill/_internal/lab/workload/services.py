@@ -193,7 +193,6 @@ def _containers_or_error(machine: Machine) -> tuple[TaskContainer, ...] | Messag
 def poll_placement(
     cluster: Cluster, via_manager: Machine, name: str, predicate: Callable[[Placement], bool]
 ) -> Answer[Message]:
-    """Return `Done` once the service's placement (container count by machine) satisfies `predicate`."""
     answer = read_running_containers(cluster, via_manager)
     if not isinstance(answer, Done):
         return answer
@@ -250,7 +249,6 @@ def orphaned_containers(cluster: Cluster, via_manager: Machine) -> tuple[TaskCon
 
 
 def poll_no_orphans(cluster: Cluster, via_manager: Machine) -> Answer[Message]:
-    """Return `Done` once every running task container belongs to a task that should run."""
     answer = read_running_containers(cluster, via_manager)
     if not isinstance(answer, Done):
         return answer

@@ -3,7 +3,8 @@
 A copy is a store as it exists on one node, and a manifest is the list of a copy's files. The tasks that mount a copy
 are its users. The users that can write to the copy are its owners; if none can, all users count as owners.
 
-A marker is a file with random content, which shows which backup was restored.
+A marker is a file with random content, which shows which backup was restored. A store's `policy` says how drill.yaml
+asks to check it, such as by its "files". An anonymous volume may be mounted `inside` a store that drill.yaml lists.
 """
 
 import json
@@ -69,8 +70,8 @@ class Scanner:
     def scan(self, machine: Machine, stores_to_mark: Collection[str] | None = None) -> list[Scan]:
         """Read the stores on a machine, an anonymous volume only where its task runs. Errors are returned in the scans.
 
-        Unless `stores_to_mark` is None, first write a new marker to the stores that it names or that a task mounts,
-        if they are checked by their files.
+        If `stores_to_mark` is given, even empty, first write a new marker to each "files" store that it names or that a
+        task mounts.
         """
         try:
             return [*self._scan(machine, stores_to_mark)]
@@ -84,9 +85,9 @@ class Scanner:
         paths = _store_paths(machine, self.stores, tasks)
         users = {store: [each for each in tasks if each.mount_of(store)] for store in paths}
         owners = {store: _find_owner_ids(store, store_users) for store, store_users in users.items()}
-        markers: dict[str, str] = {}
+        markers: dict[str, str] = {}  # the content of each new marker, by the store's path
         if stores_to_mark is not None:
-            markable = (each for each in paths if each.policy == "files" and not each.inside)  # skip nested volumes
+            markable = (each for each in paths if each.policy == "files" and not each.inside)
             markers = {paths[each]: f"{uuid4()}\n" for each in markable if each.name in stores_to_mark or users[each]}
         pids = {paths[store]: [self._details_of(each).pid for each in ids] for store, ids in owners.items()}
         compared_paths = sorted({path for store, path in paths.items() if store.compares_files})
@@ -96,10 +97,11 @@ class Scanner:
             status, manifest = results[path] if store.compares_files else ("ok", None)
             error = "" if status in _OK_STATUSES else message("{machine}: {line}", machine=machine.name, line=status)
             services = tuple(sorted({each.service for each in users[store]}))
-            mount = users[store][0].mount_of(store) if store.is_anonymous else None
+            anonymous_mount = users[store][0].mount_of(store) if store.is_anonymous else None
+            volume_name = anonymous_mount.source if anonymous_mount else ""
             copy = NodeCopy(store.name, machine.name, services, exists=status != "absent", error=error)
             yield Scan(
-                copy=replace(copy, volume=mount.source if mount else "", late=status == "unmounted"),
+                copy=replace(copy, volume=volume_name, late=status == "unmounted"),  # late: files came after the task
                 manifest=None if error else manifest,
                 tasks_created_at=min((self._details_of(each.id).created_at for each in users[store]), default=math.inf),
                 owner_ids=frozenset(owners[store]),
@@ -119,15 +121,15 @@ class Scanner:
         """Empty the stores and kill the tasks that mount them. Return the stores that could not be emptied."""
         why = message("the disaster")
         running = _list_task_containers(machine)
-        tasks = [each.id for each in running if any(map(each.mount_of, stores))]
+        user_ids = [each.id for each in running if any(map(each.mount_of, stores))]
         paths = _store_paths(machine, stores, running)
         # Pause the tasks so that they cannot write their data back. Ignore errors: a task may just have ended.
-        if tasks:
-            machine.engine.docker("pause", *tasks, why=why)
+        if user_ids:
+            machine.engine.docker("pause", *user_ids, why=why)
         results = run_volume_files_script(machine, sorted({*paths.values()}), self.manifest_directory, wipe=True)
-        if tasks:
-            machine.engine.docker("kill", *tasks, why=why)
-            _wait_for_killed_containers(machine, tasks, clock)
+        if user_ids:
+            machine.engine.docker("kill", *user_ids, why=why)
+            _wait_for_killed_containers(machine, user_ids, clock)
         failed_paths = {path for path, (status, _) in results.items() if status not in _OK_STATUSES}
         return [store.name for store, path in paths.items() if path in failed_paths]
 
@@ -168,7 +170,7 @@ def run_volume_files_script(
                 with manifest_path.open("w", encoding="ascii") as manifest:
                     manifest.writelines(group)
     for _, path in results:
-        path.touch()
+        path.touch()  # an empty manifest has no file yet
     return dict(zip(paths, results, strict=True))
 
 
@@ -199,16 +201,17 @@ def _store_paths(
     machine: Machine, stores: Sequence[Store], tasks: Sequence[containers.RunningContainer]
 ) -> dict[Store, str]:
     """Return each store's path on a machine. An anonymous volume has one only where a task mounts it."""
-    anonymous = {
-        store: mount.source
-        for store in stores
-        for task in reversed(tasks)  # oldest first, so that the newest task's volume wins
-        if store.is_anonymous and (mount := task.mount_of(store))
-    }
-    volumes = machine.engine.listed(containers.VOLUMES, why=message("read the data")).documents() if anonymous else []
-    mount_points = {each["Name"]: each["Mountpoint"] for each in volumes}
-    anonymous_paths = {store: mount_points[name] for store, name in anonymous.items() if name in mount_points}
-    return {store: store.path for store in stores if not store.is_anonymous} | anonymous_paths
+    paths = {store: store.path for store in stores if not store.is_anonymous}
+    anonymous_volume_names: dict[Store, str] = {}
+    for store in stores:
+        for task in reversed(tasks):  # oldest first, so that the newest task's volume wins
+            if store.is_anonymous and (mount := task.mount_of(store)):
+                anonymous_volume_names[store] = mount.source
+    if anonymous_volume_names:
+        volumes = machine.engine.listed(containers.VOLUMES, why=message("read the data")).documents()
+        mount_points = {each["Name"]: each["Mountpoint"] for each in volumes}
+        paths |= {store: mount_points[name] for store, name in anonymous_volume_names.items() if name in mount_points}
+    return paths
 
 
 def _inspect_containers(machine: Machine, container_ids: Sequence[str]) -> dict[str, _ContainerDetails]:
@@ -230,8 +233,8 @@ def describe_originals(scans: Sequence[tuple[Store, Scan]], scanner: Scanner, cl
         return summaries[scan.manifest].last_write_at >= scan.started_at
 
     def find_other_data_locations(empty_scan: Scan) -> Iterator[str]:
-        # Skip the stores that drill.yaml lists: data is expected there, so it does not suggest a wrong mount.
         for store, scan in scans:
+            # Skip the stores that drill.yaml lists itself: data is expected there, so it suggests no wrong mount.
             is_candidate = store.kind == "volume" and (store.inside or not store.is_listed)
             # An anonymous volume starts with the image's files, so it counts only if a task wrote to it.
             has_data = summaries[scan.manifest].file_count and (is_written_since_start(scan) or not store.is_anonymous)

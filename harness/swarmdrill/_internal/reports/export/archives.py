@@ -147,9 +147,8 @@ def _write(
         if len(packed) <= max_bytes:
             _write_atomically(packed, target)
             return Archive(target, record, omissions)
-    raise UsageProblem(
-        message("{file} was not written: it exceeds {most} bytes even without logs", file=target, most=max_bytes)
-    )
+    problem = message("{file} was not written: it exceeds {most} bytes even without logs", file=target, most=max_bytes)
+    raise UsageProblem(problem)
 
 
 def _shrink_stepwise(texts: dict[str, str], render_page: Callable[[int], str]) -> Iterator[str]:

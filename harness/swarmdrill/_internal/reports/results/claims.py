@@ -186,9 +186,8 @@ def read_claim(
 
 
 def _invalid_entry(id_: str, registry: str, error: Message) -> UsageProblem:
-    return UsageProblem(
-        message("claim '{claim}' in {registry}: {problem}", claim=id_, registry=registry, problem=error)
-    )
+    text = message("claim '{claim}' in {registry}: {problem}", claim=id_, registry=registry, problem=error)
+    return UsageProblem(text)
 
 
 def outcome_word(id_: str, outcome: Outcome) -> Message:

@@ -32,7 +32,7 @@ def trial_verdict(claim: str, record: ScenarioRecord, engine: str = "") -> Outco
     if record.status == "skipped":
         return None
     outcomes = {verdict.outcome for verdict in record.verdicts if verdict.claim == claim}
-    for outcome in _decisive_outcomes(claim, record.engine or engine):
+    for outcome in _decisive_outcomes(claim, record.engine or engine):  # the three kinds above
         if outcome in outcomes:
             return outcome
     if record.reached_all_verdicts:
@@ -61,7 +61,7 @@ def _decisive_outcomes(claim: str, engine: str) -> tuple[Outcome, ...]:
     if registered is None:
         return (Outcome.REFUTED,)
     expected = registered.expected_outcomes(engine)
-    # For a known issue, HELD means reproduced. In both pairs, the outcome that contradicts the registry comes first.
-    if registered.kind == "trouble":
-        return (Outcome.REFUTED, Outcome.HELD) if Outcome.HELD in expected else (Outcome.HELD,)
-    return (Outcome.HELD, Outcome.REFUTED) if Outcome.REFUTED in expected else (Outcome.REFUTED,)
+    is_known_issue = registered.kind == "trouble"  # for a known issue, HELD means reproduced
+    bad_outcome, good_outcome = (Outcome.HELD, Outcome.REFUTED) if is_known_issue else (Outcome.REFUTED, Outcome.HELD)
+    # The bad outcome always decides. If it is expected, the good one contradicts the registry, and so outranks it.
+    return (good_outcome, bad_outcome) if bad_outcome in expected else (bad_outcome,)

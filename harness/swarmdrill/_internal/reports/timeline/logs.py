@@ -46,8 +46,8 @@ def render_scene_svg(timeline: ScenarioTimeline, scene: RunScene, caption: Messa
             boxes += _term_boxes(machine.log, top, scale, translate)
             texts.append((round(LOG_X + machine.log.last_index * scale) + 5, top + 16, str(machine.log.last_index)))
         descriptions.append(f"{name}: {role} {machine.state_letter} {machine.log.last_index if machine.log else ''}")
-    arrows = [
-        (row_tops[sender] + 12, row_tops[receiver] + 12)
+    arrows = [  # from the middle of the sender's boxes to the middle of the receiver's
+        (row_tops[sender] + BOX_HEIGHT // 2, row_tops[receiver] + BOX_HEIGHT // 2)
         for sender, receiver in _senders_and_receivers(scene)
         if sender != receiver and sender in row_tops and receiver in row_tops
     ]
@@ -57,7 +57,7 @@ def render_scene_svg(timeline: ScenarioTimeline, scene: RunScene, caption: Messa
         boxes=boxes,
         texts=texts,
         arrows=arrows,
-        is_refusal=scene.kind in ("refused", "ignored"),
+        is_refusal=scene.kind in ("refused", "ignored"),  # the fate of a vote request
         highlighted_top=row_tops.get(scene.machine),
         width=WIDTH,
         height=24 + ROW_HEIGHT * len(row_tops),
@@ -67,7 +67,8 @@ def render_scene_svg(timeline: ScenarioTimeline, scene: RunScene, caption: Messa
 def _term_boxes(log: SeenLog, top: int, scale: float, translate: Callable[[Message], str]) -> Iterator[SvgBox]:
     """Yield a box for each term's entries. `scale` is in pixels per entry."""
     # `log.terms` has (first index, term) pairs. The index is 0 if only the engine's startup line is known.
-    for (first, term), (next_first, _) in pairwise([*log.terms, (log.last_index + 1, 0)]):
+    past_the_end = (log.last_index + 1, 0)
+    for (first, term), (next_first, _) in pairwise([*log.terms, past_the_end]):
         last = next_first - 1
         offset = max(first - 1, 0)  # the number of entries before this term
         full_label = message("term {term}: {first} to {last}", term=term, first=first, last=last)
@@ -76,7 +77,7 @@ def _term_boxes(log: SeenLog, top: int, scale: float, translate: Callable[[Messa
             labels = [message("at startup: up to term {term}", term=term)]
         # Borrow two role styles only for their colours, so that consecutive terms alternate.
         style = "follower" if term % 2 else "runs"
-        texts = (*map(translate, labels), str(term))
+        texts = (*map(translate, labels), str(term))  # the box shows the first one that fits
         yield SvgBox(LOG_X + offset * scale, top, (last - offset) * scale, BOX_HEIGHT, style, texts)
 
 
@@ -85,7 +86,7 @@ def _senders_and_receivers(scene: RunScene) -> list[tuple[str, str]]:
     if scene.kind == "candidate":
         return [(scene.machine, name) for name, each in scene.machines.items() if each.role not in DOWN_ROLES]
     is_sampled_follower = scene.kind == scenes.SAMPLE_KIND and scene.after.role is EngineRole.FOLLOWER
-    is_catching_up = is_sampled_follower and scene.before.state_letter
-    if scene.kind == "conflict" or is_catching_up:
+    is_catching_up = is_sampled_follower and scene.before.state_letter  # draw its new entries as sent by the leader
+    if scene.kind == "conflict" or is_catching_up:  # in a conflict, the leader's entries replace the follower's
         return [(leader, scene.machine) for leader in scenes.find_raft_leaders(scene.machines)]
     return [(scene.machine, scene.peer)]

@@ -78,9 +78,8 @@ class Page:
             return None
         if choice == self.correct_choice:
             return message("You chose {choice}, which is correct.", choice=choice)
-        return message(
-            "You chose {choice}; in this run it was {solution}.", choice=choice, solution=self.correct_choice
-        )
+        solution = self.correct_choice
+        return message("You chose {choice}; in this run it was {solution}.", choice=choice, solution=solution)
 
 
 def status_cells(machine: MachineState) -> dict[Message, Message | str]:
