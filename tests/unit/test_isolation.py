@@ -1,4 +1,9 @@
-"""Unit tests may not access the host: a generated suite tries each forbidden kind of access, and must fail."""
+"""Unit tests may not access the host: a generated suite tries each forbidden kind of access, and must fail.
+
+The suite runs once, under a copy of the conftest.py that enforces the isolation. The tests here look up their cases in
+its output. Case N of `HOST_ACCESSES` and then `ALLOWED_ACCESSES` becomes `test_planted.py::test_N`, and case N of
+`OUTSIDE_TEST_BODY` becomes the module `test_aside_N.py`.
+"""
 
 import subprocess
 import sys
@@ -7,7 +12,7 @@ from pathlib import Path
 import pytest
 
 CHECKOUT = Path(__file__).resolve().parents[2]
-# Templates for the generated code. Each `{}` takes a statement.
+# Templates for the generated code. Each `{}` takes a statement. The generated fixture is called `made`.
 IN_FIXTURE_SETUP = "import pytest\n@pytest.fixture\ndef made():\n    {}\n"
 IN_FIXTURE_TEARDOWN = "import pytest\n@pytest.fixture\ndef made():\n    yield\n    {}\n"
 IGNORING_ERRORS = "try:\n        {}\n    except Exception:\n        pass"
@@ -81,6 +86,7 @@ ALLOWED_ACCESSES = {
     "no environment": "import os; assert not {'USER', 'LANG', 'DOCKER_HOST'} & os.environ.keys()",
     "no home": "import os; assert os.listdir(os.path.expanduser('~')) == []",
     "no programs": "import shutil; assert shutil.which('sh') is None",
+    # The isolation sets the time zone to UTC+5:45. The slice is the hour and the minute.
     "an odd time zone": "import time; assert time.localtime(0)[3:5] == (5, 45)",
     "its own files": "import os; at = os.open(tmp_path, os.O_PATH); assert not os.listdir(f'/proc/self/fd/{at}')",
     "its own tree": "import shutil; (tmp_path / 'a/b').mkdir(parents=True); shutil.rmtree(tmp_path / 'a')",

@@ -51,7 +51,7 @@ class WayBack:
         except ConditionNotMet as problem:
             self.problems[str(name)] = summarize_error(problem)
             return False
-        if all(span.what != name for span in self.spans):  # a phase can be checked twice
+        if all(span.what != name for span in self.spans):  # if a phase is checked twice, keep its first span
             self.spans.append(Span(name, since, max(time.time(), since)))
         return True
 

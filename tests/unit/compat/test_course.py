@@ -3,7 +3,8 @@
 In a `Course`, `found` has the findings, `aside` the fields ignored in comparisons, `expected` the required responses
 per probe, and `way_back` the recovery times. `struck` is whether the disaster has started. `said` is now `message`.
 
-`taking.back_up` returns whether the swarm has a leader afterwards; `restored=True` keeps that backup for the restore.
+`taking.back_up(course, N)` runs backup number N, and returns whether the swarm has a leader afterwards. With
+`restored=True` it keeps that backup for the restore.
 `state_goes_on` means that the managers still run on newer state when the restore starts.
 
 The fixtures `course` and `leaderless` (a swarm without a leader) are in conftest.py.
@@ -37,6 +38,7 @@ LOST_SECRET_FINDING = Reason(Cause.OBJECTS_LOST, said("{object} is lost", object
 
 
 def test_certify_request_keeps_its_order_of_arguments():
+    # Positional on purpose: the drill, the stacks, the disasters and `as_host` (publish ports in host mode).
     request = replace(CertifyRequest("drill", {}, [Disaster.BAD_UPDATE], True), environment={"A": "b"})
     assert request.drill == "drill"
     assert request.disasters == [Disaster.BAD_UPDATE]
@@ -47,12 +49,16 @@ def test_course_exposes_the_drill_file_and_the_fields_ignored_in_comparisons(cou
     assert course.same_ids is True
     assert course.drill.backup[0].run == "a"  # the backup command in the fixture's drill file
     assert course.way_back is None
+    # The fixture's drill file accepts a change of `service/web replicas`.
     assert [each.path for each in course.aside] == ["Spec.Mode.Replicated.Replicas"]
 
 
 def test_deployment_is_stored_in_the_course(course, monkeypatch):
     def deploy(context):
-        return Deployment(context, Observation({}, leader="manager1"), {"page": 2}, {"nginx": "sha256:1"})
+        baseline = Observation({}, leader="manager1")
+        responses_by_probe = {"page": 2}
+        image_ids = {"nginx": "sha256:1"}
+        return Deployment(context, baseline, responses_by_probe, image_ids)
 
     monkeypatch.setattr("swarmdrill.compat.course.deploy_workload", deploy)
     beginning.begin(course)  # deploys the stacks
@@ -65,6 +71,7 @@ def test_deployment_is_stored_in_the_course(course, monkeypatch):
 
 @pytest.mark.usefixtures("leaderless")
 def test_recover_records_a_checkpoint_with_an_observer_that_follows_the_course(course):
+    """The observer sees later changes of the course. A checkpoint is the last observation of a wait for recovery."""
     observer = observer_of(course, since=0)
     course.expected = {"page": 2}
     assert observer.probes()["page"].wanted == 2

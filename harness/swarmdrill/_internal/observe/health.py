@@ -31,7 +31,8 @@ def _awk_contains_any(*texts: str) -> str:
 
 
 # An awk program that counts unexpected engine restarts: after a silent exit, a foreign signal or resource exhaustion.
-# The count is reset whenever the scenario kills the engine itself.
+# A start counts unless the previous run logged its own shutdown or fatal error (`logged_exit`), or the scenario killed
+# it (`deliberate`). Such a kill also resets the count.
 COUNT_RESTARTS_AWK = f"""
 {_awk_contains_any(engine_log.STARTUP_LINE)} {{
     if (started && !logged_exit && !deliberate) restarts++; started = 1; logged_exit = deliberate = 0
@@ -82,20 +83,18 @@ def read_health(cluster: Cluster, deliberate_faults: Collection[MachineFault] = 
 
     def read(machine: Machine) -> MachineHealth:
         injected = [_AS_MACHINE_FAULT[each] for each in machine.taken]
-        faults = frozenset({*deliberate_faults, *injected})
+        intended_faults = frozenset({*deliberate_faults, *injected})
         try:
             health = _read_machine_health(machine, [each.address for each in powered_on if each != machine])
         except LabBroken as problem:
-            return MachineHealth(machine.name, faults, unreachable=summarize_error(problem))
-        return replace(
-            health, intended=faults, missing_image=health.missing_image if cluster.has_workload_image else ""
-        )
+            return MachineHealth(machine.name, intended_faults, unreachable=summarize_error(problem))
+        missing_image = health.missing_image if cluster.has_workload_image else ""
+        return replace(health, intended=intended_faults, missing_image=missing_image)
 
     return LabHealth(tuple(cluster.on_each(read, powered_on).values()))
 
 
 def _read_machine_health(machine: Machine, peer_addresses: Sequence[str]) -> MachineHealth:
-    """Run `_HEALTH_SCRIPT` and parse its output. The machine should reach all `peer_addresses`."""
     script = f"others='{' '.join(peer_addresses)}'{_HEALTH_SCRIPT}"
     before = time.time()
     result = machine.run(script, why=message("check the lab's health"), timeout=COMMAND_SECONDS)

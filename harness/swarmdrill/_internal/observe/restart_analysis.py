@@ -51,7 +51,6 @@ class Restart:
         }
 
     def predict(self, state_names: StateNames) -> Prediction:
-        """Return the outcomes that the Raft model allows."""
         return predict({name: position.to_log_position(state_names[name]) for name, position in self.positions.items()})
 
     def predict_single_restore(self, leader: str, restored_manager: str) -> Prediction:

@@ -21,8 +21,7 @@ _ALL_CONTAINERS = replace(CONTAINERS.full_documents, resource="/containers/json?
 _TASK_ID_LABEL, _SERVICE_LABEL = "com.docker.swarm.task.id", "com.docker.swarm.service.name"
 _ENDED_STATES = ("complete", "shutdown", "failed", "rejected", "orphaned", "remove")
 _DEFAULT_GRACE_SECONDS = 10
-# Logged once the engine is up. If it is the engine's last event before a container exits, the engine was running.
-_ENGINE_READY_LINE = "Loading containers: done"
+_ENGINE_READY_LINE = "Loading containers: done"  # logged once the engine is up
 # Prints the time of the engine's PID file, then the log lines of every start, readiness and shutdown.
 _ENGINE_EVENTS_SCRIPT = (
     'echo "$(stat -c %Y /run/docker.pid)"; '
@@ -34,9 +33,8 @@ _ENGINE_EVENTS_SCRIPT = (
 class Container:
     """A task's container. Times are Unix times by this host's clock.
 
-    Args:
-        exit_reason: empty while it runs; `completed` if it exited with 0 without being stopped; `interrupted` if it
-            went down with its engine; `unhealthy` if it was stopped while its health check was failing; else `other`.
+    `exit_reason` is empty while it runs; `completed` if it exited with 0 without being stopped; `interrupted` if it
+    went down with its engine; `unhealthy` if it was stopped while its health check was failing; else `other`.
     """
 
     machine: str
@@ -64,11 +62,10 @@ class TaskReader:
     _failed_task_ids: set[str] = field(default_factory=set)  # ever seen failed
     _unhealthy_task_ids: set[str] = field(default_factory=set)  # ever seen with a health check not yet passed
     _longest_run_seconds: dict[str, float] = field(default_factory=dict)  # by service name
-    # Machine -> task id -> service, for every running container, healthy or not.
-    _running: dict[str, dict[str, str]] = field(default_factory=dict)
-    # By task id: when its container was first seen without a live task (monotonic), and its stop grace period.
+    _running: dict[str, dict[str, str]] = field(default_factory=dict)  # machine -> task id -> service, healthy or not
+    # By task id: the monotonic time at which its container was first seen without a live task.
     _unmanaged_since: dict[str, float] = field(default_factory=dict)
-    _grace_seconds: dict[str, float] = field(default_factory=dict)
+    _grace_seconds: dict[str, float] = field(default_factory=dict)  # the stop grace period, by task id
 
     def read_running_containers(self, machine: Machine, clock_offset: float) -> list[Container]:
         """Return the machine's running, healthy task containers. Raises DaemonError or LabBroken."""
@@ -106,10 +103,10 @@ class TaskReader:
             for task, service in self._running.get(machine, {}).items():
                 if (node_id, task) in live:
                     self._unmanaged_since.pop(task, None)
-                elif not service.startswith(OWN_PREFIX):
-                    seconds = round(now - self._unmanaged_since.setdefault(task, now), 1)
+                elif not service.startswith(OWN_PREFIX):  # swarmdrill's own services are ignored
+                    first_seen = self._unmanaged_since.setdefault(task, now)
                     grace = max(self._grace_seconds.get(task, 0), _DEFAULT_GRACE_SECONDS)
-                    unmanaged.append(UnmanagedContainer(machine, service, task, seconds, grace))
+                    unmanaged.append(UnmanagedContainer(machine, service, task, round(now - first_seen, 1), grace))
         return tuple(unmanaged)
 
     def summarize_service(
@@ -133,14 +130,6 @@ class TaskReader:
         recent = [each for each in ended if each.started_at >= action_started_at]
         crashed = [each for each in recent if each.exit_reason == "other" and each.task_id in self._failed_task_ids]
         unhealthy = [each for each in recent if each.exit_reason == "unhealthy"]
-        newest_first = sorted(tasks, key=lambda task: task["CreatedAt"], reverse=True)
-        errors = [task["Status"].get("Err") for task in newest_first]  # the first non-empty one is reported
-        starting_ids = {each["ID"] for each in scheduled if each["Status"]["State"] == "starting"}
-        if unhealthy or starting_ids & self._unhealthy_task_ids:
-            errors.insert(0, message("its health check has not passed"))
-        # Report a task in state New explicitly: it has no error of its own, and an older task's error would mislead.
-        if any(each["Status"]["State"] == "new" for each in scheduled):
-            errors.insert(0, message("its task is in state New, without a network address"))
         always_restarts = policy.get("Condition", "any") == "any" and not policy.get("MaxAttempts")
         completed = [each for each in ended if each.exit_reason == "completed"]
         return Service(
@@ -153,10 +142,22 @@ class TaskReader:
             completed=tuple(each.as_task_run() for each in completed),
             crashed=tuple(each.as_task_run() for each in (*crashed, *unhealthy)),
             longest_run=self._longest_run_seconds[name],
-            error=next(filter(None, errors), ""),
+            error=self._most_relevant_error(tasks, scheduled, was_stopped_as_unhealthy=bool(unhealthy)),
             rerun=tuple(each.as_task_run() for each in completed if each.started_at >= action_ended_at),
             may_finish=not always_restarts and _may_be_one_off(spec),
         )
+
+    def _most_relevant_error(
+        self, tasks: Sequence[Document], scheduled: Sequence[Document], *, was_stopped_as_unhealthy: bool
+    ) -> str:
+        # A task in state New has no error of its own, and an older task's error would mislead.
+        if any(each["Status"]["State"] == "new" for each in scheduled):
+            return message("its task is in state New, without a network address")
+        starting_ids = {each["ID"] for each in scheduled if each["Status"]["State"] == "starting"}
+        if was_stopped_as_unhealthy or starting_ids & self._unhealthy_task_ids:
+            return message("its health check has not passed")
+        newest_first = sorted(tasks, key=lambda task: task["CreatedAt"], reverse=True)
+        return next((task["Status"]["Err"] for task in newest_first if task["Status"].get("Err")), "")
 
 
 def _container_spec(task_spec: Document) -> Document:
@@ -195,21 +196,22 @@ def _parse_container(machine: Machine, inspected: Document, clock_offset: float)
     # Only config.v2.json, not the API, tells a finished task from a stopped server: both exit with 0.
     grep = f"""grep -qs '"HasBeenManuallyStopped":false' {shlex.quote(container.directory)}/config.v2.json"""
     output = machine.shell.run_untraced(f"{grep}; echo $?; {_ENGINE_EVENTS_SCRIPT}")
-    grep_status, pid_file_time, *log = output.splitlines()
+    grep_status, pid_file_time, *event_lines = output.splitlines()
     stop_requested = grep_status != "0"  # grep succeeds only if the container exited by itself
-    # Use the engine's last event before the exit or, if there is none, the time of its PID file.
-    earlier_events = [line for line in log if 0 < log_timestamp(line) <= finished]
-    if earlier_events:
-        engine_was_up = _ENGINE_READY_LINE in earlier_events[-1]
-    else:
-        engine_was_up = pid_file_time.isdigit() and int(pid_file_time) < finished
     container = replace(container, finished_at=finished - clock_offset)
-    if not engine_was_up:
+    if not _was_engine_up_at(finished, event_lines, pid_file_time):
         return replace(container, exit_reason="interrupted")
     # Read the health state: Swarm reports an unhealthy task as complete if its container exits with 0 on SIGTERM.
     if stop_requested and (state.get("Health") or {}).get("FailingStreak"):
         return replace(container, exit_reason="unhealthy")
     return replace(container, exit_reason="completed" if state["ExitCode"] == 0 and not stop_requested else "other")
+
+
+def _was_engine_up_at(machine_time: float, event_lines: Sequence[str], pid_file_time: str) -> bool:
+    earlier_events = [line for line in event_lines if 0 < log_timestamp(line) <= machine_time]
+    if earlier_events:
+        return _ENGINE_READY_LINE in earlier_events[-1]
+    return pid_file_time.isdigit() and int(pid_file_time) < machine_time
 
 
 def hash_mounted_files(

@@ -39,10 +39,11 @@ def _upload_backup(context: DrillContext) -> Iterator[Message]:
     backups_by_old_name = context.journal.backups[-1].machine_backups
     data_binds = [each.path for each in context.data_tracker.baseline.stores if each.kind == "bind" and each.is_listed]
     skipped_binds = [each for each in data_binds if any(map(PurePosixPath(each).is_relative_to, keep_paths))]
+    # Backups are stored under the names from before the disaster, and a replacement machine may have a new name.
     old_names = {machine.name: machine.name for machine in roles.all_machines}
     old_names |= {new_name: old_name for new_name, (old_name, _address) in roles.predecessors.items()}
 
-    def upload(machine: Machine) -> Sequence[str]:
+    def upload_and_list_changes(machine: Machine) -> Sequence[str]:
         backup = backups_by_old_name.get(old_names[machine.name])
         if backup is None:
             return ()
@@ -52,7 +53,7 @@ def _upload_backup(context: DrillContext) -> Iterator[Message]:
         return changed
 
     machines_by_path = defaultdict[str, list[str]](list)
-    for name, changed in sorted(roles.cluster.on_each(upload, roles.all_machines).items()):
+    for name, changed in sorted(roles.cluster.on_each(upload_and_list_changes, roles.all_machines).items()):
         for path in changed:
             machines_by_path[path].append(old_names[name])
     # Paths that were put back on the same machines share one sentence.

@@ -140,9 +140,8 @@ def _totals_line(records: Sequence[ScenarioRecord]) -> str:
         return localized(message("no scenario ran"))
     # Labs run in parallel, so this sum can be several times the session's duration.
     seconds = sum(record.lasted for record in records)
-    return localized(
-        message("{counted}; scenario times add up to {seconds:.1f} s", counted=count_statuses(records), seconds=seconds)
-    )
+    counts = count_statuses(records)
+    return localized(message("{counted}; scenario times add up to {seconds:.1f} s", counted=counts, seconds=seconds))
 
 
 def _overhead_line(records: Sequence[ScenarioRecord]) -> str:

@@ -43,6 +43,8 @@ class SwarmCheck:
     """One check of a swarm against `healthy_state`, its state before the fault.
 
     `service` is the service that users call, and `expected_version` the Docker version that all nodes must run, if any.
+    By machine name, `_facts` has files and processes, and `_engines` each running engine's answers. An engine that does
+    not answer has an empty `version`. Checks add to `_unresponsive_machines` whenever a query times out.
     """
 
     def __init__(
@@ -55,7 +57,7 @@ class SwarmCheck:
             read_facts = partial(read_node_facts, cluster.machines)
             self._facts: Mapping[str, NodeFacts] = cluster.on_each(read_facts, cluster.machines)
         self._engines = {name: each for name, each in answers.result().items() if self._facts[name].is_running}
-        self._views = {name: each.manager_view for name, each in self._engines.items()}
+        self._manager_views = {name: each.manager_view for name, each in self._engines.items()}
         self._unresponsive_machines = tuple(name for name, each in self._engines.items() if not each.version)
 
     def result(self) -> RepairCheckResult:
@@ -76,13 +78,13 @@ class SwarmCheck:
     @cached_property
     def _leader(self) -> Machine | None:
         """The leader that most managers name. One answer is not enough: a manager that split off names itself."""
-        name = most_reported_leader(self._views.values())
+        name = most_reported_leader(self._manager_views.values())
         return self._cluster.machine(name) if name else None
 
     @cached_property
     def _nodes(self) -> tuple[NodeView, ...]:
         """The swarm's members, as listed by a manager that agrees with `_leader` on who leads."""
-        views = [view for view in self._views.values() if self._leader and view.leader == self._leader.name]
+        views = [view for view in self._manager_views.values() if self._leader and view.leader == self._leader.name]
         return views[0].nodes if views else ()
 
     @cached_property
@@ -90,10 +92,10 @@ class SwarmCheck:
         """Compare each manager's own log with the leader's. Asking a manager would only return the leader's state."""
         listed_managers = {node.hostname for node in self._nodes if node.reachability}
         members = [each for each in self._cluster.managers if self._is_member(each) and each.name in listed_managers]
-        with_log = [each for each in members if WAL_PATTERN not in self._facts[each.name].missing_files]
-        if self._leader is None or self._leader not in with_log:
+        members_with_log = [each for each in members if WAL_PATTERN not in self._facts[each.name].missing_files]
+        if self._leader is None or self._leader not in members_with_log:
             return {}
-        return raft_logs.compare_logs(self._cluster, self._leader, with_log).result_by_manager
+        return raft_logs.compare_logs(self._cluster, self._leader, members_with_log).result_by_manager
 
     def _is_member(self, machine: Machine) -> bool:
         """Whether the machine's engine answers and is active in the original swarm."""
@@ -171,7 +173,7 @@ class SwarmCheck:
                 yield _Problem(message("it is no longer a manager"), why)
 
     def _may_be_in_promotion(self, node: NodeView) -> bool:
-        """Whether the node may be in the middle of a promotion, which takes a few seconds."""
+        """Whether the node may already have the desired role `manager`. Its promotion then takes a few seconds."""
         assert self._leader is not None
         why = message("check whether the node is being promoted")
         try:
@@ -182,9 +184,8 @@ class SwarmCheck:
         return reply.text.strip() != "worker"
 
     def _check_log(self, machine: Machine) -> Iterator[_Problem]:
-        """Yield a problem if the manager's Raft log lags behind the leader's or conflicts with it."""
         comparison = self._log_comparisons.get(machine.name, ReplicaFate.ALIKE)
-        if comparison is not ReplicaFate.ALIKE:
+        if comparison is not ReplicaFate.ALIKE:  # its Raft log lags behind the leader's or conflicts with it
             why = message("the swarm's state will change if it becomes the leader")
             what = message("its log differs from the leader's: {fate}", fate=comparison)
             yield _Problem(what, why, is_transient=True)
@@ -203,7 +204,7 @@ class SwarmCheck:
             yield _Problem(what, message("it will not start at boot"))
         elif missing:
             # A manager that has just joined is about to write these files.
-            is_joining = self._views[machine.name].leader is None and machine in self._cluster.managers
+            is_joining = self._manager_views[machine.name].leader is None and machine in self._cluster.managers
             why = message("the node will drop out of the swarm at its next start")
             yield _Problem(message("its state directory lacks {files}", files=missing), why, is_transient=is_joining)
         elif facts.has_bad_daemon_json:
@@ -233,18 +234,18 @@ class SwarmCheck:
             needed=len(managers) // 2 + 1,
         )
 
-    def _only_timed_out(self) -> bool:
+    def _may_have_unseen_leader(self) -> bool:
         """Whether a leader may exist despite the timeouts: most managers may be running, and none reports otherwise."""
         managers = self._cluster.managers
-        maybe_running = sum(self._is_member(each) or each.name in self._unresponsive_machines for each in managers)
+        maybe_running = [each for each in managers if self._is_member(each) or each.name in self._unresponsive_machines]
         leaderless = any(each.reports_no_leader or self._facts[name].leaderless for name, each in self._engines.items())
-        return maybe_running > len(managers) // 2 and not leaderless
+        return len(maybe_running) > len(managers) // 2 and not leaderless
 
     def _check_swarm(self) -> Iterator[RepairFinding]:
         """Report a missing leader, nodes that are not in the lab, and changed objects. These name no machine ("")."""
         if self._leader is None:
             why = message("nothing can be changed, and failed tasks are not replaced")
-            if self._only_timed_out():
+            if self._may_have_unseen_leader():
                 why = message("this result is based only on timeouts; on a busy host, raise --timeout-scale")
                 running_managers = (each.name for each in self._cluster.managers if each.name in self._engines)
                 self._unresponsive_machines = tuple(running_managers)
@@ -264,7 +265,8 @@ class SwarmCheck:
             return
         before = self._healthy_state.without(VERSION_SPECIFIC_FIELDS)
         differences = [each for each in compare_states(before, now) if not each.subject.startswith("node/")]
-        changes = {each.subject: each for each in reversed(differences)}  # the first difference of each object
+        # Keep each object's first difference: in reverse order, it overwrites the later ones.
+        changes = {each.subject: each for each in reversed(differences)}
         why = message("it must be restored to its original state")
         for subject in sorted(changes)[:MAX_NAMED_OBJECTS]:
             what = changes[subject].describe_briefly()

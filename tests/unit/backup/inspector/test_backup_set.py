@@ -1,6 +1,8 @@
 """Backups of several managers: consistency, differences, policies and saved statuses.
 
 A new `BackupBuilder` has Raft id 7 and three log entries of term 2. `encode_object` takes an id, a name and a version.
+The builder's `first` is the id of the swarm's first node, whose host name is manager1. Its `days` is the remaining
+validity of its certificate.
 
 In the result, `of_one_moment` means that the backups are consistent, and `twice` names managers with several backups.
 `outcomes` predicts the restore of all backups, and `of_majorities` that of each minimal majority.

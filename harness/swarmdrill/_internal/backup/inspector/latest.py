@@ -18,32 +18,37 @@ from swarmdrill._internal.base.messages import message
 def scan_latest(
     backups: Sequence[Path], exclude: Sequence[str], now: datetime, unlock_keys: Sequence[bytes]
 ) -> Iterable[ScanResult]:
-    """Scan the backups and apply `select_latest` to them.
-
-    To save time, old archives are skipped if every manager has a newer good backup: they could not be selected then.
-    """
-    # Try without the old archives first. If they prove necessary, all is read again, which a pipe does not allow.
-    if STDIN not in backups and not any(map(Path.is_fifo, backups)):
-        exclusions = Exclusions(exclude)
-        old_archives = OldArchives(lambda archive: scan(archive, budget=None, exclude=exclude))
-        old_archives.choose_from(each for each in backups if not exclusions.matches(each))
-        to_read = [each for each in backups if each not in old_archives.skipped_mtimes]
-        results = (each for backup in to_read for each in scan(backup, None, exclude, old_archives))
-        selected = list(select_latest(results, now, unlock_keys))
-        if not old_archives.skipped_mtimes:
+    """Scan the backups and apply `select_latest` to them. To save time, first try to do without the old archives."""
+    can_read_twice = STDIN not in backups and not any(map(Path.is_fifo, backups))
+    if can_read_twice:
+        selected = _select_without_old_archives(backups, exclude, now, unlock_keys)
+        if selected is not None:
             return selected
-        managers = [each for each in selected if isinstance(each, StateFiles) and not each.is_worker]
-        inspected = [(files, inspect(files, now, unlock_keys=unlock_keys)) for files in managers]
-        # The margin allows for a difference between the clocks of the nodes and of the storage.
-        newest_unread_time = max(old_archives.skipped_mtimes.values()) + SAME_RUN_WINDOW.total_seconds()
-        if newest_unread_time < _all_backed_up_since(inspected, unlock_keys):
-            note = message(
-                "Older archives not read, because every manager has a newer good backup: {count}",
-                count=len(old_archives.skipped_mtimes),
-            )
-            return [SkippedFile(str(min(old_archives.skipped_mtimes)), note), *selected]
     all_results = (each for backup in backups for each in scan(backup, budget=None, exclude=exclude))
     return select_latest(all_results, now, unlock_keys)
+
+
+def _select_without_old_archives(
+    backups: Sequence[Path], exclude: Sequence[str], now: datetime, unlock_keys: Sequence[bytes]
+) -> list[ScanResult] | None:
+    """Select from the recent backups only. Return None unless every manager has a good one newer than all unread."""
+    exclusions = Exclusions(exclude)
+    old_archives = OldArchives(lambda archive: scan(archive, budget=None, exclude=exclude))
+    old_archives.choose_from(each for each in backups if not exclusions.matches(each))
+    to_read = [each for each in backups if each not in old_archives.skipped_mtimes]
+    results = (each for path in to_read for each in scan(path, budget=None, exclude=exclude, old_archives=old_archives))
+    selected = list(select_latest(results, now, unlock_keys))
+    unread_mtimes = old_archives.skipped_mtimes  # by path
+    if not unread_mtimes:
+        return selected
+    managers = [each for each in selected if isinstance(each, StateFiles) and not each.is_worker]
+    inspected = [(files, inspect(files, now, unlock_keys=unlock_keys)) for files in managers]
+    clock_margin = SAME_RUN_WINDOW.total_seconds()  # the clocks of the nodes and of the storage may differ
+    if max(unread_mtimes.values()) + clock_margin >= _oldest_good_backup_time(inspected, unlock_keys):
+        return None
+    count = len(unread_mtimes)
+    note = message("Older archives not read, because every manager has a newer good backup: {count}", count=count)
+    return [SkippedFile(str(min(unread_mtimes)), note), *selected]
 
 
 def select_latest(results: Iterable[ScanResult], now: datetime, unlock_keys: Sequence[bytes]) -> Iterator[ScanResult]:
@@ -52,7 +57,7 @@ def select_latest(results: Iterable[ScanResult], now: datetime, unlock_keys: Seq
     A backup has failed if it is unreadable or cannot be restored. It is skipped with a note only if every manager has a
     good backup whose files are newer than it.
     """
-    newest_by_node: dict[str, StateFiles] = {}
+    newest_by_node: dict[str, StateFiles] = {}  # the backed-up state directory, by node id
     failures: list[UnreadableBackup] = []
     for result in results:
         if isinstance(result, SkippedFile):
@@ -61,38 +66,35 @@ def select_latest(results: Iterable[ScanResult], now: datetime, unlock_keys: Seq
             failures.append(result)
         elif not result.node_id:  # its certificate is missing or damaged
             failures += _failure_if_fatal(result, now, unlock_keys)
+        elif result.node_id not in newest_by_node:
+            newest_by_node[result.node_id] = result
         else:
-            node = result.node_id
-            if node not in newest_by_node:
-                newest_by_node[node] = result
-                continue
-            pair = (newest_by_node[node], result)
+            pair = (newest_by_node[result.node_id], result)
             older, newer = sorted(pair, key=lambda files: (files.modified_at, _backup_time_upper_bound(files)))
-            newest_by_node[node] = newer
+            newest_by_node[result.node_id] = newer
             # A failed backup that lacks its newest files looks older than it is, so check `older` if it may be newer.
             if not older.is_worker and _backup_time_upper_bound(older) >= newer.modified_at.timestamp():
                 failures += _failure_if_fatal(older, now, unlock_keys)
-    for node in [node for node, files in newest_by_node.items() if files.is_worker]:
-        yield newest_by_node.pop(node)
+    yield from (files for files in newest_by_node.values() if files.is_worker)
+    newest_by_manager = {node: files for node, files in newest_by_node.items() if not files.is_worker}
     # Skip the nodes that the newest backup of all no longer lists as managers.
     manager_backups = []
-    if newest_by_node:
-        newest_files = max(newest_by_node.values(), key=lambda files: files.modified_at)
+    if newest_by_manager:
+        newest_files = max(newest_by_manager.values(), key=lambda files: files.modified_at)
         newest = inspect(newest_files, now, unlock_keys=unlock_keys)
-        manager_ids = newest.state.manager_ids if newest.state and newest.is_good else set(newest_by_node)
-        for node, files in newest_by_node.items():
+        manager_ids = newest.state.manager_ids if newest.state and newest.is_good else set(newest_by_manager)
+        for node, files in newest_by_manager.items():
             inspection = inspect(files, now, unlock_keys=unlock_keys)
             identity = inspection.identity
             same_swarm = identity and newest.identity and identity.cluster_id == newest.identity.cluster_id
-            # A non-member that was backed up in the same night suggests a split cluster, so it is not skipped.
+            # A non-member that was backed up in the same run suggests a split cluster, so it is not skipped.
             if same_swarm and node not in manager_ids and newest.written - files.modified_at > SAME_RUN_WINDOW:
                 note = message("Skipped the backup of a former manager: {file}", file=files.name)
                 yield SkippedFile(files.name, note)
             else:
                 manager_backups.append((files, inspection))
                 yield files
-    # Report each failure, unless every manager has a good backup that is newer.
-    cutoff_time = _all_backed_up_since(manager_backups, unlock_keys) if failures else -math.inf
+    cutoff_time = _oldest_good_backup_time(manager_backups, unlock_keys) if failures else -math.inf
     for failure in failures:
         if failure.modified_at < cutoff_time:
             yield SkippedFile(failure.path, message("Skipped an older, unusable backup: {file}", file=failure.path))
@@ -100,8 +102,8 @@ def select_latest(results: Iterable[ScanResult], now: datetime, unlock_keys: Seq
             yield failure
 
 
-def _all_backed_up_since(newest: Sequence[tuple[StateFiles, Inspection]], unlock_keys: Sequence[bytes]) -> float:
-    """Return the Unix time since which every manager has a good backup, or minus infinity if one has none."""
+def _oldest_good_backup_time(newest: Sequence[tuple[StateFiles, Inspection]], unlock_keys: Sequence[bytes]) -> float:
+    """Return the Unix time of the oldest of the managers' `newest` backups; -inf if a manager has no good backup."""
     backup_set = assess_backup_set(newest, unlock_keys)
     if backup_set and backup_set.managers and not backup_set.without_backup:
         return min(files.modified_at for files, _ in newest).timestamp()
@@ -118,7 +120,6 @@ def _backup_time_upper_bound(files: StateFiles) -> float:
 
 
 def _failure_if_fatal(files: StateFiles, now: datetime, unlock_keys: Sequence[bytes]) -> Iterator[UnreadableBackup]:
-    """Inspect the files, and yield an `UnreadableBackup` if they have a problem that prevents a restore."""
-    if fatal := inspect(files, now, unlock_keys=unlock_keys).fatal:
+    if fatal := inspect(files, now, unlock_keys=unlock_keys).fatal:  # the problems that prevent a restore
         problem = UsageProblem(message("{backup}: {what:,}", backup=files.name, what=fatal))
         yield UnreadableBackup(files.name, problem, _backup_time_upper_bound(files))

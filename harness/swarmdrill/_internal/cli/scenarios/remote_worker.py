@@ -216,15 +216,12 @@ class ResultSender:
 
     def _send(self) -> None:
         with suppress(OSError):  # the controller may be gone
-            self._send_changed_files()
-
-    def _send_changed_files(self) -> None:
-        for path in sorted(self._directory.rglob("*")):
-            info = path.stat()
-            sent_size, sent_mtime, sent_checksum = self._sent_file_states.get(path, (0, 0, 0))
-            if path.is_file() and (info.st_size, info.st_mtime_ns) != (sent_size, sent_mtime):
-                content = path.read_bytes()
-                # Resend from the start if the part already sent has changed, as by redaction.
-                offset = sent_size if zlib.crc32(content[:sent_size]) == sent_checksum else 0
-                self._channel.send((path.relative_to(self._directory).as_posix(), offset, content[offset:]))
-                self._sent_file_states[path] = len(content), info.st_mtime_ns, zlib.crc32(content)
+            for path in sorted(self._directory.rglob("*")):
+                info = path.stat()
+                sent_size, sent_mtime, sent_checksum = self._sent_file_states.get(path, (0, 0, 0))
+                if path.is_file() and (info.st_size, info.st_mtime_ns) != (sent_size, sent_mtime):
+                    content = path.read_bytes()
+                    # Resend from the start if the part already sent has changed, as by redaction.
+                    offset = sent_size if zlib.crc32(content[:sent_size]) == sent_checksum else 0
+                    self._channel.send((path.relative_to(self._directory).as_posix(), offset, content[offset:]))
+                    self._sent_file_states[path] = len(content), info.st_mtime_ns, zlib.crc32(content)

@@ -17,9 +17,8 @@ class _SingleStackAction(argparse.Action):
         self, parser: argparse.ArgumentParser, namespace: argparse.Namespace, values: object, _: str | None = None
     ) -> None:
         if namespace.stack not in (None, values):
-            parser.error(
-                message("--stack takes one file. Check each stack separately, or the whole swarm with --backup.")
-            )
+            problem = message("--stack takes one file. Check each stack separately, or the whole swarm with --backup.")
+            parser.error(problem)
         namespace.stack = values
 
 

@@ -2,8 +2,9 @@
 
 Five properties must hold: the exit status is truthful, the swarm keeps running, the last good backup survives, the next
 backup works, and restoring a damaged backup is safe. A trial is one backup under one fault. A doubt is a reason, such
-as a lab failure, why a result cannot be trusted. The `*_GENERATIONS` are the versions of the data that a restore may
-yield. `restore_works` is whether a backup that had no fault can be restored.
+as a lab failure, why a result cannot be trusted. `restore_works` is whether a backup without a fault can be restored.
+The `*_GENERATIONS` list the versions of the data that a restore may yield: the data at the backup under test
+("attempt"), at the good backup before it ("last-good"), or just before the disaster ("live").
 """
 
 from collections.abc import Callable, Iterator
@@ -202,14 +203,14 @@ def check_safe_restore(trial: FaultTrial) -> PropertyResult:
     live_restore = trial.live_restore  # on the running swarm, whereas `trial.restore` follows a disaster
     if live_restore is None:
         return PropertyResult(CheckStatus.NOT_CHECKED, _NOT_REACHED)
-    if live_restore.steps.failures:
+    if live_restore.steps.failures:  # a failure is acceptable if the running swarm is unharmed
         ignoring_exit_status = replace(live_restore, steps=replace(live_restore.steps, failures=()))
-        harm = assess_restore(ignoring_exit_status, LIVE_GENERATION_ONLY)
+        live_swarm = assess_restore(ignoring_exit_status, LIVE_GENERATION_ONLY)
         evidence = (*live_restore.steps.failures, *live_restore.steps.output)
         outages = (Reason(Cause.NOT_SERVING, quoted(each), evidence=evidence) for each in live_restore.stopped)
         return _restore_result(
             live_restore,
-            replace(harm, failures=(*outages, *harm.failures)),
+            replace(live_swarm, failures=(*outages, *live_swarm.failures)),
             Cause.UNSAFE_RESTORE,
             lambda why: message("The restore failed only after it had touched the running swarm: {why}", why=why),
         )
@@ -224,7 +225,7 @@ def check_safe_restore(trial: FaultTrial) -> PropertyResult:
             Cause.UNSAFE_RESTORE,
             lambda why: message("The restore exited 0 without recovering: {why}", why=why),
         )
-        if result.status is not CheckStatus.HOLDS and not restore.steps.failures:
+        if not restore.steps.failures and result.status is not CheckStatus.HOLDS:
             return result
     return _HOLDS
 
@@ -241,8 +242,8 @@ def judge_trial(trial: FaultTrial, *, restore_works: bool) -> JudgedTrial:
         Property.SAFE_RESTORE: check_safe_restore(trial),
     }
     doubts = [each.detail for each in results.values() if each.status is CheckStatus.UNKNOWN]
-    has_succeeded = trial.backup is not None and not trial.backup.steps.failures
-    if trial.blocks_every_write and has_succeeded and results[Property.HONEST_EXIT].status is CheckStatus.HOLDS:
+    backup_exited_0 = trial.backup is not None and not trial.backup.steps.failures
+    if trial.blocks_every_write and backup_exited_0 and results[Property.HONEST_EXIT].status is CheckStatus.HOLDS:
         doubts.append(message("The fault did not take effect: the backup still wrote everything that it needed"))
     return JudgedTrial(trial, results, tuple(dict.fromkeys(doubts)))
 
@@ -253,26 +254,26 @@ def judge_faults(recording: FaultRecording) -> FaultJudgement:
     first_backups = () if recording.doubts else recording.first_backups
     failures = [failure for each in first_backups for failure in assess_backup(each).failures]
     final_result = _check_faultless_restore(recording.final_restore)  # of the backup made after all faults
-    first_result = _check_faultless_restore(recording.first_restore)  # of the backup made before them
+    first_result = _check_faultless_restore(recording.first_restore)  # of the one before them; run only if that failed
     doubts = [*recording.doubts]
     doubts += [each.detail for each in (final_result, first_result) if each.status is CheckStatus.UNKNOWN]
     restore_works = _HOLDS in (final_result, first_result)
     trials = [judge_trial(each, restore_works=restore_works) for each in recording.trials]
+    # The trials whose next backup had seemed to work. One of them may have spoiled the later backups unnoticed.
     suspect_indexes = [i for i, each in enumerate(trials) if each.results.get(Property.NEXT_BACKUP_WORKS) == _HOLDS]
     if final_result.reason and restore_works and suspect_indexes:
-        # Only the backup from before the faults restores: blame the last trial whose next backup had seemed to work.
+        # Only the backup from before the faults restores, so a fault did the damage: blame the last suspect.
         last = suspect_indexes[-1]
         trials[last] = replace(trials[last], results={**trials[last].results, Property.NEXT_BACKUP_WORKS: final_result})
     elif final_result.reason and first_result.status is not CheckStatus.UNKNOWN:
         # No backup restores, or no trial is a suspect, so the failure belongs to the whole drill.
         failed_restore = recording.first_restore if first_result.reason else recording.final_restore
         failures += assess_restore(failed_restore, NEW_BACKUP_GENERATIONS).failures if failed_restore else ()
-    # "attempt" is the comparison with the data that the swarm had when the restored backup was taken.
-    restored = recording.final_restore.contents.get("attempt") if recording.final_restore else None
-    unproven = tuple(each.subject for each in find_unproven_data([restored] if restored else []))
+    comparison = recording.final_restore.contents.get("attempt") if recording.final_restore else None
+    unproven = tuple(each.subject for each in find_unproven_data([comparison] if comparison else []))
     if unproven and recording.is_strict:
         doubts.append(message("Strict mode requires evidence for {names:,}", names=unproven))
-    not_exercised = tuple(_list_unexercised_data(restored))
+    not_exercised = tuple(_list_unexercised_data(comparison))
     judgement = FaultJudgement(tuple(trials), tuple(failures), tuple(doubts), not_exercised, unproven)
     is_cut_short = any(result.detail == _NOT_REACHED for each in trials for result in each.results.values())
     if judgement.verdict is DrillVerdict.RESTORES and (is_cut_short or not restore_works):

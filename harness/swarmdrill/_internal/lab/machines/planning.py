@@ -153,10 +153,8 @@ def require_matching_plan(lab: Lab, settings: Settings) -> None:
             )
             raise UsageProblem(problem)
     if plan.daemon_json != daemon_json.load_daemon_config(settings).text:
-        problem = message(
-            "lab '{lab}' was started with a different --daemon-json: run `swarmdrill down` first", lab=name
-        )
-        raise UsageProblem(problem)
+        text = message("lab '{lab}' was started with a different --daemon-json: run `swarmdrill down` first", lab=name)
+        raise UsageProblem(text)
     if lab.changed_engines:
         problem = message(
             "the Docker version was changed in lab '{lab}' ({machines:,}): run `swarmdrill down` first",

@@ -24,9 +24,8 @@ WORKER_NAME_PATTERN = r"gw\d+"  # pytest-xdist's workers
 @dataclass(frozen=True, config=FORBID_UNKNOWN_FIELDS)
 class _HostEntry:
     ssh: Annotated[str, Field(min_length=1)]  # arguments for `ssh`: the destination and any options, but no command
-    directory: Annotated[str, Field(pattern=r"^[\w./-]+$")] = (
-        DEFAULT_REMOTE_DIRECTORY  # no spaces: execnet splits paths at them
-    )
+    # No spaces, because execnet splits paths at them.
+    directory: Annotated[str, Field(pattern=r"^[\w./-]+$")] = DEFAULT_REMOTE_DIRECTORY
     clusters: Annotated[int, Field(ge=1, le=MAX_CLUSTERS)] | None = None
 
 

@@ -122,13 +122,13 @@ class DeclaredData:
         }
 
     def resolve_stores(self, *entries: str) -> set[str]:
-        """Return Docker's names for the stores that the arguments name. Each is written as under `data:`."""
+        """Return the `Mount.name`s that match `entries`: volume names or aliases, bind paths or SERVICE:/path."""
         names = set[str]()
         for entry in (interpolate(each, self._variables) for each in entries):
             name = str(binds.entry_to_path(entry, self.drill.directory)) if entry.startswith(("/", ".")) else entry
             names |= {name} if name in self._mounts_by_name else self._names_by_alias.get(name, set())
             service, _, path = entry.partition(":/")
-            if path:  # the entry has the form SERVICE:/path
+            if path:
                 names |= {self._mount_name_at(each, f"/{path}") for each in self.resolve_services(service)}
         return names
 
@@ -139,6 +139,7 @@ class DeclaredData:
         names = self.resolve_stores(query.volume)
         if names or not query.volume.startswith("/"):
             return names
+        # An absolute path that is no bind mount's source is a path inside the query's container.
         return {self._mount_name_at(each, query.volume) for each in self.resolve_services(query.service)}
 
     def _mount_name_at(self, service: str, target: str) -> str:
@@ -171,10 +172,11 @@ class DeclaredData:
             yield message("No disaster in this drill destroys a volume. Add volumes-lost or everything-lost.")
         if not self._lists_data and Disaster.VOLUMES_LOST in disasters:
             yield message("A lost volume fails the drill only if data.volumes lists it.")
-        listed = self.resolve_stores(*self.data.volumes).union(*map(self.stores_for_query, self.data.queries))
-        for name in sorted(listed - self._mounts_by_name.keys()):
+        listed_stores = self.resolve_stores(*self.data.volumes).union(*map(self.stores_for_query, self.data.queries))
+        for name in sorted(listed_stores - self._mounts_by_name.keys()):
             yield message("The stacks mount nothing at {name}, so its image must declare that VOLUME.", name=name)
         without_volume = (each for each in self.data.queries if not each.volume)
+        # A valid query matches exactly one service, which `min` picks. `problems` reports the other queries.
         queried_services = {min(self.resolve_services(each.service), default="") for each in without_volume}
         for service in sorted(queried_services):
             mounts = self._mounts_by_service.get(service, ())
@@ -208,11 +210,11 @@ class DeclaredData:
     def _entry_problems(self, list_name: str, entry: str, stores: set[str], excluded: set[str]) -> Iterator[Message]:
         """Yield the error, if any, for an entry of the list `data.<list_name>` that resolves to `stores`."""
         if list_name == "exclude" and canonical_image(entry) in map(canonical_image, self.images.values()):
-            return
+            return  # `data.exclude` may also name an image
         # Accept a name that no stack mounts: it may be an image's VOLUME, which only a lab can confirm.
         candidates = {name: self._mounts_by_name.get(name) or Mount("volume", name, service="") for name in stores}
         matches = _allowed_mounts(list_name, candidates)
-        if stores and not matches:
+        if stores and not matches:  # a volume is listed as a bind mount, or the reverse
             other_list = "binds" if list_name == "volumes" else "volumes"
             yield message("Move {name} to data.{key}.", name=entry, key=other_list)
         elif len(matches) != 1:

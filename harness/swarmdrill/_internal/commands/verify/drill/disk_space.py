@@ -40,7 +40,7 @@ def watching_disk_space(directories: Sequence[Path], stop_writers: Callable[[], 
         if not finished.is_set():
             raise _OutOfSpace
 
-    def watch() -> None:
+    def watch() -> None:  # runs in its own thread, so it needs a signal to raise in the main thread
         while not finished.wait(_POLL_SECONDS):
             if describe_shortage(directories):
                 ran_short.set()
@@ -55,9 +55,9 @@ def watching_disk_space(directories: Sequence[Path], stop_writers: Callable[[], 
             watcher.start()
             yield
         finally:
-            finished.set()
+            finished.set()  # disarms `interrupt`, which can raise until here: hence the outer `try`
     except _OutOfSpace:
-        pass
+        pass  # reported below
     finally:
         watcher.join()
         signal.signal(signal.SIGUSR1, previous_handler)

@@ -131,8 +131,7 @@ def _format_measurements(result: DrillVerification) -> Iterator[str]:
             total=result.recovery_seconds,
         )
     elif result.restore_seconds is not None:
-        yield message(
-            "Docker {engine}: the restore steps took {steps:.0f} s", engine=result.engine, steps=result.restore_seconds
-        )
+        seconds = result.restore_seconds
+        yield message("Docker {engine}: the restore steps took {steps:.0f} s", engine=result.engine, steps=seconds)
     if result.restored_bytes:
         yield message("the listed volumes hold {megabytes:.1f} MB", megabytes=result.restored_bytes / 1e6)
