@@ -22,13 +22,13 @@ class VerdictHooks:
     """Hooks and records for a scenario's phases and verdicts. Both count from 1, including verdicts without claims.
 
     Args:
-        before: called before each verdict, with its claims and its expectation.
+        before_verdict: called before each verdict, with its claims and its expectation.
         negated: the number of the verdict to negate, or 0 for none.
-        given_at: the module and line of each verdict so far.
-        came_out: the results of the verdicts that have claims, by expectation. None means unknown.
-        unclaimed: the same for the verdicts without claims in the scenario's own module, except `require`.
-        begins: called with the number of each phase as it begins.
-        phases: the number of phases so far.
+        verdict_locations: the module and line of each verdict so far.
+        results_with_claims: the results of the verdicts that have claims, by expectation. None means unknown.
+        results_without_claims: the same for the verdicts without claims in the scenario's own module, except `require`.
+        on_phase_start: called with the number of each phase as it begins.
+        phase_count: the number of phases so far.
     """
 
     before_verdict: Callable[[tuple[str, ...], str], None] = lambda _claims, _expected: None

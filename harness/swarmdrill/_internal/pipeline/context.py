@@ -40,7 +40,7 @@ class DrillRequest:
 
     drill: LoadedDrill
     stacks: Mapping[str, ComposeFile]  # by stack name
-    publish_as_host: bool = False  # publish every port in host mode
+    as_host: bool = False  # publish every port in host mode
     python_procedure: ProcedureClass | None = None  # None if the procedure is shell steps
     environment: Mapping[str, str] = field(default_factory=dict, repr=False)  # contains passwords
     disasters: Sequence[DisasterName] = ()

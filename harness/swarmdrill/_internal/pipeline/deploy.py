@@ -44,7 +44,7 @@ def deploy_workload(context: DrillContext, *, probe_restarts_last: bool = False)
     with servers.attribute_errors_to_failed_servers(context.cluster):
         _prepare_lab(context)
         canaries = _create_probe_service(context, swarm_restarts_tasks=not probe_restarts_last)
-        provisioning.deploy(context.drill, request.stacks, context.roles, host_mode_ports=request.publish_as_host)
+        provisioning.deploy(context.drill, request.stacks, context.roles, host_mode_ports=request.as_host)
         context.monitor.start()
         if probe_restarts_last:
             context.monitor.restart_probe_tasks()
@@ -96,7 +96,7 @@ def _calibrate_probes(deployment: Deployment) -> Deployment:
     list_containers = partial(services.read_running_containers, cluster, cluster.managers[0])
     running = cluster.wait(message("every node lists its containers"), list_containers, seconds=PROBE_WAIT_SECONDS)
     expected = probe_counts.expected_responses(
-        cluster, monitor.probe_names, request.stacks, running, host_mode_ports=request.publish_as_host
+        cluster, monitor.probe_names, request.stacks, running, host_mode_ports=request.as_host
     )
     image_ids = probe_counts.read_image_ids(cluster, running)
     deployment = replace(deployment, required_responses=expected, image_ids=image_ids)

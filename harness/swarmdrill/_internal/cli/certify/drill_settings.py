@@ -56,7 +56,7 @@ def with_drill_options(drill: LoadedDrill, arguments: argparse.Namespace) -> arg
     has_engine = command_line.get("engine") or command_line.get("engine_from")
     engine_files = None if has_engine or not lab.engine_from else str(drill.resolve_path(lab.engine_from).absolute())
     from_drill = {
-        "publish_as_host": lab.publish_as_host,
+        "as_host": lab.as_host,
         "stand_in": lab.stand_in,
         "engine_from": engine_files,
         "base": lab.base,
@@ -66,9 +66,9 @@ def with_drill_options(drill: LoadedDrill, arguments: argparse.Namespace) -> arg
     return argparse.Namespace(**{**command_line, **merged, "trials": trials})
 
 
-def prepare_stacks(drill: LoadedDrill, settings: Settings, *, publish_as_host: bool) -> Mapping[str, ComposeFile]:
+def prepare_stacks(drill: LoadedDrill, settings: Settings, *, as_host: bool) -> Mapping[str, ComposeFile]:
     """Return the stacks as the lab deploys them, and print warnings. Raises UsageProblem with every problem."""
-    preflight = check_drill(drill, settings, process_environment(), host_mode_ports=publish_as_host)
+    preflight = check_drill(drill, settings, process_environment(), host_mode_ports=as_host)
     output.print_warnings(preflight.warnings)
     preflight.raise_if_problems()
     return preflight.stacks

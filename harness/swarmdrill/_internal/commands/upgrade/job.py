@@ -105,4 +105,4 @@ class UpgradeJob:
     drill: LoadedDrill
     stacks: Mapping[str, ComposeFile]
     results: UpgradeResults
-    publish_as_host: bool = False  # publish every port in host mode
+    as_host: bool = False  # publish every port in host mode

@@ -36,7 +36,7 @@ def test_upgrade(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     drill_request = DrillRequest(
         request.drill,
         request.stacks,
-        request.publish_as_host,
+        request.as_host,
         python_procedure=python_procedure,
         environment=process_environment(),
     )
