@@ -261,7 +261,7 @@ def _check_subnets(facts: SwarmFacts, targets: Sequence[str]) -> Check:
     for network in (each for each in facts.networks if each.get("Scope") != "local"):
         for subnet in subnets(network):
             interface = ipaddress.ip_interface(subnet)
-            if str(interface.ip) != str(interface.network.network_address):
+            if str(interface.ip) != str(interface.network[0]):  # the first address; both lack an IPv6 zone id
                 with_host_bits.append(message("{name} ({subnet})", name=network["Name"], subnet=subnet))
     if with_host_bits:
         advice = message(
