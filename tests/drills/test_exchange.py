@@ -24,7 +24,8 @@ def test_exchange(cluster: Cluster, drill_settings: Settings) -> None:
     cluster.wait_ready()
     wait_everywhere(cluster, "config/kept")
     names = read_cluster_state(machine.engine).names
-    # The engine keeps logging between the two reads.
+    # The new container must append to the old log, and the old offset must still point to the same place in it.
+    # The engine keeps logging between these two reads, so they are compared by prefix.
     log_after = machine.engine_log(0)
     log_since_offset = machine.engine_log(log_offset)
     is_log_continued = log_after.startswith(log_before) and log_since_offset.startswith(log_after[log_offset:])

@@ -15,7 +15,8 @@ from swarmdrill._internal.cli.scenarios.arguments import _settings_as_options
 
 OPTIONS_BY_NAME = {option.name: option for option in OPTIONS}
 SOURCES = ("flag", "environment", "ini")
-# Each setting's value as a flag, in the environment and in the ini file, chosen to show which source won.
+# Each setting's value as a flag, in the environment and in the ini file. They differ where the setting allows it,
+# to show which source won. Settings that name an existing file use arbitrary files of this repository.
 VALUES_BY_SOURCE = {
     "provider": ("docker", "docker", "docker"),
     "engine": ("1.0", "2.0", "3.0"),
@@ -142,8 +143,8 @@ class TestPrecedence:
         for source, value in zip(SOURCES, VALUES_BY_SOURCE[name], strict=True):
             assert str(as_user_text(read(**sources), name)) == value
             del sources[source]
-        # Only `state_dir` has no fixed default.
-        assert str(as_user_text(read(), name)) == (OPTIONS_BY_NAME[name].default or ".swarmdrill")
+        default = OPTIONS_BY_NAME[name].default or ".swarmdrill"  # only `state_dir` has no fixed default
+        assert str(as_user_text(read(), name)) == default
 
     @pytest.mark.parametrize("name", VALUES_BY_SOURCE)
     def test_settings_round_trip_through_pytest_options(self, read: Callable[..., Settings], name: str) -> None:

@@ -49,11 +49,15 @@ def test_symlinked_backup_directory_is_changed_if_its_targets_files_are_gone():
         pytest.param(
             ["conf"], {"./conf/": False, "./app.ini": True, "/srv/certs/": False}, id="one directory withheld"
         ),
+        # The single file is left out altogether, because the lab creates nothing for it.
         pytest.param(["/"], {"./conf/": False, "/srv/certs/": False}, id="everything withheld"),
     ],
 )
 def test_lab_does_not_fill_bind_mounts_that_the_restore_must_fill(tmp_path, withheld, gets_files):
-    """`gets_files` says for each bind whether the lab fills it. With False, it only creates an empty directory."""
+    """`gets_files` says for each bind whether the lab fills it. With False, it only creates an empty directory.
+
+    The project has files for the relative binds only, so /srv/certs/ is always empty.
+    """
     (tmp_path / "conf").mkdir()
     for name in ("conf/site", "app.ini", "stack.yml"):
         (tmp_path / name).write_text("text")
@@ -62,4 +66,4 @@ def test_lab_does_not_fill_bind_mounts_that_the_restore_must_fill(tmp_path, with
         " external: {binds: [./conf/, ./app.ini, /srv/certs/]}}"
     )
     paths = [str(tmp_path / each) for each in withheld]
-    assert supplied_binds(read_drill(tmp_path / "drill.yaml"), {}, paths) == gets_files
+    assert supplied_binds(read_drill(tmp_path / "drill.yaml"), stacks={}, excluded_paths=paths) == gets_files

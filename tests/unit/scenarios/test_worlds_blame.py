@@ -90,6 +90,7 @@ def test_a_restored_state_that_cannot_be_read_refutes_the_restore(
 def test_one_bad_hot_copy_fails_the_scenario_and_leaves_its_claims_unknown(
     run_case: RunCase, inject_after: InjectAfter
 ) -> None:
+    """The first two copies are good and later ones are not, which neither confirms nor refutes D4 and A11."""
     backup_numbers = count(1)
 
     def spoil_backups_after_the_second(world: Simulation, _: Cluster) -> None:
@@ -111,12 +112,15 @@ def test_hot_copies_must_serve_users(
 
 
 def test_manager_that_only_forwards_requests_is_not_up_to_date(run_case: RunCase, inject_after: InjectAfter) -> None:
+    """R8 claims that a manager which lost its log gets it back. Here it only answers, by forwarding to the leader."""
+    # Normally this manager cannot rejoin at all. With LEADERS_FORGET the leader asks what it has, and so takes it back.
     freeze_followers = inject_after(quorum, "wait_can_manage", with_deviations(Deviation.FOLLOWERS_GET_NOTHING))
     result = run_case("lost log", combine_setups(with_deviations(Deviation.LEADERS_FORGET), freeze_followers))
     assert result.outcome_of("R8") is Outcome.REFUTED, str(result)
 
 
 def test_unrelated_force_new_cluster_error_does_not_confirm_the_issue(run_case: RunCase) -> None:
+    """moby#34384: after the leader's demotion, nobody is elected and `--force-new-cluster` fails as a result."""
     no_election = with_deviations(Deviation.NOBODY_FOLLOWS)
     unrelated_error = with_refusal("swarm init .*", "address already in use")
     result = run_case("demoted leader", combine_setups(no_election, unrelated_error))
@@ -149,6 +153,7 @@ def test_outage_caused_by_the_backup_leaves_the_restore_claim_unknown(
 def test_swarm_that_serves_no_users_has_not_recovered(
     case_name: str, verdict: str, refuted_claim: str, run_case: RunCase
 ) -> None:
+    """These checks concern recovery, so an outage refutes them. A16 claims that a swarm recovers with its managers."""
     record = run_case(case_name, SetupAtVerdict(verdict, OUTAGE)).record
     assert "not served" in record.reason
     assert record.verdicts[-1].claim == refuted_claim
@@ -168,6 +173,7 @@ def test_swarm_that_serves_no_users_has_not_recovered(
 def test_outage_fails_the_scenario_but_refutes_no_unrelated_claim(
     case_name: str, verdict: str, claim: str, run_case: RunCase
 ) -> None:
+    """Serving users is only a precondition of these checks, so an outage is no evidence about their claims."""
     result = run_case(case_name, SetupAtVerdict(verdict, OUTAGE))
     assert "not served" in result.record.reason
     assert result.record.status == "failed"
@@ -186,6 +192,7 @@ def test_outage_fails_the_scenario_but_refutes_no_unrelated_claim(
 def test_command_that_never_ran_leaves_the_claim_unknown(
     case_name: str, command: str, claim: str, run_case: RunCase
 ) -> None:
+    """Each claim concerns the effect of `command`, which times out here."""
     result = run_case(
         case_name, with_refusal(command, "rpc error: code = DeadlineExceeded desc = context deadline exceeded")
     )
@@ -223,6 +230,7 @@ def test_a_locked_swarm_must_serve_users_after_the_backup(run_case: RunCase, inj
 
 
 def test_locked_swarm_is_repaired_after_both_unlocks(run_case: RunCase) -> None:
+    """The scenario unlocks twice. Each unlock detaches the engine's networking (moby#34864), which confirms the bug."""
     record = run_case("locked restore", with_deviations(Deviation.UNLOCK_DETACHES)).record
     assert record.status == "passed", record.reason
     assert [each.outcome for each in record.verdicts if each.claim == "moby#34864"] == [Outcome.HELD] * 2

@@ -5,8 +5,7 @@ import sys
 from io import TextIOWrapper
 
 _ERROR_HANDLER_NAME = "swarmdrill-marks"
-# Python would replace both with `?`, which in swarmdrill's output means "unknown".
-ASCII_MARKS = {"✓": "+", "✗": "x"}
+ASCII_MARKS = {"✓": "+", "✗": "x"}  # Python would print `?`, which in swarmdrill's output means "unknown"
 
 
 def tolerate_any_encoding() -> None:

@@ -7,8 +7,6 @@ from typing import Any
 
 @dataclass(frozen=True)
 class IgnoredField:
-    """A field to leave out of comparisons."""
-
     kind: str  # the kind of object; empty for all kinds
     path: str  # the field's dotted path in `docker KIND inspect`
     why: str

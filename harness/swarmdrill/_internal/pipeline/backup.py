@@ -27,8 +27,7 @@ from swarmdrill._internal.pipeline.execution.roles import wait_for_leader
 from swarmdrill._internal.pipeline.health import read_drill_health
 from swarmdrill._internal.pipeline.recovery import check_recovery, create_observer
 
-# Tasks are watched only briefly here. The full period follows the restore.
-_STABLE_SECONDS = 2
+_STABLE_SECONDS = 2  # the time that tasks must stay up after a backup; the check after the restore takes longer
 
 
 @dataclass(frozen=True)
@@ -49,9 +48,9 @@ def run_backup(
 ) -> BackupResult:
     """Run a backup and report what it changed. Raises ConditionNotMet if the swarm's state cannot be read.
 
-    With `download`, the backup's files are copied to this host for a later restore. If `earlier_findings`
-    show that a backup has already damaged the workload, only the leader and the engines have to recover. `state_before`
-    saves reading the swarm's objects, if the previous stage has just done so.
+    With `download`, the backup's files are copied to this host for a later restore. If `earlier_findings` show that a
+    backup has already damaged the workload, only the leader and the engines have to recover. `state_before` is the
+    swarm's objects, if the previous stage has just read them.
     """
     context = deployment.context
     cluster, journal = context.cluster, context.journal
@@ -61,7 +60,7 @@ def run_backup(
     is_damaged = any(each.cause is Cause.CHANGED_THE_SWARM for each in earlier_findings)
     context.data_tracker.before_backup(context.roles, backup_number, is_healthy=passed_last_check)
     backup_paths = context.drill.keep if download else ()  # `keep` lists the paths to which the backup writes
-    directory = cluster.lab.directory / "kept" / str(backup_number)
+    directory = cluster.lab.directory / "kept" / str(backup_number)  # on this host, for the download
     list_files = partial(transfer.list_files, paths=backup_paths)
     old_files = cluster.on_each(list_files, context.roles.all_machines) if backup_paths else {}
     # `state_before` is out of date if `before_backup` has just run the drill's steps that change its test data.
@@ -95,7 +94,7 @@ def _check_swarm(deployment: Deployment, backup_number: int, started_at: float, 
     context = deployment.context
     stage = message("backup {number}", number=backup_number)
     checks = (check_leader, check_engines) if is_damaged else WORKLOAD_CHECKS
-    data = context.data_tracker.baseline
+    data = context.data_tracker.baseline  # the volumes' expected contents
     baseline = Baseline(deployment.baseline, context.requires_same_ids, stable_seconds=_STABLE_SECONDS, data=data)
     checkpoint = check_recovery(context, stage, create_observer(deployment, started_at), baseline, checks)
     if failures := checkpoint.assess().failures:
@@ -112,14 +111,14 @@ def findings_after_backup(checkpoint: Checkpoint, backup_number: int) -> Iterato
     A stopped engine or a missing leader is reported instead of the workload failures that follow from it.
     """
     observation = checkpoint.observation
-    stopped = [name for name, host in observation.hosts.items() if host.running is False]
+    stopped_machines = [name for name, host in observation.hosts.items() if host.running is False]
     not_running = message("Docker is not running after backup {number}", number=backup_number)
-    yield from (Reason(Cause.ENGINE_LEFT_STOPPED, not_running, name) for name in stopped)
+    yield from (Reason(Cause.ENGINE_LEFT_STOPPED, not_running, name) for name in stopped_machines)
     for failure in checkpoint.assess().failures:
         text = message("after backup {number}: {why}", number=backup_number, why=failure.text)
         if failure.cause is Cause.NO_LEADER or failure.cause in DATA_CAUSES:
             yield replace(failure, text=text)
-        elif observation.leader and not stopped:
+        elif observation.leader and not stopped_machines:
             yield replace(failure, cause=Cause.CHANGED_THE_SWARM, text=text)
 
 
@@ -132,7 +131,7 @@ def checking_backups(context: DrillContext, activity: backup_checks.EngineActivi
     journal = context.journal
     keep_paths = context.drill.keep  # the paths to which the backup writes
     managers = [machine.name for machine in context.cluster.managers]
-    copies = journal.backups[-1].machine_backups
+    copies = journal.backups[-1].machine_backups  # the downloaded files, by machine
     machines = context.roles.all_machines if keep_paths else ()
     if keep_paths:
         journal.findings += backup_checks.check_new_data_written(copies, state_expected=context.requires_same_ids)

@@ -1,7 +1,11 @@
 """In a directory of nightly backups, `verify --latest` skips old archives only if they cannot change the result.
 
-Archives between two that hold the same nodes are skipped, as a guess. The guess is kept only if every manager has a
-good backup that is newer than all skipped archives. Otherwise every archive is read.
+The newest seven archives are always read. Older ones that lie between two archives of the same swarm nodes are skipped,
+as a guess. The guess is kept only if every manager has a good backup that is newer than all skipped archives.
+Otherwise every archive is read. Modification times give the order, so nothing is skipped if they are unreliable.
+
+`tar(files, day=N)` builds an archive whose contents date from night N. `save(path, content, day=N)` writes a file with
+that night's modification time. An empty file stands for a failed backup.
 """
 
 import os
@@ -18,7 +22,8 @@ from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.cli.main import main
 
 CENTURY_DAYS = 36500  # a certificate lifetime that outlasts these tests
-NIGHTS = 20
+NIGHTS = 20  # nights 0 to 19 have backups, so night number NIGHTS is newer than all of them
+OLD_NIGHT = 5  # a night whose archive is normally skipped
 SKIPPED_NOTE = "Older archives not read"
 
 
@@ -84,7 +89,7 @@ def replace_the_manager_halfway():
 
 
 def add_an_encrypted_copy_of_an_old_night():
-    save(archive_path(5, "b/swarm-%F.tgz.gpg"), b"\x85" * 600, day=NIGHTS)
+    save(archive_path(OLD_NIGHT, "b/swarm-%F.tgz.gpg"), b"\x85" * 600, day=NIGHTS)
 
 
 def fail_an_old_night_while_a_manager_has_no_backup():
@@ -94,19 +99,19 @@ def fail_an_old_night_while_a_manager_has_no_backup():
     add_member = encode_message({3: 8, 4: member})  # a raftpb.ConfChange, with the fields NodeID and Context
     backup.write(add_member, kind=1)  # the kind of a membership entry
     save_nights(range(NIGHTS), backup.build_files())
-    save(archive_path(5), b"", day=5)
+    save(archive_path(OLD_NIGHT), b"", day=OLD_NIGHT)
 
 
 def copy_without_times_after_an_old_failure():
     """Empty an old archive, then give all files one modification time, as a plain `cp` does."""
-    save(archive_path(5), b"")
+    save(archive_path(OLD_NIGHT), b"")
     for file in Path("b").iterdir():
         os.utime(file, (10**9, 10**9))
 
 
 def lose_the_times_with_the_newest_backup_in_the_middle():
     """Put the newest state under an old night's name, then set all modification times to zero."""
-    save(archive_path(5), tar(day=NIGHTS))
+    save(archive_path(OLD_NIGHT), tar(day=NIGHTS))
     for file in Path("b").iterdir():
         os.utime(file, (0, 0))
 
@@ -114,11 +119,14 @@ def lose_the_times_with_the_newest_backup_in_the_middle():
 @pytest.mark.parametrize(
     ("change", "status", "skips_old_archives"),
     [
+        # The newest backup decides the status, and a good one is newer than all skipped archives.
         (fail_last_night, ExitStatus.FAILED, True),
         (fail_last_ten_nights, ExitStatus.FAILED, True),
         (replace_the_manager_halfway, ExitStatus.GOOD, True),
         (add_an_encrypted_copy_of_an_old_night, ExitStatus.GOOD, True),
+        # A skipped archive might be the missing manager's backup.
         (fail_an_old_night_while_a_manager_has_no_backup, ExitStatus.FAILED, False),
+        # Without real modification times, any archive might be the newest.
         (copy_without_times_after_an_old_failure, ExitStatus.FAILED, False),
         (lose_the_times_with_the_newest_backup_in_the_middle, ExitStatus.GOOD, False),
     ],
@@ -127,9 +135,9 @@ def test_result_equals_that_of_reading_every_night(verify, monkeypatch, change, 
     """Apply `change` to twenty good nights, then verify them twice: as usual, and with skipping disabled."""
     save_nights(range(NIGHTS))
     change()
-    quick_status, quick_output = verify()
+    usual_status, usual_output = verify()
     monkeypatch.setattr(old_archives, "_ALWAYS_READ", 1000)  # from now on, no archive is skipped
-    without_note = "".join(line for line in quick_output.splitlines(keepends=True) if SKIPPED_NOTE not in line)
-    assert verify() == (quick_status, without_note)
-    assert quick_status == status, quick_output
-    assert (SKIPPED_NOTE in quick_output) == skips_old_archives
+    without_note = "".join(line for line in usual_output.splitlines(keepends=True) if SKIPPED_NOTE not in line)
+    assert verify() == (usual_status, without_note)
+    assert usual_status == status, usual_output
+    assert (SKIPPED_NOTE in usual_output) == skips_old_archives

@@ -7,6 +7,8 @@ from dataclasses import dataclass
 from swarmdrill._internal.backup.inspector.objects import ObjectKind, StoredObject
 from swarmdrill._internal.base.messages import Message, message
 
+_KIND_ORDER = ("volume", "bind", "image")
+
 
 @dataclass(frozen=True)
 class Dependency:
@@ -41,12 +43,12 @@ def list_dependencies(objects: Sequence[StoredObject]) -> tuple[Dependency, ...]
             if kind != "image":
                 node_ids = _find_replica_nodes(tasks_by_service[service.id])
                 nodes_by_dependency[kind, name].update(node_names.get(node_id, node_id) for node_id in node_ids)
-    return tuple(
+    dependencies = [
         Dependency(kind, name, services=tuple(sorted(services)), nodes=tuple(sorted(nodes_by_dependency[kind, name])))
-        for listed_kind in ("volume", "bind", "image")
-        for (kind, name), services in sorted(services_by_dependency.items())
-        if kind == listed_kind and name
-    )
+        for (kind, name), services in services_by_dependency.items()
+        if kind in _KIND_ORDER and name
+    ]
+    return tuple(sorted(dependencies, key=lambda each: (_KIND_ORDER.index(each.kind), each.name)))
 
 
 def _find_replica_nodes(tasks: Iterable[StoredObject]) -> Iterable[str]:

@@ -83,8 +83,7 @@ def read_outbound_traffic(cluster: Cluster) -> OutboundTraffic:
         is_watching = machine.run("systemctl is-active swarmdrill-watch@watch-packets", check=False).exit_status == 0
         if not is_watching or not lines:
             raise LabBroken(message("{machine}: its outgoing traffic was not monitored", machine=machine))
-        # The first line is `ready`. The others have a time, `tried` or `passed`, and an address.
-        return lines[1:]
+        return lines[1:]  # the first line is `ready`; the others have a time, `tried` or `passed`, and an address
 
     logs = cluster.on_each(read_packet_log, cluster.machines)
 

@@ -1,7 +1,7 @@
 """Run the user's backup under each injected fault, and again after it. Save the files for the later restore tests.
 
-The destinations are the places that store backups. A trial's `doubts` say why its result cannot be trusted. Most
-faults, such as a full disk, last for the whole backup. The others are signals, which can miss a backup that ends first.
+The destinations are the places that store backups. A trial is the test of one fault, and its `doubts` say why its
+result cannot be trusted. Most faults last for the whole backup. The others are signals, which can come too late.
 """
 
 import time
@@ -42,8 +42,7 @@ from swarmdrill._internal.pipeline.settle_wait import wait_for_reactions
 
 _WRITE_WAIT_SECONDS = 30
 _MAX_RUNS_UNDER_FAULT = 7  # a fault lasts for up to a week of nightly backups
-# A small file is written in milliseconds, so a signal can come too late.
-_MAX_SIGNAL_ATTEMPTS = 3
+_MAX_SIGNAL_ATTEMPTS = 3  # a small file is written in milliseconds, so a signal can come too late
 
 
 @dataclass(frozen=True)
@@ -83,11 +82,10 @@ class BackupRunner:
         self._last_backup_ended_at = time.time()
         self._listing = destinations.list_files()  # the files as the last backup left them
         self.good_backups: list[GoodBackup] = []  # oldest first
-        # The moments at which a backup can be signalled, such as its first deletion. They are found by watching
-        # normal backups while `needs_triggers` is set.
+        # The moments at which a backup can be signalled, such as its first deletion.
         self.triggers: dict[TriggerPoint, Trigger] = {}
-        self.needs_triggers = False
-        self._backup_before_faults: GoodBackup | None = None
+        self.needs_triggers = False  # while the caller sets this, normal backups are watched to find `triggers`
+        self._backup_before_faults: GoodBackup | None = None  # the last good backup before the first trial
         self.blocked_reason: Message = NO_MESSAGE  # why no more faults can be tested
         self.is_swarm_running = True
         self._is_last_backup_good = False
@@ -124,22 +122,20 @@ class BackupRunner:
         last_good = self.good_backups[-1]
         needs_restore_test = not backup.is_unchanged and backup.new_files is not None  # None: the files are unknown
         files = self._destinations.save(self._listing) if needs_restore_test else None
-        next_backup = self._run_normal_backup(restore_point)
-        pending = None
+        next_backup = self._run_normal_backup(restore_point)  # of the same data as the backup under the fault
+        pending_restore = None
         if files:
             contents = self._snapshot_contents(restore_point)
-            pending = PendingRestore(files, contents, last_good, injection.stopped_services)
-        # An incremental backup has nothing to write if the one under the fault had already copied everything.
-        # In that case, change the data and judge another backup instead.
-        causes = {each.cause for each in assess_backup(next_backup).failures}
-        wrote_nothing = bool(backup.new_files) and causes == {Cause.STALE_BACKUP}
-        if wrote_nothing:
+            pending_restore = PendingRestore(files, contents, last_good, injection.stopped_services)
+        wrote_nothing = _had_nothing_to_write(next_backup, previous_backup=backup)
+        if wrote_nothing:  # that proves nothing, so judge another backup with new data
             next_backup = self._run_normal_backup(self.change_data())
         swarm_failures = backup.swarm.assess().failures if backup.swarm else ()
         failures = [*swarm_failures, *assess_backup(next_backup).failures]
         doubts = find_lab_failures(self._context, failures, first_step_index)
         trial = FaultTrial(fault, effect=injection.effect, doubts=doubts, backup=backup, next_backup=next_backup)
-        return replace(trial, blocks_every_write=injection.blocks_every_write, had_idle_backup=wrote_nothing), pending
+        trial = replace(trial, blocks_every_write=injection.blocks_every_write, had_idle_backup=wrote_nothing)
+        return trial, pending_restore
 
     def repair_swarm(self, trial: FaultTrial) -> None:
         self._last_fault = trial.fault
@@ -176,8 +172,8 @@ class BackupRunner:
         context.cluster.wait(message("a write succeeds after the last backup"), poll_write, seconds=_WRITE_WAIT_SECONDS)
         leader = wait_for_leader(context.cluster)
         # The monitor keeps creating configs (`timed_writes`). Forget those that an earlier restore has removed.
-        written = {each.name for each in context.monitor.timed_writes}
-        context.monitor.discard_writes(written - {*list_object_names(leader.engine, "config")})
+        written_configs = {each.name for each in context.monitor.timed_writes}
+        context.monitor.discard_writes(written_configs - {*list_object_names(leader.engine, "config")})
         state = read_user_objects(leader).without(context.ignored_fields)
         now = time.time()
         # `read_restore_point` takes the state from the journal's last backup.
@@ -270,3 +266,9 @@ class BackupRunner:
         self._is_last_backup_good = True
         new_files = find_new_files(self._listing, previous_listing)
         self.good_backups.append(GoodBackup(self._snapshot_contents(restore_point), files, new_files))
+
+
+def _had_nothing_to_write(backup: BackupObservation, previous_backup: BackupObservation) -> bool:
+    """Return whether an incremental backup looks stale only because the previous one had copied everything."""
+    causes = {each.cause for each in assess_backup(backup).failures}
+    return bool(previous_backup.new_files) and causes == {Cause.STALE_BACKUP}

@@ -576,7 +576,7 @@ _TEXT_LISTS = {"volumes", "binds", "exclude", "ignore"}
 def _is_text_field(key_path: _KeyPath) -> bool:
     if key_path[:1] == ("data",) and len(key_path) == 3 and key_path[1] in _TEXT_LISTS:  # such as data.volumes[0]
         return True
-    is_in_text_section = key_path[:1] in (("variables",), ("external",)) or bool({"nodes", "headers"} & {*key_path})
+    is_in_text_section = key_path[:1] in (("variables",), ("external",)) or "nodes" in key_path or "headers" in key_path
     return is_in_text_section or (bool(key_path) and key_path[-1] in _TEXT_KEYS)
 
 
@@ -585,7 +585,7 @@ def _find_empty_values(file: YamlFile) -> Iterator[_KeyPath]:
     for key_path, text in file.texts.items():
         if str(key_path[0]).startswith("x-"):
             continue
-        is_probe_check = key_path[0] == "probes" and key_path[2:] in (("contains",), ("exec",))
+        is_probe_check = key_path[0] == "probes" and key_path[2:] in (("contains",), ("exec",))  # probes[N].KEY
         is_blank = not (text.strip() if key_path[-1] == "exec" else text)
         if (is_probe_check and is_blank) or (not text and _is_null(file.data, key_path)):
             yield key_path

@@ -135,10 +135,10 @@ def search(
     if not failing_actions:
         max_generated = _BASE_GENERATED + _GENERATED_PER_EXAMPLE * examples
         failing_actions = find_shortest(Phase.generate, Phase.shrink, max_examples=max_generated)
-    # Keep shrinking until a round runs no new sequence.
     runs_before = 0
     for _ in range(_SHRINK_ROUNDS):
-        if not failing_actions or runner.lab_failure is not None or runner.run_count == runs_before:
+        is_fully_shrunk = runner.run_count == runs_before  # the last round ran no new sequence
+        if not failing_actions or runner.lab_failure is not None or is_fully_shrunk:
             break
         runs_before = runner.run_count
         failing_actions = resume_shrinking() or failing_actions
@@ -160,7 +160,7 @@ class _StopSearch(BaseException):
 
 @dataclass(eq=False, repr=False)
 class _SequenceRunner:
-    """The predicate for Hypothesis: it runs generated sequences, and caches the results to avoid needless reruns."""
+    """Hypothesis's predicate. It replays or explores sequences, and shrinks once `_contradictions` has an entry."""
 
     _cluster_factory: Callable[[], SequenceSubject]
     _manager_names: Sequence[str]
@@ -171,8 +171,7 @@ class _SequenceRunner:
     _pass_counts: Counter[tuple[Action, ...]] = field(default_factory=Counter)  # a pass also counts for each prefix
     _contradictions: dict[tuple[Action, ...], Message] = field(default_factory=dict)
     shortest_failing: list[Action] = field(default_factory=list)
-    # A replay skips no sequence and repeats passing ones, because a contradiction may not recur.
-    is_replaying: bool = False
+    is_replaying: bool = False  # a replay skips no sequence and repeats passing ones: a contradiction may not recur
     run_count: int = 0  # all runs, including replays and shrinking
     example_count: int = 0  # newly generated sequences that ran
     early_end_counts: Counter[ActionKind] = field(default_factory=Counter)
@@ -186,7 +185,7 @@ class _SequenceRunner:
             raise _StopSearch
         steps = plan_steps(actions, self._manager_names)
         if not self.contradiction_of(actions):
-            for _ in range(self._runs_needed(steps, _choice_count(actions))):
+            for _ in range(self._plan_run_count(steps, _complexity(actions))):
                 self._run(steps)
                 if self.lab_failure is not None:
                     raise _StopSearch
@@ -194,39 +193,39 @@ class _SequenceRunner:
                     break
         if not self.contradiction_of(actions):
             return False
-        if not self.shortest_failing or _choice_count(actions) < _choice_count(self.shortest_failing):
+        if not self.shortest_failing or _complexity(actions) < _complexity(self.shortest_failing):
             self.shortest_failing = list(actions)
         return True
 
     def contradiction_of(self, actions: Sequence[Action]) -> Message:
         """Return the known contradiction for the sequence or any prefix of it, or an empty message."""
         steps = plan_steps(actions, self._manager_names)
-        prefixes = (steps[:number] for number in range(1, len(steps) + 1))
-        return next((self._contradictions[each] for each in prefixes if each in self._contradictions), NO_MESSAGE)
+        known = (self._contradictions[each] for each in _prefixes(steps) if each in self._contradictions)
+        return next(known, NO_MESSAGE)
 
-    def _runs_needed(self, steps: tuple[Action, ...], choice_count: int) -> int:
+    def _plan_run_count(self, steps: tuple[Action, ...], complexity: int) -> int:
         """Return how many more times to run a sequence, or 0 to skip it. A new example is counted here."""
         if not steps:
             return 0
         if self._contradictions:
-            return self._shrink_runs_needed(steps, choice_count)
+            return self._shrink_runs_needed(steps, complexity)
         if self.is_replaying:
             return self._required_passes
-        # While searching, each new sequence with a rollback runs once.
+        # While exploring, each new sequence with a rollback runs once.
         if not rolls_back_changes(steps) or self.example_count >= self._max_examples or self._pass_counts[steps]:
             return 0
         self.example_count += 1
         return 1
 
-    def _shrink_runs_needed(self, steps: tuple[Action, ...], choice_count: int) -> int:
+    def _shrink_runs_needed(self, steps: tuple[Action, ...], complexity: int) -> int:
         """Return how many more times to run a variant of a contradiction: 0 unless it could be a simpler one."""
         rolls_back = rolls_back_changes(steps)
         # If all known contradictions need a rollback, a shorter sequence without one cannot contradict either.
         may_contradict = rolls_back or not all(map(rolls_back_changes, self._contradictions))
         is_longer = len(steps) > len(plan_steps(self.shortest_failing, self._manager_names))
-        has_more_choices = choice_count > _choice_count(self.shortest_failing)
+        is_more_complex = complexity > _complexity(self.shortest_failing)
         is_over_limit = self.run_count >= self.example_count + self._max_shrink_runs
-        if not may_contradict or is_longer or has_more_choices or is_over_limit:
+        if not may_contradict or is_longer or is_more_complex or is_over_limit:
             return 0
         passes_wanted = self._required_passes if rolls_back else 1  # without a rollback, any leader has the same state
         return passes_wanted - self._pass_counts[steps]
@@ -250,10 +249,14 @@ class _SequenceRunner:
                 kind = steps[early_end_step - 1].kind
                 self.early_end_counts[kind] += 1
                 self.early_end_details.append(f"step {early_end_step} of {len(steps)}, {kind.name}: {description}")
-            self._pass_counts.update(steps[:number] for number in range(1, len(steps) + 1))
+            self._pass_counts.update(_prefixes(steps))
 
 
-def _choice_count(actions: Sequence[Action]) -> int:
-    """Estimate the number of choices that Hypothesis makes to generate the actions. Shrinking minimises it."""
-    # Count two choices for each action and each manager, and one more to end a set of managers.
+def _prefixes(steps: tuple[Action, ...]) -> list[tuple[Action, ...]]:
+    return [steps[:length] for length in range(1, len(steps) + 1)]
+
+
+def _complexity(actions: Sequence[Action]) -> int:
+    """Estimate the measure that shrinking minimises: the number of random choices that generate the actions."""
+    # Each action and each manager takes two choices, and the end of a set of managers takes one.
     return 2 * len(actions) + sum(2 * len(action.managers) + 1 for action in actions if action.managers)

@@ -22,14 +22,13 @@ class Matrix:
     """The results of one `procedure` for every registered claim, in registry order with known issues last.
 
     `runs` (the current evidence), `outdated_runs` and `ledger` (every stored run) are oldest first.
-    `unregistered_claims` appear only in stored verdicts.
     """
 
     columns: tuple[Column, ...]
     rows: tuple[ClaimRow, ...]
     runs: tuple[StoredRun, ...]
     outdated_runs: tuple[StoredRun, ...]
-    unregistered_claims: tuple[str, ...]
+    unregistered_claims: tuple[str, ...]  # ids that appear only in stored verdicts
     ledger: tuple[LedgerEntry, ...]
     procedure: str
 
@@ -62,14 +61,14 @@ def build_matrix(claims: Iterable[Claim], ledger: Iterable[LedgerEntry], procedu
     outdated_scenarios = _scenarios_by_claim(record for each in outdated_runs for record in each.scenarios)
     columns = tuple(sorted({*current_by_column, *outdated_by_column}, key=lambda column: column.sort_key))
 
-    def cell(claim: Claim, column: Column) -> Cell:
+    def cell_for(claim: Claim, column: Column) -> Cell:
         names = current_scenarios.get(claim.id, set())
         outdated_names = outdated_scenarios.get(claim.id, set())
         current = [(run, trial) for run, trial in current_by_column.get(column, ()) if trial.name in names]
         outdated = [(run, trial) for run, trial in outdated_by_column.get(column, ()) if trial.name in outdated_names]
         return _build_cell(claim, column, current, outdated)
 
-    rows = tuple(ClaimRow(claim, tuple(cell(claim, column) for column in columns)) for claim in sorted_claims)
+    rows = tuple(ClaimRow(claim, tuple(cell_for(claim, column) for column in columns)) for claim in sorted_claims)
     unregistered = tuple(sorted({*current_scenarios, *outdated_scenarios} - {claim.id for claim in sorted_claims}))
     return Matrix(columns, rows, runs, outdated_runs, unregistered, entries, procedure)
 
@@ -94,24 +93,21 @@ def _select_runs(entries: Iterable[LedgerEntry], procedure: str, *statuses: Evid
 
 
 def _scenarios_by_claim(records: Iterable[ScenarioRecord]) -> Mapping[str, set[str]]:
-    """Return the scenarios that check each claim: those that gave a verdict on it, and those that declare it.
-
-    A scenario that passed without a verdict on a declared claim did not check that claim.
+    """Return the scenarios that check each claim: those with a verdict on it, and those that declare it but have
+    never passed. Such a scenario may have ended before its check, whereas a pass without a verdict checked nothing.
     """
-    with_verdict: Mapping[str, set[str]] = defaultdict(set)
-    declared: Mapping[str, set[str]] = defaultdict(set)
-    passed: set[tuple[str, str]] = set()  # (declared claim, scenario) of each trial that passed
+    with_verdict: set[tuple[str, str]] = set()  # each of these sets has (claim id, scenario name) pairs
+    declared: set[tuple[str, str]] = set()
+    passed: set[tuple[str, str]] = set()
     for record in records:
-        for verdict in record.verdicts:
-            with_verdict[verdict.claim].add(record.name)
-        for claim in record.claims:
-            declared[claim].add(record.name)
-            if record.status == "passed":
-                passed.add((claim, record.name))
-    return {
-        claim: with_verdict[claim] | {name for name in declared[claim] if (claim, name) not in passed}
-        for claim in {*with_verdict, *declared}
-    }
+        with_verdict.update((verdict.claim, record.name) for verdict in record.verdicts)
+        declared.update((claim_id, record.name) for claim_id in record.claims)
+        if record.status == "passed":
+            passed.update((claim_id, record.name) for claim_id in record.claims)
+    scenarios: dict[str, set[str]] = {claim_id: set() for claim_id, _ in with_verdict | declared}
+    for claim_id, scenario in with_verdict | (declared - passed):
+        scenarios[claim_id].add(scenario)
+    return scenarios
 
 
 def _records_by_scenario(claim: Claim, records: RunRecordPairs) -> Mapping[str, RunRecordPairs]:
@@ -157,7 +153,7 @@ def _explain_not_checked(claim: Claim, cell: Cell, passed_count: int) -> str:
         return f"tried {tried} {'time' if tried == 1 else 'times'} without a result" + (f": {reason}" if reason else "")
     if counts.skipped:
         return f"scenario skipped: {reason}" if reason else "scenario skipped"
-    if claim.out_of_reach:
+    if claim.out_of_reach:  # why no lab can check the claim
         return f"out of reach: {claim.out_of_reach}"
     if passed_count:
         times = "time" if passed_count == 1 else "times"

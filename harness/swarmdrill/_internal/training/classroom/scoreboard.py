@@ -47,8 +47,7 @@ def render_table(seats: Sequence[str], attempts: Sequence[TraineeAttempt], langu
     if not attempts:
         return translated(message("nobody has started a challenge yet"), language)
     row_labels = ["", *seats, *(translated(each, language) for each in (message("solved by"), message("median time")))]
-    # Each table is a list of columns, the first of which has the row labels.
-    tables = [[row_labels]]
+    tables = [[row_labels]]  # each table is a list of columns, the first of which has the row labels
     for challenge in dict.fromkeys(each.challenge for each in attempts):
         cells = _challenge_cells(seats, [each for each in attempts if each.challenge == challenge])
         column = [challenge, *(translated(cell, language) for cell in cells)]

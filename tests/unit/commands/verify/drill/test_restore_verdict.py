@@ -61,11 +61,10 @@ def judge(
     are values of `VolumeContent` and `QueryOutcome`. `limitations` are things that the lab could not provide.
     `is_queried` is whether a query reads the volume. `overrides` replaces fields of `Expectations`.
     """
-    expectations = Expectations(
-        {"db": expected},
-        (RestoredVolume("rows", "db", "manager1", VolumeContent(volume), is_queried),) if volume else (),
-        (RestoredQuery("data.queries.0", "db", "manager1", QueryOutcome(query)),) if query else (),
-    )
+    place = {"service": "db", "machine": "manager1"}
+    volumes = (RestoredVolume("rows", **place, content=VolumeContent(volume), is_queried=is_queried),) if volume else ()
+    queries = (RestoredQuery("data.queries.0", **place, outcome=QueryOutcome(query)),) if query else ()
+    expectations = Expectations(services={"db": expected}, volumes=volumes, queries=queries)
     now = Observation(
         {"manager1": MachineReport(manager=True, running=True)},
         leader="manager1",
@@ -185,8 +184,8 @@ def test_recorded_case_gets_its_expected_findings(file):
     [pytest.param("prod-worker", ["prod-worker"], id="absent"), pytest.param("prod-a", [], id="joined-again")],
 )
 def test_backed_up_node_that_the_lab_lacks_is_named_unless_it_joined_again(down_node, expected):
-    lab_manager = Member("new", "prod-a", "ready", "active", "reachable")
-    backed_up_node = Member("old", down_node, "down", "active", "")
+    lab_manager = Member(id="new", hostname="prod-a", state="ready", availability="active", reachability="reachable")
+    backed_up_node = Member(id="old", hostname=down_node, state="down", availability="active", reachability="")
     members = (lab_manager, backed_up_node)
     now = Observation(
         {"manager1": MachineReport(manager=True, running=True, node_id="new")}, leader="manager1", members=members

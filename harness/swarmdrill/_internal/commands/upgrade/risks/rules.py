@@ -59,7 +59,7 @@ class RuleSet:
     def newest_covered_version(self, before: str) -> str:
         """Return the newest version older than `before` that the rules cover completely; empty if there is none."""
         bounds = (bound for each in self.covered_versions for bound in range_bounds(each))
-        older = (each for each in bounds if matches(before, [f">{each}"]) and matches(each, self.covered_versions))
+        older = (bound for bound in bounds if matches(before, [f">{bound}"]) and matches(bound, self.covered_versions))
         return max(older, key=parse_version, default="")
 
 

@@ -52,16 +52,21 @@ class ImageSupplier:
 
     def supply(self) -> None:
         """Try once to supply the remaining services. Errors are ignored: engines stop and start during a restore."""
+        if not self._pending_services:
+            return
         with trace.polling(), trace.hiding_command_output():
-            for manager in self._cluster.managers if self._pending_services else ():
+            for manager in self._cluster.managers:
                 with suppress(DaemonError, LabBroken, ConditionNotMet):
-                    reply = manager.engine.listed(SERVICES.full_documents, why=message("list the services"), timeout=5)
-                    for service in reply.documents():
-                        if service["Spec"]["Name"] in self._pending_services:
-                            with suppress(EngineRefused):  # an image id cannot be a stand-in's tag, for example
-                                self._supply_service(manager, service)
-                                self._pending_services.remove(service["Spec"]["Name"])
+                    self._supply_through(manager)
                     return  # the first manager that answers is enough
+
+    def _supply_through(self, manager: Machine) -> None:
+        reply = manager.engine.listed(SERVICES.full_documents, why=message("list the services"), timeout=5)
+        for service in reply.documents():
+            if service["Spec"]["Name"] in self._pending_services:
+                with suppress(EngineRefused):  # an image id cannot be a stand-in's tag, for example
+                    self._supply_service(manager, service)
+                    self._pending_services.remove(service["Spec"]["Name"])
 
     def _supply_service(self, manager: Machine, service: Document) -> None:
         name = service["Spec"]["Name"]
@@ -69,10 +74,10 @@ class ImageSupplier:
         if not image or self._is_in_backup(image) or is_lab_registry(registry_of(image)):
             return
         tag = image.partition("@")[0]
+        # An image with a digest may have been loaded under `pinned_tag`, or under its plain tag.
         candidates = [image, pinned_tag(image), tag] if "@" in image else [image]
         local_image = next((each for each in candidates if self._is_on_any_node(each)), "")
-        # Without the real image, tag the lab's built-in image with its name. An earlier service may have done so.
-        if not local_image or local_image in self._stand_in_images:
+        if not local_image or local_image in self._stand_in_images:  # missing, or replaced for an earlier service
             local_image = tag
             self._stand_in_images.add(tag)
             self.stand_ins[name] = tag

@@ -96,7 +96,7 @@ def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome:
     """Copy the backup into the lab, run the restore steps, check the swarm if they succeed, and fill in `outcome`."""
     cluster, drill = roles.cluster, request.drill.drill
     concealer = request.private_log.concealer
-    declared = DeclaredData(request.drill, request.stacks)
+    declared = DeclaredData(request.drill, request.stacks)  # the mounts and images that the drill and stacks name
     listed_binds = [each.name for each in listed_mounts(declared) if each.kind == "bind"]
     with servers.attribute_errors_to_failed_servers(cluster):
         machines.provision_machines(request, roles, listed_binds)
@@ -107,19 +107,18 @@ def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome:
     restore_began = time.time()
     images = ImageSupplier(cluster, declared.images, drill.servers.hosts_image)
     with images.running(), trace.phase("restore"):
-        runs = _run_restore_steps(request, roles, outcome.notes)
+        step_runs = _run_restore_steps(request, roles, outcome.notes)
         outcome.restore_seconds = time.time() - restore_began
-    step_findings = [*check_steps(runs)]
+    step_findings = [*check_steps(step_runs)]
     outcome.judgement = Judgement(step_findings)  # provisional, in case the lab fails during the checks
 
-    checkpoints: list[Checkpoint] = []  # the final observation of the swarm; none if a restore step failed
+    checkpoint: Checkpoint | None = None  # the final observation of the swarm; stays None if a restore step failed
     limitations: list[Message] = []  # the ways in which the lab differs from production, which may explain a failure
     if without_address := [each.name for each in cluster.managers if not request.identities[each.name].address]:
         limitations.append(message("lab.nodes has no address for {machines:,}", machines=without_address))
     if not without_warnings(step_findings):  # every restore step succeeded, or was allowed to fail
         observer = RealBackupObserver(request, roles, images, copy_began)
         checkpoint = _check_restored_swarm(observer, drill.judge.stable_for or 0)
-        checkpoints.append(checkpoint)
         outcome.recovery_seconds = None if checkpoint.assess().problems else time.time() - restore_began
         with suppress(LabBroken):  # a measurement must not cost the verdict
             outcome.restored_bytes = observer.data.measure_bytes()
@@ -133,11 +132,11 @@ def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome:
         for service, name in images.stand_ins.items()
     )
     outcome.notes += _describe_unpinned(images)
-    findings = [*step_findings, *(failure for each in checkpoints for failure in each.assess().failures)]
-    recording = Recording(tuple(checkpoints), read_drill_health(cluster, findings, runs))
+    findings = [*step_findings, *checkpoint.assess().failures] if checkpoint else step_findings
+    recording = Recording((checkpoint,) if checkpoint else (), read_drill_health(cluster, findings, step_runs))
     outcome.recording = concealer.conceal_record(recording).dump()
     judgement = judge_restore(recording, step_findings, limitations)
-    not_covered = (item for each in checkpoints for item in _list_not_checked(declared, each.observation))
+    not_covered = _list_not_checked(declared, checkpoint.observation) if checkpoint else ()
     outcome.judgement = replace(judgement, not_checked=[*judgement.not_checked, *not_covered])
     _note_blocked_connections(request, cluster, outcome.notes)
 
@@ -153,8 +152,8 @@ def _run_restore_steps(request: RealBackupRequest, roles: MachineRoles, notes: l
     """Run the steps until one fails, which decides the verdict. Add the runner's remarks to `notes`."""
     runner = StepRunner(servers.step_variables(request.drill.drill))
     for step in request.drill.drill.restore:
-        runs = runner.run("restore", [step], roles)
-        if not all(run.succeeded or step.allow_failure for run in runs):
+        step_runs = runner.run("restore", [step], roles)
+        if not all(run.succeeded or step.allow_failure for run in step_runs):
             trace.fail_step(next(each.text for each in check_steps(runner.runs) if not each.allowed))
             break
     request.private_log.concealer.declare_public(*(step.on for step in request.drill.drill.restore))
@@ -173,7 +172,7 @@ def _check_restored_swarm(observer: RealBackupObserver, stable_for: float) -> Ch
 def _find_service_limitations(observation: Observation, observer: RealBackupObserver) -> Iterator[Message]:
     """Yield the lab's limitations that stop some services from working, and so may break those that depend on them."""
     services = observation.expectations.services if observation.expectations else {}
-    if blocked_services := [name for name, each in services.items() if each.lacks]:
+    if blocked_services := [name for name, each in services.items() if each.lacks]:  # it lacks an image, say
         yield message("these services cannot run in the lab: {names:,}", names=blocked_services)
     if observer.uses_virtual_ips and not observation.has_ipvs:
         yield message("The lab's kernel has no IPVS")
@@ -192,8 +191,8 @@ def _describe_unpinned(images: ImageSupplier) -> Iterator[Message]:
 def _log_failed_tasks(request: RealBackupRequest, cluster: Cluster, checkpoint: Checkpoint) -> None:
     """Write the last output of each failing service to the private log, because the lab is about to be removed."""
     observation = checkpoint.observation
-    failed = {each.subject for each in checkpoint.assess().failures}
-    for name in sorted(failed & {*(observation.services or ())}):
+    failed_subjects = {each.subject for each in checkpoint.assess().failures}
+    for name in sorted(failed_subjects.intersection(observation.services or ())):
         logs = ("service", "logs", "--raw", f"--tail={_TASK_LOG_LINES}", name)
         with suppress(LabBroken), trace.polling():
             leader = cluster.machine(observation.leader)

@@ -103,7 +103,6 @@ class Libvirt:
 
     @property
     def service(self) -> str:
-        """The libvirt connection URI, which identifies the backend."""
         return URI
 
     @property
