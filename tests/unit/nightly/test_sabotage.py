@@ -157,7 +157,10 @@ def make_record(name: str, *, good: bool = False, problem: str = "") -> JudgedCa
 def test_drill_without_a_certificate_counts_as_wrong_unless_the_lab_broke(
     status: int | None, counted_drills: int
 ) -> None:
-    """`status` is the exit status of `certify`, or None if it never ended. A wrong drill gives "0 of 1"."""
+    """`status` is the exit status of `certify`, or None if it never ended. A wrong drill gives "0 of 1".
+
+    The drill is of a good procedure, so it counts towards the specificity. A broken lab is left out: "0 of 0".
+    """
     drill = replace(make_record("tar", good=True, problem="no certificate"), verdict="", status=status)
     _sensitivity_line, specificity_line, *_ = record.accuracy_lines([drill])
     assert specificity_line.startswith(f"specificity: 0 of {counted_drills} ")

@@ -47,6 +47,7 @@ def test_invalid_servers_section_error_cites_the_line(tmp_path, section, error):
 
 @pytest.mark.parametrize(("host", "images"), [("r.test", ["r.test/web:latest"]), ("r.test:5000", [])])
 def test_registry_lost_disaster_is_refused_if_no_image_comes_from_that_registry(tmp_path, monkeypatch, host, images):
+    """`images` are those that the registry at `host` serves. With another port, it is another registry."""
     monkeypatch.setattr(servers.packages, "require_apt", lambda *_: None)
     drill = load_drill_with(tmp_path, f"servers: {{registry: {{host: '{host}'}}}}\ndisasters: [registry-lost]")
     stacks = {"app": ComposeFile(read_yaml(tmp_path / "stack.yml"), {})}
@@ -77,7 +78,8 @@ def test_drill_variables_override_the_default_s3_keys(tmp_path):
 )
 def test_registry_must_serve_the_baseline_images(before, after, fails, passes):
     """`before` and `after` map images to their ids: "" is a missing image, and None a registry that was not read."""
-    result = assess(Baseline(Observation({}, registry=before)), Observation({}, registry=after), [check_registry])
+    baseline = Baseline(Observation(hosts={}, registry=before))
+    result = assess(baseline, Observation(hosts={}, registry=after), [check_registry])
     # A check that lacks data neither fails nor passes: it is among the `problems`, but not the `failures`.
     assert bool(result.failures) is fails
     assert (not result.problems) is passes
@@ -85,8 +87,11 @@ def test_registry_must_serve_the_baseline_images(before, after, fails, passes):
 
 @pytest.mark.parametrize("causes", [[], [Cause.STEP_FAILED], [Cause.NEW_EMPTY_SWARM]])
 def test_a_failed_server_is_the_labs_fault(causes):
-    assert find_culprit(causes, LabHealth((), servers=("crashed",))).culprit is Culprit.LAB
-    assert find_culprit(causes, LabHealth(())).culprit is Culprit.PROCEDURE
+    """Whatever the drill's failures (`causes`), a crashed server moves the blame from the procedure to the lab."""
+    with_crashed_server = LabHealth(machines=(), servers=("crashed",))
+    healthy_lab = LabHealth(machines=())
+    assert find_culprit(causes, with_crashed_server).culprit is Culprit.LAB
+    assert find_culprit(causes, healthy_lab).culprit is Culprit.PROCEDURE
 
 
 @pytest.mark.parametrize(

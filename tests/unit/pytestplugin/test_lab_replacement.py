@@ -3,6 +3,9 @@
 `take_back` returns the lab to the manager after a scenario. `log.calls` lists the stubbed lab operations, and
 `log.errors[verb]` makes one raise. "check" tests that the machines are reachable, and "question" collects diagnostics.
 A lab's name holds the process id (42) and a random token (c0ffee). Its shape is the settings that it was booted with.
+
+`manager.cluster()` boots a lab if there is none. In `take_back`, `last` says that no scenario follows, and `following`
+is the shape that the next one needs. A lab is reset only if it will be reused.
 """
 
 from dataclasses import replace

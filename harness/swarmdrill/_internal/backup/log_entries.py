@@ -27,16 +27,12 @@ _ENTRY_KINDS = {int(kind): kind for kind in EntryKind}
 
 @dataclass(frozen=True)
 class LogEntry:
-    """A Raft entry's metadata and its encrypted payload, `ciphertext`, of `size` bytes.
-
-    Each manager encrypts with its own key but the same overhead. Comparisons therefore use `size` and ignore
-    `ciphertext`.
-    """
+    """A Raft entry. Each manager encrypts with its own key but the same overhead, so only `size` is comparable."""
 
     index: int
     term: int
     kind: EntryKind
-    size: int
+    size: int  # of `ciphertext`, the encrypted payload, in bytes
     ciphertext: bytes = field(default=b"", compare=False, repr=False)
 
 
@@ -154,7 +150,7 @@ class _LogBuilder:
                 # A gap is valid after a snapshot, which a follower receives when it is too far behind.
                 if all(snapshot.index != entry.index - 1 for snapshot in self.snapshots):
                     raise ValueError(f"entry {entry.index} follows entry {self.entries[-1].index}")
-                position = 0
+                position = 0  # the snapshot supersedes all earlier entries
             del self.entries[max(position, 0) :]  # the entries that this one replaces
         if len(self.entries) >= _MAX_ENTRIES:
             raise ValueError(f"it has more than {_MAX_ENTRIES} entries, too many for a manager's log")

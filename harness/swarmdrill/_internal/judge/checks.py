@@ -91,6 +91,7 @@ def check_nodes(baseline: Baseline, now: Observation) -> Findings:
             text = message("{machine} has availability {what}", machine=name, what=entries[0].availability)
         else:
             continue
+        # A node that is in the swarm but not ready yet may still become ready. Any other problem needs an operator.
         is_joining = not host.is_outside_swarm and not any(each.is_ready for each in entries)
         yield Reason(Cause.NODES_LOST, text, name, final_after=None if is_joining else SETTLE_SECONDS)
 
@@ -100,8 +101,8 @@ def _find_misnamed_nodes(baseline: Baseline, now: Observation) -> dict[str, str]
     names_by_id = {host.node_id: name for name, host in now.hosts.items()}
     if names_by_id != {host.node_id: name for name, host in baseline.seen.hosts.items()}:
         return {}
-    listed = (each for each in now.members or () if each.id in names_by_id and each.hostname in now.hosts)
-    return {each.id: names_by_id[each.id] for each in listed if each.hostname != names_by_id[each.id]}
+    lab_nodes = (node for node in now.members or () if node.id in names_by_id and node.hostname in now.hosts)
+    return {node.id: names_by_id[node.id] for node in lab_nodes if node.hostname != names_by_id[node.id]}
 
 
 def check_services(baseline: Baseline, now: Observation) -> Findings:
@@ -143,16 +144,17 @@ def check_probes(baseline: Baseline, now: Observation) -> Findings:
     if now.probes is None:
         yield now.report_unread(message("Probes"), "probes")
         return
+    # A probe cannot recover if the leader or services are lost for good, or if it needs a lost machine's answer.
     root_causes = assess(baseline, now, (check_leader, check_services)).failures
     are_causes_final = bool(root_causes) and all(each.final_after for each in root_causes)
     node_failures = assess(baseline, now, (check_engines, check_nodes)).failures
     # A machine that can run tasks (is eligible) is not lost, even if the node list has a stale entry for it.
-    lost_machines = {each.machine for each in node_failures if each.final_after} - {*now.eligible_machines}
+    lost_machines = {each.machine for each in node_failures if each.final_after} - set(now.eligible_machines)
     for name, probe in now.probes.items():
         if probe.good >= probe.wanted:  # counts of good answers; `problems` has the bad ones, by machine
             continue
-        attainable_answers = probe.good + len(probe.problems.keys() - lost_machines)
-        needs_lost_machine = bool(lost_machines) and attainable_answers < probe.wanted
+        recoverable_machines = probe.problems.keys() - lost_machines
+        needs_lost_machine = bool(lost_machines) and probe.good + len(recoverable_machines) < probe.wanted
         cannot_recover = needs_lost_machine or are_causes_final
         details = [
             message("{machine}: {line}", machine=machine, line=problem) if machine else problem
@@ -195,14 +197,18 @@ def check_traffic(baseline: Baseline, now: Observation) -> Findings:
 
 
 def _worked_in_baseline(path: NetworkPath, baseline: Baseline) -> bool:
-    """Whether a path worked in the baseline. Tasks move, so a new path counts as working if all similar paths did."""
+    """Return whether the path worked in the baseline.
+
+    Tasks move, so the path may be new. It then counts as working if, among the old paths of its network and kind, all
+    of the same locality (within a node or between nodes) and all to the same service worked.
+    """
     similar = [old for old in baseline.seen.paths or () if old.network == path.network and old.kind == path.kind]
     to_same_service = [old for old in similar if old.service == path.service]
     source, target = baseline.old_name(path.source), baseline.old_name(path.target)
-    if identical := [old for old in to_same_service if old.source == source and old.target == target]:
+    identical = [old for old in to_same_service if old.source == source and old.target == target]
+    if identical:
         return all(old.works for old in identical)
-    # Traffic within a node proves nothing about traffic between nodes.
-    is_local = path.source == path.target
+    is_local = path.source == path.target  # traffic within a node proves nothing about traffic between nodes
     same_locality = [old for old in similar if (old.source == old.target) == is_local]
     return bool(same_locality) and all(old.works for old in (*same_locality, *to_same_service))
 
@@ -286,10 +292,11 @@ def check_identities(baseline: Baseline, now: Observation) -> Findings:
 
 
 def check_restored(baseline: Baseline, now: Observation) -> Findings:
-    """If the swarm state was not restored, report the managers whose state directory was not replaced properly."""
+    """Explain other checks' failures by naming the managers whose state directory was not replaced properly."""
     failures = assess(baseline, now, (check_leader, check_engines, check_nodes, check_objects)).failures
     final_causes = {each.cause for each in failures if each.final_after}
     for name, host in now.hosts.items():
+        # A failure that may still heal is put down to a nested copy only if that machine is outside the swarm.
         has_related_failure = final_causes or (failures and host.is_outside_swarm)
         if host.nested and has_related_failure:  # `nested`: the path of a backup copied into the live directory
             text = message("The backup is nested inside the state directory: {path}", path=host.nested)

@@ -12,14 +12,11 @@ VXLAN_ID_OPTION = "com.docker.network.driver.overlay.vxlanid_list"
 
 @dataclass(frozen=True)
 class SwarmObject:
-    """A node, service, network, secret, config or the cluster, with the fields that must survive a restore.
-
-    The cluster has no name. Objects are compared by `fields`, which includes the id unless it was removed.
-    """
+    """A node, service, network, secret, config or the cluster, with the fields that must survive a restore."""
 
     kind: str
-    name: str
-    id: str = field(compare=False)
+    name: str  # empty for the cluster
+    id: str = field(compare=False)  # compared as part of `fields`, unless it was removed from them
     fields: Mapping[str, Any]
 
     def __str__(self) -> str:

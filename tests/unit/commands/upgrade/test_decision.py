@@ -211,6 +211,7 @@ class TestDecision:
         ],
     )
     def test_incomplete_run_is_unknown(self, changed: dict[str, Any], reason: str) -> None:
+        """Missing evidence rules out a go. Overload or a stall can explain failures, ruling out a no-go."""
         outcome = outcome_with(**changed)
         assert outcome.verdict is Decision.UNKNOWN
         assert reason in "\n".join(outcome.reasons)
@@ -258,13 +259,14 @@ class TestDecision:
     ],
 )
 def test_quorum_loss_is_excused_only_if_a_majority_is_upgraded(machines: str, causes: list[str]) -> None:
+    """A step that stops most managers at once must lose the quorum, so its outage of 600 s is no regression."""
     steps = [replace(step(unmanaged=600.0), machines=machines.split())]
     assert outcome_with(steps=steps, roster=SwarmSize(managers=5, workers=2)).causes == causes
 
 
 @pytest.mark.parametrize(
     # The management outage may last 10 s, or 60 s if the step included the leader. A single manager has no limit.
-    ("managers", "leaderless", "unmanaged", "causes"),
+    ("managers", "leaderless_seconds", "outage_seconds", "causes"),
     [
         pytest.param(3, None, 9.0, [], id="follower-within-limit"),
         pytest.param(3, None, 11.0, ["quorum-lost"], id="follower-over-limit"),
@@ -274,9 +276,10 @@ def test_quorum_loss_is_excused_only_if_a_majority_is_upgraded(machines: str, ca
     ],
 )
 def test_long_management_outage_is_excused_only_for_the_leader(
-    managers: int, leaderless: float | None, unmanaged: float, causes: list[str]
+    managers: int, leaderless_seconds: float | None, outage_seconds: float, causes: list[str]
 ) -> None:
-    steps = [step(leaderless=leaderless, unmanaged=unmanaged, led=leaderless is not None)]
+    includes_leader = leaderless_seconds is not None
+    steps = [step(leaderless=leaderless_seconds, unmanaged=outage_seconds, led=includes_leader)]
     assert outcome_with(steps=steps, roster=SwarmSize(managers=managers, workers=0)).causes == causes
 
 
@@ -296,6 +299,7 @@ def test_outage_limit_is_undecided_if_requests_are_too_far_apart(outage: float, 
 
 
 def test_point_of_no_return_requires_a_tested_restore() -> None:
+    """The point of no return is the first step with no working rollback. Here a restore might still have worked."""
     outcome = outcome_with(way_back=[failed_rollback(RollbackMethod.ENGINES, "refused")])
     assert page.rollback_summary(outcome) == ""
 
@@ -313,6 +317,7 @@ def test_refused_request_removes_the_reports_of_the_previous_run(
 
 
 def test_lag_during_the_steps_does_not_excuse_a_failed_restore() -> None:
+    """A lag of 0.11 s is just over the overload limit. "no-way-back" is the id of a failed rollback."""
     rollbacks = [failed_rollback(RollbackMethod.BACKUP, "secret/token is lost")]
     assert outcome_with(requests=Requests(sent=900, late=0.11), way_back=rollbacks).causes == ["no-way-back"]
 
@@ -436,4 +441,4 @@ def test_lag_in_one_step_explains_its_timeouts_and_outages(late: float, verdict:
 
 @pytest.mark.parametrize(("call", "verdict"), [("deploy", Decision.UNKNOWN), ("join", Decision.GO)])
 def test_failed_deploy_after_the_last_step_is_unknown_but_a_failed_join_is_a_go(call: str, verdict: Decision) -> None:
-    assert outcome_with(steps=[step(calls=[Call(call, "manager1", "no")])]).verdict is verdict
+    assert outcome_with(steps=[step(calls=[Call(call, "manager1", "an error")])]).verdict is verdict

@@ -29,8 +29,9 @@ from swarmdrill._internal.observe.recovery.timing import Recovery, time_recovery
 MANAGERS = ("manager1", "manager2")
 # `line` formats an engine's log line at a `second` after NOON. `A` is a Raft id.
 RAFT_STARTED = line(f"newRaft {A} [peers: [], term: 2, commit: 9, applied: 0, lastindex: 9, lastterm: 2]", second=2.5)
-# Stopping and copying take 4 s, so a restart that begins at this time starts the engines 2 s before RAFT_STARTED.
-RESTART_TIME = NOON + 0.5 - 4
+ENGINES_START_TIME = NOON + 0.5  # 2 s before RAFT_STARTED
+STOP_AND_COPY_SECONDS = 4  # in `simulate_restart`
+RESTART_TIME = ENGINES_START_TIME - STOP_AND_COPY_SECONDS
 
 
 @pytest.fixture
@@ -64,7 +65,10 @@ def trace_command(name: str, why: Message, seconds: float) -> None:
 
 
 def simulate_restart(fake_clock: FakeClock) -> None:
-    """Simulate a restart: 2 and 3 s to stop, 1 s to copy, 12 s until systemctl returns."""
+    """Simulate a restart of both managers in parallel, which takes 16 s.
+
+    manager1 has stopped at 2 s and manager2 at 3 s. Copying lasts until 4 s. Both then take 12 s to start.
+    """
     fake_clock.now += 2
     trace_command("manager1", STOP_REASON, seconds=2)
     fake_clock.now += 1
@@ -96,6 +100,7 @@ def test_a_recovery_has_its_phases_in_order(swarm: DiscoverySwarm, fake_clock: F
         "nodes ready": 0,
         **instant_probe_phases,
     }
+    # manager1 stopped 1 s before manager2, and that wait counts towards its "copy".
     assert phase_durations(timings[0], "manager1") == {"stop": 2, "copy": 2, "start": 12, **instant_probe_phases}
     assert set(phase_durations(timings[0], "worker1")) == {"tasks run", "discovery whole", "served"}
     assert recovery.is_served
@@ -202,7 +207,10 @@ def test_phase_timeout_reports_a_lower_bound_and_earlier_phases(
     inject_problem(swarm)
     recovery = time_simulated_recovery(swarm, fake_clock)
     assert not recovery.is_served
-    assert recovery.is_discovery_prompt is (True if "discovery whole" in finished_phases else None)
+    if "discovery whole" in finished_phases:
+        assert recovery.is_discovery_prompt is True
+    else:
+        assert recovery.is_discovery_prompt is None, "discovery was never timed"
     assert (
         f"after the restore: users are not served; {phase}: more than {timeout_seconds} s (timed out waiting until "
         in recovery.describe()
@@ -306,12 +314,15 @@ def test_election_end_comes_from_the_logs_unless_the_clock_was_moved(
 ) -> None:
     """The logs show Raft starting 2 s after the engines' start, and the election 3 s later. Without usable log times,
     "start" lasts until systemctl returns (12 s), and "elect" until the first poll, after the worker's restart (20 s).
+
+    Either way, these two phases and "nodes ready" add up to the same 32 s.
     """
     fake_clock.now = RESTART_TIME
     elected = line(f"raft.node: {A} elected leader {A} at term 3", second=5.5)
     swarm.logs |= dict.fromkeys(MANAGERS, f"{RAFT_STARTED}\n{elected}\n")
     if is_clock_moved:
-        swarm.cluster.managers[0].taken.add(InjectedFault.CLOCK)
+        injected_faults = swarm.cluster.managers[0].taken
+        injected_faults.add(InjectedFault.CLOCK)  # makes this machine's log times unusable
     with time_recovery(swarm.cluster, ProbeService("web", "mesh"), message("the restore")):
         simulate_restart(fake_clock)
         for why in (STOP_REASON, START_REASON):

@@ -73,7 +73,8 @@ class TestCell:
         assert only_cell(build([make_claim()], runs)).counts == TrialCounts(held=3, refuted=3)
 
     def test_a_run_that_is_stored_twice_counts_once(self) -> None:
-        assert only_cell(build([make_claim()], [make_run(*trials((HELD,)))] * 2)).counts == TrialCounts(held=1)
+        run = make_run(*trials((HELD,)))
+        assert only_cell(build([make_claim()], [run, run])).counts == TrialCounts(held=1)
 
     def test_few_trials_give_a_wide_confidence_interval(self) -> None:
         """The interval is that of the share of trials in which the claim holds."""

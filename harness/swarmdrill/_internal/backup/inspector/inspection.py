@@ -91,10 +91,7 @@ class Inspection:
 
 
 def inspect(files: StateFiles, now: datetime, *, unlock_keys: Sequence[bytes] = ()) -> Inspection:
-    """Inspect a state directory, validating its certificates at `now`.
-
-    If the backup is locked, each of `unlock_keys` (`keys.decode_unlock_key`) is tried.
-    """
+    """Inspect a state directory, validating certificates at `now`. If it is locked, try the decoded `unlock_keys`."""
     inspector = _Inspector(files, now, unlock_keys)
     log = inspector.read_log()
     state = inspector.replay_state(log) if log else None

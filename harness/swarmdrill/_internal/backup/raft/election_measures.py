@@ -44,8 +44,8 @@ def vote_requests(timeline: ElectionTimeline) -> Iterator[VoteRequest]:
 def _is_running(moments: Sequence[ElectionMoment], at_ms: int) -> bool:
     """Whether a manager's Raft had started and not panicked at that time."""
     kinds = (ElectionKind.START, ElectionKind.PANIC)
-    changes = [each.kind for each in moments if each.offset_ms <= at_ms and each.kind in kinds]
-    return bool(changes) and changes[-1] is ElectionKind.START
+    starts_and_panics = [each.kind for each in moments if each.offset_ms <= at_ms and each.kind in kinds]
+    return bool(starts_and_panics) and starts_and_panics[-1] is ElectionKind.START
 
 
 def _is_response(moment: ElectionMoment, candidacy: ElectionMoment, end_ms: float) -> bool:
@@ -82,13 +82,13 @@ def first_election_delay(timeline: ElectionTimeline) -> float | None:
 def expected_election_delay(start_times: Collection[float]) -> float:
     """Return the exact mean of `first_election_delay` under the simulated timeouts, given the managers' start times."""
     timeouts = [ticks * TICK_SECONDS for ticks in range(ELECTION_TICKS, 2 * ELECTION_TICKS)]  # all equally likely
-    total = 0.0
+    weighted_sum = 0.0  # of every timeout of every manager, weighted by the chance that it expires first
     for (manager, start), timeout in product(enumerate(start_times), timeouts):
-        # Compute the chance that every other manager times out later. The position in `start_times` breaks ties.
-        chance = 1.0
+        expiry = (start + timeout, manager)  # the position in `start_times` breaks ties
+        chance_to_be_first = 1.0
         for other, other_start in enumerate(start_times):
             if other != manager:
-                later = [each for each in timeouts if (other_start + each, other) > (start + timeout, manager)]
-                chance *= len(later) / len(timeouts)
-        total += timeout * chance
-    return total / len(timeouts)
+                later_timeouts = [each for each in timeouts if (other_start + each, other) > expiry]
+                chance_to_be_first *= len(later_timeouts) / len(timeouts)
+        weighted_sum += timeout * chance_to_be_first
+    return weighted_sum / len(timeouts)

@@ -154,8 +154,8 @@ def parse_start_positions(text: str) -> tuple[StartPosition, ...]:
 
 def events_since_last_start(events: Sequence[ElectionEvent]) -> tuple[ElectionEvent, ...]:
     """Return the events from the manager's last start onwards, or all of them if there is no start."""
-    last = max((at for at, event in enumerate(events) if event.kind is ElectionKind.START), default=0)
-    return tuple(events[last:])
+    last_start = max((index for index, event in enumerate(events) if event.kind is ElectionKind.START), default=0)
+    return tuple(events[last_start:])
 
 
 def first_candidate(events_by_machine: Mapping[str, Sequence[ElectionEvent]]) -> str | None:
@@ -229,11 +229,12 @@ def election_moments(events_by_machine: Mapping[str, Sequence[ElectionEvent]]) -
         for machine, events in events_by_machine.items()
     }
     first_start = min((events[0].time for events in since_start.values() if events), default=0.0)
-    machines = {events[0].raft_id: machine for machine, events in since_start.items() if events}  # by Raft id
+    names_by_raft_id = {events[0].raft_id: machine for machine, events in since_start.items() if events}
 
     def to_moment(event: ElectionEvent) -> ElectionMoment:
         offset_ms = round(1000 * (event.time - first_start))
-        return ElectionMoment(offset_ms, event.kind, event.term, machines.get(event.peer_raft_id, event.peer_raft_id))
+        peer = names_by_raft_id.get(event.peer_raft_id, event.peer_raft_id)
+        return ElectionMoment(offset_ms, event.kind, event.term, peer)
 
     return {
         machine: tuple(to_moment(each) for each in events if each.kind.name in _TIMELINE_KINDS)

@@ -32,6 +32,7 @@ from swarmdrill._internal.lab.remote.lease import HEARTBEAT_SECONDS, WorkerLease
 from swarmdrill._internal.lab.swarm.parallel import run_in_parallel
 
 NO_HOST_LEFT_MESSAGE = "every host is gone"
+_HEARTBEAT, _CHANNEL_CLOSED = True, False  # payloads on a worker's results channel
 
 
 class RemoteWorkersPlugin:
@@ -98,7 +99,7 @@ class RemoteWorkersPlugin:
         # If the host hangs, kill its SSH connection so that it is handled as lost.
         ssh_process = node.gateway._group[host]._io
         self._leases[node] = WorkerLease(ssh_process.kill, self._heartbeat_seconds)
-        channel.setcallback(partial(self._receive, node, channel, collection_path), endmarker=False)
+        channel.setcallback(partial(self._receive, node, channel, collection_path), endmarker=_CHANNEL_CLOSED)
         node.workerinput |= {
             WORKER_HOST_KEY: host,
             remote_worker.OPTIONS_KEY: self._options.to_plain_data(),
@@ -111,9 +112,9 @@ class RemoteWorkersPlugin:
     def _receive(self, node: object, channel: Any, collection_path: str, payload: Any) -> None:
         """Handle a message from `remote_worker`. Its Python type says what it is."""
         self._leases[node].renew()
-        if payload is False:  # the channel has closed
+        if payload is _CHANNEL_CLOSED:
             self._leases[node].stop()
-        elif payload is True:  # a heartbeat
+        elif payload is _HEARTBEAT:
             _echo_heartbeat(channel)
         elif isinstance(payload, str):  # why the worker's host is unfit
             self._quit_reasons[node] = payload
@@ -150,7 +151,7 @@ class RemoteWorkersPlugin:
 
     @pytest.hookimpl(optionalhook=True)
     def pytest_handlecrashitem(self, crashitem: str, report: Any) -> None:
-        """Keep a failing verdict even if its worker dies before the scenario ends."""
+        """Copy a dead worker's early failing verdict, if any, into xdist's crash report on test id `crashitem`."""
         key = report.node, crashitem
         if key not in self._finalized_scenarios:
             vars(report).update(self._early_failures.get(key, {}))
@@ -164,8 +165,8 @@ class RemoteWorkersPlugin:
         """Fail the session if dead workers left scenarios unrun, even though none failed."""
         scheduler: Any = getattr(session.config.pluginmanager.get_plugin("dsession"), "sched", None)
         unfinished = 0
-        if scheduler and scheduler.collection:
-            unfinished = len(scheduler.pending) + sum(map(len, scheduler.node2pending.values()))
+        if scheduler and scheduler.collection:  # count the unassigned scenarios, and those in the workers' queues
+            unfinished = len(scheduler.pending) + sum(len(queue) for queue in scheduler.node2pending.values())
         if self._has_dead_worker and (unfinished or session.exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED):
             if session.exitstatus in (pytest.ExitCode.OK, pytest.ExitCode.NO_TESTS_COLLECTED):
                 session.exitstatus = pytest.ExitCode.INTERNAL_ERROR
@@ -183,13 +184,13 @@ class RemoteWorkersPlugin:
                 pytest.exit(NO_HOST_LEFT_MESSAGE)
             return
         self._has_dead_worker = True
-        spec, group = node.gateway.spec, node.gateway._group
+        host, group = node.gateway.spec.via, node.gateway._group
         if node in self._quit_reasons:
-            self._drop_unfit_host(spec.via, self._quit_reasons[node])
-        elif spec.via not in self._lost_hosts:
-            if _is_connected(group[spec.via]):
+            self._drop_unfit_host(host, self._quit_reasons[node])
+        elif host not in self._lost_hosts:
+            if _is_connected(group[host]):
                 return  # only the worker died, so xdist replaces it on the same host
-            self._drop_lost_host(spec.via, group)
+            self._drop_lost_host(host, group)
         node.lost = True  # read by `is_lost`
         self._next_worker_is_spare = True
 
@@ -259,10 +260,11 @@ class RemoteWorkersPlugin:
     def begins_again(self, node: object, nodeid: str) -> bool:
         """Return whether to rerun a lost worker's scenario, and if so discard its reports."""
         # A scenario with an outcome is not rerun. A failing verdict that arrived before the loss counts as one.
-        if (node, nodeid) in self._early_failures and (node, nodeid) not in self._finalized_scenarios:
+        key = node, nodeid
+        if key in self._early_failures and key not in self._finalized_scenarios:
             self._xdist_session().handle_crashitem(nodeid, node)  # reports it through `pytest_handlecrashitem`
             return False
-        if (node, nodeid) in self._scenarios_with_outcome:
+        if key in self._scenarios_with_outcome:
             return False
         self._print_line(message("restarting {scenario}", scenario=nodeid.rpartition("::")[2]))
         reporting: Any = self._config.pluginmanager.get_plugin(REPORTING_PLUGIN)
@@ -274,7 +276,7 @@ def _echo_heartbeat(channel: Any) -> None:
     """Answer a heartbeat, unless the worker was told to exit: it no longer reads, so its host's proxy would fail."""
     if channel.gateway in channel.gateway._group:
         with suppress(OSError):  # it has exited meanwhile
-            channel.send(True)
+            channel.send(_HEARTBEAT)
 
 
 def _is_connected(host_gateway: Any) -> bool:

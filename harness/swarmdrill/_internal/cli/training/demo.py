@@ -70,7 +70,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     if recorded_run and files:
         _write_outputs(recorded_run, files)
         return ExitStatus.GOOD
-    if arguments.serve is not None and not arguments.served:
+    if arguments.serve is not None and not arguments.served:  # `served`: `--serve` started this process for a browser
         return screens.serve(arguments.serve, sys.argv[1:])
     if _is_full_screen(arguments):
         screens.require_full_screen_support()
@@ -131,6 +131,7 @@ def _write_outputs(recorded_run: RecordedRun, files: dict[str, Path]) -> None:
             raise UsageProblem(message("{file} already exists with different contents", file=file))
     if file := files.get("lesson"):
         texts[file] = lesson.render_lesson(recorded_run, pages_by_language[language], all_claims(), language)
+        # Unlike the other files, a lesson may replace an earlier one that swarmdrill wrote.
         owned_files.remove_documents(file.parent, (file.name,), "--lesson")
     for file, text in texts.items():
         file.parent.mkdir(parents=True, exist_ok=True)
@@ -139,7 +140,6 @@ def _write_outputs(recorded_run: RecordedRun, files: dict[str, Path]) -> None:
 
 
 def _is_full_screen(arguments: argparse.Namespace) -> bool:
-    # `served` is set in the process that `--serve` starts for a browser.
     return bool(arguments.served or (arguments.view and screens.is_terminal()))
 
 

@@ -94,17 +94,17 @@ def _unmet_placement(
     """Yield why no restored node can take the service's tasks, and whether another node in the backup could."""
     constraints = needs.constraints
     restored = (node for node in backup.nodes if node.id in backup.restored_ids)
-    matching_nodes = [node for node in restored if meets_constraints(node, lab.engine, constraints)]
-    if matching_nodes:
-        if all(node.details["availability"] != "active" for node in matching_nodes):
-            yield RequirementKind.AVAILABILITY, message("drained or paused: {nodes:,}", nodes=matching_nodes)
+    restored_matches = [node for node in restored if meets_constraints(node, lab.engine, constraints)]
+    if restored_matches:
+        if all(node.details["availability"] != "active" for node in restored_matches):
+            yield RequirementKind.AVAILABILITY, message("drained or paused: {nodes:,}", nodes=restored_matches)
         return
     results = [(node, meets_constraints(node, backup.engines.get(node.id), constraints)) for node in backup.nodes]
-    if others := sorted(node.name for node, is_met in results if is_met):
+    if unrestored_matches := sorted(node.name for node, is_met in results if is_met):
         what = message(
             "no lab node satisfies {wanted:,}; matching nodes in the backup: {nodes:,}",
             wanted=constraints,
-            nodes=others,
+            nodes=unrestored_matches,
         )
         yield RequirementKind.CONSTRAINT_HERE, what
     elif any(is_met is None for _, is_met in results):  # a restored manager's original engine is unknown
@@ -125,28 +125,27 @@ def meets_constraints(node: StoredObject, engine: EngineTraits | None, constrain
 
 def _meets_constraint(node: StoredObject, engine: EngineTraits | None, constraint: Constraint) -> bool | None:
     if constraint.key == "node.ip":
-        must_be_inside = constraint.operator == "=="
-        return _is_in_network(str(node.details["address"]), constraint.value) is must_be_inside
+        return _meets_ip_constraint(str(node.details["address"]), constraint)
     attributes = {"node.id": node.id, ROLE: str(node.details["role"])}
     attributes |= {LABEL_PREFIX + key: value for key, value in node.labels.items()}
     if engine:
         attributes |= {"node.platform.os": engine.os, "node.platform.arch": engine.architecture}
         attributes |= {f"engine.labels.{key}": value for key, value in engine.labels.items()}
     elif constraint.is_valid and constraint.key.startswith(("engine.", "node.platform.")):
-        return None
+        return None  # only the unknown engine could answer
     return constraint.is_satisfied_by(node.name, attributes)
 
 
-def _is_in_network(address: str, network: str) -> bool | None:
-    """Whether the address is in the network; None if `network` is malformed, which matches neither operator."""
+def _meets_ip_constraint(address: str, constraint: Constraint) -> bool:
     try:
-        wanted = ipaddress.ip_network(network, strict=False)
-    except ValueError:
-        return None
-    try:
-        return ipaddress.ip_address(address) in wanted
-    except ValueError:
+        network = ipaddress.ip_network(constraint.value, strict=False)
+    except ValueError:  # a malformed network matches neither == nor !=
         return False
+    try:
+        is_inside = ipaddress.ip_address(address) in network
+    except ValueError:
+        is_inside = False
+    return is_inside if constraint.operator == "==" else not is_inside
 
 
 def _unmet_plugins(

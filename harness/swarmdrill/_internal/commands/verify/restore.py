@@ -28,7 +28,7 @@ from swarmdrill._internal.judge.attribution import find_culprit
 from swarmdrill._internal.judge.checks import SWARM_CHECKS, check_usable
 from swarmdrill._internal.judge.observation import Baseline, Observation
 from swarmdrill._internal.judge.reasons import Cause, Reason
-from swarmdrill._internal.judge.recording import Recording
+from swarmdrill._internal.judge.recording import Checkpoint, Recording
 from swarmdrill._internal.judge.results import NotChecked
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
@@ -128,10 +128,15 @@ class RestoredBackup:
             self.not_checked.append(NotChecked(message("Scheduling a new task"), why))
         observer = Observer(self._cluster, time.time())
         checkpoint = wait_for_recovery(message("restore"), observer, Baseline(Observation(hosts={})), checks)
+        self._record_checkpoint(checkpoint)
+        return bool(checkpoint.observation.leader)
+
+    def _record_checkpoint(self, checkpoint: Checkpoint) -> None:
+        """Store the checks' results. Raises LabBroken if the lab or Docker is to blame, or data is merely missing."""
         assessment = checkpoint.assess()
         why = message("A backup does not record which network paths worked")
         self.not_checked += [*assessment.not_checked, NotChecked(message("Overlay traffic"), why)]
-        # `problems` are the failed checks (`failures`) and those that could not run. Ask whether the lab caused them.
+        # `problems` are the failed checks, or else those that could not run. Only they need a health report.
         # `ISOLATION_FAULTS` are changes that `verify` itself made to the machines, so they are not lab failures.
         health = read_drill_health(self._cluster, intended_faults=ISOLATION_FAULTS) if assessment.problems else None
         self.recording = Recording((checkpoint,), health).dump()
@@ -141,11 +146,11 @@ class RestoredBackup:
                 raise LabBroken(join_messages([*lab_or_docker_faults, *assessment.problems]))
         self.findings += assessment.failures
         self.advice |= {each.cause.value: each.cause.advice for each in assessment.failures}
-        return bool(checkpoint.observation.leader)
 
     def compare_with_backup(self) -> None:
         """Compare every manager's objects with the backup. Raises LabBroken if the lab keeps one from answering."""
         by_machine, errors = list_manager_objects(self._cluster)
+        by_manager = {}  # the same listings, under the names that the managers have in the backup
         for machine, member in self._member_by_machine.items():
             if machine.name in errors:
                 text = message("{node} is not an active manager: {why}", node=member, why=errors[machine.name])
@@ -154,8 +159,8 @@ class RestoredBackup:
                 now = by_machine[machine.name].node_id
                 text = message("{node} has node ID {now} instead of {was}", node=member, now=now, was=member.node_id)
                 self.findings.append(Reason(Cause.WRONG_MACHINE, text, machine.name))
-        original_names = {machine.name: member.name for machine, member in self._member_by_machine.items()}
-        by_manager = {original: by_machine[name] for name, original in original_names.items() if name in by_machine}
+            if machine.name in by_machine:
+                by_manager[member.name] = by_machine[machine.name]
         if not by_manager:
             return
         for restored, problem in compare_objects(self._plan.objects, by_manager):
@@ -183,13 +188,13 @@ class RestoredBackup:
         stand_in_ids = [id_ for id_, each in startable.items() if image_name(each) in images.stand_ins]
         names = {id_: each.name for id_, each in startable.items()}
         startup = ServiceStartup(names, stand_in_ids, restored_node_ids=node_ids, stale_task_ids=self._plan.task_ids)
-        startup_failures = startup.find_idle_services(cluster, manager)
-        unmet = {each.id: [*_missing_image(each, images), *blockers[each.id]] for each in services}
-        for id_, startup_failure in startup_failures.items():
-            unmet[id_].append(startup_failure)
-        is_running = {id_: id_ in startable and id_ not in startup_failures for id_ in should_run}
+        failures = startup.find_idle_services(cluster, manager)  # why a service got no running task, by its id
+        unmet_needs = {each.id: (*_unmet_image_needs(each, images), *blockers[each.id]) for each in services}
+        for id_, failure in failures.items():
+            unmet_needs[id_] += (failure,)
+        is_running = {id_: id_ in startable and id_ not in failures for id_ in should_run}
         self.objects = [
-            replace(each, runs=is_running.get(each.id), lacks=tuple(unmet.get(each.id, ()))) for each in self.objects
+            replace(each, runs=is_running.get(each.id), lacks=unmet_needs.get(each.id, ())) for each in self.objects
         ]
 
 
@@ -229,11 +234,12 @@ def force_new_cluster(machine: Machine, member: BackedUpManager, *options: str) 
     return machine.engine.typed(line, why=message("too few managers to elect a leader"))
 
 
-def _missing_image(service: StoredObject, images: LabImages) -> list[UnmetRequirement]:
+def _unmet_image_needs(service: StoredObject, images: LabImages) -> list[UnmetRequirement]:
     name = image_name(service)
-    missing = service.details["image"] not in images.matched_by_digest and name in (*images.stand_ins, *images.absent)
+    if service.details["image"] in images.matched_by_digest or name not in (*images.stand_ins, *images.absent):
+        return []
     what = message("the image {name} is not available in the lab", name=name)
-    return [UnmetRequirement(RequirementKind.IMAGE, what)] if missing else []
+    return [UnmetRequirement(RequirementKind.IMAGE, what)]
 
 
 def _should_have_tasks(service: StoredObject) -> bool:

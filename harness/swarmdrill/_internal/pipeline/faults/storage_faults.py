@@ -26,9 +26,10 @@ _PAGE_BYTES = 4096
 # Room for a lock file and a log, so that the backup gets as far as its data. A small backup gets no room at all.
 _ROOM_BYTES = 2 * _PAGE_BYTES
 _SMALL_BACKUP_BYTES = 16 * _PAGE_BYTES
-# The scripts below act on `$path`. An overlay sends every write to a tmpfs (upper layer) with `$room` free bytes, in
-# which deleting an old backup frees no space. The existing files are copied to the node's disk (lower layer) first,
-# because Linux allows no further overlay on top of a container node's root.
+# The scripts below act on the directory `$path`. To make it full, an overlay is mounted over it. The upper layer, which
+# gets every write, is a tmpfs with `$room` free bytes; a filler page keeps its size above 0, which would be unlimited.
+# The lower layer is a copy of the existing files on the node's disk, because Linux allows no further overlay on top of
+# a container node's root. Deleting an old backup from an overlay frees no space.
 _LOWER, _UPPER = "/var/lib/swarmdrill-engine/full", "/run/swarmdrill-full"
 _MOUNT_FULL_OVERLAY = f"""set -e
 mkdir -p {_LOWER} {_UPPER}
@@ -80,7 +81,7 @@ def plan_unavailable_destinations(context: DrillContext, destinations: Destinati
     """Return the injectors that make each kind of destination unreachable or read-only. Raises NotApplicable."""
     injectors: list[Injector] = []
     for kind in _destination_kinds(destinations):
-        if kind != "keep":
+        if kind != "keep":  # a server
             injectors.append(partial(_block_server, context, destinations, kind))
             continue
         targets = _find_mount_targets(context, destinations, kind)
@@ -115,7 +116,7 @@ def _find_mount_targets(context: DrillContext, destinations: Destinations, kind:
                 directories.setdefault(machine, []).append(path)
     if not (directories or skip_reasons):
         skip_reasons.append(message("No keep path exists on any machine"))
-    covers_all_destinations = len(destinations.paths) == 1 and not skip_reasons
+    covers_all_destinations = len(destinations.paths) == 1 and not skip_reasons  # `paths` has one entry per kind
     return _MountTargets(directories, list(dict.fromkeys(skip_reasons)), covers_all_destinations)
 
 
@@ -170,10 +171,10 @@ def _fill_directories(destinations: Destinations, targets: _MountTargets, free_b
         effect = message("A test write to {places:;} failed: no space left on device", places=places)
         yield Injection(effect, blocks_every_write=targets.covers_all_destinations)
         files_after = destinations.list_files()
-        left_behind = destinations.save(files_after) if files_after != files_before else None
-    if left_behind:  # unmounting discarded what the backup wrote, which a real disk would keep
-        destinations.put_back(left_behind)
-        left_behind.delete_archives()
+        saved_files = destinations.save(files_after) if files_after != files_before else None
+    if saved_files:  # unmounting discarded what the backup wrote, which a real disk would keep
+        destinations.put_back(saved_files)
+        saved_files.delete_archives()
 
 
 @contextmanager

@@ -11,10 +11,7 @@ DRAFT = "https://json-schema.org/draft/2020-12/schema"
 
 
 def build_schema(adapter: TypeAdapter[Any], version: int, **annotations: str) -> dict[str, Any]:
-    """Return the JSON schema of `adapter`'s type, with a required `schema` field whose value is `version`.
-
-    `annotations` are top-level keys such as `title` and `description`.
-    """
+    """Return `adapter`'s JSON schema, with a required field `schema` set to `version` and top-level `annotations`."""
     schema: dict[str, Any] = _remove_titles(adapter.json_schema(mode="validation"))
     return {
         "$schema": DRAFT,

@@ -36,7 +36,6 @@ class ContainerPrivileges:
     own_disk: bool
 
     def run_arguments(self) -> tuple[str, ...]:
-        """Return the `docker run` arguments that grant a node its privileges."""
         return ("--privileged",) if self.privileged else UNPRIVILEGED_RUN_ARGS
 
 
