@@ -42,19 +42,20 @@ def test_game_day_reports_detection_and_repair_times(product: Product, tmp_path:
     seeds = [seed for seed in range(1000) if choose_fault(seed, 10).challenge == "missing-manager"]
     seed = min(seeds, key=lambda seed: choose_fault(seed, 10).delay_seconds)
     reports = f"--reports-dir={tmp_path / 'days'}"
-    day = product.start("gameday", f"--seed={seed}", "--minutes=10", "--lang=en", f"--state-dir={state}", reports)
-    day.wait_until((lab / "challenge.json").exists, "a fault")
-    day.wait_until(lambda: "ALERT: users' requests fail on" in day.text(), "an alert")
-    assert "Game day: you are on call" in day.text()
-    assert "rebooted" not in day.text() + product.swarmdrill("challenge", "--brief", f"--state-dir={state}").stdout
+    game_day = product.start("gameday", f"--seed={seed}", "--minutes=10", "--lang=en", f"--state-dir={state}", reports)
+    game_day.wait_until((lab / "challenge.json").exists, "a fault")
+    game_day.wait_until(lambda: "ALERT: users' requests fail on" in game_day.text(), "an alert")
+    assert "Game day: you are on call" in game_day.text()
+    # The challenge's description, which says that manager3 was rebooted, would give the cause away.
+    assert "rebooted" not in game_day.text() + product.swarmdrill("challenge", "--brief", f"--state-dir={state}").stdout
     ssh = product.swarmdrill("ssh", "--lang=en", f"--state-dir={state}", "--", "docker ps")
     assert "recorded for the debrief" in ssh.stderr
     assert product.swarmdrill("challenge", "solve", f"--state-dir={state}").returncode == 0
-    assert day.wait() == 0, day.text()
-    assert re.search(r"\nrepaired after \d+ s\n", day.text()), day.text()
-    assert re.search(r"\n[1-9]\d* of \d+ requests failed\n", day.text()), day.text()
-    assert re.search(r"\nall users were served again after \d+ s\n", day.text()), day.text()
-    assert re.search(r"\nnoticed after \d+ s: docker ps\n", day.text()), day.text()
+    assert game_day.wait() == 0, game_day.text()
+    assert re.search(r"\nrepaired after \d+ s\n", game_day.text()), game_day.text()
+    assert re.search(r"\n[1-9]\d* of \d+ requests failed\n", game_day.text()), game_day.text()
+    assert re.search(r"\nall users were served again after \d+ s\n", game_day.text()), game_day.text()
+    assert re.search(r"\nnoticed after \d+ s: docker ps\n", game_day.text()), game_day.text()
     assert not lab.exists()
     assert product.swarmdrill("challenge", "check", f"--state-dir={state}").returncode == SOLVED
     # The stored game day gives the same debrief again.
@@ -62,7 +63,7 @@ def test_game_day_reports_detection_and_repair_times(product: Product, tmp_path:
     debrief = product.swarmdrill("gameday", f"--debrief={stored}", "--lang=en")
     assert debrief.returncode == 0
     assert "REPAIRED" in debrief.stdout
-    assert debrief.stdout in day.text()
+    assert debrief.stdout in game_day.text()
 
 
 @pytest.mark.nightly
@@ -149,6 +150,7 @@ def test_check_answers_within_five_seconds_and_changes_nothing(product: Product,
         assert product.swarmdrill("challenge", "start", "drained-nodes", state).returncode == 0
         assert product.swarmdrill("challenge", "solve", state).returncode == 0
         measure("solved", SOLVED, "solved in")
+        # Block Raft traffic, so that all managers run but none can be elected.
         for machine in ("manager1", "manager2", "manager3"):
             assert run_on(machine, "iptables -I INPUT ! -i lo -p tcp --dport 2377 -j DROP") == 0
         measure("all run, nobody leads", STILL_HEALING, "no manager reports a leader: nothing can be changed")
@@ -156,6 +158,7 @@ def test_check_answers_within_five_seconds_and_changes_nothing(product: Product,
             assert run_on(machine, "systemctl kill --signal=KILL docker.service") == 0
         measure("quorum lost", NOT_SOLVED, "1 of 3 managers are active")
         assert run_on("manager2", "pgrep -x dockerd") == 1, "the check must not start Docker through its socket"
+        # Block new SSH connections, so that manager3 is unreachable.
         assert run_on("manager3", "iptables -I INPUT -p tcp --syn --dport 22 -j REJECT") == 0
         status, _ = check()
         assert status == LAB_BROKE
@@ -175,6 +178,7 @@ def test_stale_interface_is_removed_during_setup_and_reported_by_check(product: 
         systemctl start docker.socket docker
     """.replace("REMOVE_INTERFACES", CLEANUP_SCRIPT)
     text = {"en": "x", "ja": "x"}  # a placeholder for every text of the challenge
+    # Every phase plants the interface. The setup must remove the one from `prepare`; the one from `break` stays.
     steps = [{"on": "manager3", "run": plant_stale_interface}]
     challenge = {
         "version": 1,

@@ -35,7 +35,7 @@ class FakeLab:
 
     def list_missing_trials(self, *_: object) -> list[MissingTrials]:
         return [
-            MissingTrials(name, trials, program.SESSION_SECONDS)
+            MissingTrials(name, trials, program.SESSION_SECONDS)  # each trial fills a whole session
             for name, trials in self.missing_trials.items()
             if trials
         ]
@@ -57,7 +57,7 @@ class FakeLab:
 
 @pytest.fixture
 def lab(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> FakeLab:
-    """Replace the campaign's sessions and its page commands (one that succeeds) with a `FakeLab`."""
+    """Replace the campaign's sessions with a `FakeLab`, and its page commands with a single one that succeeds."""
     fake = FakeLab()
     monkeypatch.setattr(store, "COMMITTED_RUNS", tmp_path)
     monkeypatch.setattr(program, "REPORTS", tmp_path / "reports")

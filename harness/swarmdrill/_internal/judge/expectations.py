@@ -24,7 +24,7 @@ from swarmdrill._internal.judge.services import BATCH_DELAY_SECONDS, SETTLE_SECO
 def check_expected_services(baseline: Baseline, now: Observation) -> Iterator[Reason | NotChecked]:
     """Check that the swarm runs the stacks' services. One that needs what the lab lacks is "not checked"."""
     if now.services is None or now.expectations is None:
-        yield _report_unread(message("Services"), now)
+        yield _report_missing_observation(message("Services"), now)
         return
     for name, expected in now.expectations.services.items():
         if name not in now.services:
@@ -66,17 +66,19 @@ def _is_batch(expected: ExpectedService, service: Service) -> bool:
         return True
     if not expected.may_exit or service.wanted <= 0 or service.crashed:  # `may_exit`: no port and no health check
         return False
-    # With a scheduled task, a long restart delay suggests a periodic run. Without one, the service may run only once.
+    if service.completed:  # the tasks that exited 0 in the lab
+        return True
+    # A task may also have exited 0 before the backup. The service is then idle if it runs periodically (a task is
+    # scheduled, with a long restart delay) or only once (no task is scheduled, and it may finish).
     may_be_idle = service.restart_delay >= BATCH_DELAY_SECONDS if service.scheduled else service.may_finish
-    # `service.completed` are the tasks that exited 0 in the lab. `expected.has_completed` includes earlier ones.
-    return bool(service.completed) or (expected.has_completed and not service.running and may_be_idle)
+    return expected.has_completed and not service.running and may_be_idle
 
 
 def check_expected_data(_: Baseline, now: Observation) -> Iterator[Reason | NotChecked]:
     """Check that each listed volume has files on its task's node, and that each query's output meets its limits."""
     expectations = now.expectations
     if expectations is None or expectations.volumes is None or expectations.queries is None:
-        yield _report_unread(message("Data"), now)
+        yield _report_missing_observation(message("Data"), now)
         return
     yield from filter(None, map(_volume_failure, expectations.volumes))
     yield from filter(None, map(_query_failure, expectations.queries))
@@ -132,7 +134,7 @@ def find_unchecked_expectations(now: Observation) -> Iterator[NotChecked]:
     for volume in volumes:
         if volume.content is VolumeContent.NO_TASK:
             yield NotChecked(volume.name, why_no_task(volume.service), required=True)
-        elif volume.content is VolumeContent.OWN_FILES and not volume.is_queried:
+        elif volume.content is VolumeContent.OWN_FILES and not volume.is_queried:  # files of unknown origin
             why = message(
                 "Its files on {machine} may come from `provision` or from {service} itself, instead of the backup. "
                 "Restore them before the service starts, or add a query with min or max_age.",
@@ -159,6 +161,6 @@ def _describe_query(query: RestoredQuery) -> Message:
     return message("{query} ({subject})", query=query.name, subject=query.service)
 
 
-def _report_unread(what: Message, now: Observation) -> NotChecked:
+def _report_missing_observation(what: Message, now: Observation) -> NotChecked:
     why = next(iter(now.unread.values()), message("The swarm had not recovered enough for this check"))
     return NotChecked(what, why, required=True)

@@ -35,7 +35,7 @@ def hmac_digest(text: str) -> str:
 def conceal_secrets(value: Any, fields: Collection[str] = ("Env", "Data"), enclosing_field: str = "") -> Any:
     """Replace every string below one of `fields` with its HMAC. Environment variables keep their names."""
     if isinstance(value, Mapping):
-        enclosing_by_key = {key: key if key in fields else enclosing_field for key in value}
+        enclosing_by_key = {key: key if key in fields else enclosing_field for key in value}  # "" outside of `fields`
         return {key: conceal_secrets(each, fields, enclosing_by_key[key]) for key, each in value.items()}
     if isinstance(value, list | tuple):
         return [conceal_secrets(each, fields, enclosing_field) for each in value]

@@ -26,7 +26,7 @@ class Measurement:
 
 
 def rto(costs: Costs) -> Measurement | None:
-    """Return the recovery time. If the swarm never recovered, the time that the drill waited is a lower bound."""
+    """Return the recovery time. If the swarm never recovered, the time waited (`more_than`) is a lower bound."""
     if costs.rto is not None:
         return Measurement(costs.rto)
     return None if costs.more_than is None else Measurement(costs.more_than, is_lower_bound=True)
@@ -41,7 +41,9 @@ def rpo(costs: Costs) -> Measurement | None:
 
 def longest_outage(outage: Outage | None) -> Measurement | None:
     """Return the longest outage's duration, if any. It is a lower bound if it did not end or was partly unobserved."""
-    return Measurement(outage.longest, is_lower_bound=not outage.ended or outage.not_observed > 0) if outage else None
+    if not outage:
+        return None
+    return Measurement(outage.longest, is_lower_bound=not outage.ended or outage.not_observed > 0)
 
 
 def measurements_by_target(costs: Costs) -> dict[str, Measurement]:

@@ -14,8 +14,8 @@ from swarmdrill._internal.backup.raft.election_measures import (
 from swarmdrill._internal.backup.raft.elections import ElectionTimeline
 
 
-def make_timeline(moments: str) -> ElectionTimeline:
-    """Return a fixed election timeline of managers a and b, plus manager c with the events `moments`.
+def make_timeline(events_of_c: str) -> ElectionTimeline:
+    """Return a fixed election timeline of managers a and b, plus manager c with the events `events_of_c`.
 
     An event is "MILLISECONDS KIND TERM [PEER]". Manager a requests votes in term 3 at 11.5 s and in term 4 at 23.5 s.
     "old" and "newest" describe the managers' Raft logs.
@@ -24,12 +24,12 @@ def make_timeline(moments: str) -> ElectionTimeline:
         "leaders a\n"
         "a old, 500 START 2, 11500 CANDIDATE 3, 23500 CANDIDATE 4\n"
         "b old, 0 START 2, 11510 REFUSED 3 a, 23510 VOTED 4 a\n"
-        f"c newest, {moments}"
+        f"c newest, {events_of_c}"
     )
 
 
 @pytest.mark.parametrize(
-    ("moments", "answered"),
+    ("events_of_c", "answered"),
     [
         pytest.param("9 START 3, 11510 REFUSED 3 a, 23510 VOTED 4 a", {3: True, 4: True}, id="none lost"),
         pytest.param("9 START 3, 23510 VOTED 4 a", {3: False, 4: True}, id="first lost"),
@@ -40,9 +40,13 @@ def make_timeline(moments: str) -> ElectionTimeline:
         pytest.param("9 START 3, 12000 PANIC 0", {3: False}, id="panicked"),
     ],
 )
-def test_vote_request_is_answered_only_by_a_matching_response(moments: str, answered: dict[int, bool]) -> None:
-    """`answered` says, by term, whether manager c answered the request of manager a."""
-    requests_to_c = [request for request in vote_requests(make_timeline(moments)) if request.peer == "c"]
+def test_vote_request_is_answered_only_by_a_matching_response(events_of_c: str, answered: dict[int, bool]) -> None:
+    """`answered` says, by term, whether manager c answered the request of manager a.
+
+    A request counts only if c was running when it was sent. VOTED and REFUSED answer the request of the same term.
+    IGNORED is logged with c's own term, so it answers the latest request before it, whatever that request's term.
+    """
+    requests_to_c = [request for request in vote_requests(make_timeline(events_of_c)) if request.peer == "c"]
     assert {request.term: request.answered for request in requests_to_c} == answered
 
 

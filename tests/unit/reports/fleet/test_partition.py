@@ -26,11 +26,13 @@ def test_each_scenario_is_in_one_shard_regardless_of_order(
     scenarios: list[tuple[str, str, int]], shard_count: int, rng: random.Random
 ) -> None:
     """Entries with the same name are trials of one scenario, so all get the shape and duration of the first."""
-    estimate_by_name = {name: (shape, seconds) for name, shape, seconds in reversed(scenarios)}
+    estimate_by_name: dict[str, ScenarioEstimate] = {}
+    for name, shape, seconds in scenarios:
+        estimate_by_name.setdefault(name, ScenarioEstimate(shape, seconds))
     original_order = [name for name, _, _ in scenarios]
 
     def names_by_shard(names: list[str]) -> list[list[str]]:
-        estimates = [ScenarioEstimate(*estimate_by_name[name]) for name in names]
+        estimates = [estimate_by_name[name] for name in names]
         shards = split_scenarios(names, estimates, shard_count, BOOT_SECONDS)
         assert sorted(index for shard in shards for index in shard) == list(range(len(names)))
         assert all(shards) or len(names) < shard_count, "a shard is empty only if there are too few scenarios"
@@ -53,7 +55,8 @@ def test_longest_shard_is_within_10_percent_of_the_ideal_split(shard_count: int)
 
     def duration(shard: list[int]) -> float:
         """Return a shard's seconds: those of its scenarios, plus one boot for each lab shape."""
-        return sum(estimates[index].seconds for index in shard) + BOOT_SECONDS * len({shapes[index] for index in shard})
+        boot_count = len({shapes[index] for index in shard})
+        return sum(estimates[index].seconds for index in shard) + BOOT_SECONDS * boot_count
 
     # No split beats an even share of the work with one boot per shard, or the longest scenario with its boot.
     even_share = (sum(each.seconds for each in estimates) + BOOT_SECONDS * shard_count) / shard_count

@@ -37,8 +37,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> None:
     try:
         history = _load_grid(database, directories, arguments.last)
     except sqlite3.DatabaseError:
-        # The database is only an index of the stored runs, so rebuild it.
-        database.unlink()
+        database.unlink()  # it is only an index of the stored runs, so rebuild it
         history = _load_grid(database, directories, arguments.last)
     out.mkdir(parents=True, exist_ok=True)
     (out / "index.html").write_text(html.as_html(history), encoding="utf-8", errors="backslashreplace")

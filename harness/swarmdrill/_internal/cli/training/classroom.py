@@ -1,5 +1,4 @@
 """Give each trainee a seat (a login and a lab) on this host, and show the trainer a scoreboard (`swarmdrill class`).
-
 The roster lists the seats and the settings that they share.
 """
 

@@ -1,6 +1,7 @@
 """Rehearse an upgrade in a lab: upgrade the nodes step by step, then test rollbacks and interrupted upgrades.
 
 `results.changes` lists how the upgraded swarm differs from the baseline, and any timeout that prevented reading it.
+The plan's `swarm_copy` is the user's swarm to restore from a backup, if any. The lab's `pace` is its slowdown factor.
 """
 
 import time
@@ -62,9 +63,9 @@ def rehearse_upgrade(drill_request: DrillRequest, cluster: Cluster, client: Mach
     context = _create_context(drill_request, cluster, client, results)
     image_archives = results.plan.swarm_copy.image_archives if results.plan.swarm_copy else ()
     images = ImageTracker(context, notes.missing_images, image_archives)
-    engines = dict.fromkeys((each.name for each in cluster.machines), request.versions[0])
+    engine_by_node = dict.fromkeys((each.name for each in cluster.machines), request.versions[0])
     installer = DockerInstaller(
-        context, engines, cluster.daemon_json, workarounds=notes.docker_failures, image_tracker=images
+        context, engine_by_node, cluster.daemon_json, workarounds=notes.docker_failures, image_tracker=images
     )
     try:
         _fetch_engines(installer, request.versions)
@@ -76,17 +77,17 @@ def rehearse_upgrade(drill_request: DrillRequest, cluster: Cluster, client: Mach
         membership = _read_membership(cluster, cluster_volumes, notes.not_covered)
         began = time.time()
         placements = comparison.read_placements(cluster)
-        history = _run_steps(installer, deployment, membership, results)
+        engine_history = _run_steps(installer, deployment, membership, results)
         results.load = _measure_load(deployment, results.steps, began)
         results.comparison = _compare_with_baseline(deployment, restore_point, cluster_volumes, placements, results)
         _require_changes_caused_by_upgrade(cluster, results)
-        guard = OverloadGuard(deployment, slowdown=results.speed.pace, lag_seconds=results.load.requests.late)
-        rollbacks = RollbackTester(installer, guard, request.versions[0], results.rollbacks)
+        overload_guard = OverloadGuard(deployment, slowdown=results.speed.pace, lag_seconds=results.load.requests.late)
+        rollback_tester = RollbackTester(installer, overload_guard, request.versions[0], results.rollbacks)
         early_end_reason = NO_MESSAGE
-        rollback_works = rollbacks.test_rollback(len(results.steps), restore_point)
+        rollback_works = rollback_tester.test_rollback(len(results.steps), restore_point)
         if rollback_works and request.depth is Depth.FULL:
             try:
-                _test_full_depth(rollbacks, history, results)
+                _test_full_depth(rollback_tester, engine_history, results)
             except ConditionNotMet as timeout:
                 early_end_reason = summarize_error(timeout)
         images.refresh(cluster.machines)  # a restore can change daemon.json too
@@ -109,7 +110,7 @@ def _create_context(
     context.journal.checkpoints = results.notes.checkpoints
     context.monitor.requests_per_second = load.REQUESTS_PER_SECOND
     context.monitor.interval_factor = load.rate_divisor(results.speed.pace)
-    # Do not scale the timeout with the lab's pace (slowdown factor), or a stalled request would not count as an outage.
+    # Do not scale the timeout with the lab's pace, or a stalled request would not count as an outage.
     context.monitor.timeout_seconds = REQUEST_TIMEOUT_SECONDS
     return context
 
@@ -119,8 +120,8 @@ def _fetch_engines(installer: DockerInstaller, versions: Sequence[str]) -> None:
     for name in versions:
         packages.download_engine_packages(releases.find_release(name))
     for name in versions[1:]:  # the lab already runs the first version
-        in_place_obstacle = installer.stage_packages(installer.cluster.machines, name)
-        if in_place_obstacle:
+        why_not_in_place = installer.stage_packages(installer.cluster.machines, name)
+        if why_not_in_place:
             installer.build_replacement_image(name)
 
 
@@ -188,7 +189,7 @@ def _run_steps(
     """Run one step for each planned move (a change of some nodes' version), until a node fails to recover."""
     cluster, plan = installer.cluster, results.plan
     machine_by_role: dict[str, Machine] = {}
-    history: dict[int, Mapping[str, str]] = {}
+    engine_history: dict[int, Mapping[str, str]] = {}
     try:
         for move, version_index in plan.swarm_size.with_target_versions(plan.request.moves):
             # Assign the roles (leader, follower1, ...) again whenever all nodes have the same version.
@@ -203,17 +204,17 @@ def _run_steps(
                 with suppress(ConditionNotMet):  # the step already reports the outage
                     step = replace(step, members=membership.describe_misnamed_nodes())
             else:
-                members = membership.describe_misnamed_nodes()
-                step = replace(step, members=members, ingress=membership.describe_missing_ingress(machines))
-            require_upgrade_at_fault(cluster, step, results)
+                step = replace(step, members=membership.describe_misnamed_nodes())
+                step = replace(step, ingress=membership.describe_missing_ingress(machines))
+            require_upgrade_at_fault(cluster, step, results)  # raises LabBroken if the lab explains a failure
             results.steps.append(step)
             if step.problem:
                 break
-            history[len(results.steps)] = dict(installer.engine_by_node)
+            engine_history[len(results.steps)] = dict(installer.engine_by_node)
     except ConditionNotMet as problem:
         text = message("the swarm cannot be managed: {why}", why=summarize_error(problem))
         results.changes += [timeout_finding(text)]
-    return history
+    return engine_history
 
 
 def _run_step(

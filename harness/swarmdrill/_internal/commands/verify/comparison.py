@@ -57,7 +57,7 @@ def list_manager_objects(cluster: Cluster) -> tuple[dict[str, ManagerListing], d
     listings: dict[str, ManagerListing] = {}
     last_errors: dict[str, DaemonError] = {}
 
-    def try_to_list(machine: Machine) -> Message:
+    def try_to_list(machine: Machine) -> Message:  # returns the error, or NO_MESSAGE once the listing is stored
         try:
             if machine.name not in listings:
                 listings[machine.name] = _read_listing(machine)
@@ -72,7 +72,7 @@ def list_manager_objects(cluster: Cluster) -> tuple[dict[str, ManagerListing], d
     except ConditionNotMet:
         require_healthy_isolated_lab(cluster)
         for problem in last_errors.values():
-            if isinstance(problem, DaemonSilent) and not problem.is_connection_failure:
+            if isinstance(problem, DaemonSilent) and not problem.is_connection_failure:  # the engine hangs
                 raise problem from None
     errors = {name: summarize_error(problem) for name, problem in sorted(last_errors.items())}
     return dict(sorted(listings.items())), errors

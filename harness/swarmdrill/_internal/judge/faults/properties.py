@@ -112,7 +112,7 @@ def check_honest_exit(trial: FaultTrial, *, restore_works: bool) -> PropertyResu
         return _HOLDS
     if backup.new_files is None:
         return PropertyResult(CheckStatus.NOT_CHECKED, _NO_DESTINATION)
-    if not backup.new_files:
+    if backup.new_files == 0:
         text = message("The backup exited 0, but wrote no new data")
         reason = Reason(Cause.FALSE_SUCCESS, text, evidence=(text, *backup.steps.output))
         return PropertyResult(CheckStatus.VIOLATED, text, reason)
@@ -182,10 +182,10 @@ def check_next_backup_works(trial: FaultTrial) -> PropertyResult:
     result = _property_result(
         assessment, Cause.NEXT_BACKUP_FAILED, lambda why: message("The next backup did not work: {why}", why=why)
     )
-    # An idle backup exited 0 right after the fault without writing anything. That is correct only if the fault left
-    # a complete backup, so those files must restore.
     if result.status is not CheckStatus.HOLDS or not trial.had_idle_backup:
         return result
+    # A backup right after the fault exited 0 without writing anything (it was idle), and `next_backup` came after it.
+    # Writing nothing is correct only if the fault left a complete backup, so the files that it left must restore.
     if trial.restore is None:
         return PropertyResult(CheckStatus.NOT_CHECKED, _NOT_REACHED)
     return _restore_result(
@@ -225,13 +225,14 @@ def check_safe_restore(trial: FaultTrial) -> PropertyResult:
             Cause.UNSAFE_RESTORE,
             lambda why: message("The restore exited 0 without recovering: {why}", why=why),
         )
-        if not restore.steps.failures and result.status is not CheckStatus.HOLDS:
+        exited_0 = not restore.steps.failures
+        if exited_0 and result.status is not CheckStatus.HOLDS:
             return result
     return _HOLDS
 
 
 def judge_trial(trial: FaultTrial, *, restore_works: bool) -> JudgedTrial:
-    """Check every property. If the fault had no effect or the lab failed, no property holds and none is violated."""
+    """Check every property. A trial has no results if it was skipped, its fault had no effect or the lab failed."""
     if trial.skipped or trial.doubts:
         return JudgedTrial(trial, results={}, unknown_causes=trial.doubts)
     results = {
@@ -253,31 +254,30 @@ def judge_faults(recording: FaultRecording) -> FaultJudgement:
     # A failure of the first backups ends the drill. If the recording has doubts, the lab may be at fault: ignore it.
     first_backups = () if recording.doubts else recording.first_backups
     failures = [failure for each in first_backups for failure in assess_backup(each).failures]
-    final_result = _check_faultless_restore(recording.final_restore)  # of the backup made after all faults
-    first_result = _check_faultless_restore(recording.first_restore)  # of the one before them; run only if that failed
+    # The backup made after all faults is restored. Only if that fails, the one made before them is restored too.
+    after_faults = _check_faultless_restore(recording.final_restore)
+    before_faults = _check_faultless_restore(recording.first_restore)
     doubts = [*recording.doubts]
-    doubts += [each.detail for each in (final_result, first_result) if each.status is CheckStatus.UNKNOWN]
-    restore_works = _HOLDS in (final_result, first_result)
+    doubts += [each.detail for each in (after_faults, before_faults) if each.status is CheckStatus.UNKNOWN]
+    restore_works = _HOLDS in (after_faults, before_faults)
     trials = [judge_trial(each, restore_works=restore_works) for each in recording.trials]
-    # The trials whose next backup had seemed to work. One of them may have spoiled the later backups unnoticed.
+    # A suspect is a trial whose next backup had seemed to work: it may have spoiled the later backups unnoticed.
     suspect_indexes = [i for i, each in enumerate(trials) if each.results.get(Property.NEXT_BACKUP_WORKS) == _HOLDS]
-    if final_result.reason and restore_works and suspect_indexes:
-        # Only the backup from before the faults restores, so a fault did the damage: blame the last suspect.
-        last = suspect_indexes[-1]
-        trials[last] = replace(trials[last], results={**trials[last].results, Property.NEXT_BACKUP_WORKS: final_result})
-    elif final_result.reason and first_result.status is not CheckStatus.UNKNOWN:
-        # No backup restores, or no trial is a suspect, so the failure belongs to the whole drill.
-        failed_restore = recording.first_restore if first_result.reason else recording.final_restore
-        failures += assess_restore(failed_restore, NEW_BACKUP_GENERATIONS).failures if failed_restore else ()
-    comparison = recording.final_restore.contents.get("attempt") if recording.final_restore else None
-    unproven = tuple(each.subject for each in find_unproven_data([comparison] if comparison else []))
+    if after_faults.status is CheckStatus.VIOLATED:
+        if before_faults == _HOLDS and suspect_indexes:  # a fault did the damage, so blame the last suspect
+            trials[suspect_indexes[-1]].results[Property.NEXT_BACKUP_WORKS] = after_faults
+        elif before_faults.status is not CheckStatus.UNKNOWN:  # no trial can be blamed, so the whole drill fails
+            earliest_failed = recording.first_restore if before_faults.reason else recording.final_restore
+            failures += assess_restore(earliest_failed, NEW_BACKUP_GENERATIONS).failures if earliest_failed else ()
+    final_data = recording.final_restore.contents.get("attempt") if recording.final_restore else None
+    unproven = tuple(each.subject for each in find_unproven_data([final_data] if final_data else []))
     if unproven and recording.is_strict:
         doubts.append(message("Strict mode requires evidence for {names:,}", names=unproven))
-    not_exercised = tuple(_list_unexercised_data(comparison))
+    not_exercised = tuple(_list_unexercised_data(final_data))
     judgement = FaultJudgement(tuple(trials), tuple(failures), tuple(doubts), not_exercised, unproven)
     is_cut_short = any(result.detail == _NOT_REACHED for each in trials for result in each.results.values())
     if judgement.verdict is DrillVerdict.RESTORES and (is_cut_short or not restore_works):
-        return replace(judgement, unknown_causes=(_NOT_REACHED,))
+        return replace(judgement, unknown_causes=(_NOT_REACHED,))  # an incomplete drill cannot pass
     return judgement
 
 

@@ -99,17 +99,17 @@ def check_log_positions(positions: Mapping[str, StartPosition]) -> Iterator[Reas
     """
     if len(positions) < 2:
         return
-    ahead = max(positions, key=lambda name: (positions[name].term, positions[name].commit))
-    behind = [name for name, position in positions.items() if position.last_index < positions[ahead].commit]
+    furthest_ahead = max(positions, key=lambda name: (positions[name].term, positions[name].commit))
+    behind = [name for name, position in positions.items() if position.last_index < positions[furthest_ahead].commit]
     if len(behind) > len(positions) // 2:
         text = message(
             "the backups are inconsistent: {machine}'s has {more} committed entries, and those of {others:,} have "
             "fewer",
-            machine=ahead,
-            more=positions[ahead].commit,
+            machine=furthest_ahead,
+            more=positions[furthest_ahead].commit,
             others=behind,
         )
-        yield Reason(Cause.DIFFERENT_MOMENTS, text, ahead)
+        yield Reason(Cause.DIFFERENT_MOMENTS, text, furthest_ahead)
 
 
 def _was_running(events: Sequence[tuple[float, str]], timestamp: float) -> bool:
@@ -135,10 +135,7 @@ def check_hot_copies(
 def _min_running_managers(activity: EngineActivity, managers: Sequence[str], started_at: float, ended_at: float) -> int:
     events = ((at, name, event) for name in managers for at, event in activity.get(name, ()))
     changes = sorted((at, name, event == "up") for at, name, event in events if event in ("up", "down"))
-    is_running = dict.fromkeys(managers, True)
-    for at, name, is_up in changes:
-        if at < started_at:
-            is_running[name] = is_up
+    is_running = {name: _was_running(sorted(activity.get(name, ())), started_at) for name in managers}
     fewest = sum(is_running.values())
     for at, name, is_up in changes:
         if started_at <= at <= ended_at:

@@ -106,8 +106,7 @@ def _lose_worker(target: DisasterTarget) -> MachineRoles:
 
 
 def _remove_stack(target: DisasterTarget) -> MachineRoles:
-    # In reverse, because a later stack may use an earlier one's network.
-    for name in reversed(target.stacks):
+    for name in reversed(target.stacks):  # a later stack may use an earlier one's network
         Stack(name, Path()).take_away(target.running_cluster)
     return target.roles
 
@@ -170,8 +169,7 @@ def _leave_swarm(target: DisasterTarget) -> MachineRoles:
         reply = swarm_state(machine.engine)
         return NO_MESSAGE if reply.matches("inactive") else reply.describe()
 
-    # The leader leaves last.
-    for machine in reversed(cluster.machines):
+    for machine in reversed(cluster.machines):  # the leader leaves last
         reply = machine.engine.docker("swarm", "leave", "--force", why=why, timeout=60)
         if not reply.succeeded and not reply.refused("not part of a swarm", "context deadline exceeded"):
             reply.or_raise()

@@ -32,7 +32,7 @@ _WHY = message("restart the tasks of {name}", name=PROBE_SERVICE)
 class ProbeRestarter:
     """Replaces the missing tasks of a probe service whose restart condition is `none`. Times are monotonic."""
 
-    _missing_since: float | None = None  # the start of the current wait for joins
+    _join_wait_started_at: float | None = None  # the join wait lets other tasks join their networks first
     _was_quiet_at_last_poll: bool = False  # quiet: all nodes are connected, and no task is joining a network
     _is_rolling_back: bool = False  # tasks are replaced by a service rollback; see `_replace_ended_tasks`
     _next_restart_at: float = 0.0
@@ -46,35 +46,39 @@ class ProbeRestarter:
         # The service needs a task on each ready node. Usually every machine has one, which saves listing the nodes.
         nodes = _list_nodes(manager) if len(nodes_with_task) < len(cluster.machines) else ()
         ready_nodes = {each["ID"] for each in nodes if each["Status"] == "Ready" and each["Availability"] == "Active"}
-        if ready_nodes <= nodes_with_task:  # no task is missing
-            self._missing_since, self._was_quiet_at_last_poll = None, False
+        nodes_without_task = ready_nodes - nodes_with_task
+        if not nodes_without_task:
+            self._reset_join_wait()
             if self._is_rolling_back:
-                # Until the rollback has ended, Swarm would restart the tasks itself. An update ends the rollback.
-                _update_without_change(manager)
+                _update_without_change(manager)  # ends the rollback, during which Swarm would restart tasks itself
                 self._is_rolling_back = False
             if all(each["Status"]["State"] == "running" for each in active_tasks):
                 self._pause_seconds = FIRST_PAUSE_SECONDS
-        elif time.monotonic() >= self._next_restart_at and self._has_waited_for_joins(cluster, manager, nodes):
+        elif time.monotonic() >= self._next_restart_at and self._poll_join_wait(cluster, manager, nodes):
             self._is_rolling_back = True
             _replace_ended_tasks(manager)
-            self._missing_since, self._was_quiet_at_last_poll = None, False
+            self._reset_join_wait()
             self._next_restart_at = time.monotonic() + cluster.clock.seconds(self._pause_seconds)
             self._pause_seconds = min(2 * self._pause_seconds, LONGEST_PAUSE_SECONDS)
 
-    def _has_waited_for_joins(self, cluster: Cluster, manager: Machine, nodes: Sequence[Row]) -> bool:
-        """Whether no task was joining a network in two polls in a row, or the longest wait is over.
+    def _reset_join_wait(self) -> None:
+        self._join_wait_started_at, self._was_quiet_at_last_poll = None, False
+
+    def _poll_join_wait(self, cluster: Cluster, manager: Machine, nodes: Sequence[Row]) -> bool:
+        """Start or continue the join wait. Return True once two polls in a row were quiet, or its time is up.
 
         One poll is not enough: a node is listed as ready shortly before it reports the tasks that it has lost.
         """
-        if self._missing_since is None:
-            self._missing_since = time.monotonic()
-        if time.monotonic() - self._missing_since >= cluster.clock.seconds(MAX_JOIN_WAIT_SECONDS):
+        if self._join_wait_started_at is None:
+            self._join_wait_started_at = time.monotonic()
+        if time.monotonic() - self._join_wait_started_at >= cluster.clock.seconds(MAX_JOIN_WAIT_SECONDS):
             return True
         # A node is unknown from an election until it reconnects, and only then are its tasks replaced.
         are_connected = all(each["Status"] != "Unknown" for each in nodes)
         is_quiet = are_connected and not any(map(_is_joining, _list_tasks(manager, NO_FILTERS)))
-        was_quiet, self._was_quiet_at_last_poll = self._was_quiet_at_last_poll, is_quiet
-        return was_quiet and is_quiet
+        is_second_quiet_poll = self._was_quiet_at_last_poll and is_quiet
+        self._was_quiet_at_last_poll = is_quiet
+        return is_second_quiet_poll
 
 
 def _replace_ended_tasks(manager: Machine) -> None:
@@ -105,5 +109,5 @@ def _is_joining(task: Document) -> bool:
     status = task["Status"]
     drivers = (each["Network"].get("DriverState", {}).get("Name") for each in task.get("NetworksAttachments") or ())
     is_starting = task["DesiredState"] in _ACTIVE_DESIRED_STATES and status["State"] in _JOINING_STATES
-    # A new task has no attachments yet.
-    return is_starting and not status.get("Err") and (status["State"] == "new" or "overlay" in drivers)
+    has_no_attachments_yet = status["State"] == "new"
+    return is_starting and not status.get("Err") and (has_no_attachments_yet or "overlay" in drivers)

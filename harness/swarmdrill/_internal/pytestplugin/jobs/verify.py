@@ -20,8 +20,7 @@ def test_backup(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     assert isinstance(request, VerifyJob)
     cluster.lab.mark_not_reusable()  # the machines get the backup's identities
     restored = RestoredBackup(request, cluster)
-    # Add the result before the run, so that the findings so far survive a lab failure.
-    job.results.append(restored)
+    job.results.append(restored)  # before the run, so that the findings so far survive a lab failure
     try:
         restored.run()
     except UsageProblem as problem:

@@ -73,8 +73,8 @@ class MachineState:
     @property
     def role(self) -> EngineRole:
         """The engine's role, or UNKNOWN if the machine is unreachable (`sample.runs` is None)."""
-        is_lost = self.sample is not None and self.sample.runs is None and self.engine_role not in DOWN_ROLES
-        return EngineRole.UNKNOWN if is_lost else self.engine_role
+        is_unreachable = self.sample is not None and self.sample.runs is None and self.engine_role not in DOWN_ROLES
+        return EngineRole.UNKNOWN if is_unreachable else self.engine_role
 
 
 MachineStates = Mapping[str, MachineState]
@@ -134,8 +134,8 @@ class ScenarioTimeline:
     def _assign_letter(self, log: SeenLog | None) -> None:
         """Give the log's swarm state, if it is known and new, the next letter: A to Z, then A1 to Z1, and so on."""
         if log and log.objects is not None:
-            rounds, position = divmod(len(self._letter_by_state), len(ascii_uppercase))
-            letter = f"{ascii_uppercase[position]}{rounds or ''}"
+            suffix, position = divmod(len(self._letter_by_state), len(ascii_uppercase))
+            letter = f"{ascii_uppercase[position]}{suffix or ''}"
             self._letter_by_state.setdefault(frozenset(log.objects.items()), letter)
 
     @property
@@ -197,12 +197,14 @@ class ScenarioTimeline:
             role = EngineRole.STOPPED
         elif sample.runs and (role is EngineRole.UNKNOWN or was_sampled_as_stopped):  # first seen, or restarted
             role = EngineRole.RUNS
-        copies = tuple(map(self._state_letter, sample.copies))
-        letter = self._state_letter(sample.log)
-        return MachineState(role, before.term, sample.log, state_letter=letter, backup_letters=copies, sample=sample)
+        state_letter = self._state_letter(sample.log)
+        backup_letters = tuple(map(self._state_letter, sample.copies))
+        return MachineState(role, before.term, sample.log, state_letter, backup_letters, sample)
 
     def _state_letter(self, log: SeenLog | None) -> str:
-        return self._letter_by_state.get(frozenset(log.objects.items()), "") if log and log.objects is not None else ""
+        if not log or log.objects is None:
+            return ""
+        return self._letter_by_state.get(frozenset(log.objects.items()), "")
 
 
 def _apply_engine_event(before: MachineState, moment: EngineMoment) -> MachineState:

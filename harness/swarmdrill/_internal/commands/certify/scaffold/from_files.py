@@ -25,12 +25,12 @@ _MAX_NAME_LENGTH = 24
 
 def draft_from_files(file_groups: Sequence[Sequence[Path]], environment: Mapping[str, str]) -> Draft:
     """Return a drill for the working directory. Each group is a stack file with its overrides. Raises UsageProblem."""
-    sources = [[read_compose_yaml(first), *map(read_yaml, overrides)] for first, *overrides in file_groups]
-    files = [file for group in sources for file in group]
+    parsed_groups = [[read_compose_yaml(first), *map(read_yaml, overrides)] for first, *overrides in file_groups]
+    files = [file for group in parsed_groups for file in group]
     exported = {use.name: environment[use.name] for use in find_uses(files) if use.name in environment}
-    placeholders = choose_placeholders(files, exported)
+    placeholders = choose_placeholders(files, exported)  # made-up values for required variables that are unset
     variables = exported | placeholders
-    resolved = (resolve(group, variables) for group in sources)
+    resolved = (resolve(group, variables) for group in parsed_groups)
     names = _stack_names([main_file for main_file, *_overrides in file_groups])
     stacks = _in_deployment_order(dict(zip(names, resolved, strict=True)))
     restorer = _VariableRestorer(list(find_uses(files)), variables)
@@ -75,11 +75,12 @@ class _VariableRestorer:
 
 def _external_entry(need: Need, restorer: _VariableRestorer) -> str:
     """Return the need's entry in `external`. It keeps variables and relative paths, so that it works on other hosts."""
-    source_texts = [text for each in need.stack.sources for text in each.texts_under(need.key_path)]
+    # The strings that the stack's files have where they refer to the need, before interpolation.
+    source_texts = [text for file in need.stack.sources for text in file.texts_under(need.key_path)]
     if need.kind not in ("binds", "files"):  # a Docker object: spell its name as the stack file does
         spellings = (text for text in source_texts if interpolate(text, need.stack.variables) == need.name)
         return next(spellings, restorer.uninterpolate(need.name, need.key_path))
-    entry = binds.path_to_entry(need.name, Path())
+    entry = binds.path_to_entry(need.name, Path())  # relative if the path is inside the project
     is_written_relative_to_parent = any(text.startswith(".") and ".." in text for text in source_texts)
     if entry.startswith("/") and is_written_relative_to_parent:  # outside the project, such as ../shared
         entry = os.path.relpath(entry)
@@ -121,10 +122,10 @@ def _host_names(lab: Mapping[str, Any]) -> list[str]:
 def _path_with_unset_variable(need: Need, source_texts: Sequence[str]) -> str:
     """Return a bind's uninterpolated path if it has an unset variable, so that exporting it later still works."""
     for text in source_texts:
-        # Cut SOURCE:TARGET at the first colon outside of `${...}`.
+        # Take SOURCE from SOURCE:TARGET: keep each `${...}`, and drop everything from the first colon outside of one.
         source = re.sub(r"(\$\{[^}]*\})|:.*", lambda match: match[1] or "", text).rstrip("/")
-        # Find the unset variables that have neither a default value nor an error message.
-        unset_names = {*re.findall(r"\$\{?(\w+)(?![\w:?-])", source)} - need.stack.variables.keys()
+        plain_names = re.findall(r"\$\{?(\w+)(?![\w:?-])", source)  # $A or ${A}, but not ${A:-default} or ${A?error}
+        unset_names = set(plain_names) - need.stack.variables.keys()
         if unset_names and interpolate(source, need.stack.variables) == need.name:
             return source
     return ""
@@ -138,7 +139,8 @@ def _stack_names(files: Sequence[Path]) -> Iterator[str]:
         words = re.findall("[a-z0-9]+", source_name.lower())
         name = "-".join(word for word in words if word not in ("docker", "compose", "stack"))
         name = name[:_MAX_NAME_LENGTH].strip("-")
-        name = name if name and len(files) > 1 else "app"
+        if not name or len(files) == 1:
+            name = "app"
         while name in used_names:
             name += f"-{number}"
         used_names.add(name)
@@ -180,21 +182,21 @@ def _lab_section(stacks: Mapping[str, ResolvedStack], restorer: _VariableRestore
             return {with_variables(key): with_variables(each) for key, each in value.items()}
         return restorer.uninterpolate(value, ["constraints"])
 
-    declared = {name: placement.to_node_entry(node).model_dump(exclude_defaults=True) for name, node in nodes.items()}
-    odd_managers = managers if managers % 2 else managers + 1
     node_entries = {}
-    for name, node in declared.items():
-        if node:
-            node_entries[name] = {key: with_variables(value) for key, value in node.items()}
-    manager_count = odd_managers if managers > _DEFAULT_MANAGERS else None
-    lab = {"network": "isolated", "managers": manager_count, "workers": workers, "nodes": node_entries}
+    for name, node in nodes.items():
+        if entry := placement.to_node_entry(node).model_dump(exclude_defaults=True):
+            node_entries[name] = {key: with_variables(value) for key, value in entry.items()}
+    lab: dict[str, Any] = {"network": "isolated"}
+    if managers > _DEFAULT_MANAGERS:
+        lab["managers"] = managers if managers % 2 else managers + 1  # a lab has an odd number of managers
+    lab |= {"workers": workers, "nodes": node_entries}
     return {key: value for key, value in lab.items() if value}  # an omitted key gets its default
 
 
 def _add_probes(draft: Draft, stack: ResolvedStack, restorer: _VariableRestorer) -> None:
     """Add a probe for each published TCP port of the long-running services, or a note on why a port has none."""
     probes = draft.sections["probes"]
-    probe_keys = {tuple(each.items()) for each in probes}  # hashable copies, to skip duplicates
+    seen_probes = {tuple(each.items()) for each in probes}  # hashable copies, to skip duplicates
     for name, service in stack.services.items():
         ports = [each for each in service.get("ports") or () if each.get("published") not in (None, 0, SSH_PORT)]
         ports = [each for each in ports if each.get("protocol", "tcp") == "tcp"]
@@ -210,6 +212,6 @@ def _add_probes(draft: Draft, stack: ResolvedStack, restorer: _VariableRestorer)
         for port in ports:
             probe = probe_for(port["published"], port["target"])
             key = tuple(probe.items())
-            if key not in probe_keys:
-                probe_keys.add(key)
+            if key not in seen_probes:
+                seen_probes.add(key)
                 probes.append(probe)

@@ -51,29 +51,28 @@ def check_risks(
     `previous_version` is the version before this step of the upgrade; by default, what the nodes run.
     """
     min_api = effective_min_api(rule_set.default_min_api(target_version), target_version, daemon_config or {})
-    config_keys = list(daemon_config or ())
-    config_values = {"config": config_keys, **config_attributes(daemon_config or {})}
-    readable = [each for each in swarms if not each.is_unreadable]
+    config_values = {"config": list(daemon_config or ()), **config_attributes(daemon_config or {})}  # keys and values
+    readable_sources = [each for each in swarms if not each.is_unreadable]
     # A Compose file and daemon.json have no nodes, so they borrow those of another source.
-    known_nodes = next((each.nodes for each in readable if each.nodes), ())
+    known_nodes = next((each.nodes for each in readable_sources if each.nodes), ())
 
     def match_rules(
         subjects: Iterable[Subject], source: str, nodes: Sequence[Document], config: Mapping[str, Value]
     ) -> list[Check]:
+        """Test the subjects, giving each the attributes of `nodes` and `config` too."""
         shared = {"min_api": min_api, **node_attributes(nodes, target_version, previous_version), **config}
         return _check_source(rule_set, target_version, subjects, shared, source)
 
-    for facts in readable:
+    for facts in readable_sources:
         subjects = [*swarm_subjects(facts, min_api)]
         # Skip swarm-wide rules here if another source has the nodes, because that one reports them.
         if known_nodes and not facts.nodes:
             subjects = [each for each in subjects if each.kind != "swarm"]
         yield from match_rules(subjects, facts.source, facts.nodes or known_nodes, config_values)
-        if facts.docker_info:
-            # Pass no config: daemon.json is reported once, below.
+        if facts.docker_info:  # the source is a Docker context
             daemon = Subject("daemon", facts.docker_info["Name"], {"storage_driver": facts.docker_info.get("Driver")})
             source = message("storage driver of {node}", node=daemon.name)
-            yield from match_rules([daemon], source, facts.nodes, config={})
+            yield from match_rules([daemon], source, facts.nodes, config={})  # daemon.json is reported once, below
     engine = f"Docker {target_version}"
     if daemon_config is not None:
         storage_driver = config_values.get("config.storage-driver", ())
@@ -82,11 +81,11 @@ def check_risks(
     else:
         text = message("daemon settings were not checked; add --daemon-json")
         yield Check(KNOWN_RISKS_CHECK_ID, CheckResult.UNKNOWN, text, source=engine)
-    if not readable:
+    if not readable_sources:  # only the rules on the whole swarm can be tested
         swarm_checks = match_rules([whole_swarm_subject()], source=engine, nodes=(), config=config_values)
         yield from (each for each in swarm_checks if each.risk)  # omit "no known risk": too little was checked
         yield _services_not_checked(rule_set, target_version)
-    disabled = [name for name, rule in rule_set.rules.items() if not rule.when]
+    disabled = [name for name, rule in rule_set.rules.items() if not rule.when]  # an empty `when` disables a rule
     if disabled:
         text = message("disabled rules: {names:,}", names=disabled)
         yield Check(KNOWN_RISKS_CHECK_ID, CheckResult.UNKNOWN, text, source=engine)
@@ -144,32 +143,32 @@ def _check_rule(rule: Rule, target: str, subjects: Sequence[Subject], source: st
     in_range = matches(target, rule.versions)
     if in_range is False:
         return
-    certain: list[str] = []
-    possible: dict[tuple[str, ...], list[str]] = {}  # subject names, grouped by the unknown values they depend on
+    certain_names: list[str] = []
+    names_by_unknowns: dict[tuple[str, ...], list[str]] = {}  # possible matches, by their undetermined attributes
     for subject in sorted((each for each in subjects if each.kind == rule.kind), key=lambda each: each.name):
         applies, exempt = _condition_holds(rule.when, subject), _condition_holds(rule.unless, subject)
         if applies is False or exempt:
             continue
         is_determined = in_range and applies and exempt is False  # none of them is None
         if is_determined and _condition_holds(rule.certain, subject):
-            certain.append(subject.name)
+            certain_names.append(subject.name)
         else:
-            possible.setdefault(_unknown_attributes(rule, subject), []).append(subject.name)
-    if certain:
+            names_by_unknowns.setdefault(_unknown_attributes(rule, subject), []).append(subject.name)
+    if certain_names:
         text = message(
-            "Docker {version} affects {names:,}. {symptom}", version=target, names=certain, symptom=rule.symptom
+            "Docker {version} affects {names:,}. {symptom}", version=target, names=certain_names, symptom=rule.symptom
         )
-        risk = RiskMatch(rule.kind, certain, rule.symptom)
+        risk = RiskMatch(rule.kind, certain_names, rule.symptom)
         yield Check(rule.id, CheckResult.ERROR, text, _advice(rule), source, risk)
-    if possible:
+    if names_by_unknowns:
         text = message(
             "Upgrading to {version} may affect {names:;}. {symptom}",
             version=target,
-            names=[_format_with_unknowns(names, unknown) for unknown, names in possible.items()],
+            names=[_format_with_unknowns(names, unknown) for unknown, names in names_by_unknowns.items()],
             symptom=rule.symptom,
         )
-        names = [name for group in possible.values() for name in group]
-        undetermined = [*dict.fromkeys(value for unknown_values in possible for value in unknown_values)]
+        names = [name for group in names_by_unknowns.values() for name in group]
+        undetermined = [*dict.fromkeys(value for unknown_values in names_by_unknowns for value in unknown_values)]
         risk = RiskMatch(rule.kind, names, rule.symptom, undetermined)
         yield Check(rule.id, CheckResult.WARNING, text, _advice(rule), source, risk)
 
