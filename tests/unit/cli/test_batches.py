@@ -100,7 +100,6 @@ def test_bad_verdict_fails_the_batch_but_stops_no_other_job(
 
 
 @pytest.mark.parametrize(
-    # In the second run, the job's process exits with `job_exit` (-9: killed) and writes nothing.
     ("job_exit", "batch_status", "merge_status"),
     [
         pytest.param(130, ExitStatus.INTERRUPTED, ExitStatus.LAB_BROKE, id="interrupted"),
@@ -113,6 +112,10 @@ def test_bad_verdict_fails_the_batch_but_stops_no_other_job(
 def test_old_certificate_does_not_count_for_a_job_that_wrote_none(
     monkeypatch: pytest.MonkeyPatch, job_exit: int, batch_status: int, merge_status: int
 ) -> None:
+    """A first run leaves a certificate. In the second, the job's process exits with `job_exit` and writes nothing.
+
+    Without a new certificate, even the statuses 0 (passed) and 1 (failed) are no verdict.
+    """
     argv = ["certify", BLOG_DRILL, "--shard=1/1", "--reports-dir=1"]
     assert main(argv) == ExitStatus.GOOD
     monkeypatch.setattr(programs, "run_in_foreground", lambda _: job_exit)
@@ -140,6 +143,7 @@ def test_missing_shard_fails_the_merge_until_it_has_run() -> None:
     Path("2").mkdir()  # shard 2 has not run
     assert run_shard(1) == ExitStatus.GOOD
     assert main(["merge", "1", "2"]) == ExitStatus.LAB_BROKE
+    # A merge without a verdict writes the reasons as JUnit errors, so that CI shows them.
     assert 'errors="3"' in Path("reports/junit/no-verdict.xml").read_text()
     # Once the shard has run, the merge passes and removes those JUnit errors.
     assert run_shard(2) == ExitStatus.GOOD
@@ -171,7 +175,7 @@ def test_stale_shards_are_missing_and_hide_no_failure(verdicts: Verdicts) -> Non
     assert main(merge) == ExitStatus.BAD_REQUEST
     assert main([*merge, "--max-age=3w"]) == ExitStatus.GOOD
     verdicts["shop"] = DrillVerdict.DOES_NOT
-    # The new shard's failure outranks the other shard's absence.
+    # Shard 1 runs again and fails. Shard 2 is still stale and so counts as missing, but the failure decides the status.
     assert run_shard(1) == ExitStatus.FAILED
     assert main(merge) == ExitStatus.FAILED
 
@@ -226,6 +230,7 @@ def test_profile_applies_even_with_a_single_drill_file(monkeypatch: pytest.Monke
 
 
 def test_matrix_plan_puts_the_longest_pair_first_and_checks_the_profile(capsys: Capture) -> None:
+    """The upgrade to 20.10.5 is estimated to take longer than the one to 20.10.24, so it goes to shard 1."""
     argv = ["upgrade", "--plan", write_profile("26.1.5-to-20.10.5")]
     assert main([*argv, "--from=26.1.5", "--to=28.5.2"]) == ExitStatus.BAD_REQUEST
     assert "requires the job 26.1.5-to-20.10.5" in capsys.readouterr().out
@@ -294,6 +299,16 @@ def test_matrix_runs_each_pair_and_seed_once_and_fails_on_a_no_go(
         (("upgrade", "--pair=26.1.5"), "expected two versions"),
         (("upgrade", *PAIR_OPTIONS, "--pair=26.1.5,99"), "99"),
         (("upgrade", *PAIR_OPTIONS, "--to=28.5.2"), "not both"),
+    ],
+    ids=[
+        "shard out of range",
+        "too many shards",
+        "repeated drill",
+        "missing drill",
+        "profile without jobs",
+        "pair with one version",
+        "unknown version",
+        "--pair with --to",
     ],
 )
 def test_bad_input_gives_a_one_line_error_before_any_job(

@@ -1,6 +1,6 @@
 """The lab's health check reports each accidental machine failure, but not the faults that a scenario causes on purpose.
 
-`simulation.die` causes an accidental failure. `Machine.taken` is the set of faults injected on purpose.
+`simulation.inject_failure` causes an accidental failure. `Machine.taken` is the set of faults injected on purpose.
 """
 
 from collections.abc import Callable

@@ -4,10 +4,15 @@ state survives a restore of only some managers (the odds).
 A trial is one execution of a scenario. It is outdated if the scenario has been revised since. A run with `parallel=0`
 used one lab at a time. Tests lower `SIMULATED` and `SIMULATED_AHEAD`, the numbers of simulated restarts, to run faster.
 
-In `recovery_times`, `SCENARIO`, `ORDERS` and `WORKERS_TOO` are scenario ids. A `Timing` has the seconds of each phase
-of a recovery, and its last phase, "served", is present only if users were served again. Its title says how the restore
-went: `TITLE` (normally), `HELPED` (after overlay networks were cleaned up) or `UNSERVED` (it never recovered).
-The trial outcome "whole at once" means that service discovery worked promptly after each restart.
+A recovery is "served" once users are served again. A `Timing` has a title, which says how the recovery went, and the
+seconds of each phase that ended. These constants of the script `recovery_times` appear below:
+
+- `SCENARIO`: the id of the scenario that times a backup and a restore.
+- `ORDERS`: the id of the scenario that restarts the machines in different orders after a restore.
+- `WORKERS_TOO`: the id of the scenario that restarts all machines, including the workers.
+- `TITLE`: the title of a normal recovery after a restore.
+- `HELPED`: the title of one that needed a cleanup of overlay networks.
+- `UNSERVED`: the title of one that never ended.
 """
 
 import ast
@@ -29,6 +34,8 @@ from swarmdrill._internal.reports.results.records import Timing, read_run
 SITE = ROOT / "docs" / "site"
 # The statuses for a run of three trials: the first is current, the second outdated, and the third of unknown sources.
 ONE_OF_EACH_STATUS = tuple(EvidenceStatus)
+# The outcome of a trial in which service discovery worked promptly after each restart.
+PROMPT_DISCOVERY = "whole at once"
 
 
 def import_site_script(name: str) -> ModuleType:
@@ -119,8 +126,8 @@ def test_outdated_times_are_not_pooled_with_current_ones() -> None:
 
 def test_runs_with_a_random_delay_have_their_own_rows() -> None:
     times = import_site_script("recovery_times")
-    undelayed = Trial("whole at once", {})
-    delayed = Trial("whole at once", {"delay before the restore": "0 to 10 s"})
+    undelayed = Trial(PROMPT_DISCOVERY, {})
+    delayed = Trial(PROMPT_DISCOVERY, {"delay before the restore": "0 to 10 s"})
     runs = [make_run(record(name=times.SCENARIO, trial_outcome=trial)) for trial in (undelayed, delayed)]
     assert len(times.group_recoveries(runs)) == 2
 
@@ -135,6 +142,7 @@ def test_recovery_times_cover_only_restores_after_which_users_were_served() -> N
     timings = (normal, after_overlay_cleanup, gave_up, never_served, backup_only)
     trials = [record(name=times.SCENARIO, times=(timing,)) for timing in timings]
     # Columns: trials, needed overlay cleanup, not served, not timed, median time (range).
+    # Only `normal` and `after_overlay_cleanup` were served, so the median is that of 40 s and 200 s.
     assert "| 5 | 1 | 2 | 1 | 120 s (40 to 200) |" in times.table(times.group_recoveries([make_run(*trials)]))
     unserved_run = make_run(record(name=times.SCENARIO, times=(gave_up,)))
     assert "| 1 | 0 | 1 | 0 | \N{EN DASH} |" in times.table(times.group_recoveries([unserved_run]))
@@ -154,7 +162,8 @@ def test_partial_run_is_labelled() -> None:
     than 50 scenarios gets no row.
     """
     runs = import_site_script("catalogue_runs")
-    stored = [make_run(*[record()] * scenario_count) for scenario_count in (60, 100, 68, 95, 49)]
+    scenario_counts = (60, 100, 68, 95, 49)  # oldest run first
+    stored = [make_run(*[record()] * count) for count in scenario_counts]
     is_partial_by_row = [" (a part) " in row for row in runs.rows(stored)]
     assert is_partial_by_row == [False, False, True, False]
 
@@ -162,16 +171,16 @@ def test_partial_run_is_labelled() -> None:
 def test_each_restart_order_has_its_own_row() -> None:
     times = import_site_script("recovery_times")
     trials = [record(name=name) for name in (times.SCENARIO, f"{times.ORDERS}[workers restarted]")]
-    # The second part of a row's key has the numbers of managers and workers, and any special restart order.
-    labels = [row_key[1] for row_key in times.group_recoveries([make_run(*trials)])]
+    # In a row's key, `members` has the numbers of managers and workers, and any special restart order.
+    labels = [members for _engine, members, _load in times.group_recoveries([make_run(*trials)])]
     assert labels == ["3 and 2", "3 and 2, workers restarted"]
 
 
 def test_restarts_of_all_machines_are_counted_with_their_runs() -> None:
     times = import_site_script("recovery_times")
-    recovered = record(name=times.WORKERS_TOO, trial_outcome=Trial("whole at once", {}))
+    recovered = record(name=times.WORKERS_TOO, trial_outcome=Trial(PROMPT_DISCOVERY, {}))
     stored = make_run(recovered, recovered, record(name=times.WORKERS_TOO, status="failed"))
-    for part in ("| whole at once | 2 |", "failed | 1 |", f"(results/{stored.run.id}.json)"):
+    for part in (f"| {PROMPT_DISCOVERY} | 2 |", "failed | 1 |", f"(results/{stored.run.id}.json)"):
         assert part in times.restart_table([stored])
 
 

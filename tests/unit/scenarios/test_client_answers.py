@@ -45,7 +45,7 @@ def join_replies(monkeypatch: pytest.MonkeyPatch) -> list[tuple[int, str, str]]:
 @pytest.mark.parametrize(
     ("swarm_setup", "outcome", "status"),
     [(CASES["E3"].usual, Outcome.HELD, "passed"), (CASES["E3"].other, Outcome.REFUTED, "failed")],
-    ids=["nobody leads", "it works"],
+    ids=["swarm has no leader", "swarm accepts the manager"],
 )
 def test_verdict_depends_on_the_swarm_not_on_the_clients_reply(
     join_replies: list[tuple[int, str, str]],

@@ -79,6 +79,6 @@ def _ancestor_pids() -> set[int]:
     while pid > 0:
         pids.add(pid)
         status = (PROC / str(pid) / "stat").read_text()
-        # After the name in brackets come the state and the parent's PID (proc(5)).
-        pid = int(status.rpartition(")")[2].split()[1])
+        _state, parent_pid, *_ = status.rpartition(")")[2].split()  # the fields after the name in brackets (proc(5))
+        pid = int(parent_pid)
     return pids

@@ -51,11 +51,9 @@ class LogComparison:
         return all(extends_log(log, earlier) for log in self.logs.values())
 
     def no_log_extends(self, earlier: RaftLog) -> bool:
-        """Whether every manager's log lacks some entry of `earlier`."""
         return not any(extends_log(log, earlier) for log in self.logs.values())
 
     def describe(self) -> Message:
-        """Describe in one line where each log ends and which logs differ from the leader's."""
         log_ends = [
             message(
                 "{machine}'s log: {entries} entries up to term {term}",

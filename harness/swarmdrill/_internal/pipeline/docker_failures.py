@@ -57,14 +57,19 @@ def find_bugs_in_logs(logs: Mapping[str, EngineLog], runs: Sequence[StepRun] = (
     for name, log in logs.items():
         # A leftover interface conflicts with a new one. It is soon removed, so only a recent error explains a failure.
         if conflicts := [line for line in log.text.splitlines() if STALE_INTERFACE_ERROR in line]:
-            is_recent = 0 <= log.read_at - log_timestamp(conflicts[-1]) <= NETWORK_RECOVERY_SECONDS
+            age_seconds = log.read_at - log_timestamp(conflicts[-1])  # negative if the clock was set back
+            is_recent = 0 <= age_seconds <= NETWORK_RECOVERY_SECONDS
             yield DockerFailure(_log_message(name, conflicts[-1]), _NETWORK_CAUSES if is_recent else frozenset())
         # Any engine may briefly log that its swarm is not active. If that outlasts `NETWORK_RECOVERY_SECONDS`, the
         # engine stays broken until it restarts. The last error may be old, because the node gets ever fewer tasks.
         _, _, since_last_start = log.text.rpartition(STARTUP_LINE)
-        inactive = [line for line in since_last_start.splitlines() if SWARM_INACTIVE_ERROR in line]
-        if inactive and abs(log_timestamp(inactive[-1]) - log_timestamp(inactive[0])) > NETWORK_RECOVERY_SECONDS:
-            yield DockerFailure(_log_message(name, inactive[-1]), _NETWORK_CAUSES | step_causes)
+        inactive_errors = [line for line in since_last_start.splitlines() if SWARM_INACTIVE_ERROR in line]
+        if inactive_errors and _seconds_spanned_by(inactive_errors) > NETWORK_RECOVERY_SECONDS:
+            yield DockerFailure(_log_message(name, inactive_errors[-1]), _NETWORK_CAUSES | step_causes)
+
+
+def _seconds_spanned_by(log_lines: Sequence[str]) -> float:
+    return abs(log_timestamp(log_lines[-1]) - log_timestamp(log_lines[0]))
 
 
 def _log_message(machine: str, line: str) -> Message:

@@ -137,7 +137,7 @@ def verify_envelope(envelope: bytes, key: Ed25519PublicKey) -> Statement:
 
 def _require_signature(signatures: Sequence[Mapping[str, str]], signed: bytes, key: Ed25519PublicKey) -> None:
     """Raise NotAuthentic unless one of the signatures is by `key` and is labelled with its ID."""
-    ids = [each.get("keyid") for each in signatures]
+    key_ids = [each["keyid"] for each in signatures if each.get("keyid")]
     valid = [each for each in signatures if _is_valid_signature(key, _decode_base64(each["sig"]), signed)]
     if any(each.get("keyid") == key_id(key) for each in valid):
         return
@@ -145,9 +145,9 @@ def _require_signature(signatures: Sequence[Mapping[str, str]], signed: bytes, k
     # failing certificate as another key's.
     if valid:
         raise NotAuthentic(message("the envelope is not in its original canonical form"))
-    if key_id(key) in ids or not any(ids):
+    if key_id(key) in key_ids or not key_ids:
         raise NotAuthentic(message("the signature does not match the envelope's contents"))
-    raise SignedWithOtherKey(message("it was signed with another key: {id}", id=str(next(filter(None, ids)))[:16]))
+    raise SignedWithOtherKey(message("it was signed with another key: {id}", id=str(key_ids[0])[:16]))
 
 
 def _is_valid_signature(key: Ed25519PublicKey, signature: bytes, signed: bytes) -> bool:

@@ -73,8 +73,8 @@ def _wait_for_objects(leader: Machine, backup_listings: Sequence[ObjectListing])
             live = object_listing.list_live_objects(leader)
         except EngineRefused as problem:
             return NotYet(describe_if_leaderless(leader, problem))
-        per_backup = [tuple(object_listing.describe_differences(each, live)) for each in backup_listings]
-        differences = min(per_backup, key=len)
+        differences_per_backup = [tuple(object_listing.describe_differences(each, live)) for each in backup_listings]
+        differences = min(differences_per_backup, key=len)
         comparisons.append((len(live), differences))
         return NotYet(join_messages(differences)) if differences else Done(None)
 

@@ -51,16 +51,14 @@ class LabManager:
 
     def _next_lab(self) -> Lab:
         self._lab_count += 1
-        number = str(self._lab_count) if self._lab_count > 1 else ""
-        suffix = "".join(f"-{part}" for part in (self._worker_id, number) if part)
-        return Lab(labs_dir() / f"run-{os.getpid()}-{self._random_suffix}{suffix}")
+        worker = f"-{self._worker_id}" if self._worker_id else ""
+        number = f"-{self._lab_count}" if self._lab_count > 1 else ""
+        return Lab(labs_dir() / f"run-{os.getpid()}-{self._random_suffix}{worker}{number}")
 
     def take_back(self, *, failed: bool, last: bool, since: LogMark, following: Settings | None = None) -> None:
         """Reset the cluster to an empty swarm after a scenario, or remove the lab so that a new one is booted.
 
-        A lab is replaced at once if its Docker version was changed, or if the next scenario needs other settings. A lab
-        that no further scenario can use is not reset; its machines are only checked. If the reset or check fails, the
-        lab is removed and LabBroken is raised, so that the scenario that broke the lab is the one reported.
+        If the reset or check fails, the lab is removed and LabBroken is raised, to report the scenario that broke it.
 
         `last` is true after this process's last scenario. Diagnostics are collected from the log position
         `since`. `following` has the lab settings that the next scenario needs, if they are known.
@@ -82,7 +80,7 @@ class LabManager:
             return
         needs_other_settings = following is not None and following != current_lease.lab_settings
         try:
-            if last or needs_other_settings:
+            if last or needs_other_settings:  # no scenario will use this lab again, so a check replaces the reset
                 current_lease.cluster.on_each(_check_reachable, current_lease.cluster.machines)
             else:
                 current_lease.reset()

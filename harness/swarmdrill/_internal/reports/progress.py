@@ -44,7 +44,7 @@ class Progress:
         self._start_times: dict[str, float] = {}
         self._counts: Counter[ScenarioStatus] = Counter()
         # Totals whose ratio is the run's pace. Both start at the longest estimate, so one early result cannot swing it.
-        self._actual_seconds = self._expected_seconds = max([1.0, *expected_seconds.values()])
+        self._passed_actual_seconds = self._passed_expected_seconds = max([1.0, *expected_seconds.values()])
 
     def mark_started(self, nodeid: str) -> None:
         """Record that a test began, or began again on another host."""
@@ -56,13 +56,13 @@ class Progress:
         expected = self._unfinished_estimates.pop(nodeid, 0.0)
         started = self._start_times.pop(nodeid, None)
         if status == "passed" and expected and started is not None:
-            self._expected_seconds += expected
-            self._actual_seconds += self._clock() - started
+            self._passed_expected_seconds += expected
+            self._passed_actual_seconds += self._clock() - started
 
     def seconds_left(self) -> float:
         """Return the remaining work divided among the workers, but at least the longest remaining scenario."""
         now = self._clock()
-        pace = self._actual_seconds / self._expected_seconds
+        pace = self._passed_actual_seconds / self._passed_expected_seconds
         remaining = []
         for nodeid, seconds in self._unfinished_estimates.items():
             elapsed = now - self._start_times.get(nodeid, now)

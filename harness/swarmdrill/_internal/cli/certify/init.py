@@ -74,7 +74,6 @@ def run(arguments: argparse.Namespace, settings: Settings) -> None:
 
 
 def _build_draft(arguments: argparse.Namespace) -> Draft:
-    """Work out the drill's contents from the stack files, or from a running swarm. Nothing is written yet."""
     positional_files = (arguments.compose, *getattr(arguments, "more", ()))
     files_per_stack = [[Path(each)] for each in positional_files if each]
     if compose_files := getattr(arguments, "compose_file", None):

@@ -20,5 +20,4 @@ def select_faults(arguments: argparse.Namespace, drill: Drill) -> list[Fault]:
 
 
 def has_only_faults(arguments: argparse.Namespace) -> bool:
-    """Return whether the run tests only faults, because the user gave --fault without --disaster."""
     return bool(getattr(arguments, "fault", ())) and not arguments.disaster

@@ -1,7 +1,7 @@
 """Run one drill: deploy the stacks, take two backups, cause a disaster, restore, and reach a verdict.
 
-The drill's journal collects findings (failures and warnings) and doubts (causes of an unknown verdict, such as a lab
-failure). Meanwhile the monitor creates configs at known times. These canary writes measure what the restore loses.
+The drill's journal collects findings (failures and warnings) and doubts (`unknown_causes`, such as a lab failure, which
+make the verdict unknown). The monitor creates configs at known times: these canary writes show what a restore loses.
 """
 
 import hashlib
@@ -137,10 +137,10 @@ def _record_abort(context: DrillContext, problem: ConditionNotMet | LabBroken, *
         return
     step_runs = [run for run in context.step_runner.runs if run.phase != "prepare"]
     # A machine is lost if a step's command broke the connection to it, and it is still unreachable.
-    command_by_machine = {run.machine: run.step.run for run in step_runs if run.result.connection_lost}
-    lost_machines = [name for name in command_by_machine if not _is_reachable(context.roles.all_machines, name)]
+    disconnecting_commands = {run.machine: run.step.run for run in step_runs if run.result.connection_lost}
+    lost_machines = [name for name in disconnecting_commands if not _is_reachable(context.roles.all_machines, name)]
     for name in lost_machines:
-        text = message("unreachable since `{line}`", line=command_by_machine[name])
+        text = message("unreachable since `{line}`", line=disconnecting_commands[name])
         journal.findings.append(Reason(Cause.NODES_LOST, text, name))
     reachable = cluster.of_machines([machine for machine in cluster.machines if machine.name not in lost_machines])
     wait_failed_after_steps = isinstance(problem, ConditionNotMet) and bool(step_runs)
@@ -162,7 +162,7 @@ def find_unknown_causes(
 ) -> Iterator[Message]:
     """Yield each cause of an unknown verdict: a lab or Docker failure, or a time target that cannot be decided."""
     failure_causes = {each.cause for each in without_warnings(findings)}
-    if failure_causes or context.journal.unknown_causes or health.servers:
+    if failure_causes or context.journal.unknown_causes or health.servers:  # `servers`: problems of the lab's servers
         yield from find_culprit(failure_causes, health).explanation
     else:
         yield from measure.find_undecided_targets(measurements, context.drill.targets)

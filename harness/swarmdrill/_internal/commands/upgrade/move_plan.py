@@ -43,12 +43,10 @@ class Move:
     pause_seconds: int = 0  # after the move
 
     def __str__(self) -> str:
-        suffixes = {
-            "back": self.is_downgrade,
-            "mixed": self.tests_mixed_versions,
-            f"{self.pause_seconds}s": self.pause_seconds,
-        }
-        return ":".join(["+".join(self.roles), *(word for word, is_set in suffixes.items() if is_set)])
+        downgrade = ":back" if self.is_downgrade else ""
+        mixed_test = ":mixed" if self.tests_mixed_versions else ""
+        pause = f":{self.pause_seconds}s" if self.pause_seconds else ""
+        return "+".join(self.roles) + downgrade + mixed_test + pause
 
 
 Moves = tuple[Move, ...]
@@ -77,21 +75,21 @@ class SwarmSize:
         if order is MemberOrder.RANDOM:
             rng = random.Random(seed)
             return tuple(move for _ in range(self.upgrade_count) for move in self._random_moves(rng))
-        groups: dict[MemberOrder, list[tuple[str, ...]]] = {
+        role_groups_by_order: dict[MemberOrder, list[tuple[str, ...]]] = {
             MemberOrder.FOLLOWERS_FIRST: [(each,) for each in (*self.follower_roles, LEADER, *self.worker_roles)],
             MemberOrder.LEADER_FIRST: [(each,) for each in self.roles],
             MemberOrder.TOGETHER: [(LEADER, *self.follower_roles), self.worker_roles],
         }
-        one_upgrade = tuple(Move(roles, tests_mixed_versions=True) for roles in groups[order] if roles)
+        one_upgrade = tuple(Move(roles, tests_mixed_versions=True) for roles in role_groups_by_order[order] if roles)
         return one_upgrade * self.upgrade_count
 
     def _random_moves(self, rng: random.Random) -> Iterator[Move]:
         moves = [Move((each,)) for each in rng.sample(self.roles, len(self.roles))]
         if rng.random() < _DOWNGRADE_CHANCE:
             # Downgrade one node and upgrade it again, before the last move so that versions are still mixed.
-            index = rng.randint(1, max(len(moves) - 1, 1))
-            repeated_move = rng.choice(moves[:index])
-            moves[index:index] = [replace(repeated_move, is_downgrade=True), repeated_move]
+            insert_at = rng.randint(1, max(len(moves) - 1, 1))
+            repeated_move = rng.choice(moves[:insert_at])
+            moves[insert_at:insert_at] = [replace(repeated_move, is_downgrade=True), repeated_move]
         for move in moves:
             pause = rng.randint(1, _MAX_PAUSE_SECONDS) if rng.random() < _PAUSE_CHANCE else 0
             yield replace(move, tests_mixed_versions=rng.random() < _MIXED_VERSION_TEST_CHANCE, pause_seconds=pause)
@@ -104,8 +102,9 @@ class SwarmSize:
                 version_index_by_role[role] += -1 if move.is_downgrade else 1
             # The unpacking raises ValueError if the nodes would reach different versions.
             (target_index,) = {version_index_by_role[each] for each in move.roles}
-            has_unknown_or_repeated_role = len({*move.roles} & {*self.roles}) < len(move.roles)
-            if has_unknown_or_repeated_role or not 0 <= target_index <= self.upgrade_count:
+            has_unknown_role = not set(move.roles) <= set(self.roles)
+            has_repeated_role = len(set(move.roles)) < len(move.roles)
+            if has_unknown_role or has_repeated_role or not 0 <= target_index <= self.upgrade_count:
                 raise ValueError(move)
             yield move, target_index
 
@@ -158,10 +157,10 @@ def format_moves(moves: Sequence[Move]) -> str:
 def _smaller_plans(moves: Moves) -> Iterator[Moves]:
     """Yield smaller plans, the smallest first, because each attempt boots a lab."""
     without_tests_and_pauses = tuple(Move(each.roles, each.is_downgrade) for each in moves)
-    yield from (without_tests_and_pauses[:length] for length in range(1, len(moves) + 1))
+    yield from (without_tests_and_pauses[:prefix_length] for prefix_length in range(1, len(moves) + 1))
     # Drop two adjacent moves, such as a downgrade and the upgrade that undoes it, and then single moves.
-    for length in (2, 1):
-        yield from ((*moves[:index], *moves[index + length :]) for index in reversed(range(len(moves))))
+    for drop_count in (2, 1):
+        yield from ((*moves[:index], *moves[index + drop_count :]) for index in reversed(range(len(moves))))
     for index, move in enumerate(moves):
         for smaller in (replace(move, tests_mixed_versions=False), replace(move, pause_seconds=0)):
             yield (*moves[:index], smaller, *moves[index + 1 :])

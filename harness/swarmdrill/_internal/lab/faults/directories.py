@@ -122,7 +122,6 @@ def delete_task_db(machine: Machine) -> None:
 
 
 def delete_all_but_state(machine: Machine) -> None:
-    """Delete everything in Docker's data root except the state directory, images and volumes."""
     exclusions = " ".join(f"! -name {name}" for name in (STATE_DIR_NAME, "image", "overlay2", "volumes"))
     why = message("delete everything except the swarm state, images and volumes")
     machine.run(f"find {machine.data_root()} -mindepth 1 -maxdepth 1 {exclusions} -exec rm -r {{}} +", why=why)

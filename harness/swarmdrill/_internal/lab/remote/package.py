@@ -41,7 +41,6 @@ def digest() -> str:
 
 
 def pinned_constraints() -> str:
-    """Return the installed packages and their versions as a pip constraints file."""
     installed = {each.name.lower(): each.version for each in metadata.distributions() if each.name}
     return "".join(f"{name}=={version}\n" for name, version in sorted(installed.items()) if name != DISTRIBUTION_NAME)
 

@@ -42,13 +42,13 @@ class RecoveryPhase(StrEnum):
     """The phases from the first engine stop until the service answers again, in order."""
 
     STOP = message("stop")
-    COPY = message("copy")
+    COPY = message("copy")  # from an engine's stop to its start, while a backup or restore copies its state
     START = message("start")
     ELECT = message("elect")
     READY = message("nodes ready")
     RUN = message("tasks run")
-    FOUND = message("discovery whole")
-    SERVED = message("served")
+    FOUND = message("discovery whole")  # service discovery: every machine resolves every task
+    SERVED = message("served")  # every machine reaches every task
 
 
 _STOP, _COPY, _START = (as_message(each) for each in (RecoveryPhase.STOP, RecoveryPhase.COPY, RecoveryPhase.START))
@@ -84,20 +84,19 @@ def _without_duplicates(*machines: Machine) -> tuple[Machine, ...]:
 
 
 class RestartTimer:
-    """Records when a cluster's engines stop and start after `log_mark`. All times are Unix times.
-
-    The "copy" span is the time between an engine's stop and its start, when a backup or restore copies its state.
-    """
+    """Records when a cluster's engines stop and start after `log_mark`. All times are Unix times."""
 
     def __init__(self, cluster: Cluster) -> None:
         self.log_mark = cluster.mark_logs()
         self._cluster = cluster
-        # The start and end time of each machine's latest stop and start command. A command's `why` tells them apart.
-        self._commands: dict[Message, dict[str, tuple[float, float]]] = {STOP_REASON: {}, START_REASON: {}}
+        # When each machine's latest stop command and start command began and ended, by machine name.
+        self._stop_commands: dict[str, tuple[float, float]] = {}
+        self._start_commands: dict[str, tuple[float, float]] = {}
 
     def on_event(self, event: Event) -> None:
-        if isinstance(event, CommandFinished) and event.why in self._commands:
-            self._commands[event.why][event.machine] = (event.at - event.duration, event.at)
+        if isinstance(event, CommandFinished) and event.why in (STOP_REASON, START_REASON):
+            commands = self._stop_commands if event.why == STOP_REASON else self._start_commands
+            commands[event.machine] = (event.at - event.duration, event.at)
 
     def spans(self, started_at: float, now: float) -> list[Span]:
         """Return the stop, copy and start spans of each started machine, followed by those of the whole swarm.
@@ -126,24 +125,25 @@ class RestartTimer:
         return max((self._find_event_time(each, ElectionKind.ELECTED, now) or now for each in managers), default=now)
 
     def _started_machines(self, machines: Sequence[Machine]) -> list[Machine]:
-        return [machine for machine in machines if machine.name in self._commands[START_REASON]]
+        return [machine for machine in machines if machine.name in self._start_commands]
 
     def _spans_of(self, machine: Machine, now: float) -> Iterator[Span]:
         name = machine.name
-        start_began, start_ended = self._commands[START_REASON][name]
-        if name in self._commands[STOP_REASON]:
-            stop_began, stop_ended = self._commands[STOP_REASON][name]
+        start_began, start_ended = self._start_commands[name]
+        if name in self._stop_commands:
+            stop_began, stop_ended = self._stop_commands[name]
             yield Span(_STOP, stop_began, stop_ended, name)
             yield Span(_COPY, stop_ended, start_began, name)
-        yield Span(_START, start_began, self._find_event_time(machine, ElectionKind.START, now) or start_ended, name)
+        raft_started_at = self._find_event_time(machine, ElectionKind.START, now)
+        yield Span(_START, start_began, raft_started_at or start_ended, name)
 
     def _find_event_time(self, machine: Machine, kind: ElectionKind, now: float) -> float | None:
         """Return the time of the engine's last event of this kind, or None if there is none or its clock was moved."""
-        if InjectedFault.CLOCK in machine.taken:
+        if InjectedFault.CLOCK in machine.taken:  # `taken` has the faults that were injected on purpose
             return None
         events = events_since_last_start(parse_raft_events(self.log_mark.read_since(machine)))
         times = [event.time for event in events if event.kind == kind]
-        start_began, _ = self._commands[START_REASON][machine.name]
+        start_began, _ = self._start_commands[machine.name]
         # Clamp the time, because a virtual machine's clock can differ a little from this host's.
         return min(max(times[-1], start_began), now) if times else None
 
@@ -152,9 +152,7 @@ class Recovery:
     """Times the phases of one recovery. It is a trace subscriber for engine stops and starts, and polls the rest.
 
     A manager counts as started when its log shows Raft starting: systemctl returns only once there is a leader.
-    `cleaned_machines` are the machines that needed the workaround for libnetwork#1765, and `restarted_after_unlock`
-    those that needed it for moby#34864, which is checked only if `managers_unlocked`. With auto-lock on, `unlock_again`
-    unlocks the machines that the workaround restarted.
+    Pass `managers_unlocked` if the restart unlocked auto-locked managers: only then is moby#34864 looked for.
     """
 
     def __init__(
@@ -162,11 +160,11 @@ class Recovery:
     ) -> None:
         self.action = action  # the cause of the restart, such as "the restore"
         self.managers_unlocked = managers_unlocked
-        self.unlock_again: UnlockCallback | None = None
+        self.unlock_again: UnlockCallback | None = None  # with auto-lock, unlocks what the workaround restarted
         self.unfinished_phase: UnfinishedPhase | None = None
         self.initial_problems = NO_MESSAGE  # the tasks that each machine could not resolve at the first attempt
-        self.cleaned_machines: tuple[Machine, ...] = ()
-        self.restarted_after_unlock: tuple[Machine, ...] = ()
+        self.cleaned_machines: tuple[Machine, ...] = ()  # those that needed the workaround for libnetwork#1765
+        self.restarted_after_unlock: tuple[Machine, ...] = ()  # those that needed it for moby#34864
         self.spans: list[Span] = []  # a span without a machine applies to the whole swarm
         self._gossip_time_text = message("an unknown time")
         self._cluster, self._service = cluster, service
@@ -179,11 +177,10 @@ class Recovery:
     @property
     def seconds(self) -> float:
         """The recovery time: from the first stop until the last phase that was reached."""
-        return self._ended_at - self._started_at
+        return self._last_phase_ended_at - self._started_at
 
     @property
     def is_served(self) -> bool:
-        """Whether every machine eventually resolved and reached every task."""
         return self._has_finished(RecoveryPhase.SERVED)
 
     @property
@@ -259,7 +256,7 @@ class Recovery:
             RecoveryPhase.ELECT: self._cluster.leader,  # waits until there is one
             RecoveryPhase.READY: self._cluster.wait_ready,
             RecoveryPhase.RUN: self._wait_running,
-            RecoveryPhase.FOUND: partial(self._service.wait_dns_exact, self._cluster),  # service discovery
+            RecoveryPhase.FOUND: partial(self._service.wait_dns_exact, self._cluster),
             RecoveryPhase.SERVED: partial(self._service.wait_reachable, self._cluster),
         }
         try:
@@ -288,7 +285,7 @@ class Recovery:
             result = wait()
         except ConditionNotMet as problem:
             # Round down to 10 s, because this is a lower bound and not a measurement.
-            seconds = int(time.time() - self._ended_at) // 10 * 10
+            seconds = int(time.time() - self._last_phase_ended_at) // 10 * 10
             errors = read_probe_task_errors(self._cluster, self._service) if phase is RecoveryPhase.RUN else {}
             self.unfinished_phase = UnfinishedPhase(phase, seconds, message_from_error(problem), errors)
             trace.observe(message("unfinished recovery phase"), self.unfinished_phase.describe())
@@ -305,19 +302,23 @@ class Recovery:
         for _ in range(UNLOCK_ATTEMPTS if self.unlock_again else 1):
             with suppress(ConditionNotMet):
                 return service.wait_running(cluster, STUCK_SECONDS, give_up=StaleInterfaceWatch(cluster, service))
-            stale = machines_stuck_with(cluster, service, stuck_networks.STALE_INTERFACE_ERROR)  # libnetwork#1765
-            inactive_error = stuck_networks.SWARM_INACTIVE_ERROR  # moby#34864
-            inactive = machines_stuck_with(cluster, service, inactive_error) if self.managers_unlocked else ()
-            stuck = _without_duplicates(*stale, *inactive)
+            stuck = self._record_stuck_machines()
             if not stuck:  # neither bug is the cause, so the workaround cannot help
                 break
-            self.cleaned_machines = _without_duplicates(*self.cleaned_machines, *stale)
-            self.restarted_after_unlock = _without_duplicates(*self.restarted_after_unlock, *inactive)
             stuck_networks.remove_stale_interfaces(cluster, stuck)  # the workaround
             if self.unlock_again:
                 self.unlock_again(stuck)
             cluster.wait_ready()
         return service.wait_running(cluster)  # a last wait, whose timeout is not suppressed
+
+    def _record_stuck_machines(self) -> tuple[Machine, ...]:
+        """Record and return the machines that need the workaround now, for either bug."""
+        find_stuck_with = partial(machines_stuck_with, self._cluster, self._service)
+        with_stale_interface = find_stuck_with(stuck_networks.STALE_INTERFACE_ERROR)
+        with_inactive_swarm = find_stuck_with(stuck_networks.SWARM_INACTIVE_ERROR) if self.managers_unlocked else ()
+        self.cleaned_machines = _without_duplicates(*self.cleaned_machines, *with_stale_interface)
+        self.restarted_after_unlock = _without_duplicates(*self.restarted_after_unlock, *with_inactive_swarm)
+        return _without_duplicates(*with_stale_interface, *with_inactive_swarm)
 
     def _record_gossip_joins(self) -> None:
         """Record when nodes joined the gossip cluster, which explains the delay of service discovery.
@@ -333,7 +334,7 @@ class Recovery:
             self._gossip_time_text = message("{seconds:.1f} s", seconds=joins[-1].time - self._started_at)
 
     @property
-    def _ended_at(self) -> float:
+    def _last_phase_ended_at(self) -> float:
         return max((span.ended for span in self.spans if not span.machine), default=self._started_at)
 
     def _record_phase(self, phase: RecoveryPhase, success: ProbeSuccess | None) -> None:
@@ -341,7 +342,7 @@ class Recovery:
 
         The election's end comes from the logs instead, because it can precede the end of the backup or restore itself.
         """
-        began = self._ended_at
+        began = self._last_phase_ended_at
         what = as_message(phase)
         if success:
             self.spans += [Span(what, began, max(ended, began), name) for name, ended in success.passing_since.items()]

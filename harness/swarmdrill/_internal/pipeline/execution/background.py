@@ -83,25 +83,28 @@ def search_output(machine: Machine, name: str, pattern: str) -> str:
 
 def _wait_for_step(machine: Machine, unit: str, name: str, timeout: float) -> tuple[int, Message]:
     """Start a step and wait for it, reconnecting if needed. Raises CommandTimeout or ConditionNotMet on a timeout."""
-    start_and_report = f"systemctl start {unit} 2>/dev/null; {_state_command(unit, name)}"  # blocks until it ends
+    start_and_report = f"systemctl start {unit} 2>/dev/null; {_state_words_command(unit, name)}"  # blocks until it ends
     connection_error = None
     try:
         state_words = machine.shell.run_untraced(start_and_report, timeout=timeout).split()
         has_exit_status = bool(state_words) and state_words[-1].isdigit()
         if has_exit_status and _STOPPING not in state_words:  # the usual case: it ended and began no reboot
-            return _parse_result(state_words)
+            return _status_and_interruption(state_words)
     except MachineUnreachable as error:
         connection_error = error
     what = message("the step finishes in the background")
     poll = partial(_poll_step_end, machine, unit, name)
-    final_words = wait_until(what, poll, timeout=timeout, clock=machine.shell.clock)
-    if "uploaded" in final_words and "started" not in final_words:  # the script is there, but never ran
+    final_state_words = wait_until(what, poll, timeout=timeout, clock=machine.shell.clock)
+    if "uploaded" in final_state_words and "started" not in final_state_words:  # the script is there, but never ran
         raise connection_error or LabBroken(message("systemd did not start {unit}", unit=unit))
-    return _parse_result(final_words)
+    return _status_and_interruption(final_state_words)
 
 
-def _state_command(unit: str, name: str) -> str:
-    """Return a command that prints the system's and the unit's states, `uploaded`, `started` and the exit status."""
+def _state_words_command(unit: str, name: str) -> str:
+    """Return a command that prints a step's "state words", such as `running inactive uploaded started 0`.
+
+    They are the system's state, the unit's state, and then a word for each of the step's files that exists.
+    """
     path = f"{_MEMORY_DIR}/{name}"
     return (
         f"systemctl is-system-running; systemctl show {unit} --property=ActiveState --value; "
@@ -111,9 +114,9 @@ def _state_command(unit: str, name: str) -> str:
 
 
 def _poll_step_end(machine: Machine, unit: str, name: str) -> Answer[list[str]]:
-    """Return Done, with the words that `_state_command` printed, once the step and any reboot have ended."""
+    """Return Done with the state words once the step and any reboot have ended."""
     try:
-        state_words = machine.shell.run_untraced(_state_command(unit, name)).split()
+        state_words = machine.shell.run_untraced(_state_words_command(unit, name)).split()
     except MachineUnreachable as error:
         # Ctrl-C removes the lab's directory. This thread must then stop, not poll for the rest of the step's timeout.
         if not machine.remote.ssh_config.parent.exists():
@@ -124,8 +127,7 @@ def _poll_step_end(machine: Machine, unit: str, name: str) -> Answer[list[str]]:
     return Done(state_words) if has_ended and not is_rebooting else NotYet(message("it is still running"))
 
 
-def _parse_result(state_words: Sequence[str]) -> tuple[int, Message]:
-    """Return the exit status and any interruption, given the words that `_state_command` printed."""
+def _status_and_interruption(state_words: Sequence[str]) -> tuple[int, Message]:
     if state_words[-1].isdigit():
         return int(state_words[-1]), NO_MESSAGE
     if "uploaded" in state_words:  # the script is in memory, so a reboot would have removed it

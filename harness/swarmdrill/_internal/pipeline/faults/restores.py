@@ -8,7 +8,7 @@ of the `accepted` generations. `ANY_BACKUP_GENERATIONS` accepts all three, and `
 import time
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import ConditionNotMet
@@ -53,7 +53,7 @@ from swarmdrill._internal.pipeline.settle_wait import wait_until_settled
 
 _SWARM_CHECKS = (*RUNNING_CHECKS, check_registry, checks.check_secrets, checks.check_identities)
 _CONTENT_CHECKS = tuple(map(checks.check_id, (checks.check_objects, check_data)))
-# In order of preference: the disaster that leaves the most to restore comes first. None stands for a custom disaster.
+# Each group begins with the disaster that leaves the most to restore. None stands for a custom disaster.
 _DATA_LOSSES = (Disaster.VOLUMES_LOST, Disaster.WORKER_LOST, None)
 _STATE_LOSSES = (
     *(Disaster.STACK_REMOVED, Disaster.ALL_MANAGERS_LOST, Disaster.SWARM_LEFT),
@@ -61,19 +61,25 @@ _STATE_LOSSES = (
 )
 _MINOR_LOSSES = (Disaster.REGISTRY_LOST, Disaster.BAD_UPDATE, Disaster.QUORUM_LOST, Disaster.ONE_MANAGER_LOST)
 _Generations = Mapping[Generation, SwarmContents]  # a `restore_point` has the swarm's objects, and `data` its data
-_Expectations = Mapping[Generation, tuple[Baseline, DataTracker]]
+
+
+@dataclass(frozen=True)
+class _Expectation:
+    baseline: Baseline  # what the checks expect of a swarm that was restored to one generation
+    tracker: DataTracker  # compares the restored data with that generation's
+
+
+_Expectations = Mapping[Generation, _Expectation]
 
 
 def choose_disaster(request: DrillRequest) -> DisasterName:
-    """Choose which of the requested disasters precedes each restore. Prefer the loss of everything. Next, prefer the
-    loss of data if drill.yaml lists any, or else the loss of the swarm's state.
-    """
+    """Choose the requested disaster that leaves the most to restore. It precedes each restore."""
     drill = request.drill.drill
     has_data = drill.data.volumes or drill.data.binds or drill.data.queries
     partial_losses = (*_DATA_LOSSES, *_STATE_LOSSES) if has_data else (*_STATE_LOSSES, *_DATA_LOSSES)
-    order = (Disaster.EVERYTHING_LOST, *partial_losses, *_MINOR_LOSSES)
+    most_severe_first = (Disaster.EVERYTHING_LOST, *partial_losses, *_MINOR_LOSSES)
     disasters = request.disasters or drill.disaster_names
-    return min(disasters, key=lambda each: order.index(each if isinstance(each, Disaster) else None))
+    return min(disasters, key=lambda each: most_severe_first.index(each if isinstance(each, Disaster) else None))
 
 
 class RestoreRunner:
@@ -104,7 +110,7 @@ class RestoreRunner:
         self._destinations.put_back(files)
         damaged_tracker = self._cause_disaster(generations["live"])
         with trace.phase("copy the backup back to the nodes"):
-            # Pass the saved files as the journal's last backup. Its times are not used.
+            # The machines get the journal's last backup, so make one from the saved files. Its times are not used.
             live_state = generations["live"].restore_point.state
             backup = TakenBackup(live_state, started_at=0, ended_at=0, machine_backups=files.keep)
             restore_context = replace(context, journal=Journal(backups=[backup]), data_tracker=damaged_tracker)
@@ -115,7 +121,7 @@ class RestoreRunner:
         expected = self._build_expectations(generations, damaged_tracker)
         first_step_index = len(context.step_runner.runs)
         started_at = time.time()
-        steps = self._run_steps()
+        steps = self._run_restore_steps()
         self._operator.restart_stopped_services(stopped_services)  # those that Swarm may not restart by itself
         restore = self._observe_restored_swarm(steps, started_at, expected, accepted)
         return self._add_lab_failures(restore, accepted, first_step_index)
@@ -126,7 +132,7 @@ class RestoreRunner:
         first_step_index = len(self._context.step_runner.runs)
         started_at = time.time()
         with watching(self._deployment, self._destinations) as activity:
-            steps = self._run_steps()
+            steps = self._run_restore_steps()
         # A failed restore must change nothing.
         accepted = LIVE_GENERATION_ONLY if steps.failures else ANY_BACKUP_GENERATIONS
         restore = self._observe_restored_swarm(steps, started_at, expected, accepted)
@@ -143,15 +149,16 @@ class RestoreRunner:
             else:
                 expected = self._build_expectations(generations, generations["live"].data)
                 started_at = time.time()
-                restore = self._observe_restored_swarm(self._run_steps(), started_at, expected, ANY_BACKUP_GENERATIONS)
+                steps = self._run_restore_steps()
+                restore = self._observe_restored_swarm(steps, started_at, expected, ANY_BACKUP_GENERATIONS)
         # Ignore failed steps: only the state of the swarm matters for the next test.
         return not assess_restore(replace(restore, steps=StepResults()), ANY_BACKUP_GENERATIONS).problems
 
     def _cause_disaster(self, live: SwarmContents) -> DataTracker:
         """Cause the disaster, and return a tracker that knows which data it destroyed."""
         context = self._context
-        damaged_tracker = live.data.fork()
-        earlier_renames = context.roles.predecessors
+        damaged_tracker = live.data.fork()  # an independent copy
+        earlier_renames = context.roles.predecessors  # each replacement machine's former name and address
         if current_leader(context.cluster):  # replacing machines needs no leader
             context.refresh_roles()
         registry = servers.registry_of(context.drill, context.roles.client)
@@ -165,7 +172,7 @@ class RestoreRunner:
     def _build_expectations(self, generations: _Generations, damaged_tracker: DataTracker) -> _Expectations:
         """Return each generation's baseline and data tracker. Generations with the same restore point share both."""
         context = self._context
-        by_point_id: dict[int, tuple[Baseline, DataTracker]] = {}
+        by_point_id: dict[int, _Expectation] = {}
         for contents in generations.values():
             point = contents.restore_point
             if id(point) not in by_point_id:
@@ -173,13 +180,13 @@ class RestoreRunner:
                 same_ids = context.requires_same_ids
                 baseline = build_restore_baseline(point, self._deployment.baseline, context.roles, same_ids=same_ids)
                 baseline = replace(baseline, data=tracker.before_restore(context.roles))
-                by_point_id[id(point)] = (baseline, tracker)
+                by_point_id[id(point)] = _Expectation(baseline, tracker)
         return {name: by_point_id[id(contents.restore_point)] for name, contents in generations.items()}
 
     def _create_observer_without_data(self, since: float) -> Observer:
         return replace(create_quick_observer(self._deployment, since), read_data=lambda _: DataState())
 
-    def _run_steps(self) -> StepResults:
+    def _run_restore_steps(self) -> StepResults:
         with trace.phase("restore"):
             return summarize_steps(self._context.procedure.restore(self._context.roles))
 
@@ -187,8 +194,7 @@ class RestoreRunner:
         self, steps: StepResults, started_at: float, expected: _Expectations, accepted: Collection[Generation]
     ) -> RestoreObservation:
         stable_seconds = max(self._context.drill.judge.stable_for or 0, STABLE_SECONDS)
-        live_baseline, _tracker = expected["live"]
-        baseline = replace(live_baseline, stable_seconds=stable_seconds)
+        baseline = replace(expected["live"].baseline, stable_seconds=stable_seconds)
         observer = self._create_observer_without_data(started_at)
         with trace.phase("check the restored swarm"):
             # A failed step has decided the result. The swarm is then observed only for the evidence.
@@ -212,11 +218,11 @@ class RestoreRunner:
             observation = next(unused_observations, None) or observer.add_details(observer.observe_basics())
             contents.clear()
             for name in names_accepted_first:
-                baseline, tracker = expected[name]
-                with_data = replace(observation, data=tracker.create_reader(cluster)(observation))
-                contents[name] = Checkpoint(message("restore"), baseline, with_data, _CONTENT_CHECKS)
+                read_data = expected[name].tracker.create_reader(cluster)
+                with_data = replace(observation, data=read_data(observation))
+                contents[name] = Checkpoint(message("restore"), expected[name].baseline, with_data, _CONTENT_CHECKS)
                 problems = assess_contents(contents, accepted).problems
-                if not problems:  # every part of the swarm matches an accepted generation
+                if not problems:  # the objects and each volume match some accepted generation checked so far
                     return Done(None)
             return NotYet(join_messages(problems))
 

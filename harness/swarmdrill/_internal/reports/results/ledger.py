@@ -79,7 +79,6 @@ class LedgerEntry:
         return sum(record.status == status for record in self.stored.scenarios)  # such as "passed" or "broken"
 
     def count_other_procedures(self, procedure: str) -> Counter[str]:
-        """Count the records that tested a procedure other than `procedure`, by procedure name."""
         procedures = (record.procedure for record in self.stored.scenarios)
         return Counter(each for each in procedures if each not in ("", procedure))
 
@@ -103,17 +102,18 @@ def current_records(entries: Iterable[LedgerEntry]) -> list[ScenarioRecord]:
 
 def newest_digests(stored: Iterable[StoredRun]) -> dict[str, str]:
     """Return each scenario's source digest in its newest run. For users' own scenarios, this counts as current."""
-    oldest_first = sorted(stored, key=lambda each: each.run.started)
-    records = (record for each in oldest_first for record in each.scenarios)
-    return {scenario_id_of(record.name): record.source for record in records if record.source}
+    return {scenario: record.source for scenario, record in _newest_records_with_digest(stored).items()}
 
 
 def newest_revisions(stored: Iterable[StoredRun]) -> dict[str, int]:
     """Return each scenario's revision in its newest run, omitting scenarios that had none in that run."""
+    newest_records = _newest_records_with_digest(stored)
+    return {scenario: record.revision for scenario, record in newest_records.items() if record.revision}
+
+
+def _newest_records_with_digest(stored: Iterable[StoredRun]) -> dict[str, ScenarioRecord]:
     oldest_first = sorted(stored, key=lambda each: each.run.started)
-    records = (record for each in oldest_first for record in each.scenarios)
-    newest = {scenario_id_of(record.name): record.revision for record in records if record.source}
-    return {scenario: revision for scenario, revision in newest.items() if revision}
+    return {scenario_id_of(record.name): record for each in oldest_first for record in each.scenarios if record.source}
 
 
 def read_commit_digests(directory: Path) -> dict[str, dict[str, str]]:

@@ -56,7 +56,6 @@ class Page:
     question_number: int = 0
 
     def render_lines(self, width: int) -> Iterator[str]:
-        """Yield the page's lines for a terminal of `width` columns."""
         text_width = max(width - len(INDENT), 20)
         if self.heading:
             first, *rest = wrap_to_width(self._labelled_heading(), text_width)
