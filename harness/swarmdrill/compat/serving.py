@@ -20,8 +20,7 @@ from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
 from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill
 from swarmdrill._internal.pipeline.request.image_archives import require_loadable
 
-# A service with a restart delay this long is a scheduled job, which need not have a running task.
-TIMETABLE_SECONDS = 60
+TIMETABLE_SECONDS = 60  # a restart delay this long marks a scheduled job, which need not have a running task
 
 
 def all_run(cluster: Cluster) -> Answer[RunningContainers]:
@@ -60,7 +59,6 @@ def _read_running_and_idle(cluster: Cluster) -> Answer[tuple[RunningContainers, 
 
 
 def _long_running_services(cluster: Cluster) -> list[str]:
-    """Return the services that should always have a task."""
     why = message("list the services")
     names = []
     with trace.hiding_command_output():
@@ -68,7 +66,8 @@ def _long_running_services(cluster: Cluster) -> list[str]:
     for each in services:
         spec = each["Spec"]
         policy = spec["TaskTemplate"].get("RestartPolicy") or {}
-        always_restarts = policy.get("Condition", "any") == "any" and policy.get("Delay", 0) < TIMETABLE_SECONDS * 10**9
+        is_scheduled_job = policy.get("Delay", 0) >= TIMETABLE_SECONDS * 10**9  # in nanoseconds
+        always_restarts = policy.get("Condition", "any") == "any" and not is_scheduled_job
         wants_tasks = "Global" in spec["Mode"] or spec["Mode"].get("Replicated", {}).get("Replicas", 0)
         if wants_tasks and always_restarts:
             names.append(spec["Name"])

@@ -1,4 +1,10 @@
-"""Classifying a restored state directory (faithful, stale, swapped...) by its manifest, the list of its files."""
+"""Classifying a restored state directory (faithful, stale, swapped...) by its manifest, the list of its files.
+
+A restored directory is faithful if it equals its backup, and swapped if it has another manager's certificate. It is
+nested if the backup was copied into the old directory instead of replacing it, and incomplete if files are missing or
+cut off. It is stale if it has content that is not from the backup, and corrupt if the backup itself has changed.
+`backup_now` is the backup as it is at the restore; it differs from the one in `BACKUPS` only if it has changed since.
+"""
 
 import hashlib
 from dataclasses import replace

@@ -46,4 +46,5 @@ def test_clone_path_has_a_space_and_a_non_ascii_letter(account: Account) -> None
 
 def test_machine_joins_the_network_under_its_name() -> None:
     command = machine.start_command("image:1", network="1a2b", name="alpha")
-    assert command[-8:-3] == ["--network", "1a2b", "--network-alias", "alpha", "image:1"]
+    docker_arguments = command[:-3]  # without the container's command, `sh -c BOOT`
+    assert docker_arguments[-5:] == ["--network", "1a2b", "--network-alias", "alpha", "image:1"]

@@ -1,5 +1,6 @@
 """Comparing each manager's Raft log with the leader's: it matches (alike), is behind for good (frozen), or diverged.
 
+A comparison first creates a config, to see which logs receive the new entry. Its `fate` is its overall result.
 A leader that commits nothing is stuck. On a fake log, `entries(term, indexes, size)` appends entries, and
 `as_command_result()` returns the output of the command that reads the log from a machine.
 """
@@ -34,14 +35,14 @@ def logs() -> Logs:
 def cluster(logs: Logs, monkeypatch: pytest.MonkeyPatch) -> Cluster:
     """A cluster in which creating a config appends an entry to every log that is up to date."""
 
-    def write(engine: FakeEngine, name: str, _: str) -> None:
+    def append_to_current_logs(engine: FakeEngine, name: str, _: str) -> None:
         assert engine.name == "manager1"
         for log in logs.values():
             last_index = log.read().last_index
             if last_index >= LAST_INDEX:
                 log.entry(index=last_index + 1, term=2, size=len(name))
 
-    monkeypatch.setattr(objects, "create_config", write)
+    monkeypatch.setattr(objects, "create_config", append_to_current_logs)
     return cluster_with_logs(logs)
 
 
@@ -200,9 +201,8 @@ def test_damaged_log_is_read_again_before_the_lab_is_blamed() -> None:
     intact = LogBuilder().entries(1, [1, 2])
     with_gap = LogBuilder().entries(1, [1, 5])
     reads = [with_gap, intact]
-    assert (
-        raft_logs.read_raft_log(fake.machine("manager1", run=lambda _: reads.pop(0).as_command_result())).last_index
-        == 2
-    )
+    manager = fake.machine("manager1", run=lambda _: reads.pop(0).as_command_result())
+    assert raft_logs.read_raft_log(manager).last_index == 2
+    # If the damage is still there at the next read, the lab is broken.
     with pytest.raises(LabBroken, match=r"manager1.s log cannot be read: .*entry 5 follows entry 1"):
         raft_logs.read_raft_log(fake.machine("manager1", run=lambda _: with_gap.as_command_result()))

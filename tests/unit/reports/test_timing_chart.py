@@ -44,6 +44,7 @@ def test_chart_has_a_lane_for_each_machine() -> None:
 
 def test_bar_width_is_proportional_to_duration() -> None:
     pixels_per_second = 10
+    # On the swarm's lane, STOP takes 2 s and ELECT the next 38 s. Bars begin to the right of the labels.
     swarm_lane, *_ = timing_chart.layout_lanes(RECOVERY, pixels_per_second)
     bars = swarm_lane.bars
     assert [(bar.left, bar.width) for bar in bars] == [
@@ -60,4 +61,5 @@ def test_event_without_timings_is_rendered(draw: object) -> None:
 
 @pytest.mark.parametrize(("seconds", "step"), [(0.5, 1), (11, 2), (40, 5), (61, 10), (190, 20), (3600, 500)])
 def test_tick_interval_scales_with_duration(seconds: float, step: int) -> None:
+    """The interval is the smallest of 1, 2, 5, 10, 20... seconds that gives at most `MAX_TICKS` ticks."""
     assert timing_chart.tick_interval_seconds(seconds) == step

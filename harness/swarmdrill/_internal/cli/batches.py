@@ -108,9 +108,8 @@ def plan_shards(jobs: Sequence[batch.BatchJob], settings: Settings) -> batch.Bat
     record = batch.plan_batch(jobs, settings.shard or Shard(1, of=1), version, required_jobs)
     shard = record.shard
     count = shard.shard_count
-    heading = message(
-        "shard {number}/{of}; partition {partition}", number=shard.number, of=count, partition=shard.partition
-    )
+    partition = shard.partition
+    heading = message("shard {number}/{of}; partition {partition}", number=shard.number, of=count, partition=partition)
     shard_lines = (f"  {number}/{count}: {', '.join(names)}" for number, names in enumerate(shard.planned, start=1))
     print(localized(heading), *shard_lines, *map(localized, record.unmet_requirements), sep="\n", flush=True)
     return record

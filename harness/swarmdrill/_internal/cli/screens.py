@@ -55,6 +55,5 @@ def serve(port: int, argv: Sequence[str]) -> ExitStatus:
 
 def _require_module(module: str) -> None:
     if find_spec(module) is None:
-        raise UsageProblem(
-            message("the full-screen view needs {module}; run `pip install textual textual-serve`", module=module)
-        )
+        text = message("the full-screen view needs {module}; run `pip install textual textual-serve`", module=module)
+        raise UsageProblem(text)

@@ -84,10 +84,10 @@ def compare_store(store: Store, baseline: Baseline, now: Observation) -> Iterato
 def copies_in_use(store: Store, baseline: Baseline, now: Observation) -> Iterator[tuple[NodeCopy, str, NodeCopy]]:
     """Yield (original copy, service that used it, copy that the service uses now) for each original of a store."""
     copies = [each for each in now.data.copies if each.store == store.name] if now.data else []
-    why = message("Its files could not be read on the node")
+    read_error = message("Its files could not be read on the node")
     if store.is_anonymous:
-        why = message("No running task mounts it")
-    unread_placeholder = NodeCopy(store.name, machine="", error=why)
+        read_error = message("No running task mounts it")
+    unread_placeholder = NodeCopy(store.name, machine="", error=read_error)
     for original in baseline.data.original_copies(store):
         # If a query proves that the data is back, files that the application has replaced since are not damage.
         if baseline.data.restore_has_begun and is_confirmed_by_query(store, original, baseline, now):
@@ -126,8 +126,8 @@ def files_in_use(store: Store, baseline: Baseline, now: Observation) -> list[Fil
 
 def is_volatile(group: FileGroup) -> bool:
     """Whether the application writes to these files, so that their content cannot be compared."""
-    is_updated = group.inherited and group.rewritten and group.content == "other"
-    return group.kind == "file" and group.content != "same" and (group.busy or is_updated)
+    is_updated_since_restore = group.inherited and group.rewritten and group.content == "other"
+    return group.kind == "file" and group.content != "same" and (group.busy or is_updated_since_restore)
 
 
 def damage_kind(group: FileGroup) -> Cause | None:
@@ -149,10 +149,10 @@ def _is_intact(copy: NodeCopy, original: NodeCopy, baseline: Baseline) -> bool:
     groups = copy.files.get(original.machine)
     if groups is None:
         return False
-    # Without a restore, only check that this is still the same copy: the running application may change any file.
     if not baseline.data.restore_has_begun:
-        if markers := [each for each in groups if each.kind == "marker"]:
-            return markers[0].content == "same"
+        # The running application may change any file, so only check that this is still the same copy.
+        if marker := next((each for each in groups if each.kind == "marker"), None):
+            return marker.content == "same"
         if copy.volume != original.volume:  # an anonymous volume was replaced
             return all(each.content == "same" for each in groups if each.kind == "file")
         if copy.machine == original.machine:

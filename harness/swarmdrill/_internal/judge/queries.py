@@ -27,18 +27,20 @@ def find_counterpart(key: str, results: Mapping[str, QueryResult], baseline: Bas
     too, because each now mounts the other's copy of the named volume.
     """
     old = baseline.data.queries[key]
-    if not old.query or old.slot == ANY_SLOT:  # not tied to one task, so there is only one result
+    if not old.query or old.slot == ANY_SLOT:  # ANY_SLOT: it reads over the network, so any one task will do
         return results.get(key)
     same_query = [each for each in results.values() if each.query == old.query and each.status is not None]
-    same_node = [each for each in same_query if baseline.old_name(each.machine) == old.machine]
+    on_same_node = [each for each in same_query if baseline.old_name(each.machine) == old.machine]
     if not old.slot:  # a global service
-        return next(iter(same_node), None)
-    same_slot = next((each for each in same_query if each.slot == old.slot), None)
+        return next(iter(on_same_node), None)
+    in_same_slot = next((each for each in same_query if each.slot == old.slot), None)
     nodes_with_copy = {each.machine for each in baseline.data.queries.values() if _reads_same_store(each, old)}
-    if same_slot and (same_slot in same_node or baseline.old_name(same_slot.machine) not in nodes_with_copy):
-        return same_slot  # its task stayed on its node, or moved to a node that had no copy of its own
-    # The slot's task is gone, or now mounts another node's copy. Prefer the task that took over the original node.
-    return next((each for each in same_node if _reads_same_store(each, old)), same_slot)
+    if in_same_slot:
+        mounts_other_copy = baseline.old_name(in_same_slot.machine) in nodes_with_copy - {old.machine}
+        if not mounts_other_copy:
+            return in_same_slot
+    # The slot's task is gone, or has moved to another copy. Prefer the task that took over the original node.
+    return next((each for each in on_same_node if _reads_same_store(each, old)), in_same_slot)
 
 
 def _reads_same_store(one: QueryResult, other: QueryResult) -> bool:
@@ -78,9 +80,9 @@ def _check_query(key: str, store: Store | None, baseline: Baseline, now: Observa
         yield NotChecked(name, old.problem)
         return
     result = find_counterpart(key, now.data.queries if now.data else {}, baseline)
-    # The result at the backup before the last reveals an outdated dump. No machine had been replaced by then.
+    # An outdated dump would give the result of the backup before the last, when no machine had been replaced yet.
     without_replacements = Baseline(now, data=baseline.data)
-    earlier_result = find_counterpart(key, baseline.data.earlier, without_replacements)
+    stale_result = find_counterpart(key, baseline.data.earlier, without_replacements)
 
     def failure(cause: Cause, text: Message, machine: str) -> Reason:
         return Reason(cause, text, machine, evidence=(text,), subject=subject, final_after=QUERY_SETTLE_SECONDS)
@@ -96,10 +98,10 @@ def _check_query(key: str, store: Store | None, baseline: Baseline, now: Observa
             yield NotChecked(message("The volume behind {query}", query=old.query), text)
         if old.trivial and store is None:
             yield NotChecked(name, message("It gives the same output without the backup. Query what data.seed writes."))
-        elif matches_baseline(old, earlier_result) and is_only_evidence:
+        elif matches_baseline(old, stale_result) and is_only_evidence:
             age = message("The age of the data behind {query}", query=name)
             yield NotChecked(age, message("An outdated dump would pass. Alter the query's output in data.change."))
-    elif earlier_result and earlier_result.digest and matches_baseline(earlier_result, result):
+    elif stale_result and stale_result.digest and matches_baseline(stale_result, result):
         text = message("{query} returns the data of an earlier backup", query=name)
         yield failure(Cause.DATA_STALE, text, result.machine)
     elif store and _is_left_behind(store, old, baseline) and baseline.old_name(result.machine) != old.machine:

@@ -212,8 +212,8 @@ def require_conclusive_result(observed: Message, problem: Exception | None = Non
     """
     if (judgement := _judgement.get(None)) is None:
         return
-    was_checked_once = isinstance(problem, ConditionNotMet) and problem.is_due_to_election
-    if was_checked_once and (leader := judgement.wait_for_leader()):
+    was_checked_in_election = isinstance(problem, ConditionNotMet) and problem.is_due_to_election
+    if was_checked_in_election and (leader := judgement.wait_for_leader()):
         reason = message(
             "inconclusive: the check ran only once, before {leader} was elected leader: {observed}",
             leader=leader,

@@ -17,8 +17,7 @@ from swarmdrill._internal.lab.swarm.machine import CAT_ENGINE_LOGS, FIND_DATA_RO
 # (before scaling) is too slow to judge, because its engine misses its own timeouts too.
 COMMAND_SECONDS = 10
 PEER_CONNECT_SECONDS = 3  # the time allowed for another machine to refuse a connection
-# The discard port (RFC 863). Nothing listens there, so a reachable machine refuses the connection at once.
-DISCARD_PORT = 9
+DISCARD_PORT = 9  # RFC 863. Nothing listens there, so a reachable machine refuses the connection at once.
 _AS_MACHINE_FAULT = {
     InjectedFault.ENGINE: MachineFault.ENGINE_DOWN,
     InjectedFault.DISK: MachineFault.DISK,
@@ -30,17 +29,21 @@ def _awk_contains_any(*texts: str) -> str:
     return " || ".join(f"index($0, {json.dumps(each)})" for each in texts)
 
 
+_IS_START = _awk_contains_any(engine_log.STARTUP_LINE)
+_IS_EXIT = _awk_contains_any(engine_log.SHUTDOWN_LINE, *engine_log.FATAL_MARKERS)
+_IS_EXHAUSTION = _awk_contains_any(*engine_log.EXHAUSTION_MARKERS)
+_IS_EXTERNAL_SIGNAL = _awk_contains_any(engine_log.EXTERNAL_SIGNAL_LINE)
+_IS_KILL_BY_DRILL = _awk_contains_any(engine_log.KILLED_BY_DRILL_LINE)
 # An awk program that counts unexpected engine restarts: after a silent exit, a foreign signal or resource exhaustion.
-# A start counts unless the previous run logged its own shutdown or fatal error (`logged_exit`), or the scenario killed
-# it (`deliberate`). Such a kill also resets the count.
+# A start counts unless the previous run logged its own shutdown or fatal error, or the drill killed it on purpose.
 COUNT_RESTARTS_AWK = f"""
-{_awk_contains_any(engine_log.STARTUP_LINE)} {{
+{_IS_START} {{
     if (started && !logged_exit && !deliberate) restarts++; started = 1; logged_exit = deliberate = 0
 }}
-({_awk_contains_any(engine_log.SHUTDOWN_LINE, *engine_log.FATAL_MARKERS)}) &&
-    !({_awk_contains_any(*engine_log.EXHAUSTION_MARKERS)}) {{ logged_exit = 1 }}
-{_awk_contains_any(engine_log.EXTERNAL_SIGNAL_LINE)} {{ logged_exit = 0 }}
-{_awk_contains_any(engine_log.KILLED_BY_DRILL_LINE)} {{ restarts = 0; deliberate = 1 }}
+({_IS_EXIT}) &&
+    !({_IS_EXHAUSTION}) {{ logged_exit = 1 }}
+{_IS_EXTERNAL_SIGNAL} {{ logged_exit = 0 }}
+{_IS_KILL_BY_DRILL} {{ restarts = 0; deliberate = 1 }}
 END {{ print restarts + 0 }}
 """
 
@@ -49,6 +52,7 @@ _CURL = f"curl -sS --max-time {COMMAND_SECONDS // 2} --unix-socket {SOCKET}"
 _IMAGE_LISTS = '"$root"/image/*/repositories.json /var/lib/containerd/io.containerd.metadata.v1.bolt/meta.db'
 # Prints one line each: the unit's state, the engine's reply to a ping, free megabytes, Unix time, whether the workload
 # image exists (`image` or `none`), the number of unexpected restarts, and the unreachable addresses among `$others`.
+# The `case` is on the HTTP status of the image query. If the engine gives none, `*)` searches its files instead.
 _HEALTH_SCRIPT = f"""
 state=$(systemctl show docker.service --property=LoadState,ActiveState --value | paste -sd' ')
 echo "$state"
@@ -82,7 +86,7 @@ def read_health(cluster: Cluster, deliberate_faults: Collection[MachineFault] = 
     powered_on = [each for each in cluster.machines if InjectedFault.POWER not in each.taken]
 
     def read(machine: Machine) -> MachineHealth:
-        injected = [_AS_MACHINE_FAULT[each] for each in machine.taken]
+        injected = [_AS_MACHINE_FAULT[each] for each in machine.taken]  # `taken` has the faults injected on purpose
         intended_faults = frozenset({*deliberate_faults, *injected})
         try:
             health = _read_machine_health(machine, [each.address for each in powered_on if each != machine])

@@ -11,8 +11,7 @@ from swarmdrill._internal.judge import checks
 from swarmdrill._internal.judge.data import check_data
 from swarmdrill._internal.judge.observation import Baseline, Observation
 
-# The name of each phase, and the checks that pass once it is over.
-_PHASES: Mapping[Message, Sequence[checks.Check]] = {
+_CHECKS_BY_PHASE: Mapping[Message, Sequence[checks.Check]] = {
     message("leader"): (checks.check_leader,),
     message("nodes ready"): (checks.check_engines, checks.check_nodes),
     message("services run"): (checks.check_services,),
@@ -38,11 +37,12 @@ class RecoveryTimes:
     def record(self, baseline: Baseline, observation: Observation) -> None:
         """Check each phase against `observation`, and note the time of those that have just finished."""
         self.problems = {}
-        self._discovery_seen_failing |= bool(observation.discovery)  # it holds the problem found, if any
-        required_stores = (store for store in baseline.data.stores if store.is_listed)  # those under `data:`
-        if any(baseline.data.destroyed_copies(store) for store in required_stores):
+        if observation.discovery:  # a description of a problem with service discovery
+            self._discovery_seen_failing = True
+        listed_stores = (store for store in baseline.data.stores if store.is_listed)  # drill.yaml's volumes and binds
+        if any(baseline.data.destroyed_copies(store) for store in listed_stores):
             self._record_data_restore(baseline, observation)
-        for name, phase_checks in _PHASES.items():
+        for name, phase_checks in _CHECKS_BY_PHASE.items():
             if checks.check_probes in phase_checks and observation.probes == {}:  # the drill has no probes
                 continue
             # Time discovery only if it was seen failing. It is tested late, so it may have recovered long before.

@@ -43,7 +43,7 @@ def wait_for_reactions(cluster: Cluster, baseline: Observation) -> None:
             return NotYet(join_messages(pending))
         quiet_times.append(time.monotonic())
         quiet_seconds = quiet_times[-1] - quiet_times[0]
-        if any(_services_missing_tasks(baseline, observation)) and quiet_seconds < _TASK_START_SECONDS:
+        if any(_services_with_fewer_tasks(baseline, observation)) and quiet_seconds < _TASK_START_SECONDS:
             return NotYet(message("the managers may not have noticed every lost task yet"))
         return Done(None)
 
@@ -57,8 +57,8 @@ def pending_reactions(baseline: Observation, observation: Observation) -> Iterat
     """Describe each reaction that Swarm has yet to complete: an election, marking a node down, or a task restart."""
     if not observation.leader:
         managers = [each for each in observation.hosts.values() if each.manager]
-        remaining = [each for each in managers if not each.is_outside_swarm]
-        if len(remaining) > len(managers) / 2:  # only a majority can elect a leader
+        surviving_managers = [each for each in managers if not each.is_outside_swarm]
+        if len(surviving_managers) > len(managers) / 2:  # only a majority can elect a leader
             yield message("no leader")
         return
     live_node_ids = {each.node_id for each in observation.hosts.values() if not each.is_outside_swarm}
@@ -67,7 +67,7 @@ def pending_reactions(baseline: Observation, observation: Observation) -> Iterat
             yield message("{machine} is still listed as ready", machine=member.hostname)
     if observation.services is None:  # they could not be read, and `unread` says why
         yield join_messages(observation.unread.values())
-    for name, service in _services_missing_tasks(baseline, observation):
+    for name, service in _services_with_fewer_tasks(baseline, observation):
         all_tasks_run = service.scheduled <= len(service.running)  # `scheduled`: those that the managers intend to run
         cannot_start = (
             any(error in service.error for error in _PERMANENT_ERRORS)
@@ -75,12 +75,12 @@ def pending_reactions(baseline: Observation, observation: Observation) -> Iterat
             or is_crash_looping(service)
         )
         # `stable_tasks` returns the tasks that have run for at least the given seconds.
-        has_new_task = len(stable_tasks(service, _TASK_START_SECONDS)) < len(stable_tasks(service, 0))
-        if has_new_task or not (all_tasks_run or cannot_start):
+        has_starting_task = len(stable_tasks(service, _TASK_START_SECONDS)) < len(stable_tasks(service, 0))
+        if has_starting_task or not (all_tasks_run or cannot_start):
             yield message("{service} is restarting", service=name)
 
 
-def _services_missing_tasks(baseline: Observation, observation: Observation) -> Iterator[tuple[str, Service]]:
+def _services_with_fewer_tasks(baseline: Observation, observation: Observation) -> Iterator[tuple[str, Service]]:
     """Yield the user's long-running services that have fewer started tasks than in the baseline."""
     for name, original in (baseline.services or {}).items():
         service = (observation.services or {}).get(name)

@@ -251,11 +251,14 @@ def test_backups_age_damage_and_certificate_expiry_are_checked(
 
 
 def test_a_downgrade_from_an_engine_newer_than_the_option_table_is_not_checked() -> None:
+    """The table of options by version ends before Docker 30, so a downgrade from 30 might lose an unlisted option."""
+
     def result(current: str, target: str) -> str:
         return results_by_id(SwarmFacts(**HEALTHY | {"nodes": [node("a", version=current)]}), target)["known"]
 
-    assert result("30.1.0", "29.1.3") == "unknown"
-    assert result("30.1.0", "30.2.0") == result("29.7.2", "29.1.3") == "passing"
+    assert result(current="30.1.0", target="29.1.3") == "unknown"
+    assert result(current="30.1.0", target="30.2.0") == "passing"  # not a downgrade
+    assert result(current="29.7.2", target="29.1.3") == "passing"  # both versions are in the table
 
 
 def test_zero_swap_is_an_option_that_needs_docker_29() -> None:
@@ -267,6 +270,7 @@ def test_zero_swap_is_an_option_that_needs_docker_29() -> None:
 
 @pytest.mark.parametrize(
     # The fake target engine supports API 1.24 to 1.51, and rejects the daemon.json key "gone".
+    # A client is `[NAME=]API_VERSION`, and `expected` has each reported check's result by its id.
     ("has_local_docker", "daemon_json", "clients", "expected"),
     [
         pytest.param(True, "", [], {}, id="nothing-to-check"),

@@ -131,6 +131,7 @@ class TestExpectedStates:
 
     The tracker keeps bounds on each manager's marks: those that it must have, and those that it may have. It is
     consistent while every manager's state is certain. A test without an assertion passes if no call raises.
+    `tracker.directories` has what is known about each manager's state directory, by the manager's name.
     """
 
     def after_majority_restore(self) -> ExpectedStates:

@@ -45,6 +45,7 @@ def skip_spare_copies(results: Iterable[ScanResult], location: Path) -> Iterator
 def _is_properly_named(files: StateFiles, location: Path) -> bool:
     source, _ = files.location  # the directory or archive that was read
     path = Path(str(source))
+    # The first test accepts a tar extension with any suffix after it, and the second the other archive formats.
     has_archive_name = archives.has_archive_name(path) or archives.has_definite_archive_name(path)
     return path == location or has_archive_name or path.is_dir()
 
@@ -70,14 +71,11 @@ def skip_worker_backups(
     worker_hosts -= {each.name.partition(".")[0] for each in nodes if each.id in manager_ids}
     for each in results:
         if isinstance(each, StateFiles) and each.is_worker:
-            was_manager = each.node_id in manager_ids or any(_is_later_run(each, other) for other in manager_backups)
+            is_listed_as_manager = each.node_id in manager_ids
+            was_manager = is_listed_as_manager or any(_is_later_run(each, other) for other in manager_backups)
             yield each if was_manager else _worker_note(each.name)
-        elif isinstance(each, UnreadableBackup) and each.similar_backup:
-            # The file is unreadable, and counts as a backup only because its name resembles that of `similar_backup`.
-            # It is a worker's if the two names differ by a worker's host name: worker1.tar beside manager1.tar.
-            named_workers = (host for host in worker_hosts if _mentions_host(each.path, host))
-            is_from_worker = any(not _mentions_host(each.similar_backup, host) for host in named_workers)
-            yield _worker_note(each.path) if is_from_worker else each
+        elif isinstance(each, UnreadableBackup) and any(_is_named_after(each, host) for host in worker_hosts):
+            yield _worker_note(each.path)
         else:
             yield each
 
@@ -92,8 +90,14 @@ def _may_be_worker(result: ScanResult) -> bool:
     return isinstance(result, UnreadableBackup) and bool(result.similar_backup)
 
 
+def _is_named_after(backup: UnreadableBackup, host: str) -> bool:
+    """Return whether `host` sets this file's name apart from the backup it resembles: worker1.tar, manager1.tar."""
+    similar_path = backup.similar_backup  # empty if it resembles none
+    return bool(similar_path) and _mentions_host(backup.path, host) and not _mentions_host(similar_path, host)
+
+
 def _is_later_run(worker: StateFiles, manager: StateFiles) -> bool:
-    """Return whether the same job wrote `worker` in a later run than `manager`, judging by their times and names."""
+    """Return whether `worker` is a later backup under `manager`'s name, which suggests one node that was demoted."""
     if worker.modified_at - manager.modified_at <= SAME_RUN_WINDOW:
         return False
     return name_words(worker.name, keep_host_numbers=True) == name_words(manager.name, keep_host_numbers=True)

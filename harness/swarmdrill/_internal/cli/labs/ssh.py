@@ -22,15 +22,15 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace, _: Settings) -> int:
     """Replace this process with ssh to the machine, passing on the command after `--`, or run that on a group."""
     lab = running_lab()
+    target = arguments.machine  # a machine or a group
     names = [node.name for node in lab.plan().nodes]
-    if arguments.machine in names:
-        command_history.record_ssh_command(lab, arguments.machine, " ".join(arguments.command))
-        os.execvp("ssh", ["ssh", "-F", str(lab.ssh_config), arguments.machine, *arguments.command])
-    if arguments.machine not in parallel_ssh.GROUP_ROLES:
-        raise UsageProblem(
-            message("there is no machine '{machine}'; this lab has {names:,}", machine=arguments.machine, names=names)
-        )
-    return _run_on_group(lab, arguments.machine, arguments.command)
+    if target in names:
+        command_history.record_ssh_command(lab, target, " ".join(arguments.command))
+        os.execvp("ssh", ["ssh", "-F", str(lab.ssh_config), target, *arguments.command])
+    if target not in parallel_ssh.GROUP_ROLES:
+        text = message("there is no machine '{machine}'; this lab has {names:,}", machine=target, names=names)
+        raise UsageProblem(text)
+    return _run_on_group(lab, target, arguments.command)
 
 
 def _run_on_group(lab: Lab, group: str, command: Sequence[str]) -> int:

@@ -43,12 +43,12 @@ def pytest_arguments(
     origins += origin_by_option.values()
     user_paths = paths_in_arguments(user_argv)
     root = _find_rootdir(user_paths) if user_paths else scenarios.parent
-    builtin_only_options = [
+    builtin_scenario_options = [
         *("-c", os.devnull, "-o", "xfail_strict=true", "--strict-markers"),
         *_conftest_option(locations.project_directory() / "conftest.py", root),
     ]
     base_options = [
-        *([] if user_paths else builtin_only_options),
+        *([] if user_paths else builtin_scenario_options),
         *_import_mode_option(user_paths),
         *(f"--rootdir={root}", f"--confcutdir={root}", "-o", "console_output_style=classic"),
         *("-o", f"cache_dir={settings.state_dir / 'pytest'}", *_LOAD_PLUGIN),
@@ -60,7 +60,8 @@ def pytest_arguments(
     if user_options.isdisjoint({"--collect-only", "--co", "--junitxml", "--junit-xml"}):
         junit_file = owned_files.junit_file_path(settings.reports_dir)
         base_options += [f"--junitxml={junit_file}", "-o", f"junit_suite_name={owned_files.JUNIT_SUITE_NAME}"]
-    return [*base_options, *origin_by_option, *user_argv, *([] if user_paths else [str(scenarios)])]
+    default_paths = [] if user_paths else [str(scenarios)]
+    return [*base_options, *origin_by_option.keys(), *user_argv, *default_paths]
 
 
 def _import_mode_option(user_paths: Sequence[Path]) -> tuple[str, ...]:

@@ -44,7 +44,7 @@ def plan_swarm_copy(arguments: argparse.Namespace, settings: Settings) -> SwarmC
     if damaged := [message("{backup}: {why:,}", backup=each.name, why=each.fatal) for each in inspected if each.fatal]:
         raise UsageProblem(message("A damaged backup cannot be used for a rehearsal: {why:;}", why=damaged))
     restore_plan = plan_restore(files, inspected, keys)
-    # If the backups are not of one moment, the result depends on who is elected, unless --force-new-cluster is used.
+    # If the backups' logs or states disagree, the election decides the result, unless --force-new-cluster is used.
     are_inconsistent = restore_plan.backup_set and not restore_plan.backup_set.of_one_moment
     if are_inconsistent and not restore_plan.forces_cluster:
         raise UsageProblem(message("the backups are inconsistent, so the result of a restore is unpredictable"))
@@ -91,7 +91,4 @@ def lab_settings(swarm_copy: SwarmCopy, settings: Settings) -> Settings:
 def describe_backup(swarm_copy: SwarmCopy) -> dict[str, str]:
     inspection = swarm_copy.restore_plan.members[0].inspection
     cluster_id = inspection.identity.cluster_id if inspection.identity else ""
-    return {
-        "backup": f"{cluster_id} ({inspection.written:%Y-%m-%d %H:%M UTC})",
-        "nodes": swarm_copy.describe_nodes(),
-    }
+    return {"backup": f"{cluster_id} ({inspection.written:%Y-%m-%d %H:%M UTC})", "nodes": swarm_copy.describe_nodes()}

@@ -50,10 +50,10 @@ class NodeImages:
 
 def read_images(machine: Machine, since: str = "0") -> NodeImages | None:
     """List a node's images; None if its engine does not answer. `since` is the previous `read_at`."""
-    answer = machine.shell.run_untraced(f"since={since}\n{_LIST_IMAGES_SCRIPT}", timeout=_LIST_SECONDS)
-    if not answer:
+    output = machine.shell.run_untraced(f"since={since}\n{_LIST_IMAGES_SCRIPT}", timeout=_LIST_SECONDS)
+    if not output:
         return None
-    images, info, reload_count, now = json.loads(answer)
+    images, info, reload_count, now = json.loads(output)
     names, all_digests = set[str](), set[str]()
     for image in images:
         tags = {each for each in image.get("RepoTags") or () if "<none>" not in each}
@@ -150,8 +150,8 @@ class ImageTracker:
             lost |= before.names - now.names - now.digests
         if has_changed_location:
             # Swarm pulls as soon as the engine runs, so an image that is present may have been lost too.
-            known = self._images_by_location.get((node_name, now.location), frozenset())
-            lost |= set(filter(self._can_pull, before.names - known))
+            previously_there = self._images_by_location.get((node_name, now.location), frozenset())
+            lost |= set(filter(self._can_pull, before.names - previously_there))
         return lost
 
     def _can_pull(self, image: str) -> bool:

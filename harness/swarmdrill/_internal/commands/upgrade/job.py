@@ -22,8 +22,7 @@ from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
 from swarmdrill._internal.pipeline.request.drill_file import LoadedDrill
 
 PLUGIN_NAME = "swarmdrill-upgrade"  # of the pytest plugin that holds an `UpgradeJob`
-# A leader steps down after ten ticks without a quorum. A shorter outage is only a slow response.
-QUORUM_LOSS_SECONDS = 10
+QUORUM_LOSS_SECONDS = 10  # a leader steps down after ten ticks without a quorum; a shorter outage is a slow response
 
 
 @dataclass(frozen=True)
@@ -90,14 +89,12 @@ class UpgradeResults:
 
     def lost_quorum(self, step: UpgradeStep) -> bool:
         """Whether a step that stopped only a minority of the managers left the swarm unmanageable for too long."""
-        outage_seconds = step.unmanaged
-        was_leader_upgraded = step.led
-        stopped_managers = len([name for name in step.machines if name.startswith("manager")])
-        is_minority = stopped_managers < self.plan.swarm_size.managers / 2
-        # The limit is `election_seconds` (LEADERLESS_SECONDS, scaled to the lab's speed) if the leader was upgraded.
-        # Otherwise no election is needed, and the limit is QUORUM_LOSS_SECONDS at the same scale.
-        allowed_fraction = 1 if was_leader_upgraded else QUORUM_LOSS_SECONDS / LEADERLESS_SECONDS
-        return is_minority and outage_seconds > self.speed.election_seconds * allowed_fraction
+        stopped_manager_count = len([name for name in step.machines if name.startswith("manager")])
+        is_minority = stopped_manager_count < self.plan.swarm_size.managers / 2
+        allowed_seconds = self.speed.election_seconds  # LEADERLESS_SECONDS, scaled to the lab's speed
+        if not step.led:  # the leader was not upgraded, so no election is needed: scale QUORUM_LOSS_SECONDS instead
+            allowed_seconds *= QUORUM_LOSS_SECONDS / LEADERLESS_SECONDS
+        return is_minority and step.unmanaged > allowed_seconds  # `unmanaged`: the management outage, in seconds
 
 
 @dataclass

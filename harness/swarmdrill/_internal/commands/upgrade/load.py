@@ -11,8 +11,7 @@ from swarmdrill._internal.commands.upgrade.outcome import Requests
 from swarmdrill._internal.pipeline.monitoring import availability
 from swarmdrill._internal.pipeline.monitoring.monitor import NODE_SEPARATOR, Monitor, Sample, Samples, find_outages
 
-# Enough to see an outage of 0.1 s at three machines, with less than a tenth of a processor.
-REQUESTS_PER_SECOND = 30.0
+REQUESTS_PER_SECOND = 30.0  # enough to see an outage of 0.1 s at three machines, with under a tenth of a processor
 _EMULATED_RATE_DIVISOR = 8.0  # 12 requests a second saturate three emulated managers on two cores
 SILENCE_SECONDS = 5.0  # a target without a sample for this long is no longer being monitored
 RESOLUTION_SECONDS = availability.RESOLUTION_SECONDS

@@ -57,10 +57,8 @@ def find_server_errors(drill: LoadedDrill, stacks: Mapping[str, ComposeFile]) ->
     allowed_hosts = {each.partition(":")[0] for each in spec.lab.allow}
     for kind, (name, _port) in spec.servers.endpoints.items():
         if name in allowed_hosts:
-            text = message(
-                "{name} is also in lab.allow, which leads to the real server. Remove one of them.", name=name
-            )
-            yield drill.file.error_at(("servers", kind), text).message
+            why = message("{name} is also in lab.allow, which leads to the real server. Remove one of them.", name=name)
+            yield drill.file.error_at(("servers", kind), why).message
     if spec.servers.endpoints:
         try:
             packages.require_apt()

@@ -32,13 +32,17 @@ def service_outages(samples: Samples, probe: str, since: float, until: float) ->
 
 def _find_stalls(passed_samples: Iterable[Sample], since: float) -> Iterator[Period]:
     """Yield the periods in which a request was outstanding and no node answered for longer than the resolution."""
-    requests = ((each.at + each.delay_seconds, each.duration_seconds) for each in passed_samples)  # (sent at, seconds)
     last_response_at = since
-    for received_at, sent_at in sorted((sent_at + seconds, sent_at) for sent_at, seconds in requests):
+    for received_at, sent_at in sorted(map(_received_and_sent_at, passed_samples)):
         waiting_since = max(sent_at, last_response_at)
         if received_at - waiting_since > RESOLUTION_SECONDS:
             yield waiting_since, received_at
         last_response_at = received_at
+
+
+def _received_and_sent_at(sample: Sample) -> tuple[float, float]:
+    sent_at = sample.at + sample.delay_seconds  # `at` is the time at which it was due
+    return sent_at + sample.duration_seconds, sent_at
 
 
 def merge_periods(periods: Iterable[Period]) -> list[Period]:

@@ -1,4 +1,7 @@
-"""Find the objects and paths that stacks expect to exist before they are deployed."""
+"""Find the objects and paths that stacks expect to exist before they are deployed.
+
+An object's key is its name within the Compose file. Its full name in Docker is STACK_KEY, unless it sets `name`.
+"""
 
 import os
 import re
@@ -30,8 +33,9 @@ def referenced_keys(service: Model, kind: str) -> list[str]:
     """Return the keys of the top-level objects of one kind that a service uses."""
     if kind == "networks":
         return list(service.get(kind) or ["default"])
-    used = service.get(kind) or ()  # only mounts have a "type", and only those of type "volume" name an object
-    return [str(each["source"]) for each in used if each.get("source") and each.get("type", "volume") == "volume"]
+    # Secrets and configs have no "type". Among mounts, only those of type "volume" refer to an object.
+    references = (each for each in service.get(kind) or () if each.get("type", "volume") == "volume")
+    return [str(each["source"]) for each in references if each.get("source")]
 
 
 def objects_created_by(stack_name: str, stack: ResolvedStack) -> set[tuple[str, str]]:

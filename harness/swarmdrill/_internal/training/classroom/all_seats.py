@@ -20,11 +20,9 @@ from swarmdrill._internal.lab.machines.lab import Lab, list_labs
 from swarmdrill._internal.training.classroom import notices, roster
 from swarmdrill._internal.training.classroom.roster import SWARMDRILL_COMMAND, ClassRoster, Seat
 
-# A third of the memory budget for a lab of three nodes (docs/training/class.md).
-MIB_PER_MACHINE = 128
+MIB_PER_MACHINE = 128  # a third of the memory budget for a lab of three nodes (docs/training/class.md)
 SEAT_TIMEOUT_SECONDS = 1800
-# Boots already queue for CPUs. This only limits the number of waiting processes.
-MAX_PARALLEL_SEATS = 4
+MAX_PARALLEL_SEATS = 4  # only limits the number of waiting processes, because boots already queue for CPUs
 
 
 def prepare_host(settings: Settings, seat_count: int, labs_to_start: int) -> None:

@@ -32,10 +32,13 @@ class FakeEngine:
         for path in (self._images, self._resources):
             path.mkdir()
         self._removal_log.touch()
-        # Each resource is a file that contains its labels. The client's output for it is in the sibling directory
-        # `.rows`. The shell function `listed` prints the rows of the resources that match every `--filter label=KEY`
-        # and `--filter label=KEY=VALUE`. `shift 2` skips the client's global option, and `for last` finds the last
-        # argument.
+        # Each resource NAME is stored as files:
+        # - NAME has its labels, and .rows/NAME the line that a listing prints for it.
+        # - For an image, .rows/NAME.kind and .rows/NAME.history have the output of `image inspect` and `history`.
+        # In the script:
+        # - `shift 2` skips the client's global option and its value.
+        # - `listed DIRECTORY ARGUMENTS` prints the rows that match every `label=KEY` and `label=KEY=VALUE` filter.
+        # - `for last; do :; done` sets `last` to the last argument, which is the image's id.
         shim = only_shims(directory / "bin", monkeypatch)
         shim(
             "docker",

@@ -69,8 +69,7 @@ class EngineRelease:
 
     @property
     def programs(self) -> Path | None:
-        """The directory of static binaries, or None."""
-        return self.files if self.files and not self.debs else None
+        return self.files if self.files and not self.debs else None  # the directory of static binaries
 
     @property
     def source(self) -> str:

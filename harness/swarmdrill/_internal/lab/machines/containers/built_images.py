@@ -17,8 +17,7 @@ from swarmdrill._internal.lab.machines.containers.image import LABEL
 # The label's values: "node" for a node's image (`image.node_image_tag`), "fresh" for that of a simulated new host.
 IMAGE_KINDS = ("node", "fresh")
 IMAGE_NAME_PATTERN = re.compile(r"swarmdrill/(node:\d+\.\d+\.\d+|fresh:[a-z]+)-[0-9a-f]{12}")
-# The history comment that `docker import` writes for a file or standard input (docker/cli).
-IMPORT_COMMENT = "Imported from -"
+IMPORT_COMMENT = "Imported from -"  # the history comment of a `docker import` from a file or stdin (docker/cli)
 _UNTAGGED = "<none>:<none>"
 
 

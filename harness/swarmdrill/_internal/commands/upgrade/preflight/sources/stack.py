@@ -2,6 +2,7 @@
 
 This needs neither a Docker client nor the secret and environment files that the stack refers to. A `Setting` is a
 value in the file, and a `Document` an object of the Engine API. `read_fields` converts settings by a table in `fields`.
+A missing key gives a `Setting` with the value None. An unresolved setting is one that uses an unset variable.
 """
 
 import ipaddress
