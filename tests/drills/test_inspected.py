@@ -1,7 +1,8 @@
 """The code behind `swarmdrill inspect` (the inspector) finds the same objects in a backup as the live swarm had.
 
 The inspector reads a backup without Docker. `expect((), ...)` records a verdict that belongs to no claim of
-docs/claims.md.
+docs/claims.md. `cluster.client` is the engine through which the tests manage the swarm, and `engine.typed(LINE)`
+runs `docker LINE` in a machine's shell.
 """
 
 import json
@@ -98,7 +99,7 @@ def test_inspected_backup(
     label_node(cluster.client, "manager2", "zone", "north")
     stack.wait_running(cluster)
 
-    expects_snapshot = entries < 100
+    expects_snapshot = entries < 100  # only the short interval is reached
     inspections = expect_backups_match_swarm(cluster, procedure, tmp_path)
     expect(
         (),
@@ -111,7 +112,7 @@ def test_inspected_backup(
 @scenario(id="inspected-long-log", title="A backup whose log has several files")
 def test_inspected_long_log(cluster: Cluster, procedure: DocumentProcedure, tmp_path: Path) -> None:
     """Inspect a log of several files. Engines start a new file at 64 MB."""
-    with trace.step("write more than that"):
+    with trace.step("write more than that"):  # more than 64 MB
         # A removal writes the object to the log a second time.
         for number in range(LARGE_CONFIG_COUNT):
             create_and_remove_config(cluster, f"large-{number}", size=490_000)
@@ -269,6 +270,7 @@ def expect_backups_match_swarm(cluster: Cluster, procedure: DocumentProcedure, s
         set_description = quoted("; ".join(line.strip() for line in format_backup_set(backup_set, len(files))))
     else:
         set_description = message("nothing")
+    # "Of one moment" means consistent: the restored state does not depend on which manager becomes the leader.
     expect(
         (),
         message("together the backups are of one moment"),

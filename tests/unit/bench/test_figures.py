@@ -1,4 +1,8 @@
-"""The benchmark table: medians, ratios and exceeded limits. "decbe5f" is the base commit that HEAD is compared to."""
+"""The benchmark table: medians, ratios and exceeded limits. "decbe5f" is the base commit that HEAD is compared to.
+
+A figure is one measured quantity, with a value for each round of the benchmark. Its limit is absolute, or a ratio to
+the base commit's value or to another figure, which `against` names.
+"""
 
 import pytest
 
@@ -36,6 +40,7 @@ def test_unchanged_speed_exceeds_no_limit() -> None:
 @pytest.mark.parametrize(
     ("name", "values", "expected_text"),
     [
+        # The medians to compare with are 10 s for "up", 0.004 s for "command", and the shell script's 55 s for "flow".
         ("up", [10.6, 10.6, 10.6], "1.06 times, at most 1.05"),
         ("command", [0.0043] * 3, "one command on a machine: 1.07 times"),
         ("flow", [62.0, 62.0, 62.0], '1.13 times "full flow: shell script", at most 1.05'),

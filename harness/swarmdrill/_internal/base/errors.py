@@ -16,14 +16,10 @@ class ExitStatus(IntEnum):
     """The exit status of every swarmdrill command, including setup. Pytest keeps its own exit codes."""
 
     GOOD = 0
-    # A claim was refuted, a scenario failed, a state was not reached, a lab is unhealthy, a step failed.
-    FAILED = 1
-    # The request is invalid and nothing was done. The message says how to fix it.
-    BAD_REQUEST = 2
-    # The lab or this host failed, so the result says nothing about Docker.
-    LAB_BROKE = 3
-    # `challenge check` only: neither solved nor wrong, because the swarm may still heal by itself. Check again.
-    HEALING = 4
+    FAILED = 1  # A claim was refuted, a scenario failed, a state was not reached, a lab is unhealthy, a step failed.
+    BAD_REQUEST = 2  # The request is invalid and nothing was done. The message says how to fix it.
+    LAB_BROKE = 3  # The lab or this host failed, so the result says nothing about Docker.
+    HEALING = 4  # `challenge check` only: neither solved nor wrong, as the swarm may still heal. Check again.
     INTERRUPTED = 130  # 128 + SIGINT, as in a shell
     UNREAD = 141  # 128 + SIGPIPE: the reader closed the pipe
 

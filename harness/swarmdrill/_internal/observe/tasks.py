@@ -31,7 +31,7 @@ _ENGINE_EVENTS_SCRIPT = (
 
 @dataclass(frozen=True)
 class Container:
-    """A task's container. Times are Unix times by this host's clock.
+    """A task's container. Times are Unix times by this host's clock (the machine's, minus its `clock_offset`).
 
     `exit_reason` is empty while it runs; `completed` if it exited with 0 without being stopped; `interrupted` if it
     went down with its engine; `unhealthy` if it was stopped while its health check was failing; else `other`.
@@ -62,19 +62,19 @@ class TaskReader:
     _failed_task_ids: set[str] = field(default_factory=set)  # ever seen failed
     _unhealthy_task_ids: set[str] = field(default_factory=set)  # ever seen with a health check not yet passed
     _longest_run_seconds: dict[str, float] = field(default_factory=dict)  # by service name
-    _running: dict[str, dict[str, str]] = field(default_factory=dict)  # machine -> task id -> service, healthy or not
+    _running_tasks: dict[str, dict[str, str]] = field(default_factory=dict)  # machine -> task id -> service name
     # By task id: the monotonic time at which its container was first seen without a live task.
     _unmanaged_since: dict[str, float] = field(default_factory=dict)
     _grace_seconds: dict[str, float] = field(default_factory=dict)  # the stop grace period, by task id
 
     def read_running_containers(self, machine: Machine, clock_offset: float) -> list[Container]:
-        """Return the machine's running, healthy task containers. Raises DaemonError or LabBroken."""
+        """Record the machine's task containers; return the running, healthy ones. Raises DaemonError or LabBroken."""
         why = message("list the node's task containers")
         listed = machine.engine.listed(_ALL_CONTAINERS, why=why).documents()
         task_containers = (each for each in listed if _TASK_ID_LABEL in (each["Labels"] or {}))
         containers = [each for each in task_containers if each["State"] in ("running", "exited")]
         running_labels = (each["Labels"] for each in containers if each["State"] == "running")
-        self._running[machine.name] = {each[_TASK_ID_LABEL]: each[_SERVICE_LABEL] for each in running_labels}
+        self._running_tasks[machine.name] = {each[_TASK_ID_LABEL]: each[_SERVICE_LABEL] for each in running_labels}
         new_ids = [each["Id"] for each in containers if (each["Id"], each["State"]) not in self._inspected_containers]
         for id_ in new_ids:
             endpoint = ListEndpoint(f"container inspect {id_}", f"/containers/{id_}/json", {})
@@ -82,10 +82,13 @@ class TaskReader:
             for document in reply.documents() if reply.succeeded else ():  # it may have been removed meanwhile
                 container = _parse_container(machine, document, clock_offset)
                 self._inspected_containers[document["Id"], document["State"]["Status"]] = container
-        healthy = [each for each in containers if not re.search("unhealthy|health: starting", each["Status"])]
-        self._unhealthy_task_ids |= {each["Labels"][_TASK_ID_LABEL] for each in containers if each not in healthy}
-        running_keys = ((each["Id"], "running") for each in healthy if each["State"] == "running")
-        return [self._inspected_containers[key] for key in running_keys if key in self._inspected_containers]
+        healthy = []
+        for each in containers:
+            if re.search("unhealthy|health: starting", each["Status"]):
+                self._unhealthy_task_ids.add(each["Labels"][_TASK_ID_LABEL])
+            elif each["State"] == "running" and (each["Id"], "running") in self._inspected_containers:
+                healthy.append(self._inspected_containers[each["Id"], "running"])
+        return healthy
 
     def unmanaged_containers(
         self, node_ids: Mapping[str, str], tasks: Sequence[Document]
@@ -96,11 +99,11 @@ class TaskReader:
         """
         live = {(each.get("NodeID"), each["ID"]) for each in tasks if each["Status"]["State"] not in _ENDED_STATES}
         for each in tasks:
-            self._grace_seconds[each["ID"]] = _container_spec(each["Spec"]).get("StopGracePeriod", 0) / 1e9
+            self._grace_seconds[each["ID"]] = _container_spec(each["Spec"]).get("StopGracePeriod", 0) / 1e9  # from ns
         unmanaged = []
         now = time.monotonic()
         for machine, node_id in node_ids.items():
-            for task, service in self._running.get(machine, {}).items():
+            for task, service in self._running_tasks.get(machine, {}).items():
                 if (node_id, task) in live:
                     self._unmanaged_since.pop(task, None)
                 elif not service.startswith(OWN_PREFIX):  # swarmdrill's own services are ignored
@@ -127,9 +130,10 @@ class TaskReader:
         self._longest_run_seconds[name] = max([longest_so_far, *(each.seconds for each in runs)])
         self._failed_task_ids |= {each["ID"] for each in tasks if each["Status"]["State"] == "failed"}
         ended = [each for each in self._inspected_containers.values() if each.service == name and each.exit_reason]
-        recent = [each for each in ended if each.started_at >= action_started_at]
-        crashed = [each for each in recent if each.exit_reason == "other" and each.task_id in self._failed_task_ids]
-        unhealthy = [each for each in recent if each.exit_reason == "unhealthy"]
+        since_action = [each for each in ended if each.started_at >= action_started_at]
+        failed = [each for each in since_action if each.task_id in self._failed_task_ids]
+        crashed = [each for each in failed if each.exit_reason == "other"]
+        unhealthy = [each for each in since_action if each.exit_reason == "unhealthy"]
         always_restarts = policy.get("Condition", "any") == "any" and not policy.get("MaxAttempts")
         completed = [each for each in ended if each.exit_reason == "completed"]
         return Service(
@@ -192,7 +196,7 @@ def _parse_container(machine: Machine, inspected: Document, clock_offset: float)
     )
     if state["Status"] != "exited" or container.service.startswith(OWN_PREFIX):
         return container
-    finished = datetime.fromisoformat(state["FinishedAt"]).timestamp()
+    finished = datetime.fromisoformat(state["FinishedAt"]).timestamp()  # by the machine's clock, as is its log
     # Only config.v2.json, not the API, tells a finished task from a stopped server: both exit with 0.
     grep = f"""grep -qs '"HasBeenManuallyStopped":false' {shlex.quote(container.directory)}/config.v2.json"""
     output = machine.shell.run_untraced(f"{grep}; echo $?; {_ENGINE_EVENTS_SCRIPT}")
@@ -208,6 +212,7 @@ def _parse_container(machine: Machine, inspected: Document, clock_offset: float)
 
 
 def _was_engine_up_at(machine_time: float, event_lines: Sequence[str], pid_file_time: str) -> bool:
+    """Decide by the last event logged before `machine_time`, or without one by the time of the engine's PID file."""
     earlier_events = [line for line in event_lines if 0 < log_timestamp(line) <= machine_time]
     if earlier_events:
         return _ENGINE_READY_LINE in earlier_events[-1]
@@ -223,7 +228,7 @@ def hash_mounted_files(
     """
     specs = {each["ID"]: _container_spec(each["Spec"]) for each in tasks}
 
-    def read_name_hash_pairs(machine: Machine) -> list[tuple[str, str]]:
+    def read_name_hmac_pairs(machine: Machine) -> list[tuple[str, str]]:
         name_by_path = {}
         for container in (each for each in running if each.machine == machine.name):
             kinds = ("Secret", "Config") if container.service.startswith(OWN_PREFIX) else ("Secret",)
@@ -236,7 +241,7 @@ def hash_mounted_files(
         hmac_by_path = {path: hmac_digest(checksum) for checksum, _, path in columns}
         return [(name, hmac_by_path.get(path, "")) for path, name in name_by_path.items()]
 
-    pairs_by_machine = cluster.on_each(read_name_hash_pairs, cluster.machines)
+    pairs_by_machine = cluster.on_each(read_name_hmac_pairs, cluster.machines)
     hashes: dict[str, tuple[str, ...]] = {}
     for name, digest in sorted({pair for pairs in pairs_by_machine.values() for pair in pairs}):
         hashes[name] = (*hashes.get(name, ()), digest)

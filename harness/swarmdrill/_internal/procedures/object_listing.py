@@ -45,8 +45,7 @@ COMPARED_KINDS: Mapping[ObjectKind, tuple[ListEndpoint, AttributeReaders]] = {
         },
     ),
     ObjectKind.CONFIG: (CONFIGS, {"bytes": lambda each: len(b64decode(each["Spec"].get("Data") or ""))}),
-    # The API never returns a secret's content.
-    ObjectKind.SECRET: (SECRETS, {}),
+    ObjectKind.SECRET: (SECRETS, {}),  # The API never returns a secret's content.
 }
 
 

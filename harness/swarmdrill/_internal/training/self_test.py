@@ -37,7 +37,7 @@ class SelfTestResult:
 def run_self_test(cluster: Cluster, state: ChallengeState) -> Iterator[SelfTestResult]:
     """Test a freshly started challenge, yielding the result of each attempt. Raises LabBroken, CommandFailed."""
     challenge = state.challenge
-    if challenge.steps:
+    if challenge.steps:  # a guided exercise, in which each step has its own check
         yield from _test_step_checks(cluster, challenge)
     else:
         yield _expect_status(cluster, state, message("the fault is detected"), RepairStatus.WRONG)
@@ -45,7 +45,7 @@ def run_self_test(cluster: Cluster, state: ChallengeState) -> Iterator[SelfTestR
             challenge_setup.run_scripts(cluster, [script])
             attempt = message("a partial repair is rejected: {deed}", deed=script.run.strip())
             yield _expect_status(cluster, state, attempt, RepairStatus.WRONG)
-        challenge_setup.run_scripts(cluster, challenge.solve)
+        challenge_setup.run_scripts(cluster, challenge.solve)  # the correct repair
     challenge_setup.repair_stuck_networks(cluster)
     yield _expect_status(cluster, state, message("the solution repairs the swarm"), RepairStatus.SOLVED)
     yield from _test_wrong_solutions(cluster, state)
@@ -60,10 +60,10 @@ def _test_wrong_solutions(cluster: Cluster, state: ChallengeState) -> Iterator[S
 
     manager = cluster.managers[0]
     why = message("apply a repair that would not survive a reboot")
-    for damage, undo, reason in LATENT_DAMAGES:
-        manager.run(damage, why=why)
+    for damage_command, undo_command, reason in LATENT_DAMAGES:
+        manager.run(damage_command, why=why)
         yield expect_rejected(message("a repair that would not survive a reboot"), reason)
-        manager.run(undo, why=why)
+        manager.run(undo_command, why=why)
     service = challenge_setup.WEB_SERVICE.name
     services.remove(manager, service)
     yield expect_rejected(message("healthy nodes, but a missing service"), f"service/{service}")
@@ -110,7 +110,7 @@ def _test_step_checks(cluster: Cluster, challenge: Challenge) -> Iterator[SelfTe
     record_failing_steps()
     for number, (step, script) in enumerate(zip(challenge.steps, challenge.solve, strict=True), 1):
         challenge_setup.run_scripts(cluster, [script])
-        poll = partial(_poll_failing_machines, cluster, step)
+        poll = partial(_poll_step_check, cluster, step)
         failing_machines = cluster.wait(message("the checker reaches a verdict"), poll, seconds=SETTLE_TIMEOUT_SECONDS)
         record_failing_steps()
         outcome = message("not done on {machines}", machines=failing_machines) if failing_machines else message("done")
@@ -121,7 +121,7 @@ def _test_step_checks(cluster: Cluster, challenge: Challenge) -> Iterator[SelfTe
         yield SelfTestResult(message("the check of step {number} can fail", number=number), has_failed, outcome)
 
 
-def _poll_failing_machines(cluster: Cluster, step: TrainingStep) -> Answer[tuple[str, ...]]:
+def _poll_step_check(cluster: Cluster, step: TrainingStep) -> Answer[tuple[str, ...]]:
     """Check that the step's script answers on all machines, and return those where the step is not done."""
     check = challenge_setup.check_step(cluster, step)
     return NotYet(message("Docker does not answer yet")) if check.timed_out_machines else Done(check.failed_machines)

@@ -4,6 +4,7 @@ A generation is a backup that the restored state is compared with: "attempt" is 
 before it. A trial has `doubts` if its fault did not take effect.
 """
 
+from typing import NamedTuple
 from unittest.mock import MagicMock
 
 import pytest
@@ -19,35 +20,40 @@ LARGE_FILE = StoredFile("client", path="a", size=9000, digest="a", modified=1, a
 SMALL_FILE = StoredFile("client", path="b", size=8000, digest="b", modified=1, access="0:0:600")
 
 
-@pytest.mark.parametrize(
-    ("matching", "truncated", "took_effect"),
-    [
-        pytest.param(
-            {"attempt", "last-good"},
-            [[LARGE_FILE], [LARGE_FILE, SMALL_FILE]],
-            False,
-            id="the restored state matches both backups",
-        ),
-        pytest.param({"last-good"}, [[LARGE_FILE]], True, id="falls back on the older backup"),
-    ],
-)
-def test_more_files_are_truncated_unless_the_restore_fell_back(matching, truncated, took_effect, monkeypatch):
-    """The restore succeeds, and its state matches the generations in `matching`. `truncated` has each round's files.
+def test_more_files_are_truncated_while_the_damage_goes_unnoticed(monkeypatch):
+    """A restored state that matches the damaged backup shows that the restore did not need the truncated files."""
+    result = run_fault(monkeypatch, matching_generations={"attempt", "last-good"})
+    assert result.truncated_by_round == [[LARGE_FILE], [LARGE_FILE, SMALL_FILE]]
+    assert not result.has_taken_effect
 
-    A state that matches the damaged backup shows that the damage went unnoticed, so the next round truncates more
-    files. A state that matches only the older backup shows that the restore noticed the damage and fell back.
-    """
 
-    def restore_after_disaster(_files, _generations, accepted):
+def test_truncation_stops_once_the_restore_falls_back_on_the_older_backup(monkeypatch):
+    """A restored state that matches only the older backup shows that the restore noticed the damage."""
+    result = run_fault(monkeypatch, matching_generations={"last-good"})
+    assert result.truncated_by_round == [[LARGE_FILE]]
+    assert result.has_taken_effect
+
+
+class FaultResult(NamedTuple):
+    truncated_by_round: list[list[StoredFile]]
+    has_taken_effect: bool
+
+
+def run_fault(monkeypatch: pytest.MonkeyPatch, matching_generations: set[str]) -> FaultResult:
+    """Run the fault on mocks. Every restore succeeds, and gives a state that matches `matching_generations`."""
+
+    def restore_after_disaster(_files, _generations, accepted_generations):
         """Stop at the first generation that matches, as the real comparison does."""
-        first_match = next(each for each in accepted if each in matching)
-        return RestoreObservation(EXIT_0, RUNNING, {first_match: volumes(db="same")})
+        first_match = next(each for each in accepted_generations if each in matching_generations)
+        comparisons = {first_match: volumes(db="same")}  # the volume `db` is the same as in that generation
+        return RestoreObservation(EXIT_0, RUNNING, comparisons)
 
     good_backup = MagicMock(new_files=[LARGE_FILE, SMALL_FILE])
     good_backup.files.listing = frozenset(good_backup.new_files)
     deployment = MagicMock()
     # The fault applies only to a procedure made of steps, on machines that were not replaced (no `predecessors`).
     deployment.context.drill.procedure = deployment.context.roles.predecessors = None
+    # `Destinations` manages the backup's stored files.
     destinations = MagicMock(unknown_files_reason="")
     destinations.truncate.return_value = [4500]  # the size after truncation, which is only reported
     restores = MagicMock(restore_after_disaster=restore_after_disaster)
@@ -60,6 +66,7 @@ def test_more_files_are_truncated_unless_the_restore_fell_back(matching, truncat
     drill = fault_drill._FaultDrill(deployment, Disaster.STACK_REMOVED)
     drill._test_damaged_backup(good_backup)
 
-    assert [call.args[0] for call in destinations.truncate.call_args_list] == truncated
-    has_taken_effect = not drill.recording.trials[-1].doubts
-    assert has_taken_effect is took_effect
+    return FaultResult(
+        truncated_by_round=[call.args[0] for call in destinations.truncate.call_args_list],
+        has_taken_effect=not drill.recording.trials[-1].doubts,
+    )

@@ -73,7 +73,7 @@ def test_exec_probe_runs_every_two_seconds_but_retries_sooner_if_it_finds_no_con
 ) -> None:
     def wait_and_stop_after_five_seconds(pause: float) -> bool:
         fake_time.sleep(pause)
-        return fake_time.now - began > 5.25  # between two polls
+        return fake_time.now - began > 5.25  # between the polls at 5.0 and 5.5 s
 
     began = fake_time.now
     probe = Probe(exec="true", service="web")
@@ -108,7 +108,9 @@ def make_state(password: str, *, locked: bool = True) -> ClusterState:
 def test_changed_password_is_reported_without_its_value(monkeypatch: pytest.MonkeyPatch) -> None:
     states = iter([make_state("hunter2"), make_state("hunter2"), make_state("hunter3")])
     monkeypatch.setattr(observer, "read_cluster_state", lambda _: next(states))
-    before, same, after = (observer.read_user_objects(machine("manager1")) for _ in range(3))
+    before = observer.read_user_objects(machine("manager1"))
+    same = observer.read_user_objects(machine("manager1"))
+    after = observer.read_user_objects(machine("manager1"))
     assert [*objects.compare_states(before, same, same_ids=True)] == []
     reports = [" ".join((each.text, *each.evidence)) for each in objects.compare_states(before, after, same_ids=True)]
     config_report, service_report = reports
@@ -119,6 +121,7 @@ def test_changed_password_is_reported_without_its_value(monkeypatch: pytest.Monk
 
 
 def test_recreated_swarm_must_keep_its_settings() -> None:
+    """With `same_ids=False`, the swarm was created anew: its ids may differ, but not its autolock setting."""
     (reason,) = objects.compare_states(make_state("a"), make_state("a", locked=False), same_ids=False)
     assert reason.cause == Cause.OBJECTS_CHANGED
     assert "AutoLockManagers" in reason.text

@@ -1,7 +1,7 @@
 """Select each manager's newest backup, without letting an older good backup hide a newer failed one."""
 
 import math
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
 from pathlib import Path
 
@@ -20,18 +20,17 @@ def scan_latest(
 ) -> Iterable[ScanResult]:
     """Scan the backups and apply `select_latest` to them. To save time, first try to do without the old archives."""
     can_read_twice = STDIN not in backups and not any(map(Path.is_fifo, backups))
-    if can_read_twice:
-        selected = _select_without_old_archives(backups, exclude, now, unlock_keys)
-        if selected is not None:
-            return selected
-    all_results = (each for backup in backups for each in scan(backup, budget=None, exclude=exclude))
-    return select_latest(all_results, now, unlock_keys)
+    selected = _select_without_old_archives(backups, exclude, now, unlock_keys) if can_read_twice else None
+    if selected is not None:
+        return selected
+    results = (each for backup in backups for each in scan(backup, budget=None, exclude=exclude))
+    return select_latest(results, now, unlock_keys)
 
 
 def _select_without_old_archives(
     backups: Sequence[Path], exclude: Sequence[str], now: datetime, unlock_keys: Sequence[bytes]
 ) -> list[ScanResult] | None:
-    """Select from the recent backups only. Return None unless every manager has a good one newer than all unread."""
+    """Select from the recent backups only. Return None if an unread archive might change the selection."""
     exclusions = Exclusions(exclude)
     old_archives = OldArchives(lambda archive: scan(archive, budget=None, exclude=exclude))
     old_archives.choose_from(each for each in backups if not exclusions.matches(each))
@@ -57,7 +56,7 @@ def select_latest(results: Iterable[ScanResult], now: datetime, unlock_keys: Seq
     A backup has failed if it is unreadable or cannot be restored. It is skipped with a note only if every manager has a
     good backup whose files are newer than it.
     """
-    newest_by_node: dict[str, StateFiles] = {}  # the backed-up state directory, by node id
+    newest_by_node: dict[str, StateFiles] = {}  # by node id; a `StateFiles` is one backup of one node
     failures: list[UnreadableBackup] = []
     for result in results:
         if isinstance(result, SkippedFile):
@@ -77,29 +76,35 @@ def select_latest(results: Iterable[ScanResult], now: datetime, unlock_keys: Seq
                 failures += _failure_if_fatal(older, now, unlock_keys)
     yield from (files for files in newest_by_node.values() if files.is_worker)
     newest_by_manager = {node: files for node, files in newest_by_node.items() if not files.is_worker}
-    # Skip the nodes that the newest backup of all no longer lists as managers.
-    manager_backups = []
-    if newest_by_manager:
-        newest_files = max(newest_by_manager.values(), key=lambda files: files.modified_at)
-        newest = inspect(newest_files, now, unlock_keys=unlock_keys)
-        manager_ids = newest.state.manager_ids if newest.state and newest.is_good else set(newest_by_manager)
-        for node, files in newest_by_manager.items():
-            inspection = inspect(files, now, unlock_keys=unlock_keys)
-            identity = inspection.identity
-            same_swarm = identity and newest.identity and identity.cluster_id == newest.identity.cluster_id
-            # A non-member that was backed up in the same run suggests a split cluster, so it is not skipped.
-            if same_swarm and node not in manager_ids and newest.written - files.modified_at > SAME_RUN_WINDOW:
-                note = message("Skipped the backup of a former manager: {file}", file=files.name)
-                yield SkippedFile(files.name, note)
-            else:
-                manager_backups.append((files, inspection))
-                yield files
-    cutoff_time = _oldest_good_backup_time(manager_backups, unlock_keys) if failures else -math.inf
+    manager_backups = yield from _select_current_managers(newest_by_manager, now, unlock_keys)
+    superseded_before = _oldest_good_backup_time(manager_backups, unlock_keys) if failures else -math.inf
     for failure in failures:
-        if failure.modified_at < cutoff_time:
+        if failure.modified_at < superseded_before:
             yield SkippedFile(failure.path, message("Skipped an older, unusable backup: {file}", file=failure.path))
         else:
             yield failure
+
+
+def _select_current_managers(
+    backups: Mapping[str, StateFiles], now: datetime, unlock_keys: Sequence[bytes]
+) -> Generator[ScanResult, None, list[tuple[StateFiles, Inspection]]]:
+    """Yield each backup, or a note if the newest one no longer lists its node as a manager. Return those kept."""
+    if not backups:
+        return []
+    newest = inspect(max(backups.values(), key=lambda files: files.modified_at), now, unlock_keys=unlock_keys)
+    manager_ids = newest.state.manager_ids if newest.state and newest.is_good else set(backups)
+    selected = []
+    for node_id, files in backups.items():
+        inspection = inspect(files, now, unlock_keys=unlock_keys)
+        identity = inspection.identity
+        same_swarm = identity and newest.identity and identity.cluster_id == newest.identity.cluster_id
+        # A non-member that was backed up by the same run of the backup job suggests a split cluster, so it is kept.
+        if same_swarm and node_id not in manager_ids and newest.written - files.modified_at > SAME_RUN_WINDOW:
+            yield SkippedFile(files.name, message("Skipped the backup of a former manager: {file}", file=files.name))
+        else:
+            selected.append((files, inspection))
+            yield files
+    return selected
 
 
 def _oldest_good_backup_time(newest: Sequence[tuple[StateFiles, Inspection]], unlock_keys: Sequence[bytes]) -> float:

@@ -55,9 +55,9 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     elif is_matrix:
         return matrix.run(arguments, settings)
     versions = options.resolve_engines(arguments, settings)
-    start_version, target_versions = versions[0], versions[1:]
+    start_version, target_versions = versions[0], versions[1:]  # the targets are --via and --to
     drill = options.load_upgrade_drill(arguments, settings)
-    arguments.as_host |= drill.drill.lab.as_host
+    arguments.as_host |= drill.drill.lab.as_host  # the drill file can also turn --as-host on
     drill_settings = derive_settings(drill, arguments, engine=start_version)
     lab_settings = dataclasses.replace(drill_settings, engine=start_version, reuse=False, keep="never", repeat=1)
     lab_settings = from_backup.lab_settings(swarm_copy, lab_settings) if swarm_copy else lab_settings
@@ -65,7 +65,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     swarm_size = SwarmSize(lab_settings.managers, lab_settings.workers, upgrade_count=len(target_versions))
     request = options.build_request(arguments, versions, swarm_size)
     results = UpgradeResults(UpgradePlan(request, swarm_size, swarm_copy))
-    results.notes.not_covered += [
+    results.notes.not_covered += [  # the engines for which the lab uses another build than the requested one
         message("substituted: {what}", what=each)
         for requested, engine in zip((arguments.before, *arguments.via, arguments.after), versions, strict=True)
         for each in describe_substitute_build(requested, engine)
@@ -74,7 +74,8 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     probe_urls = [probe.http for probe in drill.drill.probes if probe.http]
     if not probe_urls:
         raise drill.file.error_at((), message("an upgrade drill needs at least one http probe"))
-    if len(swarm_size.roles) == 1 and not (swarm_copy or arguments.drill or arguments.stack):
+    uses_default_stack = not (swarm_copy or arguments.drill or arguments.stack)
+    if uses_default_stack and len(swarm_size.roles) == 1:
         raise UsageProblem(message("The default stack needs two nodes. Add --workers=1, or pass your own --stack."))
     if arguments.trials and not arguments.plan:
         argv = [*arguments.command_line, f"--lang={arguments.lang}"]
@@ -82,14 +83,13 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     plan_lines = [*map(localized, plan.render_plan(request, swarm_size, probe_urls, swarm_copy))]
     print(*plan_lines, sep="\n", flush=True)
     if arguments.plan:
-        fields = {"versions": versions, "moves": format_moves(request.moves)}
-        command_result.publish(summarize_plan(plan_lines, fields))
+        command_result.publish(summarize_plan(plan_lines, {"versions": versions, "moves": format_moves(request.moves)}))
         return ExitStatus.GOOD
     engine_choice.require_upgradable(versions)
     # The risks of the default stack are of no interest, and `run_checks` reads the file of --stack itself.
     drill_stacks = stacks.values() if arguments.drill else ()
-    user_swarms = [swarm_copy.facts] if swarm_copy else [describe_stack(stack) for stack in drill_stacks]
-    checks = preflight.run_checks(arguments, lab_settings, target_versions, start_version, user_swarms)
+    workloads_to_check = [swarm_copy.facts] if swarm_copy else [describe_stack(stack) for stack in drill_stacks]
+    checks = preflight.run_checks(arguments, lab_settings, target_versions, start_version, workloads_to_check)
     results.checks = checks if arguments.backup or swarm_copy else [*checks, missing_backup_check()]
     signing_key = files.ensure_signing_key(arguments.key, find_key_directory(lab_settings))
     upgrade_job = UpgradeJob(drill, stacks, results, as_host=arguments.as_host)
@@ -124,18 +124,19 @@ def _rehearse(
     digests = {each.name: each.sha256 for each in inputs.signed_digests}
     # The pytest session's exit status matches the decision, unless something other than the upgrade failed.
     ended_normally = ending.is_complete and status == EXIT_STATUS_BY_DECISION[decide(results).verdict]
+    lab_failure = refusal or NO_MESSAGE
     if ending.lab_failure:
         lab_failure = message("the lab broke: {problem}", problem=ending.lab_failure)
-    else:
-        lab_failure = refusal or (NO_MESSAGE if ended_normally else launcher.explain_missing_result(job, settings))
+    elif not refusal and not ended_normally:
+        lab_failure = launcher.explain_missing_result(job, settings)
     engines = {name: releases.find_release(name).source for name in results.plan.request.versions}
-    repeat_command = batches.format_command_line(arguments.command_line)
-    lab_description = _describe_lab(settings)
+    command_line = batches.format_command_line(arguments.command_line)
+    lab_facts = _describe_lab(settings)
     if results.plan.swarm_copy:
-        lab_description |= from_backup.describe_backup(results.plan.swarm_copy)
-    observations = write_recordings(settings.reports_dir, [Recording(tuple(results.notes.checkpoints)).dump()])
+        lab_facts |= from_backup.describe_backup(results.plan.swarm_copy)
+    observations_digest = write_recordings(settings.reports_dir, [Recording(tuple(results.notes.checkpoints)).dump()])
     seconds = time.monotonic() - started
-    metadata = RunMetadata(lab_description, repeat_command, seconds, engines, digests, previous_digest, observations)
+    metadata = RunMetadata(lab_facts, command_line, seconds, engines, digests, previous_digest, observations_digest)
     report = build_outcome(results, decide(results, lab_failure), metadata)
     page.write_report(report, settings.reports_dir, signing_key)
     _print_decision(report, settings.reports_dir)

@@ -1,4 +1,4 @@
-"""Run random upgrade plans (sequences of moves), each in its own lab, and shrink the first one that ends in NO-GO."""
+"""Run random upgrade plans (sequences of steps on nodes), each in its own lab, and shrink the first NO-GO plan."""
 
 import argparse
 import sys
@@ -28,13 +28,13 @@ _PER_TRIAL_OPTIONS = ("--order", "--seed", "--trials", "--reports-dir")
 
 def run(argv: Sequence[str], swarm_size: SwarmSize, seeds: range, settings: Settings) -> ExitStatus:
     """Run the command line `argv` once per seed, each with its own reports subdirectory."""
-    parser = argparse.ArgumentParser(allow_abbrev=False, add_help=False)
+    option_remover = argparse.ArgumentParser(allow_abbrev=False, add_help=False)
     for option in _PER_TRIAL_OPTIONS:
-        parser.add_argument(option)
-    _, base_argv = parser.parse_known_args(argv)
+        option_remover.add_argument(option)
+    _, base_argv = option_remover.parse_known_args(argv)
     verdict_counts = Counter[Decision]()
     reasons: list[str] = []
-    results: dict[str, tuple[ExitStatus, Path | None]] = {}
+    results: dict[str, tuple[ExitStatus, Path | None]] = {}  # each trial's exit status and report, by name
     for seed in seeds:
         directory = settings.reports_dir / f"seed-{seed}"
         outcome = _run_trial([*base_argv, "--order=random", f"--seed={seed}"], directory)

@@ -29,7 +29,7 @@ def run_on_machines(lab: Lab, machines: Sequence[str], command: Sequence[str]) -
     Each gets a copy of standard input, unless that is a terminal. Output is passed on as soon as a line is complete.
     Raises BrokenPipeError if the output's reader, such as `head`, stops early.
     """
-    width = max(map(len, machines))
+    label_width = max(map(len, machines))
     is_output_closed = Event()
     processes: dict[str, programs.Process] = {}
     connections, readers = [], []
@@ -41,7 +41,7 @@ def run_on_machines(lab: Lab, machines: Sequence[str], command: Sequence[str]) -
             process = programs.start_on_socket(ssh, ssh_socket.fileno())
         processes[machine] = process
         connections.append(our_socket)
-        label = f"{machine:<{width}} | ".encode()
+        label = f"{machine:<{label_width}} | ".encode()
         ssh_stdout = our_socket.makefile("rb")
         for source, target in ((ssh_stdout, sys.stdout.buffer), (process.stderr, sys.stderr.buffer)):
             arguments = (source, label, target, process, is_output_closed)
@@ -55,7 +55,7 @@ def run_on_machines(lab: Lab, machines: Sequence[str], command: Sequence[str]) -
             raise BrokenPipeError
         statuses = {machine: process.wait() for machine, process in processes.items()}
         # Python reports death by signal n as -n. Return 128 + n, as a shell does.
-        return {machine: status if status >= 0 else 128 - status for machine, status in statuses.items()}
+        return {machine: status if status >= 0 else 128 + abs(status) for machine, status in statuses.items()}
     finally:
         for process in processes.values():
             process.terminate()

@@ -6,6 +6,7 @@ The user's own secrets cannot serve: managers never reveal their content, and th
 import secrets
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
+from functools import partial
 
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.lab.swarm.cluster import Cluster
@@ -16,8 +17,7 @@ from swarmdrill._internal.lab.workload.probes import ProbeService
 from swarmdrill._internal.pipeline.monitoring.monitor import OWN_NAME_PREFIX
 
 CANARY = FileMount(f"{OWN_NAME_PREFIX}canary")
-# Docker's default mount paths.
-_PATHS = {"secret": f"/run/secrets/{CANARY.source}", "config": f"/{CANARY.source}"}
+_PATHS = {"secret": f"/run/secrets/{CANARY.source}", "config": f"/{CANARY.source}"}  # Docker's default mount paths.
 
 
 @dataclass(frozen=True)
@@ -33,21 +33,20 @@ class CanaryObjects:
 
     def find_mismatches(self, cluster: Cluster, service: ProbeService) -> Iterator[tuple[str, Message]]:
         """Yield a machine name and a message for each changed canary, skipping tasks that exit. Raises LabBroken."""
-
-        def find_wrong_kinds(machine: Machine) -> list[str]:
-            kinds = []
-            for task in service.tasks_on(machine):
-                for kind, path in _PATHS.items():
-                    root = f"/proc/{task.pid}/root"
-                    # " lives" is appended if the task still exists after the read. Without it, the output is ignored.
-                    command = f"cat {root}{path} 2>/dev/null; [ ! -d {root}/etc ] || echo ' lives'"
-                    output = machine.shell.run_untraced(command)
-                    if output.endswith(" lives\n") and output != f"{self.contents[kind]} lives\n":
-                        kinds.append(kind)
-            return kinds
-
-        for name, kinds in cluster.on_each(find_wrong_kinds, cluster.machines).items():
+        for name, kinds in cluster.on_each(partial(self._find_changed_kinds, service), cluster.machines).items():
             for kind in kinds:
                 what = f"{kind}/{CANARY.source}"
                 text = message("the task on {machine} reads different contents from {what}", machine=name, what=what)
                 yield name, text
+
+    def _find_changed_kinds(self, service: ProbeService, machine: Machine) -> list[str]:
+        kinds = []
+        for task in service.tasks_on(machine):
+            root = f"/proc/{task.pid}/root"
+            for kind, path in _PATHS.items():
+                # " lives" follows the content if the task still exists after the read.
+                command = f"cat {root}{path} 2>/dev/null; [ ! -d {root}/etc ] || echo ' lives'"
+                output = machine.shell.run_untraced(command)
+                if output.endswith(" lives\n") and output != f"{self.contents[kind]} lives\n":
+                    kinds.append(kind)
+        return kinds

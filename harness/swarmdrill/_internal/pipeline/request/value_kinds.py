@@ -12,7 +12,9 @@ from swarmdrill._internal.base.documents.yaml_file import YamlFile
 MAX_NAME_LENGTHS = {"networks": 63, "secrets": 64, "configs": 64, "volumes": 255}
 _OBJECT_KINDS = tuple(MAX_NAME_LENGTHS)
 SHORTEST_PLACEHOLDER = "1"  # valid as a name, a tag and a number
-_PORTS = r"[1-9]\d{0,4}(-[1-9]\d{0,4})?"
+_VOLUME_NAME = r"([A-Za-z0-9][\w.{} -]+)?"  # may contain a template, such as {{.Task.Slot}}
+_SWARM_OBJECT_NAME = r"([A-Za-z0-9][\w.-]*(?<![_.-]))?"  # starts and ends with a letter or digit
+_PORT_OR_RANGE = r"[1-9]\d{0,4}(-[1-9]\d{0,4})?"
 _ADDRESS = r"(\d+(\.\d+){3}|\[?[\da-fA-F]*:[\da-fA-F:]+\]?)"
 _IMAGE = r"[A-Za-z0-9]([\w.-]*[A-Za-z0-9])?(:\d+)?(/[a-z0-9]([\w.-]*[a-z0-9])?)*(:\w[\w.-]*)?(@\w+:[\da-f]{32,})?"
 _CONSTRAINT = (
@@ -45,7 +47,7 @@ _VALUE_RULES: tuple[tuple[str, str, tuple[str, ...]], ...] = (
     ("type", "volume|bind|tmpfs|npipe|cluster", ("volume",)),
     ("image", _IMAGE, ()),
     ("constraints", _CONSTRAINT, ("node.platform.os == linux",)),
-    ("hostname", ".{0,64}|.*{{.*", ()),
+    ("hostname", ".{0,64}|.*{{.*", ()),  # a template may be longer
     ("domainname container_name restart stop_signal network_mode", ".*", ()),
     ("working_dir", "(/.*)?", ()),
 )
@@ -65,7 +67,7 @@ class Slot:
 
     @property
     def key(self) -> str:
-        """The innermost key that is not a list index; `extra_hosts` for the host names below that key."""
+        """The innermost key that is not a list index; below `extra_hosts`, whose keys are host names, `extra_hosts`."""
         keys = [each for each in self.key_path if isinstance(each, str)]
         return "extra_hosts" if self._service_key == "extra_hosts" else keys[-1]
 
@@ -97,7 +99,7 @@ class Slot:
         """Return whether a stack with this value can be deployed."""
         if self.is_object_name:
             kind = str(self.key_path[0])
-            pattern = r"([A-Za-z0-9][\w.{} -]+)?" if kind == "volumes" else r"([A-Za-z0-9][\w.-]*(?<![_.-]))?"
+            pattern = _VOLUME_NAME if kind == "volumes" else _SWARM_OBJECT_NAME
             return len(value) <= MAX_NAME_LENGTHS[kind] and bool(re.fullmatch(pattern, value))
         if self._is_mount:
             return self._accepts_mount(value)
@@ -133,15 +135,17 @@ class Slot:
 
     def _pattern_and_examples(self) -> tuple[str, tuple[str, ...]]:
         if self.key == "driver":
-            return ".*", (_DEFAULT_DRIVERS.get(str(self.key_path[0]), "json-file"),)
+            return ".*", (_DEFAULT_DRIVERS.get(str(self.key_path[0]), "json-file"),)  # else a logging driver
         if self.key_path[2:] == ("deploy", "mode"):
             return "((replicated|global)(-job)?)?", ("replicated",)
         if self.key == "mode":
-            # Outside `ports`, it is a file mode: 292 is 0444.
-            return ("(ingress|host)?", ("ingress",)) if self._service_key == "ports" else (r"\d+", ("292",))
+            if self._service_key == "ports":
+                return "(ingress|host)?", ("ingress",)
+            return r"\d+", ("292",)  # a file mode: 292 is 0444
         if self._service_key == "ports" and self.key != "protocol":
-            mapping = rf"(({_ADDRESS}?:)?({_PORTS})?:)?" if self.key == "ports" else ""
-            return rf"{mapping}{_PORTS}(/(?i:tcp|udp|sctp)?)?", ()
+            # Only the short syntax, [[ADDRESS:]PUBLISHED:]TARGET[/PROTOCOL], has a host part.
+            host_part = rf"(({_ADDRESS}?:)?({_PORT_OR_RANGE})?:)?" if self.key == "ports" else ""
+            return rf"{host_part}{_PORT_OR_RANGE}(/(?i:tcp|udp|sctp)?)?", ()
         return _RULES_BY_KEY.get(self.key, (".+", ()))
 
     def _accepts_mount(self, value: str) -> bool:
@@ -152,11 +156,11 @@ class Slot:
             is_bind = self._sibling_value("type") == "bind"
             return _is_data_path(value) if is_bind else value in self.declared_keys["volumes"]
         source, *rest = value.split(":")
-        if not rest:
+        if not rest:  # only a TARGET
             return value.startswith("/")
         target, *modes = rest
-        has_source = source in self.declared_keys["volumes"] or _is_data_path(source) or source == target
-        return has_source and target.startswith("/") and all(mode and "/" not in mode for mode in modes)
+        is_valid_source = source in self.declared_keys["volumes"] or _is_data_path(source) or source == target
+        return is_valid_source and target.startswith("/") and all(mode and "/" not in mode for mode in modes)
 
     def _complete_object_name(self, prefix: str, suffix: str) -> Iterator[str]:
         """Yield the values that make `prefix + value + suffix` name a declared network, volume, secret or config."""

@@ -2,7 +2,7 @@
 
 A scenario's shape is the kind of lab that it needs. A unit is a list of scenarios with one shape, meant for one worker.
 The first worker that takes a scenario from a unit owns the unit, but others may take from it too. A spare worker
-replaces one whose remote host was lost.
+replaces one whose remote host was lost. In xdist, `pending` has the unassigned items and `node2pending` the assigned.
 """
 
 from collections import defaultdict
@@ -20,8 +20,8 @@ from swarmdrill._internal.reports.fleet.grouping import ScenarioEstimate
 
 # A group is the workers that can run an item without booting a lab. It is either one worker (the owner of the item's
 # unit), or a shape, which stands for all workers with such a lab.
-_Group = WorkerController | str
-_Backlogs = dict[_Group, float]  # the seconds of waiting work per worker, for each group
+_WorkerGroup = WorkerController | str
+_Backlogs = dict[_WorkerGroup, float]  # the seconds of waiting work per worker, for each group
 
 
 class UnitScheduling(LoadScheduling):
@@ -70,7 +70,7 @@ class UnitScheduling(LoadScheduling):
             self._send_next(node)
         # The worker with the longest item chooses last: its second item waits the longest.
         for node in reversed(self.nodes):
-            self.check_schedule(node)
+            self.check_schedule(node)  # sends its second item
 
     def _send_tests(self, node: WorkerController, num: int) -> None:
         """Disable xdist's own batching, which sends each worker the same number of items regardless of cost."""
@@ -90,7 +90,7 @@ class UnitScheduling(LoadScheduling):
         if self.collection is None:  # nothing is assigned yet
             return None
         if unfinished and not self._remote.begins_again(node, self.collection[unfinished[0]]):
-            del unfinished[0]  # the item that was running already has an outcome
+            del unfinished[0]  # the item that was running is not rerun, because it already has an outcome
         self.pending[:0] = unfinished  # at the front
         for each in self.nodes:
             self.check_schedule(each)
@@ -98,8 +98,9 @@ class UnitScheduling(LoadScheduling):
 
     def _send_next(self, node: WorkerController) -> bool:
         """Send the worker its next item. Return False if it should get none."""
-        if self._is_spare(node) and any(not each.shutting_down and not self._is_spare(each) for each in self.nodes):
-            return False  # a spare gets work only once all regular workers are shutting down
+        regular_workers = (each for each in self.nodes if not self._is_spare(each))
+        if self._is_spare(node) and not all(each.shutting_down for each in regular_workers):
+            return False
         self._regroup_pending()
         index = self._choose_next_item(node)
         if index is None:
@@ -167,7 +168,7 @@ class UnitScheduling(LoadScheduling):
             yield from reversed(self._pending_by_unit[unit])
 
     def _should_take_item(self, node: WorkerController, index: int, get_backlogs: Callable[[], _Backlogs]) -> bool:
-        """Whether `node` owns the item, can own it without an extra boot, or would finish it before its `_Group`."""
+        """Whether `node` owns the item, can own it without an extra boot, or would finish it before its group."""
         has_same_shape = self._shape_by_worker.get(node) == self._estimates[index].shape
         owner = self._owner_by_unit.get(self._unit_by_item[index])
         needs_extra_boot = self._has_started(node) and not has_same_shape  # a worker's first lab must boot anyway
@@ -177,15 +178,15 @@ class UnitScheduling(LoadScheduling):
         if group_backlog_seconds is None:  # no running worker has a suitable lab
             return True
         boot_seconds = 0.0 if has_same_shape else self._boot_seconds
-        seconds_here = self._estimated_seconds([*self.node2pending[node], index]) + boot_seconds
-        return seconds_here < group_backlog_seconds
+        finish_seconds_on_node = self._estimated_seconds([*self.node2pending[node], index]) + boot_seconds
+        return finish_seconds_on_node < group_backlog_seconds
 
-    def _group_of(self, index: int) -> _Group:
+    def _group_of(self, index: int) -> _WorkerGroup:
         return self._owner_by_unit.get(self._unit_by_item[index]) or self._estimates[index].shape
 
     def _estimate_backlogs(self) -> _Backlogs:
-        """Return the backlog of each `_Group` that has workers and pending items."""
-        nodes_by_group: defaultdict[_Group, list[WorkerController]] = defaultdict(list)
+        """Return the backlog of each `_WorkerGroup` that has workers and pending items."""
+        nodes_by_group: defaultdict[_WorkerGroup, list[WorkerController]] = defaultdict(list)
         for node in self.nodes:
             if not node.shutting_down and self._has_started(node):
                 nodes_by_group[node].append(node)

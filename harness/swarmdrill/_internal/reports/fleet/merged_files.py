@@ -30,23 +30,23 @@ def write(merged: MergedRun, reports: Path) -> Path:
     Returns the Allure results directory. Raises UsageProblem if `reports` is one of the shards, or if files that
     swarmdrill did not write would be overwritten.
     """
-    results = reports / ALLURE_RESULTS_DIR
+    allure_results = reports / ALLURE_RESULTS_DIR
     require_separate_target([shard.directory for shard in merged.shards], reports)
-    owned_files.require_no_foreign_files(reports, results)
+    owned_files.require_no_foreign_files(reports, allure_results)
     for path in sorted((reports / "junit").glob("*.xml")):
         if not read_junit_suites(path):
             raise UsageProblem(message("{path} is not a JUnit file and would be overwritten: move it", path=path))
     file_names = [path.name for path in reports.iterdir()] if reports.is_dir() else []
     owned_files.remove_documents(reports, filter(_MERGED_DOCUMENT.fullmatch, file_names))
-    owned_files.remove_last_run(reports, results)
+    owned_files.remove_last_run(reports, allure_results)
     for path in (reports / "junit").glob("*.xml"):
         if all(_MERGED_SUITE.fullmatch(suite.get("name", "")) for suite in read_junit_suites(path)):
             path.unlink()  # left by the previous merge
-    session.mark_results_dir(results)
+    session.mark_results_dir(allure_results)
     (reports / "results").mkdir(exist_ok=True)
     for shard in merged.shards:
-        _copy_streams(shard, reports)
-        _copy(owned_files.existing_results(shard.directory / ALLURE_RESULTS_DIR), results)
+        _copy_run_files(shard, reports)
+        _copy(owned_files.existing_results(shard.directory / ALLURE_RESULTS_DIR), allure_results)
         _copy(sorted((shard.directory / "results").glob(f"{shard.stored.run.id}.json")), reports / "results")
         _copy(sorted((shard.directory / "certificates").glob("*")), reports / "certificates")
     junit_directories = dict.fromkeys(shard.directory / "junit" for shard in merged.shards)  # without duplicates
@@ -54,8 +54,8 @@ def write(merged: MergedRun, reports: Path) -> Path:
     _write_missing_verdicts((*merged.missing_results, *merged.unmet_requirements), reports)
     for failure in merged.failures:
         add_failure(failure, reports)
-    session.write_session(results, _environment(merged.shards))
-    return results
+    session.write_session(allure_results, _environment(merged.shards))
+    return allure_results
 
 
 def require_separate_target(shards: Iterable[Path], *targets: Path) -> None:
@@ -75,16 +75,17 @@ def _copy(files: Iterable[Path], target: Path) -> None:
         shutil.copyfile(file, target / file.name)
 
 
-def _copy_streams(shard: ShardRun, reports: Path) -> None:
+def _copy_run_files(shard: ShardRun, reports: Path) -> None:
     """Copy a shard's event streams, transcripts and documents, adding the run id to make their names unique."""
     files = sorted(shard.directory.iterdir())
     documents = [path for path in files if _DOCUMENT.fullmatch(path.name) or _MERGED_DOCUMENT.fullmatch(path.name)]
     for path in (*owned_files.list_streams(shard.directory), *documents):
-        if not owned_files.stream_run_id(path):
+        run_id_in_name = owned_files.stream_run_id(path)
+        if not run_id_in_name:
             # `events-gw1.jsonl` becomes `events-RUN_ID-gw1.jsonl`.
             name, suffix = re.split(r"(?=[-.])", path.name, maxsplit=1)
             shutil.copyfile(path, reports / f"{name}-{shard.stored.run.id}{suffix}")
-        elif owned_files.stream_run_id(path) == shard.stored.run.id:  # the shard is the result of an earlier merge
+        elif run_id_in_name == shard.stored.run.id:  # the shard is the result of an earlier merge
             shutil.copyfile(path, reports / path.name)
 
 

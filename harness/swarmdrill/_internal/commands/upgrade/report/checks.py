@@ -46,13 +46,13 @@ def format_checks(checks: Sequence[Check], *, show_passed: bool = True) -> Itera
 
 
 def _upgrade_verdict(checks: Sequence[Check], version: str) -> Message:
-    if error_count := len([each for each in checks if each.result is CheckResult.ERROR]):
+    if errors := [each for each in checks if each.result is CheckResult.ERROR]:
         if not version:
-            return message("✗ Do not upgrade yet. Problems to fix first: {number}.", number=error_count)
+            return message("✗ Do not upgrade yet. Problems to fix first: {number}.", number=len(errors))
         return message(
             "✗ Do not upgrade to Docker {version} yet. Problems to fix first: {number}.",
             version=version,
-            number=error_count,
+            number=len(errors),
         )
     if not version:
         return message("✓ The general checks found nothing that blocks an upgrade.")

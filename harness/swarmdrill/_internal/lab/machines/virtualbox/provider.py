@@ -31,13 +31,11 @@ LAB_MACHINE_NAME = re.compile(rf"{PREFIX}(?P<lab>.+-[0-9a-f]{{8}})-(?P<node>{MAC
 # Vagrant's temporary name for a machine during its import, with the start time (Vagrant's version_5_0.rb, `import`).
 IMPORT_NAME = re.compile(r"swarmdrill-node_(?P<milliseconds>\d{13})_\d+")
 MAX_IMPORT_SECONDS = 900  # an older import counts as interrupted
-# The key in a machine's extra data that holds its lab's directory.
-DIRECTORY_KEY = "swarmdrill/directory"
+DIRECTORY_KEY = "swarmdrill/directory"  # The key in a machine's extra data that holds its lab's directory.
 VAGRANT_HOME = "vagrant-home-virtualbox"
 # The subnet of each machine's NAT. VirtualBox's default, 10.0.2.0/24, is in Swarm's overlay pool.
 NAT_NETWORK = "192.168.222.0/24"
-# Covers the imported disk, its changes, and the memory of two snapshots.
-BYTES_PER_MACHINE = 4_000_000_000
+BYTES_PER_MACHINE = 4_000_000_000  # Covers the imported disk, its changes, and the memory of two snapshots.
 STOPPED_STATES = ("poweroff", "aborted", "saved", "aborted-saved")
 
 

@@ -9,7 +9,7 @@ from pydantic import Field, TypeAdapter
 from pydantic.dataclasses import dataclass
 
 from swarmdrill._internal.base.serialization import IGNORE_UNKNOWN_FIELDS, Text, sanitize_json
-from swarmdrill._internal.reports.fleet.history.grid import Grid, GridCell, GridColumn, RowChange, RowKind
+from swarmdrill._internal.reports.fleet.history.grid import Grid, GridColumn, GridRow, RowChange
 
 SCHEMA = 1
 SCHEMA_FILE = Path(__file__).with_name("history.schema.json")
@@ -76,11 +76,10 @@ HISTORY_ADAPTER: TypeAdapter[HistoryDocument] = TypeAdapter(HistoryDocument)
 
 
 def as_json(grid: Grid) -> str:
-    rows = (HistoryRow(_kind(row.kind), row.name, row.title, tuple(map(_counts, row.cells))) for row in grid.rows)
     document = HistoryDocument(
         stored=grid.stored_run_count,
         runs=tuple(map(_to_history_run, grid.columns)),
-        rows=tuple(rows),
+        rows=tuple(map(_to_history_row, grid.rows)),
         changes=tuple(map(_to_history_change, grid.changes)),
         broken=tuple(BrokenReason(each.example, each.occurrences, each.scenarios) for each in grid.lab_failures),
     )
@@ -94,13 +93,11 @@ def _to_history_run(column: GridColumn) -> HistoryRun:
 
 
 def _to_history_change(change: RowChange) -> HistoryChange:
-    since = change.earlier_column.first.id
-    return HistoryChange(_kind(change.row.kind), change.row.name, change.before.counts, change.after.counts, since)
+    kind = change.row.kind.name.lower()
+    earlier_run = change.earlier_column.first
+    return HistoryChange(kind, change.row.name, change.before.counts, change.after.counts, since=earlier_run.id)
 
 
-def _kind(kind: RowKind) -> str:
-    return kind.name.lower()
-
-
-def _counts(cell: GridCell | None) -> Mapping[str, int] | None:
-    return None if cell is None else dict(sorted(cell.counts.items()))
+def _to_history_row(row: GridRow) -> HistoryRow:
+    cells = tuple(None if cell is None else dict(sorted(cell.counts.items())) for cell in row.cells)
+    return HistoryRow(row.kind.name.lower(), row.name, row.title, cells)
