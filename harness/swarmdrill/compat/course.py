@@ -92,49 +92,30 @@ class _CourseRoles(CurrentRoles):
 
 @dataclass
 class Course:
-    """The mutable state of one drill, under legacy field names: a `DrillContext`, `Journal` and `Deployment` in one.
+    """The mutable state of one drill, under legacy field names: a `DrillContext`, `Journal` and `Deployment` in one."""
 
-    Args:
-        order: the request to run the drill.
-        client: the machine outside the swarm.
-        cast: the machines and their roles.
-        steps: the runner of the user's backup and restore steps.
-        pulse: the monitor that runs the probes.
-        service: swarmdrill's own service, which tests service discovery.
-        canaries: a secret and a config with known content; None if the procedure recreates objects.
-        images: the image ids of the user's services, by image name.
-        watched: the engines' activity, as read by `check_backups`.
-        expected: the number of responses that each probe requires.
-        struck: whether the disaster has happened.
-        way_back: the timings of the recovery phases after the latest restore.
-        found: the findings so far.
-        doubts: the causes of an unknown verdict.
-        aside: the object fields that comparisons ignore.
-        baseline: the observation of the swarm after the deployment.
-        assumptions: anything that the lab supplied for a restore and a real disaster would not.
-    """
-
-    order: DrillRequest
-    client: Machine
-    cast: MachineRoles
-    steps: StepRunner
+    order: DrillRequest  # the request to run the drill
+    client: Machine  # the machine outside the swarm
+    cast: MachineRoles  # the machines and their roles
+    steps: StepRunner  # runs the user's backup and restore steps
     procedure: UserProcedure
-    pulse: Monitor
+    pulse: Monitor  # runs the probes, the drill's requests to the user's services
+    # swarmdrill's own service, which tests service discovery.
     service: ProbeService = field(default_factory=lambda: ProbeService(PROBE_SERVICE, PROBE_SERVICE))
-    canaries: CanaryObjects | None = None
-    images: Mapping[str, str] = field(default_factory=dict)
+    canaries: CanaryObjects | None = None  # a secret and a config with known content; None if objects are recreated
+    images: Mapping[str, str] = field(default_factory=dict)  # the image ids of the user's services, by image name
     backups: list[TakenBackup] = field(default_factory=list)
-    watched: backup_checks.EngineActivity = field(default_factory=dict)
-    expected: Mapping[str, int] = field(default_factory=dict)
-    struck: bool = False
-    way_back: WayBack | None = None
-    found: list[Reason] = field(default_factory=list)
-    doubts: list[Message] = field(default_factory=list)
-    aside: Sequence[IgnoredField] = ()
-    baseline: Observation = field(default_factory=lambda: Observation({}))
+    watched: backup_checks.EngineActivity = field(default_factory=dict)  # the engines' stops and starts in the backups
+    expected: Mapping[str, int] = field(default_factory=dict)  # the number of responses that each probe requires
+    struck: bool = False  # whether the disaster has happened
+    way_back: WayBack | None = None  # the timings of the recovery phases after the latest restore
+    found: list[Reason] = field(default_factory=list)  # the findings so far
+    doubts: list[Message] = field(default_factory=list)  # the causes of an unknown verdict
+    aside: Sequence[IgnoredField] = ()  # the object fields that comparisons ignore
+    baseline: Observation = field(default_factory=lambda: Observation({}))  # the swarm after the deployment
     tasks: TaskReader = field(default_factory=TaskReader)
     checkpoints: list[Checkpoint] = field(default_factory=list)
-    assumptions: list[Message] = field(default_factory=list)
+    assumptions: list[Message] = field(default_factory=list)  # what the lab supplied and a real disaster would not
 
     @classmethod
     def of(cls, order: DrillRequest, cluster: Cluster, client: Machine) -> "Course":

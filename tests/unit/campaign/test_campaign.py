@@ -1,15 +1,19 @@
 """Counting a campaign's missing trials, and dividing them among pytest sessions.
 
-A trial is one run of one scenario. A campaign runs trials until it has stored as many as its profile requires.
-A column is the profile's requirement for one provider and engine: `trials` of each scenario, `verdicts` on each claim,
-and `varying` verdicts on each claim whose outcome varies.
+A trial is one run of one scenario. A claim is a statement about Docker, such as "D1", and a verdict is one trial's
+result for one claim. A campaign runs trials until it has stored as many as its profile requires. A `Column` is the
+profile's requirement for one provider and engine:
+
+- `trials`: the number of trials of each scenario.
+- `verdicts`: the number of verdicts on each claim.
+- `varying`: the number of verdicts on each claim whose outcome varies between runs.
 
 The verdicts that a claim lacks are divided evenly among the scenarios that judge it, rounding up. A scenario's missing
 trials are its largest such share, or what it lacks of `trials` if that is more.
 
-A trial's `claims` are those that its scenario declares, whether or not the trial gave a verdict on them.
-A trial's `source` is its scenario's digest: "new" is current and "old" is outdated. `record` builds one trial, and
-`make_run` a stored run of several trials.
+`record` builds one trial, and `make_run` a stored run of several trials. A trial's `claims` are those that its scenario
+declares, whether or not the trial gave a verdict on them. Its `source` is the digest of the scenario's code at the
+time: "new" is current and "old" is outdated.
 """
 
 import subprocess
@@ -30,7 +34,7 @@ from swarmdrill._internal.lab.machines.build import releases
 from swarmdrill._internal.reports.results.claims import all_claims
 from swarmdrill._internal.reports.results.ledger import CurrentSources, LedgerEntry, classify_runs
 from swarmdrill._internal.reports.results.names import scenario_id_of
-from swarmdrill._internal.reports.results.records import StoredRun, Verdict
+from swarmdrill._internal.reports.results.records import ScenarioRecord, StoredRun, Verdict
 from swarmdrill._internal.reports.results.scenario_durations import shipped_durations
 from swarmdrill._internal.reports.results.source_digests import current_digests
 
@@ -45,6 +49,11 @@ VARYING_CLAIM = "R11"
 def ledger_of(*runs: StoredRun) -> tuple[LedgerEntry, ...]:
     """Return the ledger entries of these runs, classified against the test's scenario digests."""
     return classify_runs(runs, DIGESTS)
+
+
+def trial_with_held_claim(scenario: str, claim: str) -> ScenarioRecord:
+    """Return a current trial of a scenario that declares `claim` and found that it held."""
+    return record(make_verdict(claim, HELD), name=scenario, source="new", claims=(claim,))
 
 
 def missing_trials(entries: tuple[LedgerEntry, ...], column: Column = COLUMN) -> dict[str, int]:
@@ -81,9 +90,7 @@ def test_trials_on_another_engine_do_not_count() -> None:
 
 
 def test_varying_claim_needs_more_trials() -> None:
-    entries = ledger_of(
-        make_run(record(make_verdict(VARYING_CLAIM, HELD), name="drill-a", source="new", claims=(VARYING_CLAIM,)))
-    )
+    entries = ledger_of(make_run(trial_with_held_claim("drill-a", VARYING_CLAIM)))
     assert missing_trials(entries) == {"drill-a": COLUMN.varying - 1, "drill-b[leader]": 3}
 
 
@@ -102,12 +109,9 @@ def test_varying_claim_needs_more_trials() -> None:
 )
 def test_the_scenarios_of_a_claim_share_its_trials(second_verdict: Verdict, expected_missing: dict[str, int]) -> None:
     """The claim needs 20 verdicts, and drill-a has given one. drill-b's only trial gives `second_verdict`."""
-    given_verdicts = {"drill-a": make_verdict(VARYING_CLAIM, HELD), "drill-b[leader]": second_verdict}
-    entries = ledger_of(
-        make_run(
-            *(record(each, name=name, source="new", claims=(VARYING_CLAIM,)) for name, each in given_verdicts.items())
-        )
-    )
+    first_trial = trial_with_held_claim("drill-a", VARYING_CLAIM)
+    second_trial = record(second_verdict, name="drill-b[leader]", source="new", claims=(VARYING_CLAIM,))
+    entries = ledger_of(make_run(first_trial, second_trial))
     assert missing_trials(entries) == expected_missing
 
 
@@ -121,18 +125,14 @@ def test_the_scenarios_of_a_claim_share_its_trials(second_verdict: Verdict, expe
 )
 def test_each_claim_needs_its_number_of_verdicts(second_claim: str, expected_missing: dict[str, int]) -> None:
     """Each scenario has given one verdict: drill-a on D1, and drill-b on the claim `second_claim`."""
-    claim_by_scenario = {"drill-a": "D1", "drill-b[leader]": second_claim}
-    trials = (
-        record(make_verdict(id_, HELD), name=name, source="new", claims=(id_,))
-        for name, id_ in claim_by_scenario.items()
-    )
+    trials = [trial_with_held_claim("drill-a", "D1"), trial_with_held_claim("drill-b[leader]", second_claim)]
     column = Column("docker", "26.1.5", trials=1, verdicts=3, varying=20)
     assert missing_trials(ledger_of(make_run(*trials)), column) == expected_missing
 
 
 def test_a_claim_with_enough_verdicts_needs_no_further_trial_of_any_scenario() -> None:
     names = ("drill-a", "drill-a", "drill-b[leader]")
-    trials = (record(make_verdict("D1", HELD), name=name, source="new", claims=("D1",)) for name in names)
+    trials = [trial_with_held_claim(name, "D1") for name in names]
     assert missing_trials(ledger_of(make_run(*trials)), Column("docker", "26.1.5", trials=1, verdicts=3)) == {}
 
 
@@ -211,9 +211,9 @@ def test_pytest_selects_the_planned_number_of_trials_per_scenario() -> None:
 
 
 def test_speedup_comes_from_the_newest_comparable_runs() -> None:
-    """The speedup from running clusters in parallel is the median of the last three comparable runs (here run 4).
+    """A run's speedup is its trials' total duration divided by its own, when `parallel` clusters share the work.
 
-    Without a comparable run, it is the number of clusters.
+    The estimate is the median of the last three comparable runs (here run 4), or without any, the number of clusters.
     """
 
     def run(number: int, seconds: float, *, trials: int = 8, parallel: int = 2) -> StoredRun:
@@ -222,12 +222,14 @@ def test_speedup_comes_from_the_newest_comparable_runs() -> None:
     broken = make_run(*[record(name="drill-a", status="broken")] * 8, id=run_id(7), seconds=1.0, parallel=2)
     # Not comparable: broken trials, fewer than four trials per cluster, and another number of clusters.
     incomparable = broken, run(8, seconds=1.0, trials=7), run(9, seconds=1.0, trials=12, parallel=3)
-    assert speedup("docker", 2, SECONDS_BY_SCENARIO, ledger_of(*incomparable)) == 2
+    clusters = 2
+    assert speedup("docker", clusters, SECONDS_BY_SCENARIO, ledger_of(*incomparable)) == clusters
     older = run(1, seconds=1.0), run(2, seconds=1.0)
     newest = run(3, seconds=960.0), run(4, seconds=320.0), run(5, seconds=240.0)
     entries = ledger_of(*older, *newest, *incomparable)
-    assert speedup("docker", 2, SECONDS_BY_SCENARIO, entries) == 8 * 60 / 320  # run 4: eight 60 s trials in 320 s
-    assert speedup("libvirt", 2, SECONDS_BY_SCENARIO, entries) == 2
+    speedup_of_run_4 = 8 * 60 / 320  # eight 60 s trials in 320 s
+    assert speedup("docker", clusters, SECONDS_BY_SCENARIO, entries) == speedup_of_run_4
+    assert speedup("libvirt", clusters, SECONDS_BY_SCENARIO, entries) == clusters  # all the runs are on docker
 
 
 def test_profile_names_only_existing_scenarios_and_engines() -> None:

@@ -38,13 +38,13 @@ ONE_ENDED = [api_task("one", "running"), api_task("two", "failed", desired="shut
 
 
 class FakeSwarm(FakeEngine):
-    """A manager that lists `probe_tasks`, `user_tasks` and two nodes. `second_node` is its status and availability."""
+    """A manager that lists `probe_tasks`, `user_tasks` and two nodes. `second_node` is the state of node "two"."""
 
     def __init__(self, clock):
         super().__init__("manager1")
         self.probe_tasks = ONE_ENDED
         self.user_tasks = []
-        self.second_node = "Ready Active"
+        self.second_node = "Ready Active"  # status and availability
         self._clock = clock
         self._restarter = ProbeRestarter()
         self.service_commands = []
@@ -134,7 +134,7 @@ def test_task_that_never_gets_its_network_only_delays_the_restart(swarm):
 
 
 def test_failing_task_is_restarted_less_and_less_often_until_it_runs(swarm):
-    # The pauses are 5, 10, 20 and 20 s, and each restart takes one more poll.
+    """The pauses are 5, 10, 20 and 20 s, each plus one poll. Once the task has run, they start at 5 s again."""
     assert swarm.poll_for_restarts(seconds=62) == [1, 7, 18, 39, 60]
     swarm.probe_tasks = BOTH_RUNNING
     assert swarm.poll_for_restarts(seconds=20) == []

@@ -1,7 +1,4 @@
-"""Operate a swarm with autolock, whose managers need the unlock key after each start, and inspect its keys.
-
-A "scaled" time is longer on a slow host.
-"""
+"""Operate a swarm that has autolock, and inspect its keys. A "scaled" time is longer on a slow host."""
 
 from base64 import b64decode, b64encode
 from collections.abc import Sequence

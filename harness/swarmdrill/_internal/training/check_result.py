@@ -28,8 +28,6 @@ EXIT_STATUSES = {
 
 @dataclass(frozen=True)
 class RepairFinding:
-    """A problem that a check found, and its impact."""
-
     machine: str  # empty for the whole swarm
     problem: Message
     impact: Message

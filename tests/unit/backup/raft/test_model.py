@@ -14,6 +14,12 @@ before the next begins. Each rule is tested on the smallest cluster that shows i
 
 A manager votes only for a log that is at least as new as its own, by `last_term` (the term of the last entry) and then
 `last_index`. `term` is the manager's current term, and a candidate campaigns in the next one.
+
+So a manager restored to OLD (term 2) campaigns in term 3. If it is elected, the result depends on the newest log:
+
+- Its last entry is from term 2: the old leader's entries of term 3 clash with none, and the newest log is FROZEN.
+- It has entries of term 3: two different sets of entries share that term, and the logs are DIVERGED.
+- Its term is 4 or more: the old leader hears of the higher term and steps down, and there is another election.
 """
 
 from collections.abc import Mapping
@@ -91,7 +97,11 @@ class TestAllStopped:
         assert usual_outcomes_of(logs_by_manager(OLD, OLD, OLD, newest, newest)) == {("newest", ReplicaFate.ALIKE)}
 
     def test_lone_newest_log_can_still_lose_against_many_old_ones(self) -> None:
-        """The old leader steps down, but two votes are no majority of four or five. It can be re-elected in term 5."""
+        """The old leader steps down on hearing of term 4, and votes for `newest`.
+
+        The other old managers still follow the old leader, so `newest` has only two votes of four or five. An old log
+        can then be elected in term 5.
+        """
         newest = replace(NEWEST, term=4, last_term=4)
         assert usual_outcomes_of(logs_by_manager(OLD, OLD, OLD, newest)) == {
             ("newest", ReplicaFate.ALIKE),
@@ -217,6 +227,7 @@ class TestWhileTheOthersRun:
         assert prediction.possible_outcomes == {StartOutcome("newest", ReplicaFate.ALIKE)}
 
     def test_too_many_restored_followers_make_the_leader_step_down(self) -> None:
+        """Both followers panic, so the leader loses its majority. An old log can win the election that follows."""
         logs = logs_by_manager(OLD, OLD, NEWEST)
         match_indexes = {"manager1": 46, "manager2": 46}
         prediction = predict_live_restore(

@@ -1,5 +1,8 @@
 """`upgrade` detects the images that a node loses when its Docker version changes. Reports then state, beside the
 verdict, the assumption that the node can pull them again.
+
+An `ImageTracker` compares each listing of a node's images with the previous one. Every call of `refresh`,
+`note_engine_change` or `note_replacement` takes one listing, and adds the images that the node must pull to `missing`.
 """
 
 import json
@@ -24,7 +27,7 @@ from swarmdrill._internal.pipeline.stacks.substitutes import STAND_IN_IMAGE
 
 NODE = machine("manager1")
 # nginx is the lab's built-in image. The lab reloads it when Docker restarts, which hides its loss from a listing. The
-# loss then shows only as `builtin_image_reloaded`.
+# loss then shows only as `builtin_image_reloaded`. OLD and NEW are listings before and after an upgrade.
 BOTH_IMAGES = frozenset({"nginx:latest", "shop:1"})
 OLD = NodeImages(version="26.1.5", image_store="containerd", data_root="/var/lib/docker", names=BOTH_IMAGES)
 NEW = replace(OLD, version="28.5.2")
@@ -33,10 +36,13 @@ NO_IMAGES = frozenset[str]()
 
 
 def start_tracker(
-    monkeypatch: pytest.MonkeyPatch, *readings: NodeImages | None, registry: bool = False, **stacks: object
+    monkeypatch: pytest.MonkeyPatch, *listings: NodeImages | None, registry: bool = False, **stacks: object
 ) -> ImageTracker:
-    """Return a tracker that has taken the first of `readings`, the node's successive image lists (None: unreadable)."""
-    answers = iter(readings)
+    """Return a tracker that has taken the first of `listings`, which the node gives in turn (None: no answer).
+
+    `registry` lets the lab pull from outside registries. `stacks` are the drill's stacks, by name.
+    """
+    answers = iter(listings)
     monkeypatch.setattr(images, "read_images", lambda *_: next(answers))
     lab = SimpleNamespace(plan=lambda: SimpleNamespace(registry=registry))
     context: Any = SimpleNamespace(
@@ -106,7 +112,7 @@ def test_switching_back_to_the_earlier_image_store_loses_nothing(monkeypatch: py
     assert tracker.missing == []
 
 
-def test_removed_image_counts_as_lost_only_if_the_engine_changed_since_the_last_reading(
+def test_removed_image_counts_as_lost_only_if_the_engine_changed_since_the_last_listing(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     after_pruning = replace(OLD, names=BOTH_IMAGES - {"shop:1"})
@@ -120,9 +126,10 @@ def test_removed_image_counts_as_lost_only_if_the_engine_changed_since_the_last_
 
 
 def test_replacement_node_is_reported_to_need_the_stacks_original_images(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The stack names postgres, but the lab runs a stand-in image in its place. The report must name postgres."""
     adaptation = Adaptation({"services": {"db": {"image": STAND_IN_IMAGE}}})
     stack = SimpleNamespace(services={"db": {"image": "postgres:16"}}, adaptation=adaptation)
-    only_stand_in = replace(OLD, names=frozenset({STAND_IN_IMAGE}))  # the lab's own image, which replaced postgres
+    only_stand_in = replace(OLD, names=frozenset({STAND_IN_IMAGE}))
     tracker = start_tracker(monkeypatch, only_stand_in, only_stand_in, app=stack)
     tracker.note_replacement(NODE)
     (missing,) = tracker.missing
@@ -145,7 +152,7 @@ def test_an_untagged_image_is_named_by_its_digest() -> None:
     assert listing.names == {"shop:1", "db@sha256:2"}
 
 
-def test_machine_that_gives_no_image_list_has_no_reading() -> None:
+def test_machine_that_prints_nothing_has_no_listing() -> None:
     assert read_images(NODE) is None
 
 

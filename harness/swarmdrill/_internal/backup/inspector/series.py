@@ -15,7 +15,7 @@ from swarmdrill._internal.backup.inspector.results import SAME_RUN_WINDOW, Unide
 from swarmdrill._internal.backup.inspector.state_files import StateFiles
 
 Words = tuple[str, ...]
-_Context = tuple[Words, Words]  # the words before and after one word of a name
+_Context = tuple[Words, Words]  # the words before and after one word of a name: (a,) and (c, d) for the b in a-b-c-d
 
 # The output of `date +%A` and `date +%B` in common locales. `%a` and `%b` print the first three letters.
 _CALENDAR_WORDS = """
@@ -50,6 +50,7 @@ _TIMESTAMPS = re.compile(
     re.IGNORECASE,
 )
 _TOKEN = re.compile(r"[^\W_]+")
+# Six or more hex digits, or four or five in which a letter follows a digit (unlike "face" or "db01").
 _HASH = re.compile(r"[\da-f]{6,}|(?=.*\d[a-f])[\da-f]{4,5}", re.IGNORECASE)
 _VOLUME_ID = re.compile(r"[\da-f]{64}")  # the name that Docker gives an anonymous volume
 # In a random name, as from mktemp, digits and both cases alternate more often than in a word with a number.
@@ -102,7 +103,7 @@ class BackupSeries:
         self._newest_by_checksum = dict[int, tuple[float, str]]()
 
     def __bool__(self) -> bool:
-        return bool(self._paths_without_extension)
+        return bool(self._paths_without_extension)  # whether any backup was added
 
     def add_unread(self, archive: Path) -> None:
         """Note an old archive that was not read, so that a copy of it in another format is still recognised."""
@@ -125,9 +126,9 @@ class BackupSeries:
                 if any(context):  # the name has other words
                     self._paths_by_context[context][files.node_id][word] = path
         if files.other_paths_checksum:
-            newest = (files.modified_at.timestamp(), str(source))
-            previous = self._newest_by_checksum.get(files.other_paths_checksum, newest)
-            self._newest_by_checksum[files.other_paths_checksum] = max(previous, newest)
+            time_and_path = (files.modified_at.timestamp(), str(source))
+            newest_so_far = self._newest_by_checksum.get(files.other_paths_checksum, time_and_path)
+            self._newest_by_checksum[files.other_paths_checksum] = max(newest_so_far, time_and_path)
 
     def find_similar_backup(self, file: UnidentifiedFile) -> str:
         """Return the path of a backup from another run of the job that wrote `file`, or "" if there is none."""
@@ -146,7 +147,7 @@ class BackupSeries:
         """Return a backup whose name matches `words` except for a word that varies among its node's backups."""
         for context in _word_contexts(words):
             for paths_by_word in self._paths_by_context.get(context, {}).values():  # one mapping per node
-                if len(paths_by_word) > 1:  # the word varies between this node's backups
+                if len(paths_by_word) > 1:  # such as swarm-red and swarm-green, so swarm-blue is a third run
                     return max(paths_by_word.values())
         return ""
 
@@ -164,7 +165,7 @@ def find_stateless_siblings(
     roots: set[PurePosixPath], folders: set[PurePosixPath]
 ) -> dict[PurePosixPath, PurePosixPath]:
     """Map each folder without a state directory to a similarly named sibling that contains one of the state `roots`."""
-    with_state = {folder for root in roots for folder in (root, *root.parents)}
+    with_state = {folder for root in roots for folder in (root, *root.parents)}  # the roots and all folders above them
     by_parent_and_words = {(each.parent, name_words(each.name)): each for each in sorted(with_state) if each.name}
     stateless = [each for each in sorted(folders - with_state) if each.parent in with_state]
     keys = {folder: (folder.parent, name_words(folder.name)) for folder in stateless}

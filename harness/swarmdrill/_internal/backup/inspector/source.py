@@ -1,6 +1,7 @@
 """Find the state directories in a backup: a directory, an archive or a pipe. Nothing is written to disk.
 
 A state directory is a copy of /var/lib/docker/swarm. `StateFiles.location` is (backup, path inside the backup).
+A definite archive name, such as m.tar.gz, promises an archive. A possible one, such as m.tar.1, needs matching content.
 """
 
 import math
@@ -73,7 +74,7 @@ def read_backup(backup: Path, unread: list[UsageProblem] | None = None) -> tuple
     states = tuple(each for each in results if isinstance(each, StateFiles))
     problems = [each.problem for each in results if isinstance(each, UnreadableBackup)]
     if unread is not None:
-        unread += problems if states else problems[1:]  # without any state, the first error is raised instead
+        unread += problems if states else problems[1:]  # without any state, the first error is raised below
     if problems and (unread is None or not states):
         raise problems[0]
     return states
@@ -92,15 +93,10 @@ def scan(
         yield _exclusion_note(backup)
         return
     reader = _Reader(budget, exclusions, old_archives=old_archives)
-    archive = None if backup.exists() else next(filter(Path.is_file, backup.parents), None)
-    if archive:  # the path continues inside an archive, as in all.tar/manager1
-        results: Iterable[_Result] = (each for each in reader.read(archive) if _belongs_to_path(each, backup))
-    else:
-        results = reader.read(backup)
     series = BackupSeries(str(backup))  # the backups found so far
     unidentified: list[UnidentifiedFile] = []
     has_failure = False
-    for each in results:
+    for each in _read_path(reader, backup):
         if not isinstance(each, SkippedFile) and exclusions.matches_below(backup, _path_of(each)):
             yield _exclusion_note(_path_of(each))
         elif isinstance(each, UnidentifiedFile):
@@ -112,8 +108,8 @@ def scan(
                 has_failure = True
             yield each
     # If there are backups, judge the files without state by their resemblance to them. Otherwise report an error.
-    if series:
-        if old_archives and unidentified:
+    if series:  # true if it has a backup
+        if old_archives and unidentified:  # a file without state may be an encrypted copy of a skipped archive
             for old_archive in old_archives.skipped_mtimes:
                 series.add_unread(old_archive)
         classified = (_classify_stateless_file(each, series.find_similar_backup(each)) for each in unidentified)
@@ -122,6 +118,14 @@ def scan(
         yield from (UnreadableBackup(one.path, one.problem, one.modified_at) for one in unidentified if one.problem)
     elif not has_failure:
         yield UnreadableBackup(str(backup), _no_state_error(backup))
+
+
+def _read_path(reader: "_Reader", path: Path) -> Iterator[_Result]:
+    """Return the results of a path, which may continue inside an archive, as in all.tar/manager1."""
+    enclosing_archive = None if path.exists() else next(filter(Path.is_file, path.parents), None)
+    if enclosing_archive:
+        return (each for each in reader.read(enclosing_archive) if _belongs_to_path(each, path))
+    return reader.read(path)
 
 
 def _classify_stateless_file(file: UnidentifiedFile, similar_backup: str) -> UnreadableBackup | SkippedFile | None:
@@ -173,6 +177,13 @@ class _Listing:
     other_files: list[Path] = field(default_factory=list)
     excluded: list[Path] = field(default_factory=list)
     folders: set[PurePosixPath] = field(default_factory=set)  # those with a file at any depth, relative to the top
+
+    def add_file(self, path: Path, relative_folder: PurePosixPath) -> None:
+        if relative_folder not in self.folders:
+            self.folders.update((relative_folder, *relative_folder.parents))
+        if not _has_decrypted_copy(path):  # skip x.tar.gpg if x.tar is there too
+            paths = self.expected_backups if _is_backup_candidate(path) else self.other_files
+            paths.append(path)
 
 
 @dataclass(frozen=True)
@@ -236,11 +247,12 @@ class _Reader:
                     paths_with_backup.update((path, *path.parents))
                 yield each
         state_roots = {PurePosixPath(each.location[1]) for each in states}  # relative to `top`
-        # A folder without state is a failed backup if it is named like a sibling with state and is not older.
-        for folder, sibling in find_stateless_siblings(state_roots, listing.folders).items():
-            changed_at = (top / folder).stat().st_ctime
-            if top / folder not in paths_with_backup and changed_at >= (top / sibling).stat().st_mtime:
-                yield UnreadableBackup(str(top / folder), _no_state_error(top / folder), changed_at, str(top / sibling))
+        # A folder without any backup is a failed run if it is named like a sibling with state and is not older.
+        for relative_folder, relative_sibling in find_stateless_siblings(state_roots, listing.folders).items():
+            folder, sibling = top / relative_folder, top / relative_sibling
+            changed_at = folder.stat().st_ctime
+            if folder not in paths_with_backup and changed_at >= sibling.stat().st_mtime:
+                yield UnreadableBackup(str(folder), _no_state_error(folder), changed_at, similar_backup=str(sibling))
 
     def _walk(self, collector: StateFileCollector, top: Path) -> _Listing:
         """Add the unpacked state files to `collector`, and list everything else."""
@@ -272,11 +284,7 @@ class _Reader:
                     listing.excluded.append(path)
                     subfolders[:] = [each for each in subfolders if each != name]  # stops `os.walk` from entering it
                 elif stat.S_ISREG(status.st_mode) or (is_link and self._should_follow_link(path, data_roots)):
-                    if relative_folder not in listing.folders:
-                        listing.folders.update((relative_folder, *relative_folder.parents))
-                    if not _has_decrypted_copy(path):
-                        paths = listing.expected_backups if _is_backup_candidate(path) else listing.other_files
-                        paths.append(path)
+                    listing.add_file(path, relative_folder)
         return listing
 
     def _should_follow_link(self, link: Path, data_roots: Sequence[Path]) -> bool:
@@ -345,8 +353,8 @@ def _read_archive(
         problem = _unreadable_archive_error(source, stream, header, error)
         # An encrypted or unsupported file may hold anything, so its name alone does not make it a failed backup.
         is_opaque = isinstance(problem, formats.UnsupportedFormat) or formats.needs_external_program(name)
-        has_state = collector.has_state or any(map(_has_state, contents.inner_results.values()))
-        if has_state or (expect_archive and not is_opaque):
+        had_state_before_error = collector.has_state or any(map(_has_state, contents.inner_results.values()))
+        if had_state_before_error or (expect_archive and not is_opaque):
             return [UnreadableBackup(name, problem, modified_at)]
         return [UnidentifiedFile(name, modified_at, problem)]
     # In a copy of Docker's whole data root, ignore any state that lies inside a volume or image.

@@ -2,6 +2,7 @@
 
 A generation is the data at one point in time: at the backup under test ("attempt"), at the good backup before it
 ("last-good"), or just before the disaster ("live"). Each constant lists the generations that a restore may bring back.
+A restore's `contents` holds a comparison of the restored swarm with each generation.
 """
 
 from collections.abc import Collection, Mapping
@@ -17,8 +18,8 @@ from swarmdrill._internal.judge.recording import Checkpoint
 NEW_BACKUP_GENERATIONS: tuple[Generation, ...] = ("attempt", "live")
 # A failed backup may have completed some of its parts, so each part may come from either backup.
 ANY_BACKUP_GENERATIONS: tuple[Generation, ...] = ("last-good", "attempt", "live")
-# For a damaged backup. The first match counts, and if the drill lists no data, the newer state matches both backups. So
-# "attempt" comes first; otherwise damage to a file that the restore never reads would look like a fallback.
+# The restore of a damaged backup counts as the first generation that it matches. If the drill lists no data, the newer
+# state matches both backups. With "last-good" first, harmless damage would then look like a fallback to that backup.
 DAMAGED_BACKUP_GENERATIONS: tuple[Generation, ...] = ("attempt", "last-good", "live")
 LIVE_GENERATION_ONLY: tuple[Generation, ...] = ("live",)  # for a restore that must leave the running swarm as it was
 

@@ -25,16 +25,12 @@ UNSUPPORTED_REASON = message("this provider does not support it")  # for a capab
 
 @dataclass(frozen=True)
 class ProviderReport:
-    """A provider's status on this host, for `swarmdrill doctor`.
-
-    `capabilities` maps each name, such as "snapshots", to whether it is supported and why. `reason` explains why the
-    provider is unusable, and may be empty if it is usable.
-    """
+    """A provider's status on this host, for `swarmdrill doctor`."""
 
     name: str
     usable: bool
-    capabilities: Mapping[str, tuple[bool, str]] = field(default_factory=dict)
-    reason: str = ""
+    capabilities: Mapping[str, tuple[bool, str]] = field(default_factory=dict)  # by name: (is supported, why)
+    reason: str = ""  # why the provider is unusable; may be empty if it is usable
 
 
 class CapabilitySource(Protocol):

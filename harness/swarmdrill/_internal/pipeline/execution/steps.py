@@ -63,7 +63,7 @@ class StepRunner:
     ) -> tuple[StepRun, ...]:
         """Run a phase's steps on the machines in `roles`. A machine on which a step fails skips the remaining steps.
 
-        A failing step raises nothing. `only_machines` limits the steps to some machines.
+        A failing step raises nothing. `only_machines` limits the steps to some machines; skips then get no remark.
         """
         first_new_index = len(self.runs)
         failed_machines: set[str] = set()
@@ -174,8 +174,9 @@ def _mask_variables(output: str, variables: Mapping[str, str]) -> str:
     """Replace each secret variable's value, and each line of a value that has several, by the variable's name."""
     for variable, value in variables.items():
         if _SECRET_NAME.search(variable):
-            for part in filter(str.strip, dict.fromkeys([value, *value.splitlines()])):
-                output = output.replace(part, f"${variable}")
+            for part in dict.fromkeys([value, *value.splitlines()]):  # without duplicates, the whole value first
+                if part.strip():
+                    output = output.replace(part, f"${variable}")
     return output
 
 

@@ -45,7 +45,7 @@ MANAGER_STOP_LINE = 'msg="Manager shut down"'
 #   3. PATH=DIGEST for each Raft log in the default or the current data root; the digest covers its files' mtimes
 #   4. the size of the dockerd log, and the current time
 # Each poll fills `%d` with the number of dockerd log bytes already read, so the shell's own `%` is written `%%`.
-# In /proc/net/tcp, 0050 is port 80 and 0A means listening.
+# Each container is a child of a containerd-shim. In its /proc/PID/net/tcp, 0050 is port 80 and 0A means listening.
 _STATUS_SCRIPT = f"""
 pgrep -x dockerd > /dev/null && echo runs || systemctl show docker.service --property=ActiveState --value
 echo $(pgrep -c containerd-shim; for task in $(pgrep --parent "$(pgrep -d, containerd-shim)" 2> /dev/null); do
@@ -81,32 +81,19 @@ class SwarmRole(StrEnum):
 
 @dataclass(frozen=True)
 class NodeStatus:
-    """A machine's status at one moment.
-
-    Args:
-        is_manager: whether the lab defines it as a manager, regardless of its current role.
-        leader_raft_id: the hex Raft id of the manager that it considers the leader; empty if there is none.
-        term: the latest term in its dockerd log, or 0.
-        logs: the Raft logs in its state directory and in backups next to it, by directory name; None if unreadable.
-        raft_events: the Raft events since the last poll.
-        objects: the objects in each of `logs`, as returned by `digest_objects`.
-        probe_counts: how many containers answer HTTP on port 80, and how many listen there.
-        new_log_lines: new dockerd log lines about Raft, starts and stops. The first poll returns all of them.
-        machine_time: the machine's time, in seconds since the epoch.
-    """
-
     machine: str
     role: SwarmRole
-    is_manager: bool = True
-    leader_raft_id: str = ""
-    term: int = 0
+    is_manager: bool = True  # in the lab's definition, regardless of its current role
+    leader_raft_id: str = ""  # the hex Raft id of the manager that it considers the leader; empty if there is none
+    term: int = 0  # the latest term in its dockerd log, or 0
+    # The Raft logs in its state directory and in backups next to it, by directory name; None if unreadable.
     logs: Mapping[str, RaftLog | None] = field(default_factory=dict)
     container_count: int = 0
-    raft_events: Sequence[ElectionEvent] = ()
-    objects: Mapping[str, Mapping[str, str] | None] = field(default_factory=dict)
-    probe_counts: tuple[int, int] = (0, 0)
-    new_log_lines: Sequence[str] = ()
-    machine_time: float = 0.0
+    raft_events: Sequence[ElectionEvent] = ()  # since the last poll
+    objects: Mapping[str, Mapping[str, str] | None] = field(default_factory=dict)  # `digest_objects` of each of `logs`
+    probe_counts: tuple[int, int] = (0, 0)  # how many containers answer HTTP on port 80, and how many listen there
+    new_log_lines: Sequence[str] = ()  # dockerd's lines about Raft, starts and stops; all of them in the first poll
+    machine_time: float = 0.0  # in seconds since the epoch
 
     @property
     def log(self) -> RaftLog | None:
@@ -134,6 +121,14 @@ class _RaftStatus(NamedTuple):
         return self._replace(term=term)
 
 
+class _StateDirectory(NamedTuple):
+    """The contents of a machine's live state directory, or of a backup next to it."""
+
+    mtimes_digest: str  # changes whenever the log's files do
+    log: RaftLog | None  # None if it is unreadable
+    objects: Mapping[str, str] | None
+
+
 class NodePoller:
     """Polls one machine, remembering its log position and caching Raft logs between polls."""
 
@@ -142,9 +137,7 @@ class NodePoller:
         self._is_manager = machine.node.role == "manager"
         self._dockerd_log_offset: int | None = None  # the bytes read so far; None before the first poll
         self._raft_status = _RaftStatus()
-        # Both caches are keyed by the name of a state directory.
-        self._raft_log_cache: dict[str, tuple[str, RaftLog | None]] = {}  # (digest of mtimes, log)
-        self._object_cache: dict[str, Mapping[str, str] | None] = {}
+        self._cache_by_name: dict[str, _StateDirectory] = {}
         self._running_poll: Future[NodeStatus] | None = None
 
     def start_poll(self) -> None:
@@ -172,8 +165,7 @@ class NodePoller:
             script = _STATUS_SCRIPT % (self._dockerd_log_offset or 0)
             output = self.machine.shell.run_untraced(script, timeout=POLL_TIMEOUT_SECONDS)
             engine_state, container_line, wal_digests, size_and_time, *dockerd_lines = output.splitlines()
-            paths_and_digests = (each.split("=") for each in wal_digests.split())
-            raft_logs = dict(self._refresh_raft_log(path, digest) for path, digest in paths_and_digests)
+            directories = self._read_state_directories(wal_digests)
         except LabBroken:
             return NodeStatus(self.machine.name, SwarmRole.UNREACHABLE, self._is_manager)
         container_count, *probe_results = container_line.split()
@@ -184,7 +176,7 @@ class NodePoller:
         role, leader, term = self._raft_status
         if engine_state != "runs":
             role, leader = SwarmRole.STOPPED, ""
-        elif STATE_DIR_NAME not in raft_logs:  # no live Raft log, so it is a worker or in no swarm
+        elif STATE_DIR_NAME not in directories:  # no live Raft log, so it is a worker or in no swarm
             role, leader = SwarmRole.WORKS, ""
         return NodeStatus(
             self.machine.name,
@@ -192,10 +184,10 @@ class NodePoller:
             self._is_manager,
             leader_raft_id=leader,
             term=term,
-            logs=raft_logs,
+            logs={name: each.log for name, each in directories.items()},
             container_count=int(container_count),
             raft_events=[] if is_first_poll else events,  # older events give the node's role, but are not new
-            objects={directory: self._object_cache[directory] for directory, log in raft_logs.items() if log},
+            objects={name: each.objects for name, each in directories.items() if each.log},
             probe_counts=(probe_results.count("good"), len(probe_results)),
             new_log_lines=dockerd_lines,
             machine_time=float(machine_time),
@@ -212,21 +204,26 @@ class NodePoller:
                 events.append(event)
         return events
 
-    def _refresh_raft_log(self, wal_path: str, mtimes_digest: str) -> tuple[str, RaftLog | None]:
-        """Return a state directory's name and Raft log. Update both caches if the log changed. Raises LabBroken."""
-        state_dir = PurePosixPath(wal_path).parents[1]  # `wal_path` is STATE_DIR/raft/WAL_DIR
-        directory = state_dir.name
-        cached_digest, log = self._raft_log_cache.get(directory, ("", None))
-        if log is None or cached_digest != mtimes_digest:
-            try:
-                log = read_raft_log(self.machine, str(state_dir))
-                self._object_cache[directory] = digest_objects(log, self.machine, str(state_dir))
-            except (MachineUnreachable, CommandTimeout):
-                raise
-            except LabBroken:  # the log is damaged, half copied, or was just removed
-                log = None
-            self._raft_log_cache[directory] = mtimes_digest, log
-        return directory, log
+    def _read_state_directories(self, wal_digests: str) -> dict[str, _StateDirectory]:
+        """Return, by name, the directories in line 3 of the script's output. An unchanged log is not read again."""
+        directories = {}
+        for entry in wal_digests.split():
+            wal_path, mtimes_digest = entry.split("=")
+            path = PurePosixPath(wal_path).parents[1]  # `wal_path` is STATE_DIR/raft/WAL_DIR
+            cached = self._cache_by_name.get(path.name)
+            if cached is None or cached.log is None or cached.mtimes_digest != mtimes_digest:
+                self._cache_by_name[path.name] = self._read_state_directory(str(path), mtimes_digest)
+            directories[path.name] = self._cache_by_name[path.name]
+        return directories
+
+    def _read_state_directory(self, path: str, mtimes_digest: str) -> _StateDirectory:
+        try:
+            log = read_raft_log(self.machine, path)
+            return _StateDirectory(mtimes_digest, log, objects=digest_objects(log, self.machine, path))
+        except (MachineUnreachable, CommandTimeout):
+            raise
+        except LabBroken:  # the log is damaged, half copied, or was just removed
+            return _StateDirectory(mtimes_digest, log=None, objects=None)
 
 
 def digest_objects(log: RaftLog, machine: Machine, directory: str) -> dict[str, str] | None:

@@ -2,7 +2,8 @@
 
 Each step is shown with its purpose and output. The summary lists the tested claims, which are statements about Docker.
 A swarm state is the set of objects that a manager or backup holds, and pages label each distinct one with a letter.
-A story is a scenario's written introduction and questions. A verdict is the result of one of the scenario's checks.
+A story is a scenario's written introduction and questions, and a narration is the written purpose of one step.
+A verdict is the result of one of the scenario's checks. The timeline tracks each machine's state from the events.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -101,9 +102,9 @@ class _PageBuilder:
         self._commands_by_phase: dict[int, list[CommandFinished]] = {}  # for each open phase, by its step id
         self._verdicts: list[VerdictGiven] = []
         self._pending_lines: list[str] = []  # output that is held back for the next page
-        self._open_questions: dict[int, _ElectionQuestion] = {}  # by step id
-        self._last_shown_states: object = []
-        self._already_shown: set[object] = set()
+        self._open_election_questions: dict[int, _ElectionQuestion] = {}  # by step id
+        self._last_shown_states: object = []  # the machines' roles and states in the latest table
+        self._already_shown: set[object] = set()  # keys of trial outcomes, Raft events and legend entries
 
     def with_step_and_machines(self, page: Page) -> Page:
         machines, states = self._timeline.machines, self._timeline.state_descriptions
@@ -120,23 +121,15 @@ class _PageBuilder:
                 yield from self._flush_pending_lines()
                 yield from self._start_step(event)
             case StepFinished(phase=True):
-                page = Page(PageKind.RESULT)
-                if question := self._open_questions.pop(event.id, None):
-                    page = replace(self._election_answer(question, event), question_number=question.number)
-                yield self._with_swarm_changes(replace(page, lines=tuple(self._step_result(event))))
+                yield self._finish_step(event)
             case CommandFinished() if is_command_shown(event.command, in_phase=event.step in self._commands_by_phase):
-                if self._commands_by_phase:
-                    # A command in a nested step belongs to the innermost open phase, which has the highest id.
-                    phase_id = event.step if event.step in self._commands_by_phase else max(self._commands_by_phase)
-                    self._commands_by_phase[phase_id].append(event)
-                else:
-                    self._pending_lines += self._format_commands([event])
+                self._collect_command(event)
             case Observation():
                 self._pending_lines += [f"{self._translate(event.title)}:", *self._output_excerpt(event.text)]
             case VerdictGiven():
                 yield from self._verdict_pages(event)
             # A trial's conditions are not shown: they are for statistics over many runs, and have no message keys.
-            case TrialObserved() if self._is_new(event.outcome):
+            case TrialObserved() if self._mark_shown_if_new(event.outcome):
                 self._pending_lines.append(self._translate(message("trial: {outcome}", outcome=event.outcome)))
             case Timed():
                 spans = [f"{span.seconds:7.1f} s  {self._translate(span.what)}" for span in event.cluster_spans]
@@ -167,14 +160,14 @@ class _PageBuilder:
         lines, self._pending_lines = tuple(self._pending_lines), []
         return lines
 
-    def _is_new(self, key: object) -> bool:
+    def _mark_shown_if_new(self, key: object) -> bool:
         """Return whether the item with this key has not been shown yet, and remember it as shown."""
         is_new = key not in self._already_shown
         self._already_shown.add(key)
         return is_new
 
     def _start_step(self, event: StepStarted) -> Iterator[Page]:
-        """Yield the story's questions and the step's page. If managers hold different states, ask which will win."""
+        """Yield the story's questions and the step's page, and then any question about the step's election."""
         self._commands_by_phase[event.id] = []
         self._step_number += 1
         yield from self._quiz.ask_before(event.title)
@@ -183,16 +176,37 @@ class _PageBuilder:
             prose.append(message("Why: {why}", why=narration.purpose))
             prose.append(message("Watch for: {look}", look=narration.watch_for))
         yield Page(PageKind.STEP, self._translate(event.title).strip(), tuple(map(self._translate, prose)))
-        machines, states = self._timeline.machines, self._timeline.state_descriptions
+        if narration and narration.may_change_leader and not self._open_election_questions:
+            yield from self._ask_who_wins_election(event.id)
+
+    def _ask_who_wins_election(self, step_id: int) -> Iterator[Page]:
+        """Yield the question which swarm state will win the step's election, if the managers hold different ones."""
+        machines, descriptions = self._timeline.machines, self._timeline.state_descriptions
         letters = sorted({each.state_letter for each in machines.values() if each.state_letter})
-        if narration and narration.may_change_leader and len(letters) > 1 and not self._open_questions:
+        if len(letters) > 1:
             number = self._quiz.next_number()
-            self._open_questions[event.id] = _ElectionQuestion(number, letters, machines)
-            choices = [_describe_state_choice(letter, machines, states[letter]) for letter in letters]
+            self._open_election_questions[step_id] = _ElectionQuestion(number, letters, machines)
             question = self._translate(message("Which state will the leader hold after this step?"))
-            choices.append(message("no leader will be elected"))
-            options = tuple(map(self._translate, choices))
-            yield Page(PageKind.QUESTION, question, choices=options, question_number=number)
+            state_choices = [_describe_state_choice(letter, machines, descriptions[letter]) for letter in letters]
+            choices = tuple(map(self._translate, [*state_choices, message("no leader will be elected")]))
+            yield Page(PageKind.QUESTION, question, choices=choices, question_number=number)
+
+    def _collect_command(self, command: CommandFinished) -> None:
+        """Keep a command for the result page of its phase or, outside all phases, for the next page."""
+        if command.step in self._commands_by_phase:
+            self._commands_by_phase[command.step].append(command)
+        elif self._commands_by_phase:  # it ran in a nested step
+            innermost_phase_id = max(self._commands_by_phase)
+            self._commands_by_phase[innermost_phase_id].append(command)
+        else:
+            self._pending_lines += self._format_commands([command])
+
+    def _finish_step(self, event: StepFinished) -> Page:
+        """Return the page with the step's output. If the step began with an election question, it is the answer."""
+        page = Page(PageKind.RESULT)
+        if question := self._open_election_questions.pop(event.id, None):
+            page = replace(self._election_answer(question, event), question_number=question.number)
+        return self._with_swarm_changes(replace(page, lines=tuple(self._step_result(event))))
 
     def _election_answer(self, question: _ElectionQuestion, event: StepFinished) -> Page:
         """Return the answer to an election question. Machine states may be stale unless the step succeeded."""
@@ -200,25 +214,25 @@ class _PageBuilder:
         machines = self._timeline.machines
         leaders = find_raft_leaders(machines)
         is_known = event.status is StepStatus.OK and all(m.role is not EngineRole.UNKNOWN for m in machines.values())
-        if is_known and not leaders:
+        if not is_known or len(leaders) > 1:
+            return Page(PageKind.ANSWER, self._translate(UNKNOWN_RESULT))
+        if not leaders:
             no_leader = self._translate(message("There is currently no leader."))
             return Page(PageKind.ANSWER, no_leader, correct_choice=len(letters) + 1)
-        state = machines[leaders[0]].state_letter if is_known and len(leaders) == 1 else ""
+        (leader,) = leaders
+        state = machines[leader].state_letter
         if not state:
             return Page(PageKind.ANSWER, self._translate(UNKNOWN_RESULT))
-        answer = message("{leader} is the leader and holds state {state}.", leader=leaders[0], state=state)
+        answer = message("{leader} is the leader and holds state {state}.", leader=leader, state=state)
         why = (
-            explain_election(leaders[0], question.machines_before, machines),
+            explain_election(leader, question.machines_before, machines),
             message("A follower answers with its leader's state, whatever its own log holds."),
         )
         choice = letters.index(state) + 1 if state in letters else 0  # 0: the winning state was not offered
         return Page(PageKind.ANSWER, self._translate(answer), tuple(map(self._translate, why)), correct_choice=choice)
 
     def _format_commands(self, commands: Iterable[CommandFinished]) -> Iterator[str]:
-        """Yield each distinct command, and the output of its last run on each machine.
-
-        If the machines' outputs differ, show only the longest and those of failed runs.
-        """
+        """Yield each distinct command, and the output of its last run on each machine."""
         by_command: dict[str, dict[str, CommandFinished]] = {}  # the last run, by command and machine
         for each in commands:
             by_command.setdefault(_strip_suffixes(each.command), {})[each.machine] = each
@@ -226,16 +240,21 @@ class _PageBuilder:
             first_line, *more_lines = command.splitlines() or [""]
             yield f"{', '.join(sorted(runs))} $ {first_line}"
             yield from (f"  > {line}" for line in more_lines)
-            outputs = {name: runs[name].stdout + runs[name].stderr for name in sorted(runs)}
-            all_equal = len(set(outputs.values())) == 1
-            most_verbose_machine = max(outputs, key=lambda name: len(outputs[name]))
-            for name, output in outputs.items():
-                if name == most_verbose_machine or (runs[name].exit_status != 0 and not all_equal):
-                    if not all_equal:
-                        yield f"  ({name})"
-                    yield from self._output_excerpt(output)
-                    if status := runs[name].exit_status:
-                        yield f"  ({self._translate(message('exit {status}', status=status))})"
+            yield from self._format_outputs(runs)
+
+    def _format_outputs(self, runs: Mapping[str, CommandFinished]) -> Iterator[str]:
+        """Yield one command's output once if all machines agree, and otherwise the longest and those of failed runs."""
+        outputs = {machine: runs[machine].stdout + runs[machine].stderr for machine in sorted(runs)}
+        outputs_differ = len(set(outputs.values())) > 1
+        most_verbose_machine = max(outputs, key=lambda machine: len(outputs[machine]))
+        for machine, output in outputs.items():
+            exit_status = runs[machine].exit_status
+            if machine == most_verbose_machine or (outputs_differ and exit_status != 0):
+                if outputs_differ:
+                    yield f"  ({machine})"
+                yield from self._output_excerpt(output)
+                if exit_status:
+                    yield f"  ({self._translate(message('exit {status}', status=exit_status))})"
 
     def _step_result(self, event: StepFinished) -> Iterator[str]:
         """Yield a step's output and status. Success is "done": "ok" would mislead if it crashed Docker on purpose."""
@@ -249,7 +268,7 @@ class _PageBuilder:
         """Add new Raft events to the page, and the machine table if a role, a state or a backup has changed."""
         machines = self._timeline.machines
         raft_scenes = caption_scenes(self._timeline, _RAFT_SCENE_KINDS)
-        new_captions = [caption for scene, caption in raft_scenes if self._is_new((scene.at, caption))]
+        new_captions = [caption for scene, caption in raft_scenes if self._mark_shown_if_new((scene.at, caption))]
         page = replace(page, lines=(*page.lines, *(f"* {self._translate(caption)}" for caption in new_captions)))
         shown_states = [(each.role, each.state_letter, each.backup_letters) for each in machines.values()]
         if shown_states == self._last_shown_states:
@@ -261,7 +280,7 @@ class _PageBuilder:
         legend = [
             self._translate(message("state {letter}: {objects}", letter=letter, objects=objects))
             for letter, objects in self._timeline.state_descriptions.items()
-            if self._is_new(("state", letter))
+            if self._mark_shown_if_new(("state", letter))
         ]
         return replace(page, table=tuple(tuple(map(self._translate, row)) for row in rows), legend=tuple(legend))
 
@@ -320,7 +339,8 @@ def explain_election(leader: str, before: MachineStates, after: MachineStates) -
     if before[leader].role is EngineRole.LEADER and before[leader].term == after[leader].term:
         return message("There was no election: a manager that starts does not unseat a leader.")
     log_ends = {name: last_log_position(each.log) for name, each in before.items() if each.log}
-    if newer := [name for name, end in log_ends.items() if end > log_ends.get(leader, (0, 0))]:
+    leader_log_end = log_ends.get(leader, (0, 0))  # the last entry's term and index
+    if newer := [name for name, end in log_ends.items() if end > leader_log_end]:
         return message("The log on {names} was newer, but the other managers formed a majority.", names=newer)
     return message("No manager had a newer log, so all of them could vote for the winner.")
 
@@ -341,8 +361,10 @@ def summarise_claims(
         outcomes = {each.outcome for each in claim_verdicts}
         if decisive_outcome in outcomes:
             outcome = decisive_outcome
+        elif has_passed and len(outcomes) == 1:
+            (outcome,) = outcomes
         else:
-            outcome = claim_verdicts[0].outcome if has_passed and len(outcomes) == 1 else Outcome.UNKNOWN
+            outcome = Outcome.UNKNOWN
         expected = claim.expected_outcome(claim_verdicts[0].engine)
         why = from_stored_text(EXPLANATIONS.get(claim.id, claim.because))
         text = from_stored_text(claim.text)

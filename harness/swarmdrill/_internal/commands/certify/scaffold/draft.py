@@ -44,7 +44,7 @@ class Draft:
         sections["prepare"] = [*self.sections.get("prepare", ()), *sections.get("prepare", ())]
         comments = _COMMENTS | dict(procedure.comments)
         if not self.sections.get("prepare"):
-            del comments["prepare"]
+            del comments["prepare"]  # it describes the draft's steps, not the procedure's
         lines = [f"# yaml-language-server: $schema=./{schema_file}\nversion: 1\n", _dump_key("name", name)]
         lines += [f"# {' '.join(note.split())}\n" for note in self.notes]
         for key, value in sections.items():

@@ -1,6 +1,6 @@
 """Observe a swarm that was restored from a real backup, and add what the drill expects of it to each observation."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from functools import partial
 
@@ -37,7 +37,8 @@ _NOT_LAB_LIMITS = (RequirementKind.AVAILABILITY, RequirementKind.CONSTRAINT_IN_B
 class RealBackupObserver(Observer):
     """An observer that also fills in `expectations` and runs the drill's probes.
 
-    The inherited `_services` and `_tasks` are the Engine API's documents from the latest observation.
+    The inherited `_services` and `_tasks` are the Engine API's documents from the latest observation. The inherited
+    `_read_section` calls a function; if that fails, it returns None and adds the error to `_read_errors`.
     A blocker is something that a service needs and no lab has, such as a volume plugin. A stand-in is the lab's own
     image in place of a missing one. `declare_public` allows a text to appear in reports (see `privacy`).
     """
@@ -50,7 +51,7 @@ class RealBackupObserver(Observer):
         self._images = images
         self._concealer = request.private_log.concealer
         self._declared = DeclaredData(request.drill, request.stacks)
-        self._blockers: dict[str, Message] = {}
+        self._blockers: dict[str, Message] = {}  # by service name
         self.data = DataReader(self._declared, roles.cluster, request.private_log, copy_began)
         self._monitor = Monitor(
             roles.cluster,
@@ -67,7 +68,7 @@ class RealBackupObserver(Observer):
     @property
     def uses_virtual_ips(self) -> bool:
         """Whether the drill's services may reach each other through virtual IPs."""
-        specs = [each["Spec"] for each in self._services if each["Spec"]["Name"] in self._declared.images]
+        specs = [each["Spec"] for each in self._services if self._is_drill_service(each["Spec"]["Name"])]
         return len(specs) > 1 and any((each.get("EndpointSpec") or {}).get("Mode") != "dnsrr" for each in specs)
 
     def observe_basics(self) -> Observation:
@@ -97,10 +98,13 @@ class RealBackupObserver(Observer):
             expectations = replace(expectations, volumes=volumes, queries=queries)
         return replace(observation, expectations=expectations, unread=dict(self._read_errors))
 
+    def _is_drill_service(self, name: str) -> bool:
+        return name in self._declared.images  # it has the image of every service in the drill's stacks
+
     def _read_expectations(self, observation: Observation) -> Expectations:
         restored = {each["Spec"]["Name"]: each for each in self._services}
         # Look for blockers again only when another of the drill's services has appeared.
-        if any(name in self._declared.images and name not in self._blockers for name in restored):
+        if any(self._is_drill_service(name) and name not in self._blockers for name in restored):
             self._blockers = self._find_blockers(self.cluster.machine(observation.leader))
         services = {}
         for stack_name, stack in self._request.stacks.items():
@@ -132,7 +136,7 @@ class RealBackupObserver(Observer):
         is_server = bool(container.get("Healthcheck") or (spec.get("EndpointSpec") or {}).get("Ports"))
         return ExpectedService(
             has_replicas=section(model, "deploy").get("replicas") != 0,
-            may_exit=not is_server,
+            may_exit=not is_server,  # its tasks may be meant to finish
             lacks=blocker,
             unplaceable=len(placement_errors),
             has_completed=any(each["Status"]["State"] == "complete" for each in tasks),
@@ -190,16 +194,18 @@ class RealBackupObserver(Observer):
 
     def _why_probe_cannot_run(self, probe: Probe, services: Mapping[str, ExpectedService], now: Observation) -> str:
         service, is_ingress_port = self._find_probed_service(probe)
-        service = service or min(self._declared.resolve_services(probe.service or ""), default="")
-        if service in services and services[service].lacks:
+        if not service:  # an exec probe names its service, perhaps without the stack's prefix
+            service = min(self._declared.resolve_services(probe.service or ""), default="")
+        if service in services and services[service].lacks:  # `lacks` is the service's blocker
             return services[service].lacks
         return message("The lab's kernel has no IPVS") if is_ingress_port and not now.has_ipvs else ""
 
     def _read_probes(self, observation: Observation, expectations: Expectations) -> dict[str, ProbeResult]:
         skipped = expectations.skipped_probes
         names = {probe: name for probe, name in self._monitor.probe_names.items() if name not in skipped}
-        needed = {name: self._count_required_responses(each, observation) for each, name in names.items() if each.url}
-        results = probe_counts.probe_results(self._monitor.fresh_samples(), needed)
+        url_probes = {name: probe for probe, name in names.items() if probe.url}
+        required = {name: self._count_required_responses(probe, observation) for name, probe in url_probes.items()}
+        results = probe_counts.probe_results(self._monitor.fresh_samples(), required)
         for probe, name in names.items():
             if probe.service:  # an exec probe, which runs a command in the service's container
                 problem, _ = exec_probe.run(self.cluster, probe, self._monitor.resolve_service(probe.service))
@@ -212,8 +218,10 @@ class RealBackupObserver(Observer):
         service, is_ingress_port = self._find_probed_service(probe)
         if not service or "{node}" not in probe.url:
             return 1
-        hosts: Sequence[str] = [task.machine for task in (observation.services or {})[service].running]
-        return max(len(set(observation.eligible_machines if is_ingress_port else hosts)), 1)
+        task_machines = {task.machine for task in (observation.services or {})[service].running}
+        # Every ready, active node serves an ingress port. A host-mode port is served only where a task runs.
+        serving_machines = set(observation.eligible_machines) if is_ingress_port else task_machines
+        return max(len(serving_machines), 1)
 
 
 def _read_nodes_and_networks(manager: Machine) -> Iterator[StoredObject]:

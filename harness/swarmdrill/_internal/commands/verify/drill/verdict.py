@@ -85,14 +85,14 @@ def judge_restore(recording: Recording, step_findings: Sequence[Reason], limitat
     unknown_causes: list[Message] = []
     if not failures and not recording.checkpoints:
         unknown_causes.append(message("The restored swarm was not observed"))
-    # `health.servers` lists failures of the lab's servers, such as S3. They cast doubt even on a passing restore.
+    # Ask whether the lab's health explains a bad result. A failed lab server, such as S3, casts doubt even on a pass.
     elif recording.health and (failures or missing_evidence or recording.health.servers):
         culprit = find_culprit({each.cause for each in failures}, recording.health)
         unknown_causes += culprit.explanation  # empty unless the lab or Docker is blamed
-    if failures and all(map(_may_be_caused_by_lab, failures)):
-        unknown_causes += (message("The cause may be the lab, not the backup: {why}", why=each) for each in limitations)
     if not failures:
         unknown_causes += missing_evidence
+    elif all(map(_may_be_caused_by_lab, failures)):
+        unknown_causes += (message("The cause may be the lab, not the backup: {why}", why=each) for each in limitations)
     return Judgement(findings, unknown_causes, not_checked)
 
 

@@ -32,21 +32,14 @@ _LOCK_SECONDS = 1800
 
 @dataclass(frozen=True)
 class BundleIndex:
-    """A bundle's contents and target platform.
+    """A bundle's contents and target platform."""
 
-    Args:
-        version: the bundled swarmdrill's version.
-        system, python, processor: its target, such as `debian 12`, `3.11` and `x86_64`.
-        images: the tags of the node images, by engine.
-        files: each file's SHA-256, by name.
-    """
-
-    version: str
-    system: str
-    python: str
-    processor: str
-    images: Mapping[str, str]
-    files: Mapping[str, str]
+    version: str  # of the bundled swarmdrill
+    system: str  # such as `debian 12`
+    python: str  # such as `3.11`
+    processor: str  # such as `x86_64`
+    images: Mapping[str, str]  # the tags of the node images, by engine
+    files: Mapping[str, str]  # each file's SHA-256, by name
 
 
 def this_system() -> str:

@@ -15,7 +15,7 @@ def _decode_text(encoded: bytes) -> str:
 # Text is parsed as bytes, because protobuf rejects a whole message for one invalid character in a label.
 _WIRE_TYPES = {"string": "bytes", "[string]": "[bytes]", "json": "bytes", "map": "[entry]"}
 _WIRE_TYPES |= dict.fromkeys(ENUMS, "uint64")
-# Each protobuf message maps its field names to (field number, type). A type in brackets is a repeated field.
+# Like `OBJECTS`, this maps each protobuf message's field names to (field number, type). A type in brackets is a list.
 _HELPER_MESSAGES = {
     "entry": {"key": (1, "bytes"), "value": (2, "bytes")},
     "duration": {"seconds": (1, "int64"), "nanos": (2, "int64")},
@@ -62,6 +62,6 @@ def _convert_value(type_: str, value: Any) -> object:
     if type_ in OBJECTS:
         return _convert_message(type_, value)
     if type_ in ENUMS:
-        name_by_number = dict(enumerate(ENUMS[type_].split()))
+        name_by_number = dict(enumerate(ENUMS[type_].split()))  # one string has all names, in numeric order
         return name_by_number.get(value, "unknown")
     return _CONVERTERS[type_](value) if type_ in _CONVERTERS else value
