@@ -1,4 +1,7 @@
-"""The restore waits until Swarm has finished reacting to the disaster."""
+"""The restore waits until Swarm has finished reacting to the disaster.
+
+A reaction is pending while Swarm is about to restart a task, elect a leader, or notice that a node has left.
+"""
 
 from dataclasses import replace
 from types import SimpleNamespace
@@ -22,7 +25,10 @@ OUTSIDE_ANY_SWARM = MachineReport(manager=False, running=True, swarm="inactive")
 
 
 def observation_with_db_task(age=60, scheduled=1, **service_fields):
-    """Return an observation in which the task of `db` has run for `age` seconds, or does not run if that is None."""
+    """Return an observation in which the task of `db` has run for `age` seconds, or does not run if that is None.
+
+    `scheduled` is the number of tasks that Swarm intends to run.
+    """
     running = (TaskRun(id="task", slot="1", machine="worker1", seconds=age),) if age is not None else ()
     db = Service(mode="replicated", wanted=1, scheduled=scheduled, running=running, **service_fields)
     return Observation(HOSTS, leader="manager1", members=MEMBERS, services={"db": db})
@@ -57,7 +63,7 @@ def test_reaction_is_pending_only_if_swarm_can_still_complete_it(observation, pe
 
 @pytest.mark.parametrize(
     ("restarts_after", "expected_wait", "note"),
-    [pytest.param(5, 8, "", id="task restarts"), pytest.param(999, 65, "had not settled", id="timeout")],
+    [pytest.param(5, 5 + 3, "", id="task restarts"), pytest.param(999, 60 + 5, "had not settled", id="timeout")],
 )
 def test_wait_ends_after_the_restart_or_with_a_note_on_timeout(
     fake_time, monkeypatch, restarts_after, expected_wait, note

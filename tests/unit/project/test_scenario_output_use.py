@@ -1,4 +1,9 @@
-"""Scenarios pass command output to the report unchanged, and never inspect it."""
+"""A lint rule: scenarios pass command output to the report unchanged, and never inspect it.
+
+Output is an attribute such as `reply.stdout`, or a call that turns data into text, such as `str(problem)`. The rule
+finds each such expression in a scenario's syntax tree, and looks at the enclosing expression that consumes it.
+`parents` maps each syntax node to the node that contains it. The last two tests have examples of bad and good code.
+"""
 
 import ast
 from collections.abc import Mapping
@@ -22,7 +27,7 @@ def find_output_inspections(source: str) -> list[str]:
     return [
         f"{node.lineno}: {ast.unparse(parents[node])}"
         for node in ast.walk(tree)
-        if isinstance(node, ast.expr) and is_output(node) and not is_passed_on(node, parents)
+        if isinstance(node, ast.expr) and is_output(node) and not is_allowed_use(node, parents)
     ]
 
 
@@ -31,24 +36,25 @@ def function_name(node: ast.Call) -> str:
     return node.func.attr if isinstance(node.func, ast.Attribute) else getattr(node.func, "id", "")
 
 
-def is_description_reported(node: ast.AST, parents: Mapping[ast.AST, ast.AST]) -> bool:
-    """Return whether the text from a call such as `state.describe()` goes to the report.
+def is_converted_text_reported(node: ast.AST, parents: Mapping[ast.AST, ast.AST]) -> bool:
+    """Whether the text from a call such as `state.describe()` goes to the report, by a looser rule than for attributes.
 
-    It does as an argument of a reporting function, as a keyword argument, as a lambda's result, or as an item of a
-    list, which is assumed to collect observations. `parents` maps each AST node to the node that contains it.
+    These places are assumed to lead to the report: any keyword argument, a lambda's result, and an item of a list or an
+    argument of `append`, since scenarios collect their observations in lists. A reporting function also counts.
     """
     # Skip the enclosing expressions that only hand the value on.
     parent = parents[node]
     while isinstance(parent, ast.IfExp | ast.GeneratorExp | ast.Tuple):
         node, parent = parent, parents[parent]
     if isinstance(parent, ast.Call):
-        return node is not parent.func and function_name(parent) in REPORTING_FUNCTIONS | {"append"}
+        is_argument = node is not parent.func
+        return is_argument and function_name(parent) in REPORTING_FUNCTIONS | {"append"}
     return isinstance(parent, ast.keyword | ast.List | ast.ListComp | ast.Lambda)
 
 
-def is_passed_on(node: ast.AST, parents: Mapping[ast.AST, ast.AST]) -> bool:
+def is_allowed_use(node: ast.AST, parents: Mapping[ast.AST, ast.AST]) -> bool:
     """Whether output goes straight to the report, or only its structured data is used: `refusal.error.findings`."""
-    if isinstance(node, ast.Call) and is_description_reported(node, parents):
+    if isinstance(node, ast.Call) and is_converted_text_reported(node, parents):
         return True
     # Skip the enclosing expressions that only hand the value on.
     parent = parents[node]
@@ -57,8 +63,11 @@ def is_passed_on(node: ast.AST, parents: Mapping[ast.AST, ast.AST]) -> bool:
             return False  # the output is used as a condition
         node, parent = parent, parents[parent]
     if isinstance(parent, ast.Attribute):
-        return parent.attr not in OUTPUT_ATTRIBUTES
-    return isinstance(parent, ast.Call) and node is not parent.func and function_name(parent) in REPORTING_FUNCTIONS
+        return parent.attr not in OUTPUT_ATTRIBUTES  # `refusal.error.findings`, but not `refusal.error.text`
+    if not isinstance(parent, ast.Call):
+        return False
+    is_argument = node is not parent.func
+    return is_argument and function_name(parent) in REPORTING_FUNCTIONS
 
 
 def is_output(node: ast.expr) -> bool:

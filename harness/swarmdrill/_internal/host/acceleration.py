@@ -40,8 +40,7 @@ def detect_acceleration() -> Acceleration:
     """
     cache_file = locations.state_directory() / CACHE_FILE
     kernel = next(locations.boxes_directory().glob("*/vmlinuz"), None)
-    # The cached result holds until the host reboots or a test kernel becomes available.
-    host_state = f"{BOOT_ID.read_text().strip()} {kernel is not None}"
+    host_state = f"{BOOT_ID.read_text().strip()} {kernel is not None}"  # a change invalidates the cached result
     if cache_file.exists():
         cached = json.loads(cache_file.read_text())
         if cached.pop("host") == host_state:

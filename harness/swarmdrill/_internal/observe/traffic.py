@@ -5,6 +5,7 @@ import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from importlib.resources import files
+from itertools import product
 from typing import NamedTuple
 
 from swarmdrill._internal.base.errors import LabBroken
@@ -70,16 +71,18 @@ def _overlay_paths(
                 yield _PlannedPath(path, source.pid, target.addresses[network_id], DISCARD_PORT)
         for service in vip_services:
             name = service["Spec"]["Name"]
-            ports = {port for each in attached if each.service == name for port in each.ports}
-            # An image need not declare the port that its service publishes.
-            if any(each.service == name for each in attached):
-                ports |= {each["TargetPort"] for each in _tcp_ports(service)}
+            ports = _ports_to_test(service, [each for each in attached if each.service == name])
             vips = [each for each in service["Endpoint"].get("VirtualIPs") or () if each["NetworkID"] == network_id]
-            for vip in vips:
+            for vip, port in product(vips, ports):
                 address, _, _prefix_length = vip["Addr"].partition("/")
-                for port in sorted(ports):
-                    path = NetworkPath(network, "vip", source_machine, f"{name}:{port}", name, works=False)
-                    yield _PlannedPath(path, source.pid, address, port)
+                path = NetworkPath(network, "vip", source_machine, f"{name}:{port}", name, works=False)
+                yield _PlannedPath(path, source.pid, address, port)
+
+
+def _ports_to_test(service: Document, containers: Sequence[Container]) -> list[int]:
+    """Return the ports that a service's containers declare or that it publishes; none if it has no container."""
+    declared = {port for each in containers for port in each.ports}
+    return sorted(declared | {each["TargetPort"] for each in _tcp_ports(service)}) if containers else []
 
 
 def _tcp_ports(service: Document) -> list[Document]:

@@ -208,17 +208,20 @@ class TestElection:
 
 class TestReplication:
     def test_leader_commits_entries_that_a_majority_has(self) -> None:
+        """Index 3 is the new leader's empty entry. The leader and one follower are a majority."""
         manager = make_leader(1, 1)
         assert manager.log.commit_index == 0
         manager.step(incoming(RaftMessageKind.APPEND_ANSWER, sender="two", term=manager.term, index=3))
         assert manager.log.commit_index == 3
 
     def test_older_term_entry_is_committed_only_with_a_current_term_entry(self) -> None:
+        """A majority has entry 2, but that is from term 1, and the leader's term is 2."""
         manager = make_leader(1, 1)
         manager.step(incoming(RaftMessageKind.APPEND_ANSWER, sender="two", term=manager.term, index=2))
         assert manager.log.commit_index == 0
 
     def test_leader_retries_from_where_the_logs_agree(self) -> None:
+        """The follower rejects an append after entry 4, and hints that the logs may match up to entry 2."""
         manager = make_leader(1, 1, 1, 1)
         [retry] = responses_to(
             manager,
@@ -239,6 +242,7 @@ class TestReplication:
         assert manager.log.entries_from() == tuple(entries_of(1, 1, 2, 2))
 
     def test_leader_accepts_a_match_beyond_its_log_and_never_lowers_it(self) -> None:
+        """The follower claims entry 46, although the leader has only 3. The leader then sends it nothing more."""
         manager = make_leader(1, 1)
         manager.step(incoming(RaftMessageKind.APPEND_ANSWER, sender="two", term=2, index=46))
         assert manager.progress["two"] == FollowerProgress(
@@ -249,6 +253,7 @@ class TestReplication:
         assert responses_to(manager, incoming(RaftMessageKind.HEARTBEAT_ANSWER, sender="two", term=2)) == []
 
     def test_heartbeat_commit_is_capped_at_the_followers_match(self) -> None:
+        """Entry 3 is committed, but "three" has confirmed no entry."""
         manager = make_leader(1, 1)
         manager.step(incoming(RaftMessageKind.APPEND_ANSWER, sender="two", term=2, index=3))
         manager.outbox.clear()
@@ -260,6 +265,7 @@ class TestReplication:
             make_follower(1, 1).step(incoming(RaftMessageKind.HEARTBEAT, sender="two", term=1, commit=3))
 
     def test_unreachable_follower_gets_no_more_entries_until_it_responds(self) -> None:
+        """After a failed delivery the leader sends one probe ("lost"), and then pauses until it gets a response."""
         manager = make_leader(1)
         manager.step(incoming(RaftMessageKind.APPEND_ANSWER, sender="two", term=2, index=2))
         manager.report_unreachable("two")

@@ -79,19 +79,25 @@ class FakeApt:
 
     def offer_backport(self, backport_version: str) -> None:
         """Offer this QEMU version in backports. An empty string means that the mirror has no backports."""
-        # The output of `apt-get indextargets`: origin/label, codename, suite, and the file and line of the source.
-        entry = f"{self.sources_dir / 'debian.sources'}:1"
-        targets = f"Debian/Debian-Security bookworm-security bookworm-security {entry}\\n"
-        targets += f"Debian/Debian bookworm-updates bookworm-updates {entry}\\nDebian/Debian bookworm bookworm {entry}"
-        backports_update_script = (
+        # Each line of `apt-get indextargets` has origin/label, codename, suite, and the file and line of the source.
+        source = f"{self.sources_dir / 'debian.sources'}:1"
+        index_targets = (
+            f"Debian/Debian-Security bookworm-security bookworm-security {source}\\n"
+            f"Debian/Debian bookworm-updates bookworm-updates {source}\\n"
+            f"Debian/Debian bookworm bookworm {source}\\n"
+        )
+        update_backports = (
             "exit 0" if backport_version else "echo 'E: The repository does not have a Release file' >&2; exit 100"
         )
-        # Other calls are logged. Installing QEMU gives 10.0.2 with `-t` (from backports), and otherwise 7.2.18.
         self.shim(
             "apt-get",
-            f'[ $1 = indextargets ] && {{ printf "{targets}\\n"; exit 0; }}; echo "$@" >> {self.log}\n'
-            f'case "$*" in update*Source*) {backports_update_script};;\n'
-            f"install*-t*qemu*) echo 10.0.2 > {self.installed};; install*qemu*) echo 7.2.18 > {self.installed};; esac",
+            f'[ $1 = indextargets ] && {{ printf "{index_targets}"; exit 0; }}; '
+            f'echo "$@" >> {self.log}\n'  # log every other call
+            'case "$*" in '
+            f"update*Source*) {update_backports};;\n"  # only the update of backports names its own source list
+            f"install*-t*qemu*) echo 10.0.2 > {self.installed};; "  # -t selects backports
+            f"install*qemu*) echo 7.2.18 > {self.installed};; "
+            "esac",
         )
         stable_version = "1:7.2+dfsg-7"
         self.shim(
@@ -199,6 +205,7 @@ def test_suite_alias_is_resolved_to_its_codename(fake_apt: FakeApt) -> None:
 
 def test_other_distributions_have_no_backports(fake_apt: FakeApt) -> None:
     sources_file = fake_apt.sources_dir / "debian.sources"
+    # The second line of output is a third-party repository without origin, label or codename.
     fake_apt.shim("apt-get", f'echo "Ubuntu/Ubuntu noble noble {sources_file}:1"; echo "/   {sources_file}:1"')
     with pytest.raises(backports.BackportsUnavailable, match="no Debian mirror is configured"):
         backports.backports_source()
@@ -207,6 +214,7 @@ def test_other_distributions_have_no_backports(fake_apt: FakeApt) -> None:
 def test_emulation_installs_from_backports_without_changing_apt(
     fake_apt: FakeApt, capsys: pytest.CaptureFixture[str]
 ) -> None:
+    """The backports' package lists go to a temporary directory (`Dir::State::Lists`), not to apt's own."""
     times_before = fake_apt.modification_times()
     install.set_up((fake_apt.requirement(EMULATED),))
     output = capsys.readouterr().out
@@ -249,7 +257,7 @@ def test_unusable_backports_install_nothing_and_give_the_reason(
         "corrupt"
     )
     assert output.endswith("install QEMU 10.0 or later yourself, then run `make setup` again")
-    assert [line.split()[0] for line in fake_apt.calls()] == ["update", "update"]
+    assert [line.split()[0] for line in fake_apt.calls()] == ["update", "update"]  # the archive, then backports
 
 
 def test_without_root_the_line_that_adds_backports_is_shown(fake_apt: FakeApt, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -149,8 +149,8 @@ def test_scenarios_of_one_shape_go_to_one_worker(tmp_path: Path) -> None:
     for worker, name in re.findall(r"^ran (\S+) (\S+)$", text, re.MULTILINE):
         tests_by_worker[worker].append(name)
     assert len(tests_by_worker) == 2, text
-    # False sorts first, so the worker with the long scenario comes second.
-    five_manager_tests, other_tests = sorted(tests_by_worker.values(), key=lambda names: "test_shaped_long" in names)
+    (five_manager_tests,) = (names for names in tests_by_worker.values() if "test_shaped_long" not in names)
+    (other_tests,) = (names for names in tests_by_worker.values() if "test_shaped_long" in names)
     assert five_manager_tests[:2] == ["test_shaped[2]", "test_shaped[4]"], text
     assert other_tests[0] == "test_shaped_long"
     assert len(five_manager_tests) + len(other_tests) == 9
@@ -182,7 +182,7 @@ def test_node_images_are_built_before_the_first_scenario(tmp_path: Path) -> None
     """That includes versions that a scenario switches to, but not those of skipped scenarios."""
     (tmp_path / "test_shaped.py").write_text(SCENARIOS_WITH_ENGINES)
     text = drill(tmp_path, "test_shaped.py", "-n1", "-k", "engines").text
-    # The fake image build prints "prepared" and the versions.
+    # The fake image build prints "prepared" and the versions. 26.1.5 is the default, which "Usual" needs.
     assert text.index("prepared 20.10.5 26.1.5 28.5.2\n") < text.index("✓ Usual")
 
 

@@ -99,6 +99,7 @@ def read_attachment(results: Path, item: dict[str, Any], index: int = 0) -> str:
 
 @pytest.mark.session
 def test_commands_of_parallel_threads_are_under_their_step(results: Path) -> None:
+    """In `test_tree`, a procedure step contains the step "stop docker", which runs a command on three managers."""
     (restore,) = child_steps(result_of_test(results, "test_tree"))
     (stop,) = child_steps(restore)
     assert restore["name"] == "all managers: stop the docker service (procedure step 12)"
@@ -136,6 +137,7 @@ def test_step_times_come_from_the_events(results: Path) -> None:
 
 
 def test_observations_are_attachments_and_waits_are_left_out(results: Path) -> None:
+    """`test_tree` also emits an observation and a waiting event."""
     (restore,) = child_steps(result_of_test(results, "test_tree"))
     assert [item["name"] for item in restore["attachments"]] == ["manager1: docker service ls"]
     assert read_attachment(results, restore) == "web 3/3"
@@ -153,6 +155,7 @@ def test_verdicts_are_steps_with_a_status(results: Path) -> None:
 
 
 def test_a_trial_is_a_step_with_its_factors_and_a_tag_of_the_test(results: Path) -> None:
+    """A trial event names an outcome that varies between runs, and the factors that may explain it."""
     test = result_of_test(results, "test_trial")
     (step,) = child_steps(test)
     assert step_names(step)[:2] == ["trial: old state", "trial: nothing more to say"]
@@ -191,6 +194,7 @@ def test_accepted_exit_status_is_shown_but_passes(results: Path) -> None:
 
 
 def test_repeated_identical_commands_become_one_step(results: Path) -> None:
+    """`test_wait` polls three managers five times. Before and after that, it runs other commands on manager1."""
     (wait,) = child_steps(result_of_test(results, "test_wait"))
     of_manager1 = [name for name in step_names(wait) if name.startswith("manager1")]
     assert of_manager1 == [
@@ -199,10 +203,14 @@ def test_repeated_identical_commands_become_one_step(results: Path) -> None:
         "manager1 $ docker node ls",
         "manager1 $ docker info",
     ]
-    assert len(child_steps(wait)) == 6
+    assert len(child_steps(wait)) == len(of_manager1) + 2  # one step each for the polls of manager2 and manager3
 
 
 def test_a_passing_test_shows_the_procedure_and_the_last_attempt_of_a_wait(results: Path) -> None:
+    """The sample copies a directory, polls in a health check, and waits. The wait's first curl on manager1 fails.
+
+    Since the test passes, the health check and the failed curl are omitted.
+    """
     (restore,) = child_steps(result_of_test(results, "test_polling_passes"))
     assert step_names(restore) == ["manager1 $ cp -r swarm-bk swarm", "wait"]
     _, wait = child_steps(restore)
@@ -213,6 +221,7 @@ def test_a_passing_test_shows_the_procedure_and_the_last_attempt_of_a_wait(resul
 
 
 def test_failed_tests_and_fixtures_keep_their_polling(results: Path) -> None:
+    """These samples run the same commands as in the previous test, but then fail, so nothing is omitted."""
     tests = [result_of_test(results, name) for name in ("test_polling_fails", "test_polling_then_teardown_breaks")]
     containers = read_json_files(results, "*-container.json")
     fixture_setups = [each for container in containers for each in container.get("befores", [])]
@@ -220,7 +229,7 @@ def test_failed_tests_and_fixtures_keep_their_polling(results: Path) -> None:
     for item in (*tests, fixture):
         _, health_check, wait = child_steps(first_step(item))
         polls = child_steps(health_check)
-        assert len(polls) == 3
+        assert len(polls) == 3  # one per manager
         assert all("polled output" in read_attachment(results, poll) for poll in polls)
         assert "manager1 $ curl localhost (exit 7)" in step_names(wait)
 
@@ -241,6 +250,7 @@ def test_multiline_undecodable_and_long_commands_are_readable(results: Path) -> 
 
 
 def test_a_command_of_a_thread_without_a_step_belongs_to_the_test(results: Path) -> None:
+    """Both samples run a command in the same pool thread, which has no current step."""
     first = result_of_test(results, "test_outside_of_steps")
     second = result_of_test(results, "test_outside_of_steps_in_the_same_thread")
     assert step_names(first) == ["manager1 $ journalctl"]
@@ -262,10 +272,11 @@ def test_a_session_fixture_shows_as_set_up_and_tear_down_of_every_test(results: 
     assert step_names(after) == ["destroy"]
     assert after["name"] == "lab"
     assert after["status"] == "passed"
-    assert len(child_steps(first_step(before))) == 3
+    assert len(child_steps(first_step(before))) == 3  # one command per manager
 
 
 def test_empty_fixtures_are_omitted(results: Path) -> None:
+    """`tmp_path` emits no events. The other two fixtures each appear with a set-up and a tear-down."""
     fixtures = [
         fixture["name"]
         for container in read_json_files(results, "*-container.json")

@@ -1,7 +1,16 @@
 """Tests for the Markdown pages of the claims and of the track record (which known issues were reproduced).
 
-A known issue is a claim of kind "trouble"; HELD means that it was reproduced. `sample_matrix` has four claims (D1 to
-D4) and four known issues. `record` makes one trial, `make_run` a stored run, and `build` a matrix from claims and runs.
+A claim is a statement about Docker that scenarios test. A known issue is a claim of kind "trouble", for which HELD
+means that it was reproduced. A trial is one run of a scenario. The matrix has a row per claim and a column per lab
+setup (Docker version and provider). A result is outdated if it was measured with an earlier revision of the sources.
+
+`record` makes one trial, `make_run` a stored run (by default of 26.1.5 on containers), `make_claim` the claim D1, and
+`build` a matrix from claims and runs. `sample_matrix` has these results:
+
+    D1  held                                            moby#1  reproduced
+    D2  refuted, which is expected only on 20.10.5      moby#2  not reproduced
+    D3  held in one of two trials                       moby#3  out of reach, so never checked
+    D4  held on VMs, and skipped on containers          moby#4  reproduced in one of two trials
 """
 
 import re
@@ -133,10 +142,11 @@ class TestClaims:
 
     def test_hostile_text_does_not_break_tables(self) -> None:
         page = markdown.as_markdown(hostile_matrix())
-        assert len(tables(page)) == 6
+        assert len(tables(page)) == 6  # hostile text neither splits a table nor starts a new one
         for lines in tables(page):
             separator_counts = {len(CELL_SEPARATOR.findall(line)) for line in lines}
             assert len(separator_counts) == 1
+        # Each of the two claims has a command to reproduce it, which must stay on one line.
         blocks = re.findall(r"^```sh\n(.*?)\n```$", page, re.DOTALL | re.MULTILINE)
         assert [len(block.splitlines()) for block in blocks] == [1, 1]
         # Outside code blocks and backslash escapes, no markup may be left.
@@ -157,8 +167,10 @@ class TestClaims:
 
     @pytest.mark.parametrize(
         ("current_outcome", "cell_ending"),
-        [(HELD, "%); outdated: refuted, 1 of 1"), (REFUTED, "**unexpected**")],
-        ids=["differs", "same"],
+        [
+            pytest.param(HELD, "%); outdated: refuted, 1 of 1", id="differs, so it follows the confidence interval"),
+            pytest.param(REFUTED, "**unexpected**", id="same, so the cell ends with the current finding"),
+        ],
     )
     def test_outdated_finding_is_shown_only_if_it_differs(self, current_outcome: Outcome, cell_ending: str) -> None:
         old = make_run(record(make_verdict("D1", REFUTED, "gone"), status="failed"), id=run_id(2))
@@ -167,7 +179,10 @@ class TestClaims:
         assert row_cells(page, "[D1]")[2].endswith(cell_ending)
 
     def test_cell_counts_trials_that_needed_a_workaround(self) -> None:
-        """A trial needed the workaround if it reproduced libnetwork#1765 before its last verdict on D1."""
+        """A scenario that hits the Docker bug libnetwork#1765 (verdict HELD) works around it and checks again.
+
+        So D1 needed the workaround only if the bug came before the last verdict on D1: here, in `after_workaround`.
+        """
         without_workaround = record(make_verdict("D1", HELD), make_verdict("libnetwork#1765", REFUTED))
         after_workaround = record(
             make_verdict("D1", HELD), make_verdict("libnetwork#1765", HELD), make_verdict("D1", HELD)
@@ -199,6 +214,7 @@ class TestClaims:
         assert row_cells(page, "Debian's 26.1.5 to 28.5.2, containers")[1] == f"[✓ held](#E4), 1 of 1 {INTERVAL_1_OF_1}"
 
     def test_an_expectation_says_whether_it_was_written_after_the_observation(self) -> None:
+        """`written` is the origin of a claim's expected outcome. `hindsight` means that the outcome was seen first."""
         written = Provenance(since="2026-11-24", commit="f963c40", hindsight=True, runs=(run_id(1),))
         page = markdown.as_markdown(
             build([make_claim(expected=VARIED, written=written)], [make_run(record(make_verdict("D1", HELD)))])
@@ -208,10 +224,12 @@ class TestClaims:
         assert "- **Expected to vary, but constant so far: 1.** [D1](#D1)." in page
 
     def test_page_names_the_procedure(self) -> None:
+        """A page covers one backup procedure. The default one is called "document"."""
         assert "- **Procedure: document.**" in self.page
         assert "- **Procedure: hot.**" in markdown.as_markdown(build([make_claim()], [], procedure="hot"))
 
     def test_other_procedures_are_named_and_left_out(self) -> None:
+        """Run 1 has one trial with the procedure "document", and run 2 has two with "hot"."""
         page = markdown.as_markdown(two_procedure_matrix("document"))
         assert "- **Left out:** 2 scenarios of procedure hot." in page
         assert row_cells(page, f"`{run_id(2)}`")[0] == f"`{run_id(2)}` (left out: 2 scenarios of procedure hot)"
@@ -244,6 +262,7 @@ class TestTrackRecord:
         ]
 
     def test_command_uses_an_engine_that_currently_reproduces_the_issue(self) -> None:
+        """20.10.24 reproduces the issue. The default engine, 26.1.5, did so only in an outdated run."""
         current = [
             make_run(record(make_verdict("D1", HELD)), engine="20.10.24"),
             make_run(record(make_verdict("D1", REFUTED)), id=run_id(2)),
@@ -275,6 +294,7 @@ class TestTrackRecord:
         assert {len(CELL_SEPARATOR.findall(line)) for line in lines} == {4}  # three columns
 
     def test_reported_case_registered_as_a_claim_has_a_row(self) -> None:
+        """The track record also lists some plain claims: cases that users reported. Only R10 has a result here."""
         page = track_record.as_markdown(
             build(list(all_claims().values()), [make_run(record(make_verdict("R10", REFUTED)))])
         )

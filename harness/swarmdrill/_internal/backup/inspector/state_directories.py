@@ -57,8 +57,7 @@ class StateFileCollector:
         self._backup_name = _printable(str(backup))
         self._budget = budget
         self._states_by_root: dict[str, StateFiles] = {}
-        # Root -> path -> a description of each entry that should be a regular file and is not.
-        self._special_files: dict[str, dict[str, Message]] = {}
+        self._special_files: dict[str, dict[str, Message]] = {}  # errors for links and devices, by root and path
         self._bytes_by_root = Counter[str]()  # held in memory
 
     def with_shared_budget(self, archive: archives.Archive) -> "StateFileCollector":
@@ -113,7 +112,7 @@ class StateFileCollector:
 
     @staticmethod
     def _match_state_file(path: str) -> re.Match[str] | None:
-        return _STATE_FILE.fullmatch(_printable(path))
+        return _STATE_FILE.fullmatch(_printable(path))  # has the groups `root` and `path`, which is below the root
 
     def _register_directory(self, match: re.Match[str], modified_at: float) -> StateFiles:
         """Return the state directory of a matched file, after adding it if new and updating its modification time."""

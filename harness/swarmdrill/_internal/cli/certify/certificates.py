@@ -83,12 +83,11 @@ def _find_recent_failures(
     certificates: Sequence[Certificate], last_passed: Mapping[str, Certificate | None], reports_dir: Path
 ) -> Iterator[Message]:
     """Yield the recent failures that an older passing certificate would hide."""
-    latest = {each.name: each for each in certificates}
+    latest = {each.name: each for each in certificates}  # by drill; the newest comes last, so it wins
     for name, last_pass in last_passed.items():
         if name in latest and latest[name].verdict is not DrillVerdict.RESTORES:
             yield message("{name}: the latest certificate is {verdict}", name=name, verdict=latest[name].verdict.value)
-        # A run that left disasters out does not count as the drill's last pass.
-        elif last_pass is None or last_pass != latest[name]:
+        elif last_pass is None or last_pass != latest[name]:  # only a run with every disaster counts as a pass
             yield message("{name}: the latest run did not certify every disaster", name=name)
     attempt = attempts.read_last_attempt(reports_dir)  # the last command, even if it wrote no certificate
     if attempt is None or attempt.command not in ("certify", attempts.MERGE_COMMAND):

@@ -175,11 +175,11 @@ def _run_preflight(
     checks.problems += find_unknown_step_nodes(drill, settings)
     checks.problems += accept_rules.find_accept_errors(drill, checks.stacks)
     with checks.collect_problems():
-        select_faults(arguments, drill.drill)
+        select_faults(arguments, drill.drill)  # raises for an invalid --fault
     with checks.collect_problems():
-        releases.find_release(settings.engine)
+        releases.find_release(settings.engine)  # raises for an unknown version
         requested_engine = read_requested_settings(drill, arguments).engine
-        # Insert a substituted engine build at the front of the list, so that the summary of a pass shows it first.
+        # Substitutions are the lab's departures from the request. Prepend this one, so that summaries show it first.
         checks.substitutions[:0] = describe_substitute_build(requested_engine, settings.engine)
     with checks.collect_problems():
         require_passwords(drill, process_environment())
@@ -286,7 +286,7 @@ def _explain_impossible_disasters(
     nodes = placement.lab_nodes(settings.managers, settings.workers, {})
     custom_steps = (step for each in disasters for step in drill.drill.custom_disasters.get(each, ()))
     for step in custom_steps:
-        needed_node = "worker1" if step.on == On.WORKERS else step.on
+        needed_node = "worker1" if step.on == On.WORKERS else step.on  # `on` names a machine or a group
         if MACHINE_NAME.fullmatch(needed_node) and needed_node not in nodes:
             yield message(
                 "the lab has no {machine}. Raise lab.managers or lab.workers, or name another node.", machine=step.on

@@ -54,15 +54,10 @@ def with_drill_options(drill: LoadedDrill, arguments: argparse.Namespace) -> arg
     lab = drill.drill.lab
     command_line = vars(arguments)
     has_engine = command_line.get("engine") or command_line.get("engine_from")
-    engine_files = None if has_engine or not lab.engine_from else str(drill.resolve_path(lab.engine_from).absolute())
-    from_drill = {
-        "as_host": lab.as_host,
-        "stand_in": lab.stand_in,
-        "engine_from": engine_files,
-        "base": lab.base,
-    }
-    trials = drill.drill.trials if command_line.get("trials") is None else command_line["trials"]
+    engine_files = str(drill.resolve_path(lab.engine_from).absolute()) if lab.engine_from and not has_engine else None
+    from_drill = {"as_host": lab.as_host, "stand_in": lab.stand_in, "engine_from": engine_files, "base": lab.base}
     merged = {name: command_line.get(name) or value for name, value in from_drill.items()}
+    trials = drill.drill.trials if command_line.get("trials") is None else command_line["trials"]
     return argparse.Namespace(**{**command_line, **merged, "trials": trials})
 
 

@@ -48,8 +48,8 @@ def find_changes(
     stage = message("compare the swarm with the baseline")
     # Marks are the configs that the monitor keeps creating. A missing one is a lost write.
     marks = tuple(each.name for each in context.monitor.timed_writes)
-    observation = replace(deployment.baseline, state=before, marks=marks)
-    baseline = Baseline(observation, data=context.data_tracker.baseline)
+    expected = replace(deployment.baseline, state=before, marks=marks)
+    baseline = Baseline(expected, data=context.data_tracker.baseline)
     checkpoint = check_recovery(context, stage, create_observer(deployment, time.time()), baseline, seconds=seconds)
     yield from checkpoint.assess().failures
     after = checkpoint.observation.state or read_objects(context)
@@ -71,12 +71,12 @@ def check_workload(
     """
     context = deployment.context
     checkpoints = context.journal.checkpoints
-    known_keys = {each.key for each in checkpoints[-1].assess().failures} if after_failure else set()
+    earlier_failure_keys = {each.key for each in checkpoints[-1].assess().failures} if after_failure else set()
     baseline = Baseline(deployment.baseline, data=context.data_tracker.baseline)
     observer = create_observer(deployment, since)
-    checkpoint = check_recovery(context, stage, observer, baseline, checks, reported_keys=known_keys)
-    if known_keys and not checkpoint.assess().failures:
-        # After an early stop, `assess` omits inconclusive failures. Count the known ones against this step too.
+    checkpoint = check_recovery(context, stage, observer, baseline, checks, reported_keys=earlier_failure_keys)
+    if earlier_failure_keys and not checkpoint.assess().failures:
+        # `stopped_early` makes `assess` omit inconclusive failures. Clear it, so that they fail this step too.
         checkpoint = replace(checkpoint, stopped_early=False)
         checkpoints[-1] = checkpoint
     if failures := checkpoint.assess().failures:
@@ -103,11 +103,11 @@ def read_placements(cluster: Cluster) -> Mapping[str, Placement]:
 
 def count_moved_tasks(before: Mapping[str, Placement], after: Mapping[str, Placement]) -> dict[str, int]:
     """Return how many tasks of each service moved to another node. Services without a move are omitted."""
-    # A move takes a task from one node and adds one to another. A lost or extra task is not a move.
     move_counts = {}
     for name, placement in before.items():
         old, new = Counter(placement), Counter(after.get(name, {}))
-        move_counts[name] = min((old - new).total(), (new - old).total())
+        removed_count, added_count = (old - new).total(), (new - old).total()
+        move_counts[name] = min(removed_count, added_count)  # a move needs both; the rest are lost or extra tasks
     return {name: count for name, count in move_counts.items() if count}
 
 

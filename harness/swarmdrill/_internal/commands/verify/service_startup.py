@@ -63,8 +63,8 @@ def find_startup_blockers(
     listed_nodes = _wait_for_listing(cluster, manager, _NODE_TRAITS_ENDPOINT)
     unrestored_nodes = [row for row in listed_nodes if row["ID"] not in restored_node_ids]
     stored_nodes = [each for each in objects if each.kind is ObjectKind.NODE]
-    engines = {row["ID"]: EngineTraits(*json.loads(row["Traits"])) for row in unrestored_nodes}
-    nodes = requirements.BackedUpNodes(stored_nodes, restored_node_ids, engines)
+    traits_by_node = {row["ID"]: EngineTraits(*json.loads(row["Traits"])) for row in unrestored_nodes}
+    nodes = requirements.BackedUpNodes(stored_nodes, restored_node_ids, traits_by_node)
     drivers = {each.id: str(each.details["driver"]) for each in objects if each.kind is ObjectKind.NETWORK}
     bind_paths = sorted({path for each in needs.values() for path in each.bind_paths})
     resources = _read_resources(manager, bind_paths)
@@ -85,8 +85,8 @@ def _read_resources(machine: Machine, paths: Sequence[str]) -> NodeResources:
     fields = ",".join(f"{{{{json .{name}}}}}" for name in ("OSType", "Architecture", "Plugins", "NCPU", "MemTotal"))
     answer = machine.engine.docker("info", "--format", f"[{fields}]", why=_WHY).or_raise()
     system, architecture, plugins, cpus, memory = json.loads(answer)
-    script = "\n".join(f"if [ -e {shlex.quote(path)} ]; then echo {number}; fi" for number, path in enumerate(paths))
-    existing = [paths[int(number)] for number in machine.run(script, why=_WHY).stdout.split()] if paths else []
+    script = "\n".join(f"if [ -e {shlex.quote(path)} ]; then echo {index}; fi" for index, path in enumerate(paths))
+    existing = [paths[int(index)] for index in machine.run(script, why=_WHY).stdout.split()] if paths else []
     engine = EngineTraits(system, architecture, labels={})  # the engines of a lab have no labels
     return NodeResources(engine, plugins, bind_paths=existing, cpus=cpus, memory_bytes=memory)
 
@@ -102,7 +102,7 @@ class ServiceStartup:
     stand_in_service_ids: Collection[str]
     restored_node_ids: Collection[str]
     stale_task_ids: Collection[str]  # the tasks stored in the backup
-    _tasks: Sequence[Row] | None = field(default=None, init=False)
+    _tasks: Sequence[Row] | None = field(default=None, init=False)  # from the latest listing that succeeded
     # The tasks with a container, according to the nodes. A manager also lists those that ran at backup time.
     _task_ids_with_container: Collection[str] = field(default=(), init=False)
 
@@ -113,7 +113,7 @@ class ServiceStartup:
             cluster.wait(what, lambda: self._poll_startup(cluster, manager), seconds=STARTUP_TIMEOUT_SECONDS)
             cluster.require_stable(what, lambda: self._poll_startup(cluster, manager), seconds=STEADY_SECONDS)
         except ConditionNotMet:
-            if self._tasks is None:
+            if self._tasks is None:  # otherwise the timeout only means that some services are idle
                 raise
         return {id_: self._find_permanent_failure(id_) or self._find_latest_problem(id_) for id_ in self._idle_ids()}
 
@@ -134,18 +134,18 @@ class ServiceStartup:
 
     def _new_tasks(self, service_id: str) -> list[Row]:
         """Return the tasks created since the restore, on lab nodes or unassigned, newest first."""
-        own = (task for task in self._tasks or () if task["ServiceID"] == service_id)
-        new = (task for task in own if task["ID"] not in self.stale_task_ids)
+        service_tasks = (task for task in self._tasks or () if task["ServiceID"] == service_id)
+        new = (task for task in service_tasks if task["ID"] not in self.stale_task_ids)
         in_lab = (task for task in new if task["NodeID"] in ("", *self.restored_node_ids))
         return sorted(in_lab, key=lambda task: task["Created"], reverse=True)
 
     def _is_running(self, service_id: str) -> bool:
-        own = (task for task in self._tasks or () if task["ServiceID"] == service_id)
-        with_container = (task for task in own if task["ID"] in self._task_ids_with_container)
+        service_tasks = (task for task in self._tasks or () if task["ServiceID"] == service_id)
+        with_container = (task for task in service_tasks if task["ID"] in self._task_ids_with_container)
         return any(task["CurrentState"] == task["DesiredState"] == "Running" for task in with_container)
 
     def _find_permanent_failure(self, service_id: str) -> UnmetRequirement | None:
-        """Return a task's failure if a retry would fail the same way."""
+        """Return a task's failure if a retry would fail the same way. A real program may recover; a stand-in cannot."""
         for task in self._new_tasks(service_id):
             error = task["Error"]
             if _LOG_DRIVER_ERROR in error:

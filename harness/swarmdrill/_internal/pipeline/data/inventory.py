@@ -27,8 +27,7 @@ from swarmdrill._internal.pipeline.request.drill_file import Query
 from swarmdrill._internal.pipeline.stacks.images import canonical_image
 from swarmdrill._internal.pipeline.stacks.resolved import Model, section
 
-# The name that Docker gives an anonymous volume.
-_GENERATED_NAME = re.compile("[0-9a-f]{64}")
+_ANONYMOUS_VOLUME_NAME = re.compile("[0-9a-f]{64}")
 
 
 def take_inventory(state: ClusterState, declared: DeclaredData, cluster: Cluster) -> DataBaseline:
@@ -43,7 +42,7 @@ def take_inventory(state: ClusterState, declared: DeclaredData, cluster: Cluster
     services_by_image: dict[str, tuple[str, ...]] = {}
     for service, spec in specs.items():
         if service in declared.stand_in_services:
-            # The service runs a stub. List the image from its Compose file, but not the service as running it.
+            # The service runs a stub (stand-in). List its real image, but not the service as running it.
             if image := declared.images[service]:
                 services_by_image.setdefault(image, ())
         elif image := spec.get("Image", "").partition("@")[0]:  # without its digest
@@ -59,24 +58,24 @@ def take_inventory(state: ClusterState, declared: DeclaredData, cluster: Cluster
 
 def _find_stores(spec_mounts: Sequence[Model], running: Sequence[RunningContainer], cluster: Cluster) -> set[Store]:
     """Return the stores of the running containers, and those that the service specs name."""
-    # Both sets hold (kind, source) pairs. A source is a bind's path or a volume's name.
+    # `mounted`, `in_specs`, `unmounted` and `named` hold (kind, source) pairs: a bind's path or a volume's name.
     mounted = {(mount.kind, mount.source) for container in running for mount in container.mounts}
-    spec_sources = {("bind" if each["Type"] == "bind" else "volume", each["Source"]) for each in spec_mounts}
+    in_specs = {("bind" if each["Type"] == "bind" else "volume", each["Source"]) for each in spec_mounts}
     volumes: dict[str, Document] = {}
-    if any(kind == "volume" for kind, _ in mounted | spec_sources):
+    if any(kind == "volume" for kind, _ in mounted | in_specs):
         for machine in cluster.machines:
             documents = machine.engine.listed(VOLUMES, why=message("read the data")).documents()
             volumes |= {each["Name"]: each for each in documents}
     # List a source such as `data-{{.Task.Slot}}` itself only if no container mounts an expansion of it.
     unmounted = {
-        (kind, each) for kind, each in spec_sources if not any(matches_template(name, each) for _, name in mounted)
+        (kind, source) for kind, source in in_specs if not any(matches_template(name, source) for _, name in mounted)
     }
     # Anonymous volumes of swarm tasks need a stable name. Those of standalone containers keep Docker's name.
     tasks = [container for container in running if container.service]
-    anonymous = {name for _, name in mounted - spec_sources if _GENERATED_NAME.fullmatch(name)}
+    anonymous = {name for _, name in mounted - in_specs if _ANONYMOUS_VOLUME_NAME.fullmatch(name)}
     anonymous_in_tasks = anonymous & {mount.source for task in tasks for mount in task.mounts}
-    named_sources = unmounted | {(kind, name) for kind, name in mounted if name not in anonymous_in_tasks}
-    named_stores = {store for kind, source in named_sources for store in _stores_of_source(kind, source, volumes)}
+    named = unmounted | {(kind, source) for kind, source in mounted if source not in anonymous_in_tasks}
+    named_stores = {store for kind, source in named for store in _stores_of_source(kind, source, volumes)}
     return named_stores.union(_anonymous_stores(tasks, anonymous, volumes))
 
 
@@ -121,7 +120,7 @@ def require_listed_stores(stores: Collection[Store], declared: DeclaredData) -> 
     listed = declared.resolve_stores(*declared.data.volumes) | queried
     # A listed name that no stack mounts has the form `service:/path`: an anonymous volume of a running task.
     for name in sorted(listed - {each.name for each in declared.mounts}):
-        is_stand_in = name.partition(":")[0] in declared.stand_in_services
+        is_stand_in = name.partition(":")[0] in declared.stand_in_services  # a stub lacks the real image's volumes
         if not is_stand_in and not any(matches_any_name(each, [name]) for each in stores):
             raise UsageProblem(message("data names {name}, but no running task has a volume at that path", name=name))
 
@@ -154,10 +153,11 @@ def queried_stores(
 def _with_policies(
     stores: Collection[Store], running: Sequence[RunningContainer], declared: DeclaredData
 ) -> list[Store]:
+    """Give each store the first policy that applies: `files`, `query`, `excluded`, or else that of its parent mount."""
     data = declared.data
-    by_files = declared.resolve_stores(*data.volumes, *data.binds)
+    file_checked_names = declared.resolve_stores(*data.volumes, *data.binds)
     excluded = declared.resolve_stores(*data.exclude)
-    by_query = {name for query in data.queries for name in declared.stores_for_query(query)}
+    queried_names = {name for query in data.queries for name in declared.stores_for_query(query)}
     # A query also covers a store that it does not name, if that is its task's only candidate.
     implicitly_queried = set()
     for query in data.queries:
@@ -167,9 +167,9 @@ def _with_policies(
                 implicitly_queried.add(candidates[0])
 
     def with_policy(store: Store) -> Store:
-        if matches_any_name(store, by_files):
+        if matches_any_name(store, file_checked_names):
             return replace(store, policy="files")
-        if store in implicitly_queried or matches_any_name(store, by_query):
+        if store in implicitly_queried or matches_any_name(store, queried_names):
             return replace(store, policy="query")
         return replace(store, policy="excluded") if matches_any_name(store, excluded) else store
 

@@ -1,11 +1,10 @@
 """Follow the data in volumes and bind mounts (stores) from each backup through the disaster to the restore.
-A copy is the live store on one node, not a backup of it. The originals are the copies that the last backup should have
-saved, and a manifest lists a copy's files.
 
-Before each backup, the drill adds a marker file with random content to the originals. A query is a command from
-`data.queries` in drill.yaml, whose output must survive the restore. A query result has the slot (replica number)
-`ANY_SLOT` if it was read over the network, so that the data may be on any node. Its `candidates` are the stores that
-may hold the data, if its task mounts several.
+- A copy is the live store on one node, not a backup of it. A scan lists a copy's files in a manifest.
+- The originals are the copies that the last backup should have saved.
+- A marker is a file with random content, which the drill adds to each original before a backup.
+- A query is a command from `data.queries` in drill.yaml, whose output must survive the restore.
+- A store's policy says how `data:` in drill.yaml checks it: by `files`, by `query`, `excluded` or `unlisted`.
 """
 
 import copy as copying
@@ -83,7 +82,7 @@ class DataTracker:
     def fork(self, expected_from: "DataTracker | None" = None) -> "DataTracker":
         """Return an independent tracker, so that an earlier backup can be restored after later ones were made.
 
-        It expects the data of the last backup of `expected_from` (default: self), and knows the damage that self knows.
+        The expected data comes from `expected_from` (default: this tracker), and the damage so far from this tracker.
         """
         source = expected_from or self
         directory = self._scanner.manifest_directory.with_name(f"manifests-{uuid4().hex}")
@@ -113,12 +112,7 @@ class DataTracker:
             if is_healthy:
                 queries = commands.record_baseline_queries(self._declared, roles.cluster, self.baseline.stores)
                 self.baseline = replace(self.baseline, queries=queries, earlier=self.baseline.queries)
-            self._scan(roles.cluster, also_mark=())  # adds a marker to each copy that a task mounts
-            store_by_place = {place: store for store in self._scanner.stores for place in self._find_originals(store)}
-            # The first scan marked only mounted copies. Scan again to mark the originals that no task mounts.
-            unmounted = [place for place in store_by_place if not self._latest_scans[place].copy.services]
-            if any(store_by_place[each].policy == "files" for each in unmounted):
-                self._scan(roles.cluster, also_mark=unmounted)
+            store_by_place = self._mark_originals(roles.cluster)
             scans = {place: self._latest_scans[place] for place in store_by_place if place in self._latest_scans}
             store_scans = [(store_by_place[place], scan) for place, scan in scans.items()]
             originals = describe_originals(store_scans, self._scanner, roles.cluster)
@@ -126,6 +120,15 @@ class DataTracker:
         manifests = {place: scan.manifest for place, scan in scans.items() if scan.manifest}
         self._references = {place: ReferenceManifests(each, previous.get(place)) for place, each in manifests.items()}
         self.baseline = replace(self.baseline, originals=originals)
+
+    def _mark_originals(self, cluster: Cluster) -> dict[_Place, Store]:
+        """Add the markers, and return each original's store. Only a first scan shows which copies are originals."""
+        self._scan(cluster, also_mark=())  # marks only the copies that a task mounts
+        store_by_place = {place: store for store in self._scanner.stores for place in self._find_originals(store)}
+        unmounted = [place for place in store_by_place if not self._latest_scans[place].copy.services]
+        if any(store_by_place[each].policy == "files" for each in unmounted):
+            self._scan(cluster, also_mark=unmounted)
+        return store_by_place
 
     def after_backup(self) -> None:
         """Keep each original's latest manifest, to recognise the files that changed after the baseline was taken."""
@@ -159,7 +162,7 @@ class DataTracker:
         return [each.path for each in self.baseline.stores if each.is_listed and each.path]
 
     def before_restore(self, roles: MachineRoles) -> DataBaseline:
-        """Return the baseline, marking what cannot prove a restore: surviving data, and trivial queries."""
+        """Return the baseline, marking what cannot prove a restore: data that `survived`, and `trivial` queries."""
         results: Mapping[str, QueryResult] = {}
         if self._has_data_to_check:
             with _private_read_step():
@@ -171,10 +174,9 @@ class DataTracker:
         # Find each baseline query's current result. That needs only the data and the renamed machines' old names.
         baseline = Baseline(Observation({}), former=old_name_by_new, data=self.baseline)
         current = {key: find_counterpart(key, results, baseline) for key in self.baseline.queries}
-        expected = self.baseline.queries.items()
-        changed_queries = [each for key, each in expected if current[key] and not matches_baseline(each, current[key])]
-        changed_queries = [each for each in changed_queries if not each.problem]  # a `problem` makes a baseline invalid
-        survived: dict[str, tuple[str, ...]] = {}
+        expected = ((key, old) for key, old in self.baseline.queries.items() if not old.problem)  # the valid baselines
+        changed_queries = [old for key, old in expected if current[key] and not matches_baseline(old, current[key])]
+        survived: dict[str, tuple[str, ...]] = {}  # by store, the machines whose original is still in place
         for store in self._scanner.stores:
             copies = self.baseline.original_copies(store)
             survivors = [each for each in copies if self._copy_survived(store, each, roles, changed_queries)]
@@ -203,19 +205,21 @@ class DataTracker:
             return False
         if machine in roles.replacement_names or place in self._wiped:
             return self._is_supplied_by_lab(store, original.machine, machine)
-        if self._has_run_custom_disaster:
-            scan = self._latest_scans[place]
-            # A file written after `tasks_created_at` normally counts as the application's work. Infinity turns that
-            # off, so that the disaster is blamed for every change, unless the file was already changing.
-            compared = self._compare_copy(replace(scan, tasks_created_at=math.inf))
-            file_groups = compared.files.get(original.machine, ())
-            has_changed_query = any(_may_read_copy(query, store, original.machine) for query in changed_queries)
-            if has_changed_query or any(map(damage_kind, file_groups)):
-                if place in self._references:
-                    self._references[place] = replace(self._references[place], after_damage=scan.manifest)
-                return False
+        if self._has_run_custom_disaster and self._is_copy_damaged(store, original.machine, changed_queries):
+            if place in self._references:
+                manifest = self._latest_scans[place].manifest
+                self._references[place] = replace(self._references[place], after_damage=manifest)
+            return False
         self._add_later_manifest(place)
         return True
+
+    def _is_copy_damaged(self, store: Store, machine: str, changed_queries: Collection[QueryResult]) -> bool:
+        """Whether a custom disaster changed the copy's files, or the output of a query that may read it."""
+        # Writes after `tasks_created_at` count as the application's. Infinity limits that to files already changing.
+        scan = replace(self._latest_scans[store.name, machine], tasks_created_at=math.inf)
+        file_groups = self._compare_copy(scan).files.get(machine, ())
+        has_changed_query = any(_may_read_copy(query, store, machine) for query in changed_queries)
+        return has_changed_query or any(map(damage_kind, file_groups))
 
     def create_reader(self, cluster: Cluster) -> Callable[[Observation], DataState]:
         """Return the function that reads the data during one recovery wait."""
@@ -225,7 +229,7 @@ class DataTracker:
         def read(observation: Observation) -> DataState:
             task_ids = frozenset(task.id for each in (observation.services or {}).values() for task in each.running)
             # While service discovery fails (for up to a minute), no observation can pass, so skip the slow read.
-            if observation.discovery and task_ids in undamaged_cache:
+            if observation.discovery and task_ids in undamaged_cache:  # `discovery` is the error, if any
                 return undamaged_cache[task_ids]
             state = self._read(cluster)
             baseline = Baseline(observation, data=replace(self.baseline, survived={}))  # check every copy
@@ -276,7 +280,7 @@ class DataTracker:
             for (store, node), reference in self._references.items()
             if store == scan.copy.store and scan.manifest
         }
-        has_unrestarted_task = bool(scan.owner_ids & self._containers_before_restore)
+        has_unrestarted_task = bool(scan.owner_ids & self._containers_before_restore)  # owners are containers
         is_late = has_unrestarted_task or summarize_manifest(scan.manifest).marker_created_at >= scan.started_at
         return replace(scan.copy, files=files, late=scan.copy.late or is_late)
 
@@ -300,13 +304,15 @@ class DataTracker:
         groups = self._compare_copy(self._latest_scans[store.name, new_machine]).files.get(old_machine, ())
         drill = self._declared.drill.drill
         is_checked_bind = store.kind == "bind" and store.is_listed and not store.unsupported
-        is_in_keep = any(PurePosixPath(store.path).is_relative_to(path) for path in drill.keep)  # paths of backups
+        # The lab returns the `keep` paths, which hold backups, to a replaced machine, except in strict mode.
+        is_in_keep = any(PurePosixPath(store.path).is_relative_to(path) for path in drill.keep)
         is_backup_destination = is_in_keep and not drill.strict and not is_checked_bind
         return is_backup_destination or (count_files(groups) > 0 and not any(map(damage_kind, groups)))
 
 
 def _may_read_copy(query: QueryResult, store: Store, machine: str) -> bool:
-    may_read_store = query.covers(store) or store.name in query.candidates
+    """Whether a query may read this copy. With `ANY_SLOT` it reads over the network, so from any machine."""
+    may_read_store = query.covers(store) or store.name in query.candidates  # set if its task mounts several stores
     return may_read_store and (query.machine == machine or query.slot == ANY_SLOT)
 
 

@@ -1,7 +1,6 @@
 """Interpolate Compose variables, find their uses, and choose placeholders for those without a value."""
 
 import re
-from collections import ChainMap
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import count
@@ -41,7 +40,6 @@ class VariableUse:
 
     @property
     def is_free_text(self) -> bool:
-        """Whether any value will do here."""
         keys_in_object = self.key_path[2:]  # after the section and the object's name, such as `services.web`
         return not FREE_TEXT_KEYS.isdisjoint(keys_in_object) or str(self.key_path[0]).startswith("x-")
 
@@ -81,18 +79,19 @@ def find_uses(files: Iterable[YamlFile]) -> Iterator[VariableUse]:
 def choose_placeholders(files: Iterable[YamlFile], values: Mapping[str, str]) -> dict[str, str]:
     """Return a value of the right kind for each unset variable that the files cannot be deployed without."""
     needed = [each for each in _collect_variables(list(files)) if each.needs_placeholder(values)]
-    ports = count(_FIRST_PORT)  # each variable that is used as a port gets a different one
-    candidates = {each.name: each.candidates(values, next(ports) if each.is_port else _FIRST_PORT) for each in needed}
+    unused_ports = count(_FIRST_PORT)
+    candidates: dict[str, list[str]] = {}
+    chosen: dict[str, str] = {}
     # Start with a guess for each. The names of Docker objects have a length limit, so they start as short as possible.
-    chosen = {each.name: SHORTEST_PLACEHOLDER if each.is_object_name else candidates[each.name][0] for each in needed}
-    all_values = ChainMap(chosen, dict(values))  # a live view, which follows the changes to `chosen`
+    for each in needed:
+        candidates[each.name] = each.candidates(values, port=next(unused_ports) if each.is_port else _FIRST_PORT)
+        chosen[each.name] = SHORTEST_PLACEHOLDER if each.is_object_name else candidates[each.name][0]
     # Revise each guess, in two passes: variables can form one value together, so each choice depends on the others.
-    for variable in (*needed, *needed):
-        name = variable.name
-        chosen.pop(name, None)
-        if variable.needs_placeholder(all_values):  # the other placeholders may have made it unnecessary
-            errors = {each: variable.count_invalid_uses({**all_values, name: each}) for each in candidates[name]}
-            chosen[name] = min(errors, key=errors.__getitem__)  # the first candidate with the fewest invalid uses
+    for variable in needed * 2:
+        chosen.pop(variable.name, None)
+        other_values = {**values, **chosen}
+        if variable.needs_placeholder(other_values):  # the other placeholders may have made it unnecessary
+            chosen[variable.name] = variable.choose_best(candidates[variable.name], other_values)
     return chosen
 
 
@@ -100,11 +99,11 @@ def choose_placeholders(files: Iterable[YamlFile], values: Mapping[str, str]) ->
 class _Variable:
     name: str
     uses: Sequence[VariableUse]
-    restricted_uses: Sequence[tuple[VariableUse, Slot]]  # the uses at places (slots) where not every value is valid
+    restricted_uses: Sequence[tuple[VariableUse, Slot]]  # each `Slot` knows which values Docker accepts there
 
     @property
     def is_port(self) -> bool:
-        return any(use.key_path[2:3] == ("ports",) for use in self.uses)
+        return any(use.key_path[2:3] == ("ports",) for use in self.uses)  # services.SERVICE.ports
 
     @property
     def is_object_name(self) -> bool:
@@ -120,6 +119,10 @@ class _Variable:
     def count_invalid_uses(self, values: Mapping[str, str]) -> int:
         texts = ((use.file.texts[use.key_path], slot) for use, slot in self.restricted_uses)
         return sum(1 for text, slot in texts if not slot.accepts(interpolate(text, values)))
+
+    def choose_best(self, candidates: Sequence[str], values: Mapping[str, str]) -> str:
+        """Return the first of the candidates that leave the fewest uses invalid."""
+        return min(candidates, key=lambda candidate: self.count_invalid_uses({**values, self.name: candidate}))
 
     def candidates(self, values: Mapping[str, str], port: int) -> list[str]:
         """Return possible placeholders, the likeliest first. The last resort for DB_USER is `placeholder-db-user`."""

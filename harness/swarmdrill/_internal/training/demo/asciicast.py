@@ -41,12 +41,12 @@ def render_asciicast(title: str, pages: Sequence[Page]) -> str:
 
 def render_captions(pages: Sequence[Page], recorded_pages: Sequence[Page]) -> str:
     """Return WebVTT captions for `pages`, timed to `recorded_pages`: the same demo, possibly in another language."""
-    # Only the pages with a heading get a caption.
     intervals = pairwise(_page_times(recorded_pages))
+    captioned_pages = [page for page in pages if page.heading]
     times = [interval for interval, page in zip(intervals, recorded_pages, strict=True) if page.heading]
     cues = ["WEBVTT\n"]
-    for (began, ended), page in zip(times, (each for each in pages if each.heading), strict=True):
-        text = "\n".join(map(collapse_whitespace, (page.heading, *page.prose[:1])))
+    for (began, ended), page in zip(times, captioned_pages, strict=True):
+        text = "\n".join(map(collapse_whitespace, (page.heading, *page.prose[:1])))  # with the first paragraph, if any
         cues.append(f"{_timestamp(began)} --> {_timestamp(ended)}\n{html.escape(text, quote=False)}\n")
     return "\n".join(cues)
 
