@@ -50,7 +50,10 @@ def docker_stack_config(*files):
 
 
 def changed_keys(old, new, key=""):
-    """Return the innermost keys whose values differ. Omitting a port's default mode, ingress, is not a change."""
+    """Return the innermost keys whose values differ. Omitting a port's default mode, ingress, is not a change.
+
+    `key` is the name under which `old` and `new` are stored in their parents.
+    """
     if isinstance(old, dict) and isinstance(new, dict):
         changes = [changed_keys(old.get(name), new.get(name), name) for name in {*old, *new}]
         return set().union(*changes)
@@ -112,8 +115,9 @@ def test_overrides_are_merged_and_errors_name_their_line(stack):
     override = stack.with_name("prod.yml")
     override.write_text('version: "3.4"\nservices:\n  web:\n    user: "7"\n')
     web = resolved.resolve([read_yaml(stack), read_yaml(override)], VARIABLES).services["web"]
-    assert (web["image"], web["user"]) == ("nginx", "7")
-    override.write_text(override.read_text() + "    colour: red\n")
+    assert web["image"] == "nginx", "from the base file"
+    assert web["user"] == "7", "from the override"
+    override.write_text(override.read_text() + "    colour: red\n")  # an unknown key on line 5
     (error,) = resolved.resolve([read_yaml(stack), read_yaml(override)], VARIABLES).errors
     assert error.startswith(f"{override}:5:")
 

@@ -51,7 +51,12 @@ def variables_passed_to_drill(runner):
 
 def cache_steps(run):
     """Return ("restore" or "save", cache key) for each call of GitHub's cache action."""
-    return [(name.rpartition("/")[2], inputs["key"]) for name, inputs in run.used if name.startswith("actions/cache")]
+    steps = []
+    for action, inputs in run.used:  # the actions that the run called, such as actions/cache/restore
+        if action.startswith("actions/cache"):
+            _, _, operation = action.rpartition("/")
+            steps.append((operation, inputs["key"]))
+    return steps
 
 
 def signed_with_real_key(runner):
@@ -60,6 +65,7 @@ def signed_with_real_key(runner):
 
 
 def test_action_passes_the_variables_and_images_that_the_drill_uses(runner):
+    """The drill gets the variables in `USED_VARIABLES`, except the runner's own, plus `EXTRA` and the unlock key."""
     run = runner.github(env=JOB_VARIABLES | {"EXTRA": "1"}, key=runner.read("ops.key"), variables="EXTRA")
     assert run.status == 0, run.log
     assert variables_passed_to_drill(runner) == {
@@ -121,7 +127,8 @@ def test_fork_gets_no_credentials_and_cannot_write_to_a_shared_cache(runner, con
     assert runner.drill_environment()["SWARMDRILL_JOB_IMAGES"] == "built:1 public@sha256:ab"
     assert not signed_with_real_key(runner)
     assert "private/db:1 (the job cannot pull it)" in run.summary
-    assert ("save" in dict(cache_steps(run))) is saves_cache
+    cache_operations = {operation for operation, _key in cache_steps(run)}
+    assert ("save" in cache_operations) is saves_cache
 
 
 def test_template_takes_images_from_artifacts_and_from_the_projects_registry(runner):

@@ -3,15 +3,24 @@
 The scenarios give verdicts on claims, which are statements about Docker. A discovery claim says that tasks find each
 other by name as soon as all of them run. The restore claim says that a backup holds the swarm's state.
 
-`swarm.can_resolve` decides which tasks resolve each other, and `swarm.can_reach` which get answers. With `same_role`,
-managers and workers are cut off from each other. A trial is one run of a scenario. Its outcome is "whole at once" if
-every task found all others at once, "cut in two at first" if that took a while, "an engine without its network" if
-stale interfaces had to be removed, and "not served in time" if the service did not recover.
+The restore scenario restarts the managers twice: for the backup and for the restore. After each restart it gives three
+verdicts, and `lab.verdicts` keeps the last one under each key:
 
-The restore scenario restarts the managers twice, for the backup and for the restore. After each restart it gives a
-verdict on the discovery claim, on the stale interfaces, and on whether the service recovers eventually. That last
-verdict belongs to the restore claim after the restore, and to no claim otherwise. The discovery claim is unknown if
-tasks were rejected. A verdict that Docker is known to give, such as slow discovery, does not fail the scenario.
+    after the backup    DISCOVERY_CLAIM, STALE_INTERFACES_ISSUE, SERVICE_RECOVERS
+    after the restore   DISCOVERY_CLAIM, STALE_INTERFACES_ISSUE, RESTORE_CLAIM
+
+The third verdict says whether the service recovers eventually. The discovery claim is unknown if tasks were rejected.
+A refutation that Docker is known to cause, such as slow discovery, does not fail the scenario.
+
+`swarm.can_resolve` decides which tasks resolve each other, and `swarm.can_reach` which get answers. With `sees_all`,
+all do. With `same_role`, managers and workers are cut off from each other.
+
+A trial is one run of a scenario. `lab.trials` has the outcome of each:
+
+    whole at once                   every task found all others at once
+    cut in two at first             that took a while
+    an engine without its network   stale interfaces had to be removed
+    not served in time              the service did not recover
 """
 
 from collections.abc import Callable, Iterator
@@ -98,7 +107,11 @@ class SimulatedLab:
     def verdicts(self) -> dict[str, Outcome]:
         """The last outcome of each claim."""
         given = [event for event in self.events if isinstance(event, VerdictGiven)]
-        return {claim: event.outcome for event in given for claim in event.claims or (SERVICE_RECOVERS,)}
+        outcomes = {}
+        for verdict in given:
+            for claim in verdict.claims or (SERVICE_RECOVERS,):
+                outcomes[claim] = verdict.outcome
+        return outcomes
 
     @property
     def trials(self) -> list[str]:
@@ -242,8 +255,10 @@ def test_immediate_name_resolution_after_restarting_all_nodes_confirms_the_disco
 
 
 def test_endless_recovery_fails_with_engine_errors_and_leaves_the_discovery_claim_unknown(lab: SimulatedLab) -> None:
-    """As in docs/results/20261217T203510Z-docker-26.1.5-f3b262.json, where the scenario came to no verdict."""
-    # Removing the stale interfaces does not help.
+    """Two nodes keep rejecting tasks, even after their stale interfaces are removed, so discovery cannot be tested.
+
+    This happened in docs/results/20261217T203510Z-docker-26.1.5-f3b262.json, where the scenario came to no verdict.
+    """
     lab.swarm.interface_removal_helps = False
     with pytest.raises(ClaimRefuted, match="every node resolves and reaches each task"):
         lab.run_full_restart(lambda: lab.swarm.reject_tasks_on("manager1", "worker1"))
@@ -252,7 +267,8 @@ def test_endless_recovery_fails_with_engine_errors_and_leaves_the_discovery_clai
         STALE_INTERFACES_ISSUE: Outcome.HELD,
         SERVICE_RECOVERS: Outcome.REFUTED,
     }
-    *_, observed = [str(event.observed) for event in lab.events if isinstance(event, VerdictGiven)]
+    last_verdict = [event for event in lab.events if isinstance(event, VerdictGiven)][-1]
+    observed = str(last_verdict.observed)
     # The first wait ends early, once the stale interfaces have kept rejecting tasks.
     assert "not served; tasks run: more than 200 s (timed out waiting until " in observed
     assert "no task of web runs on manager1 and worker1" in observed

@@ -45,6 +45,7 @@ def lab(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Lab:
         (None, True, ExitStatus.LAB_BROKE, "the lab broke"),
         (None, False, ExitStatus.FAILED, "not solved yet"),
     ],
+    ids=["repaired, lab gone", "repaired", "stopped, lab gone", "stopped", "goes on, lab gone", "goes on"],
 )
 def test_check_reports_the_game_days_result_if_it_ends_during_the_check(
     lab: Lab,

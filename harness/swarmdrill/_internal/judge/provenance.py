@@ -1,4 +1,7 @@
-"""Downgrade findings that were inferred from a backup's files alone to warnings, if the restore disproves them."""
+"""Downgrade findings that were inferred from a backup's files alone to warnings, if the restore disproves them.
+
+A store is a volume or bind mount. A query is a command from drill.yaml whose output must survive the restore.
+"""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -37,32 +40,31 @@ def downgrade_disproved_findings(findings: Sequence[Reason], checkpoints: Sequen
 
 
 def _parts_came_from_backup(checkpoint: Checkpoint, *, has_recovered: bool) -> Iterator[bool]:
-    """Yield whether each destroyed part (swarm state, volume or bind mount) provably came back from the backup.
-
-    Missing proof counts against a volume or bind mount only if drill.yaml lists it under `data` and has a query for it:
-    a command whose output must survive the restore. Other unproven ones are skipped.
-    """
+    """Yield whether each destroyed part (the swarm state or a store) provably came back from the backup."""
     if checkpoint.state_source != "untouched":  # the disaster destroyed the swarm state
         yield has_recovered and checkpoint.state_source == "backup"
     data = checkpoint.baseline.data
-    for store in filter(data.destroyed_copies, data.stores):
+    destroyed_stores = (store for store in data.stores if data.destroyed_copies(store))
+    for store in destroyed_stores:
         if _came_from_backup(store, checkpoint):
             yield True
+        # Missing proof counts only against a store that drill.yaml lists under `data` and queries. Skip the others.
         elif store.is_listed and data.has_query(store):
             yield False
 
 
 def _came_from_backup(store: Store, checkpoint: Checkpoint) -> bool:
-    """Whether a query or the files prove that a destroyed volume or bind mount (`store`) came back from the backup."""
+    """Whether a query or the files prove that a destroyed store came back from the backup."""
     baseline, now = checkpoint.baseline, checkpoint.observation
     destroyed = baseline.data.destroyed_copies(store)  # each node can have its own copy
     if any(is_confirmed_by_query(store, each, baseline, now) for each in destroyed):
         return True
+    # Compare only the destroyed copies (`originals`): files that survived the disaster prove nothing.
     destroyed_only_baseline = replace(baseline, data=replace(baseline.data, originals=tuple(destroyed)))
     files = files_in_use(store, destroyed_only_baseline, now) if store.compares_files else []
-    # Two things prove a restore: the drill's marker file, whose content is random, and files that are older than
-    # their task (`inherited`), which the application cannot have created.
-    if markers := [each for each in files if each.kind == "marker"]:
+    if markers := [each for each in files if each.kind == "marker"]:  # the drill's own files, with random content
         return all(each.content == "same" for each in markers)
+    # An `inherited` file is older than its task, so the application cannot have created it.
+    has_restored_file = any(each.content == "same" and each.inherited for each in files)
     is_complete = all(each.content != "absent" for each in files)
-    return store.kind == "volume" and is_complete and any(each.content == "same" and each.inherited for each in files)
+    return store.kind == "volume" and is_complete and has_restored_file

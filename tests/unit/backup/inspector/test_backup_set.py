@@ -1,8 +1,7 @@
 """Backups of several managers: consistency, differences, policies and saved statuses.
 
-A new `BackupBuilder` has Raft id 7 and three log entries of term 2. `encode_object` takes an id, a name and a version.
-The builder's `first` is the id of the swarm's first node, whose host name is manager1. Its `days` is the remaining
-validity of its certificate.
+A `BackupBuilder` writes one manager's state directory. A new one has Raft id 7 and three log entries of term 2. Its
+`first` is the id of the swarm's first node, whose host name is manager1, and `days` is its certificate's validity.
 
 In the result, `of_one_moment` means that the backups are consistent, and `twice` names managers with several backups.
 `outcomes` predicts the restore of all backups, and `of_majorities` that of each minimal majority.
@@ -34,20 +33,21 @@ from swarmdrill._internal.backup.inspector.state_files import StateFiles
 from swarmdrill._internal.base.errors import UsageProblem
 
 InspectedBackup = tuple[StateFiles, Inspection]
+MEMBERSHIP_CHANGE = 1  # the type of a Raft log entry that adds or removes a manager
 
 
 def add_manager(builder: BackupBuilder, raft_id: int, node_id: str, address: str = "") -> None:
-    """Append a membership change (entry kind 1) that adds a manager. Field 3 is the Raft id, and 4 the member."""
-    builder.write(encode_message({3: raft_id, 4: encode_member(raft_id, node_id, address)}), kind=1)
+    """Append a membership change that adds a manager. Protobuf field 3 is the Raft id, and 4 the member."""
+    builder.write(encode_message({3: raft_id, 4: encode_member(raft_id, node_id, address)}), kind=MEMBERSHIP_CHANGE)
 
 
 def make_backup(node: str, changes: int = 1, **options: int) -> InspectedBackup:
     """Return the backup of n1 or n2, a swarm's two managers. Its log creates `changes` services: web0, web1, ..."""
     builder = BackupBuilder(node, first="n1", **options)
     other_node = "n2" if node == "n1" else "n1"
-    add_manager(builder, 8, other_node, "10.0.0.2:2377")
+    add_manager(builder, raft_id=8, node_id=other_node, address="10.0.0.2:2377")
     for number in range(changes):
-        builder.change(SERVICE, encode_object(f"s{number}", f"web{number}", number + 4))
+        builder.change(SERVICE, encode_object(f"s{number}", f"web{number}", version=number + 4))
     return inspect_written(builder, node)
 
 
@@ -62,7 +62,7 @@ def make_locked_backup(node: str, *, membership_changed: bool = False) -> Inspec
     builder = BackupBuilder(node, first="n1", locked=True)
     builder.snapshot(index=3, store={}, managers=(7, 8, 9))
     if membership_changed:
-        builder.write(b"another manager", kind=1)  # kind 1 is a membership change
+        builder.write(b"another manager", kind=MEMBERSHIP_CHANGE)
     return inspect_written(builder)
 
 
@@ -82,9 +82,10 @@ class TestBackupSet:
         assert backup_set.outcomes == ("the state of n2, all managers hold the same log",)
 
     def test_a_manager_without_a_backup_is_reported(self) -> None:
+        """The log of n1 lists three managers, and only n1 and n2 have a backup."""
         one_of_three = BackupBuilder("n1")
         for number in (2, 3):
-            add_manager(one_of_three, 7 + number, f"n{number}")
+            add_manager(one_of_three, raft_id=7 + number, node_id=f"n{number}")
         backup_set = assess_backup_set([inspect_written(one_of_three), make_backup("n2", changes=0)])
         assert backup_set is not None
         assert backup_set.managers == 3
@@ -135,8 +136,9 @@ class TestBackupSet:
     def test_different_logs_of_equal_length_are_inconsistent(self) -> None:
         """Logs diverge like this after only one manager was restored."""
         other = BackupBuilder("n2")
-        add_manager(other, 8, "n1", "10.0.0.2:2377")
-        other.log.entry(index=5, term=3, size=100)  # n1's entry 5 has term 2
+        add_manager(other, raft_id=8, node_id="n1", address="10.0.0.2:2377")
+        # Entry 4 added the manager. Entry 5 is the last one in both logs, but n1's has term 2.
+        other.log.entry(index=5, term=3, size=100)
         other.last_index = 5
         backup_set = assess_backup_set([make_backup("n1"), inspect_written(other, "n2")])
         assert backup_set is not None
@@ -144,12 +146,16 @@ class TestBackupSet:
 
     @pytest.mark.parametrize("committed", [None, 5], ids=["all committed", "commit index lags"])
     def test_matching_logs_with_different_contents_are_inconsistent(self, committed: int | None) -> None:
-        """Two managers were forced into new clusters from one backup. One's commit index may lag."""
+        """Two managers ran --force-new-cluster on one backup, and then each created a service of its own.
+
+        Their logs have the same indexes and terms, so only the contents show the difference. It must be found even if
+        n2 does not know yet that all its entries are committed.
+        """
 
         def make_forced_backup(node: str, service: str, committed: int | None = None) -> InspectedBackup:
             builder = BackupBuilder(node, first="n1")
             for name in (service, "same"):
-                builder.change(SERVICE, encode_object(f"s-{name}", name, 4))
+                builder.change(SERVICE, encode_object(f"s-{name}", name, version=4))
             return inspect_written(builder, node, committed=committed)
 
         backup_set = assess_backup_set([make_forced_backup("n1", "shop"), make_forced_backup("n2", "blog", committed)])
@@ -158,12 +164,15 @@ class TestBackupSet:
         assert backup_set.differing["n2"] == ("service blog", "service shop")
 
     def test_outcome_is_predicted_for_each_majority(self) -> None:
+        """The log of n3 is the longest, so n3 wins the election in every majority that includes it."""
+
         def one_of_three(number: int, changes: int) -> InspectedBackup:
+            """Return the backup of manager n1, n2 or n3, whose log creates `changes` services."""
             builder = BackupBuilder(f"n{number}", first="n1")
             for other in {1, 2, 3} - {number}:
-                add_manager(builder, 7 + other, f"n{other}")
+                add_manager(builder, raft_id=7 + other, node_id=f"n{other}")
             for each in range(changes):
-                builder.change(SERVICE, encode_object(f"s{each}", f"web{each}", 4))
+                builder.change(SERVICE, encode_object(f"s{each}", f"web{each}", version=4))
             return inspect_written(builder, f"n{number}")
 
         backup_set = assess_backup_set(
@@ -180,6 +189,7 @@ class TestBackupSet:
             "n1, n3": ["the state of n3"],
             "n2, n3": ["the state of n3"],
         }
+        # `differing` has the objects in which each backup differs from the newest one.
         assert backup_set.differing == {"n1": ("service web1", "service web2"), "n2": ("service web1", "service web2")}
 
     def test_backups_without_a_log_give_no_result(self) -> None:
@@ -190,12 +200,12 @@ class TestBackupSet:
 
 def test_differences_list_added_removed_and_changed_objects() -> None:
     builder = BackupBuilder()
-    builder.change(SERVICE, encode_object("s1", "web", 3, color="blue"))
-    builder.change(SERVICE, encode_object("s2", "old", 3))
+    builder.change(SERVICE, encode_object("s1", "web", version=3, color="blue"))
+    builder.change(SERVICE, encode_object("s2", "old", version=3))
     before = inspect(StateFiles("", builder.build_files(), NOW), NOW).state
-    builder.change(SERVICE, encode_object("s1", "web", 6, color="red"), UPDATED)
-    builder.change(SERVICE, encode_object("s2", "old", 3), REMOVED)
-    builder.change(SECRET, encode_object("x1", "password", 7))
+    builder.change(SERVICE, encode_object("s1", "web", version=6, color="red"), UPDATED)
+    builder.change(SERVICE, encode_object("s2", "old", version=3), REMOVED)
+    builder.change(SECRET, encode_object("x1", "password", version=7))
     after = inspect(StateFiles("", builder.build_files(), NOW), NOW).state
     assert before is not None
     assert after is not None

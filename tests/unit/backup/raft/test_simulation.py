@@ -4,7 +4,8 @@ model calls usual. An outcome says whose state wins, and whether the managers' l
 By default, a `RestoreCase` has one election between backup and restore. `backup_length_step` is the number of entries
 by which the restored managers' backups differ. A `ReplicaFate` says how the followers' logs end up: ALIKE (the same as
 the leader's), DIVERGED (other content at the same index and term) or FROZEN (behind, or in another term).
-STUCK means that the leader can commit nothing.
+STUCK means that the leader can commit nothing. An `Entry` takes a term and its data. The state that wins is named
+BACKED_UP if it is the backup's, and NEWEST if it is that of a manager that was not restored.
 
 The odds follow from Raft's voting rule: a manager votes only for a candidate whose log is at least as recent as its
 own, and whose term is not behind its own. The lowest-numbered managers are the restored ones.
@@ -59,13 +60,17 @@ def clusters(draw: st.DrawFn) -> tuple[list[Entry], dict[str, LogPosition]]:
     for step in term_steps:
         term += step
         entries.append(Entry(term, "" if step else f"entry {len(entries) + 1}"))  # a leader's first entry is empty
+    # Draw from only a few lengths, so that several managers often have the same log.
     lengths = draw(st.lists(st.integers(1, len(entries)), min_size=1, max_size=3))
     logs = {}
-    for number in range(draw(st.integers(1, 7))):
+    manager_count = draw(st.integers(1, 7))
+    for number in range(manager_count):
         length = draw(st.sampled_from(lengths))
         last_term = entries[length - 1].term
-        commit = max(0, length - draw(st.sampled_from([0, 0, 0, 1, 3])))
-        term = last_term + draw(st.sampled_from([0, 0, 0, 1, 2]))
+        uncommitted_entries = draw(st.sampled_from([0, 0, 0, 1, 3]))
+        commit = max(0, length - uncommitted_entries)
+        terms_without_entries = draw(st.sampled_from([0, 0, 0, 1, 2]))
+        term = last_term + terms_without_entries
         logs[f"manager{number}"] = LogPosition(
             term=term, last_term=last_term, last_index=length, commit=commit, state_name=f"{length} entries"
         )
@@ -97,11 +102,11 @@ class TestAgainstTheModel:
         backed_up_entries = [Entry(1, f"entry {n}") for n in range(14)]
         # Entries 15 and 16 are the empty first entries of the leaders of terms 2 and 3. Entries 17 and 18 have data.
         entries = [*backed_up_entries, Entry(2), Entry(3), Entry(3, "a"), Entry(3, "b")]
-        positions = [
-            LogPosition(term=3, last_term=3, last_index=18, commit=15, state_name=NEWEST),
-            *[LogPosition(term=1, last_term=1, last_index=1, commit=1, state_name="oldest")] * 3,
-            LogPosition(term=1, last_term=1, last_index=14, commit=14, state_name=BACKED_UP),
-        ]
+        not_restored = LogPosition(term=3, last_term=3, last_index=18, commit=15, state_name=NEWEST)
+        old_backup = LogPosition(term=1, last_term=1, last_index=1, commit=1, state_name="oldest")
+        recent_backup = LogPosition(term=1, last_term=1, last_index=14, commit=14, state_name=BACKED_UP)
+        # The three managers with the old backup can give the one with the recent backup a majority.
+        positions = [not_restored, old_backup, old_backup, old_backup, recent_backup]
         logs = {f"manager{number}": log for number, log in enumerate(positions)}
         run = simulate_restart(
             entries,
@@ -199,9 +204,9 @@ class TestTime:
         case = RestoreCase(managers=3, restored=0)
         late = SimulationTiming(start_skew_seconds=300)  # the others start long after the first manager
         cluster = SimulatedCluster.from_logs(case.newest_entries(), case.log_positions(), random.Random(1), late)
-        cluster.run(lambda: cluster.first_candidate != "")
-        until = cluster.now + 5
-        cluster.run(lambda: cluster.now > until)
+        cluster.run(until=lambda: cluster.first_candidate != "")
+        deadline = cluster.now + 5
+        cluster.run(until=lambda: cluster.now > deadline)
         # All start in term 2. A manager that had received the vote request would be in a higher term.
         assert [name for name, each in cluster.replicas.items() if each.term > 2] == [cluster.first_candidate]
 
@@ -243,7 +248,7 @@ class TestWhileTheOthersRun:
         cluster = SimulatedCluster.from_logs(
             case.newest_entries(), case.log_positions(), random.Random(3), IDEAL_TIMING
         )
-        cluster.run(lambda: cluster.leader() != "")
+        cluster.run(until=lambda: cluster.leader() != "")
         cluster.settle()
         return cluster, cluster.leader()
 
@@ -251,8 +256,8 @@ class TestWhileTheOthersRun:
         """Keep a manager down for 3 s, so that its leader notices, then restart it with its log cut to `length`."""
         # The simulation treats a manager with a panic message as stopped.
         cluster.panic_messages[name] = "down"
-        until = cluster.now + 3
-        cluster.run(lambda: cluster.now > until)
+        deadline = cluster.now + 3
+        cluster.run(until=lambda: cluster.now > deadline)
         del cluster.panic_messages[name]
         restored_log = ReplicatedLog(cluster.replicas[name].log.entries_from()[:length], commit_index=length)
         cluster.replicas[name] = Replica(
@@ -264,7 +269,7 @@ class TestWhileTheOthersRun:
         follower = next(name for name in cluster.replicas if name != leader)
         self.restore(cluster, follower, length=20)
         started = cluster.now
-        cluster.run(lambda: follower in cluster.panic_messages)
+        cluster.run(until=lambda: follower in cluster.panic_messages)
         assert "is out of range [lastIndex(20)]" in cluster.panic_messages[follower]
         assert cluster.now - started < 1.1  # a heartbeat is sent every second
 
@@ -273,7 +278,7 @@ class TestWhileTheOthersRun:
         follower = next(name for name in cluster.replicas if name != leader)
         self.restore(cluster, follower, length=20)
         cluster.panic_messages[leader] = "stopped, before its heartbeat"
-        cluster.run(lambda: cluster.leader() not in ("", leader))
+        cluster.run(until=lambda: cluster.leader() not in ("", leader))
         cluster.settle()
         assert cluster.leader() not in (leader, follower)
         assert follower not in cluster.panic_messages
@@ -282,7 +287,7 @@ class TestWhileTheOthersRun:
     def test_restored_leader_catches_up_under_a_new_leader(self) -> None:
         cluster, leader = self.start_cluster()
         self.restore(cluster, leader, length=20)
-        cluster.run(lambda: cluster.leader() not in ("", leader))
+        cluster.run(until=lambda: cluster.leader() not in ("", leader))
         cluster.settle()
         leader_log = cluster.replicas[cluster.leader()].log
         assert {classify_log(leader_log, replica.log) for replica in cluster.replicas.values()} == {ReplicaFate.ALIKE}

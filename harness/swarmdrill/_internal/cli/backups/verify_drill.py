@@ -115,8 +115,8 @@ def _verify(arguments: argparse.Namespace, result: DrillVerification) -> DrillVe
     provider = request.require_isolating_provider(settings)
     stacks = request.load_checked_stacks(drill, settings, process_environment())
     inputs = InputDigests(original_drill, stacks, procedure={}, daemon_json=settings.daemon_json)
-    node_names = [*lab_nodes(settings.managers, settings.workers, {})]
-    declared_nodes = interpolated_nodes(drill.drill, stacks)
+    node_names = [*lab_nodes(settings.managers, settings.workers, declared={})]
+    declared_nodes = interpolated_nodes(drill.drill, stacks)  # `lab.nodes` in drill.yaml, with variables filled in
     # The backup may name a machine by its production host name or by its name in the lab.
     lab_names = {node.hostname: name for name, node in declared_nodes.items() if node.hostname and name in node_names}
     lab_names |= {name: name for name in (*node_names, layout.CLIENT)}
@@ -152,9 +152,9 @@ def _verify(arguments: argparse.Namespace, result: DrillVerification) -> DrillVe
             return _with_judgement(result, Judgement(unknown_causes=[shortage]))
         log = PrivateLog(settings.state_dir, Concealer(request.list_public_names(drill, stacks, identities)))
         job_request = request.RealBackupRequest(drill_with_secrets, stacks, parts, size, identities, storage, log)
-        job = _RestoreJob(job_request)
         lab_settings = single_use_settings(settings, [each.address for each in identities.values()])
-        result = _restore(job, replace(lab_settings, record_states=False, limit_disks=False), arguments, result)
+        lab_settings = replace(lab_settings, record_states=False, limit_disks=False)
+        result = _restore(_RestoreJob(job_request), lab_settings, arguments, result)
         inputs.require_unchanged()
     except LabBroken as problem:
         why = message("the lab broke: {problem}", problem=summarize_error(problem))

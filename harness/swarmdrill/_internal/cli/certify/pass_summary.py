@@ -7,7 +7,7 @@ from swarmdrill._internal.commands.certify.certificate import faults, sentences
 from swarmdrill._internal.commands.certify.certificate.document import STAND_IN_CAVEAT, Certificate
 from swarmdrill._internal.judge.coverage import worst_rows
 from swarmdrill._internal.judge.faults.names import CheckStatus
-from swarmdrill._internal.judge.results import Coverage
+from swarmdrill._internal.judge.results import Coverage, CoverageRow
 
 # Three more lines (the verdict, and the paths of the certificate and the Allure report) make ten in all.
 MAX_LINES = 7
@@ -21,17 +21,17 @@ def summarize_pass(certificate: Certificate) -> list[Message]:
     # A substitution is a change that lets a stack run in the lab, such as a stand-in: a stub in place of an image.
     substituted = join_messages(map(quoted, certificate.substitutions))
     substitutions = [message("substituted: {what}", what=substituted)] if certificate.substitutions else []
-    assumptions = [*map(quoted, certificate.assumptions)]
+    assumptions = [*map(quoted, certificate.assumptions)]  # help that the lab gave the restore, such as images
     warnings = [*_list_warnings(certificate)]
-    # The first assumption and the first warning have a reserved line, which the others share if they get no spare one.
-    reserved_lines = [*results, *gaps, *substitutions, *assumptions[:1], *warnings[:1]]
+    # Assumptions and warnings each need one line if there are any. Outages are shown only if lines are left over.
+    minimum_lines = len([*results, *gaps, *substitutions, *assumptions[:1], *warnings[:1]])
     # Spare lines go to outages first, then to more warnings, then to more assumptions.
-    spare_lines = MAX_LINES - len(reserved_lines)
+    spare_lines = MAX_LINES - minimum_lines
     outages = [*sentences.describe_backup_outages(certificate.disasters)][:spare_lines]
     spare_lines -= len(outages)
-    warning_lines = _fit_warnings(warnings, max_lines=spare_lines + 1)
-    spare_lines -= len(warning_lines[1:])
-    if len(assumptions) > spare_lines + 1:
+    warning_lines = _fit_warnings(warnings, max_lines=1 + spare_lines)
+    spare_lines -= len(warning_lines[1:])  # the first one is part of `minimum_lines`
+    if len(assumptions) > 1 + spare_lines:  # join those that do not fit into the last line
         assumptions = [*assumptions[:spare_lines], join_messages(assumptions[spare_lines:])]
     return [*results, *outages, *assumptions, *substitutions, *warning_lines, *gaps]
 
@@ -67,25 +67,32 @@ def _describe_gaps(certificate: Certificate) -> Iterator[Message]:
     """Yield one line with what was not tested (left out), checked (result unknown) or exercised (never relied on)."""
     # A coverage row says how well one item, such as a volume, was tested. Keep each item's worst row of all disasters.
     rows = worst_rows(row for each in certificate.disasters for row in each.coverage)
-    unchecked = [message("your own programs (stand-ins ran)")] if STAND_IN_CAVEAT in certificate.does_not_prove else []
-    unchecked += (from_stored_text(item.what) for each in certificate.disasters for item in each.not_checked)
-    unchecked_rows = [row for row in rows if row.status is Coverage.NOT_CHECKED]
-    unchecked += (message("{kind} {name}", kind=row.kind, name=row.name) for row in unchecked_rows)
-    if report := certificate.faults:
-        for fault, status_by_property in report.table().items():  # a property is a promise, such as a safe restore
-            has_passed = faults.overall_status(report, fault) is CheckStatus.HOLDS
-            if not has_passed or CheckStatus.NOT_CHECKED in status_by_property.values():
-                unchecked.append(message("fault {fault}", fault=fault.value))
-    # The assumptions already name the images that the lab supplies.
-    non_image_rows = [row for row in rows if row.kind != "image"]
+    unchecked = [*_list_unchecked(certificate, rows)]
+    non_image_rows = [row for row in rows if row.kind != "image"]  # the assumptions already name the supplied images
     not_exercised = [f"{row.kind} {row.name}" for row in non_image_rows if row.status is Coverage.NOT_EXERCISED]
-    not_exercised += report.not_exercised if report else ()
+    if certificate.faults:
+        not_exercised += certificate.faults.not_exercised
     left_out = [each.value for each in (*certificate.left_out, *certificate.faults_left_out)]
     parts = [message("not tested in this run: {names}", names=_abbreviate(left_out))] if left_out else []
     parts += [message("not checked: {names}", names=_abbreviate(unchecked))] if unchecked else []
     parts += [message("not exercised: {names}", names=_abbreviate(not_exercised))] if not_exercised else []
     if parts:
         yield join_messages(parts)
+
+
+def _list_unchecked(certificate: Certificate, rows: Sequence[CoverageRow]) -> Iterator[Message]:
+    if STAND_IN_CAVEAT in certificate.does_not_prove:
+        yield message("your own programs (stand-ins ran)")
+    for disaster in certificate.disasters:
+        yield from (from_stored_text(item.what) for item in disaster.not_checked)
+    for row in rows:
+        if row.status is Coverage.NOT_CHECKED:
+            yield message("{kind} {name}", kind=row.kind, name=row.name)
+    if report := certificate.faults:
+        for fault, status_by_property in report.table().items():  # a property is a promise, such as a safe restore
+            has_passed = faults.overall_status(report, fault) is CheckStatus.HOLDS
+            if not has_passed or CheckStatus.NOT_CHECKED in status_by_property.values():
+                yield message("fault {fault}", fault=fault.value)
 
 
 def _abbreviate(names: Sequence[str]) -> Message:

@@ -110,17 +110,15 @@ def find_lost_hosts(hosts: Sequence[RemoteHost]) -> dict[str, str]:
 def _prepare_host(options: WorkerOptions, host: RemoteHost) -> ReadyHost:
     # Expect three lines: an empty one (so the login itself printed nothing), the directory and the package's digest.
     login = shell.run(host, f"echo && {shell.cd_command(host)} && pwd -P && {provisioning.DIGEST_COMMAND}")
-    match login.stdout.splitlines():
-        case ["", directory, digest] if digest == package.digest():
-            pass
-        case _:
-            shell.require_quiet_login(host)
-            error = message(
-                "host {host} does not have this version of swarmdrill: run `swarmdrill hosts setup`", host=host.name
-            )
-            raise UsageProblem(error)
+    lines = login.stdout.splitlines()
+    if len(lines) != 3 or lines[0] != "" or lines[-1] != package.digest():
+        shell.require_quiet_login(host)  # raises a more precise error if the login printed something
+        error = message(
+            "host {host} does not have this version of swarmdrill: run `swarmdrill hosts setup`", host=host.name
+        )
+        raise UsageProblem(error)
+    _, directory, _ = lines
     lab_limit = [f"--clusters={host.clusters}"] if host.clusters else []
     output = provisioning.run_readiness_check(host, options.settings, *lab_limit)
-    # `pytestplugin.xdist.ready` prints this JSON.
-    readiness = json.loads(output.splitlines()[-1])
+    readiness = json.loads(output.splitlines()[-1])  # printed by `pytestplugin.xdist.ready`
     return ReadyHost(host, directory, lab_capacity=readiness["clusters"], host_facts=readiness["place"])

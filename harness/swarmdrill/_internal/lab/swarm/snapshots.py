@@ -7,8 +7,7 @@ from swarmdrill._internal.lab.swarm import clock
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 
-# The name of the snapshot that is taken after boot, and that `reset.reset` restores between scenarios.
-GOLDEN_SNAPSHOT = "golden"
+GOLDEN_SNAPSHOT = "golden"  # taken after boot, and restored by `reset.reset` between scenarios
 
 
 def save_golden_snapshot(cluster: Cluster) -> None:

@@ -23,7 +23,7 @@ from swarmdrill._internal.pipeline.context import DrillContext
 DestinationKind = Literal["keep", "sftp", "s3"]
 # A copy of the S3 server's objects on the client, so that they can be handled like files.
 S3_MIRROR = "/var/lib/swarmdrill/s3"
-_SCRIPT_PATH = "/run/swarmdrill-backup-files"
+_FILES_SCRIPT_PATH = "/run/swarmdrill-backup-files"
 _PATHS_PER_COMMAND = 200
 
 
@@ -86,7 +86,7 @@ class Destinations:
         if drill.servers.sftp:
             home = context.roles.client.shell.run_untraced(f"echo ~{drill.servers.sftp.user}").strip()
             directories = [str(PurePosixPath(home, each)) for each in drill.servers.sftp.directories]
-            # Root's home also holds the keys and caches of the steps that run on this machine.
+            # Leave out root's home if possible: it also holds the keys and caches of the steps that run on the client.
             paths["sftp"] = directories if directories and drill.servers.sftp.user == "root" else [home, *directories]
         if drill.servers.s3:
             paths["s3"] = [S3_MIRROR]
@@ -104,7 +104,7 @@ class Destinations:
     def list_files(self) -> Listing:
         roles = self._context.roles
         if "s3" in self.paths:
-            _run_files_script(roles.client, "pull", s3.FILER_URL, S3_MIRROR)
+            _run_files_script(roles.client, "pull", s3.FILER_URL, S3_MIRROR)  # refresh the mirror from the server
 
         def list_machine(machine: Machine) -> list[StoredFile]:
             paths = self.paths_on(machine)
@@ -129,7 +129,7 @@ class Destinations:
     def put_back(self, saved: SavedFiles) -> None:
         """Make the destinations hold exactly the `saved` files."""
         roles = self._context.roles
-        changed_names = {each.machine for each in self.list_files() ^ saved.listing}
+        changed_names = {file.machine for file in self.list_files().symmetric_difference(saved.listing)}
 
         def put_back_on(machine: Machine) -> None:
             # Delete a file, but only empty a directory (-mindepth 1), which a container may have mounted.
@@ -137,7 +137,7 @@ class Destinations:
             machine.shell.run_untraced(f"for path in {shlex.join(self.paths_on(machine))}; do {clear}; done")
             for copies in (saved.keep, saved.servers):
                 if copy := copies.get(self._name_before_disaster(machine)):
-                    transfer.upload(machine, copy, paths=())
+                    transfer.upload(machine, copy, paths=())  # no paths are left to clear first
 
         changed_machines = [each for each in roles.all_machines if self._name_before_disaster(each) in changed_names]
         roles.cluster.on_each(put_back_on, changed_machines)
@@ -179,5 +179,5 @@ def _why_files_are_unknown(context: DrillContext) -> Message:
 
 def _run_files_script(machine: Machine, *arguments: str) -> str:
     script = (files("swarmdrill._internal.pipeline") / "on_machines" / "backup-files").read_text(encoding="utf-8")
-    command = f"cat > {_SCRIPT_PATH} && python3 -IS {_SCRIPT_PATH} {shlex.join(arguments)}"
+    command = f"cat > {_FILES_SCRIPT_PATH} && python3 -IS {_FILES_SCRIPT_PATH} {shlex.join(arguments)}"
     return machine.shell.run_untraced(command, script, timeout=transfer.COPY_TIMEOUT_SECONDS)

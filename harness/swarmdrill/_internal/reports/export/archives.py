@@ -140,7 +140,7 @@ def _write(
             writer(event)
         texts |= {EVENTS: redact_json(events.getvalue()), TRANSCRIPT: redact(transcript.getvalue())}
     render_page = partial(page.as_html, record, run, capture.events if capture else ())
-    for omissions in _shrink_stepwise(texts, render_page):
+    for omissions in _shrink_stepwise(texts, render_page):  # until the archive is small enough
         if omissions:
             texts["left-out.txt"] = f"{localized(omissions)}\n"
         packed = _zip(texts, folder=target.stem)
@@ -152,17 +152,15 @@ def _write(
 
 
 def _shrink_stepwise(texts: dict[str, str], render_page: Callable[[int], str]) -> Iterator[str]:
-    """Add the page to `texts` (contents by file name) and yield "". Then shrink them, and yield each step's omissions.
-
-    The events go first. Then the transcript or the page's texts are halved, whichever is longer, until nothing is left.
-    """
-    max_text_length = page.MAX_TEXT_LENGTH
+    """Add the page to `texts` (by file name), then shrink them in place step by step, yielding what is omitted."""
+    max_text_length = page.MAX_TEXT_LENGTH  # the page truncates each longer text
     texts[PAGE] = redact(render_page(max_text_length))
-    yield ""
-    if texts.pop(EVENTS, None) is None:
+    yield ""  # first, try with everything
+    if EVENTS not in texts:  # then there is no transcript either
         return
+    del texts[EVENTS]
     yield message("events.jsonl was omitted because it is too large")
-    while texts[TRANSCRIPT] or max_text_length > 1:
+    while texts[TRANSCRIPT] or max_text_length > 1:  # halve the page's texts or the transcript, whichever is larger
         transcript = texts[TRANSCRIPT]
         if max_text_length > 1 and len(_encoded(texts[PAGE])) > len(_encoded(transcript)):
             max_text_length //= 2

@@ -53,7 +53,7 @@ def read_shard_runs(directory: Path) -> Sequence[ShardRun | Message]:
         runs = [ShardRun(directory, read_run(file)) for file in files]
     except UsageProblem as error:
         return [error.message]
-    # Start times are stored in whole seconds, so the run may have ended up to a second later.
+    # Detect a drill that started after these runs ended. Allow 1 s, because a run's times are stored in whole seconds.
     last_start = max(owned_files.read_start_times(directory, include_merged=False), default=0)
     if all(last_start > each.stored.run.end_timestamp + 1 for each in runs):
         return [message("{directory}: a later run was interrupted before it stored any results", directory=directory)]
@@ -68,7 +68,7 @@ def _last_run_ids(directory: Path) -> Sequence[str]:
     """Return the last command's run ids: several for a merge, one for a drill, none if it failed early."""
     stored_ids = attempts.stored_run_ids(directory)  # oldest first
     attempt = attempts.read_last_attempt(directory)
-    if attempt is None:  # without that record, infer the runs from the directory's files
+    if attempt is None:  # infer the runs: only a merge puts run ids into the names of the event files (streams)
         merged_ids = {owned_files.stream_run_id(stream) for stream in owned_files.list_streams(directory)} - {""}
         return sorted(merged_ids) or stored_ids[-1:]
     if attempt.command == attempts.MERGE_COMMAND and not owned_files.read_start_times(directory, include_merged=False):
@@ -88,7 +88,7 @@ def find_killed_run(directory: Path) -> ShardRun | None:
         attempt = attempts.read_last_attempt(directory)
     except UsageProblem:  # the run is still reported as missing
         return None
-    has_later_command = attempt and attempt.began > stored.run.start_timestamp + 1  # runs store whole seconds
+    has_later_command = attempt is not None and attempt.began > stored.run.start_timestamp + 1  # in whole seconds
     return None if has_later_command else ShardRun(directory, stored)
 
 

@@ -87,9 +87,9 @@ def outcome_rate_differs(
 ) -> bool | None:
     """Whether the claim's share in the `current` trials differs significantly from its share in earlier trials.
 
-    The earlier trials are picked from `stored`, which has both outdated and current ones. There are two comparisons:
-    with the runs that the expected outcome is based on (`reference_ids`), and, because those are often few, with the
-    first campaign (see `REFERENCE_FROM`). Returns None if both comparisons have too few trials.
+    The earlier trials come from `stored`, which has both outdated and current ones. There are two baselines: the runs
+    that the expected outcome is based on (`reference_ids`) and, as those are often few, the first campaign (a fixed
+    period, see `REFERENCE_FROM`). Returns None if both comparisons have too few trials.
     """
     reference_trials = [(run, record) for run, record in stored if run.id in reference_ids]
     non_reference_trials = [(run, record) for run, record in current if run.id not in reference_ids]
@@ -117,7 +117,8 @@ def _compare_shares(claim: str, earlier: RunRecordPairs, later: RunRecordPairs) 
     def is_significant(held: int) -> bool:
         return fisher_p_value(before.held, before.evidence_count, held, after.evidence_count) < SIGNIFICANCE_LEVEL
 
-    has_enough_trials = is_significant(held=0) or is_significant(held=after.evidence_count)  # the two extreme results
+    # There are too few trials if even the extremes (the claim never or always held) would not be significant.
+    has_enough_trials = is_significant(held=0) or is_significant(held=after.evidence_count)
     return is_significant(after.held) if has_enough_trials else None
 
 
@@ -135,19 +136,11 @@ def collect_evidence(claim: str, records: RunRecordPairs) -> ScenarioEvidence:
         if outcome is None or outcome is Outcome.UNKNOWN:
             no_verdict_reasons.append(_reason_without_verdict(claim, record))
         if outcome is not None:
-            comparisons = tuple(
-                Comparison(verdict.expected, verdict.observed)
-                for verdict in record.verdicts
-                if verdict.claim == claim and verdict.outcome is outcome
-            )
-            if not comparisons:
-                comparisons = (Comparison("a verdict", f"the scenario failed before this check: {record.reason}"),)
+            comparisons = _deciding_comparisons(claim, record, outcome)
             # Pop and reinsert, to keep the dict ordered by most recent occurrence.
             previous = observations.pop((outcome, comparisons), None)
-            trial_count = previous.trial_count + 1 if previous else 1
-            observations[outcome, comparisons] = DistinctObservation(
-                outcome, comparisons, run, record.trial, trial_count
-            )
+            count = previous.trial_count + 1 if previous else 1
+            observations[outcome, comparisons] = DistinctObservation(outcome, comparisons, run, record.trial, count)
     shown = _newest_per_outcome(observations.values())
     newest_run, newest_record = records[-1]
     newest_reason = next(filter(None, reversed(no_verdict_reasons)), "")
@@ -161,6 +154,13 @@ def collect_evidence(claim: str, records: RunRecordPairs) -> ScenarioEvidence:
         command=rerun_command(newest_run, newest_record.name, newest_record.procedure),
         workarounds=dict(sorted(workarounds.items())),
     )
+
+
+def _deciding_comparisons(claim: str, record: ScenarioRecord, outcome: Outcome) -> tuple[Comparison, ...]:
+    verdicts = [each for each in record.verdicts if each.claim == claim and each.outcome is outcome]
+    if not verdicts:
+        return (Comparison(expected="a verdict", observed=f"the scenario failed before this check: {record.reason}"),)
+    return tuple(Comparison(each.expected, each.observed) for each in verdicts)
 
 
 def _count_one_trial(record: ScenarioRecord, outcome: Outcome | None) -> TrialCounts:

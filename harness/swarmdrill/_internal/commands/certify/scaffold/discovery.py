@@ -50,8 +50,8 @@ def find_stack(project: Path) -> list[Path]:
     # A file with services that have no image is an override. Its base is a file beside it that defines them all.
     services = files[best].data["services"]
     imageless = {name for name, service in services.items() if "image" not in service and "build" not in service}
-    for base in map(best.with_name, STACK_FILE_NAMES):
-        if imageless and base != best and base in files and imageless <= files[base].data["services"].keys():
+    for base in (best.with_name(name) for name in STACK_FILE_NAMES):
+        if imageless and base != best and base in files and imageless.issubset(files[base].data["services"]):
             return [project / base, project / best]
     return [project / best]
 
@@ -81,15 +81,16 @@ def _read_if_stack(path: Path, project: Path) -> YamlFile | None:
 
 
 def _production_rank(path: Path, file: YamlFile) -> tuple[int, ...]:
-    """Return a sort key that is highest for the file most likely to be the production stack."""
+    """Return a sort key that is highest for the file most likely to be the production stack. Earlier items dominate."""
     path_words = set(re.findall("[a-z]+", str(path).lower()))
     services = file.data["services"].values()
     # Ignore deploy.resources, which plain Compose honours too.
     has_swarm_settings = any(section(each, "deploy").keys() - {"resources"} for each in services)
+    swarm_signs = [has_swarm_settings, bool(path_words & _SWARM_WORDS)]
     name_position = STACK_FILE_NAMES.index(path.name) if path.name in STACK_FILE_NAMES else len(STACK_FILE_NAMES)
     return (
         not path_words & _NON_PRODUCTION_WORDS,
-        [has_swarm_settings, bool(path_words & _SWARM_WORDS)].count(True),  # signs of a swarm stack
+        swarm_signs.count(True),
         not any("build" in each and "image" not in each for each in services),  # a swarm cannot build images
         bool(path_words & {"prod", "production"}),
         -len(path.parts),  # nearest to the project's root

@@ -1,7 +1,7 @@
 """Set up the host without network access, from a bundle: a file that holds Debian packages and node images."""
 
 import shutil
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -29,16 +29,15 @@ _NO_SOURCES_OPTIONS = (
 def bundle_requirements(file: Path, index: BundleIndex, docker_host: str) -> list[Requirement]:
     """Return the `docker` provider's requirements, with installers that read the bundle `file` instead of the network.
 
-    An optional requirement is omitted if neither the bundle nor the host has it. One requirement is added for each
-    node image and each folder of upgrade packages in the bundle.
+    An optional requirement is omitted if neither the bundle nor the host has it.
     """
     is_same_system = index.system == contents.this_system()  # Debian packages suit only the system they came from
-    adapted = []
+    adapted: list[Requirement] = []
     for each in requirements.list_requirements("docker", docker_host):
         if each.name in UNNEEDED_REQUIREMENTS:
             continue
         # A mandatory requirement is included even if the bundle lacks its packages: `_install_debs` then says so.
-        is_bundled = is_same_system and _bundled_packages(each, index)
+        is_bundled = is_same_system and bool(_bundled_packages(each, index))
         if each.packages and (is_bundled or not each.optional):
             # Clear `packages`, which setup would download with apt.
             adapted.append(replace(each, packages=(), custom_installer=partial(_install_debs, file, index, each)))
@@ -53,19 +52,22 @@ def bundle_requirements(file: Path, index: BundleIndex, docker_host: str) -> lis
                     "skipped: the HTML report, which needs Node.js and Allure (not required for training classes)"
                 )
                 print(localized(note))
-        # Keep what needs no packages or is already installed. The rest is optional and not in the bundle.
-        elif not each.packages or each.check().ok:
+        elif not each.packages or each.check().ok:  # it needs no packages, or is optional and already installed
             adapted.append(replace(each, packages=()))
+    return [*adapted, *_engine_requirements(file, index, docker_host)]
+
+
+def _engine_requirements(file: Path, index: BundleIndex, docker_host: str) -> Iterator[Requirement]:
+    """Yield a requirement for each node image and each folder of Docker upgrade packages in the bundle."""
     for engine, tag in index.images.items():
         load = partial(_load_image, file, engine, docker_host)
         check = partial(_check_image, tag, docker_host)
-        adapted.append(Requirement(tag, message("provides the node image"), check, custom_installer=load))
+        yield Requirement(tag, message("provides the node image"), check, custom_installer=load)
     package_folders = {str(Path(name).parent) for name in index.files if name.startswith(contents.ENGINES_DIRECTORY)}
     for folder in sorted(package_folders):
         unpack = partial(_unpack, file, folder)
         check = partial(_check_unpacked, folder)
-        adapted.append(Requirement(folder, message("provides the upgrade packages"), check, custom_installer=unpack))
-    return adapted
+        yield Requirement(folder, message("provides the upgrade packages"), check, custom_installer=unpack)
 
 
 def _bundled_packages(requirement: Requirement, index: BundleIndex) -> Sequence[str]:

@@ -227,11 +227,8 @@ class Containers:
         """Return the value for `docker run --mount`, which Docker parses as CSV (RFC 4180)."""
         labels = (f"{LAB_LABEL}={lab}", f"{DIRECTORY_LABEL}={directory}")
         line = io.StringIO()
-        fields = (
-            "type=volume",
-            f"destination={privilege_probe.DISK_MOUNT_POINT}",
-            *(f"volume-label={each}" for each in labels),
-        )
+        fields = ["type=volume", f"destination={privilege_probe.DISK_MOUNT_POINT}"]
+        fields += [f"volume-label={each}" for each in labels]
         csv.writer(line, lineterminator="").writerow(fields)
         return line.getvalue()
 
