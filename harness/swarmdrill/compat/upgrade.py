@@ -1,4 +1,7 @@
-"""Legacy API: `UpgradeRun`, `Regression`, and the upgrade functions that take a `Course` (a drill's state)."""
+"""Legacy API: `UpgradeRun`, `Regression`, and the upgrade functions that take a `Course` (a drill's state).
+
+`course.cast` has the drill's machines, and `course.found` its findings so far.
+"""
 
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -65,18 +68,15 @@ class Regression(Reason):
         return cls(reason.text, is_timeout(reason))
 
 
-def _field_group(group: type, **old_names: str) -> Any:
-    """Return a property that presents several flat fields of earlier releases as one object of the class `group`.
-
-    `old_names` maps each field of `group` to its old name.
-    """
+def _field_group(group_class: type, **old_names: str) -> Any:
+    """Return a property that bundles old fields into a `group_class`. Each keyword is `new_name="old_name"`."""
 
     def read(run: object) -> object:
-        return group(**{name: getattr(run, old_name) for name, old_name in old_names.items()})
+        return group_class(**{new_name: getattr(run, old_name) for new_name, old_name in old_names.items()})
 
-    def write(run: object, value: object) -> None:
-        for name, old_name in old_names.items():
-            setattr(run, old_name, getattr(value, name))
+    def write(run: object, group: object) -> None:
+        for new_name, old_name in old_names.items():
+            setattr(run, old_name, getattr(group, new_name))
 
     return property(read, write)
 
@@ -104,8 +104,8 @@ class _ReleasedFields:
     limit: float = 0.0  # the longest management outage that an election may cause, in seconds
     pace: float = 1.0  # the lab's slowdown factor
     is_over: bool = False  # whether the rehearsal ran to its end
-    _volumes: Sequence[str] = ()
-    _had: list[Mapping[str, str]] = field(default_factory=list)
+    _volumes: Sequence[str] = ()  # unused; it keeps the later fields in their released positions
+    _had: list[Mapping[str, str]] = field(default_factory=list)  # unused, like `_volumes`
     checkpoints: list[Checkpoint] = field(default_factory=list)
     upgraded: Checkpoint | None = None  # the checkpoint of the final comparison
     copy: SwarmCopy | None = field(default=None, repr=False)  # the user's swarm to restore into the lab, if any
@@ -113,7 +113,7 @@ class _ReleasedFields:
 
 
 class UpgradeRun(_ReleasedFields, UpgradeResults):
-    """The results of an upgrade rehearsal: an `UpgradeResults` with the flat fields of earlier releases."""
+    """An `UpgradeResults` whose current attributes are views of the old fields."""
 
     plan = _field_group(UpgradePlan, request="request", swarm_size="roster", swarm_copy="copy")
     speed = _field_group(LabSpeed, pace="pace", election_seconds="limit")
@@ -202,7 +202,7 @@ def restore_swarm(copy: SwarmCopy, installer: EngineInstaller) -> list[Message]:
 
 def take_backup(course: Course) -> RestorePoint:
     """Clear the findings, back up the swarm for a rollback, and return the restore point."""
-    course.found = []  # the findings so far
+    course.found = []
     restore_point, _ = back_up_for_rollback(course.deployment)
     return restore_point
 

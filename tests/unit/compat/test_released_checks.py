@@ -37,34 +37,35 @@ def cluster(course):
 
 
 def test_way_back_records_each_phase_that_it_reaches(course, cluster):
-    waits = WayBack(cluster, course.pulse, time.time())
-    assert waits.managers() == cluster.managers
-    assert waits.led()
-    assert waits.complete(problems=lambda _: [])
-    assert waits.served(expected={}, lost=False)
-    assert waits.run()
-    assert waits.found(service=None)  # creates its own probe service
+    phase_waits = WayBack(cluster, course.pulse, time.time())
+    assert phase_waits.managers() == cluster.managers
+    assert phase_waits.led()
+    assert phase_waits.complete(problems=lambda _: [])
+    assert phase_waits.served(expected={}, lost=False)
+    assert phase_waits.run()
+    assert phase_waits.found(service=None)  # creates its own probe service
     phases = ["leader", "nodes ready", "users served", "services run", "discovery whole"]
-    assert [span.what for span in waits.spans] == phases
-    assert waits.problems == {}
+    assert [span.what for span in phase_waits.spans] == phases  # a span is the time that one phase took
+    assert phase_waits.problems == {}
 
 
 def test_way_back_records_why_a_phase_was_not_reached(course, cluster):
-    waits = WayBack(cluster, course.pulse, time.time())
-    assert not waits.complete(lambda _: [said("no leader")])
+    phase_waits = WayBack(cluster, course.pulse, time.time())
+    assert not phase_waits.complete(problems=lambda _: [said("no leader")])
     # The probe "page" never passes. `lost` means that a service is gone, which shortens the wait.
-    assert not waits.served({"page": 1}, lost=True)
+    assert not phase_waits.served(expected={"page": 1}, lost=True)
     cluster.stop_docker(cluster.managers)
-    assert not waits.led()
-    assert waits.spans == []
-    assert list(waits.problems) == ["nodes ready", "users served", "leader"]
+    assert not phase_waits.led()
+    assert phase_waits.spans == []
+    assert list(phase_waits.problems) == ["nodes ready", "users served", "leader"]
 
 
 def test_machine_list_helpers_omit_a_down_node_and_put_the_leader_first(cluster, fake_time):
     stopped = cluster.followers()[0]
     stopped.stop_docker()
     fake_time.sleep(60)  # long enough for the swarm to mark the node as down
-    assert {*cluster.machines} - {*active(cluster).machines} == {stopped}
+    omitted_machines = set(cluster.machines) - set(active(cluster).machines)
+    assert omitted_machines == {stopped}
     assert led_first(cluster).machines[0] == wait_for_leader(cluster)
 
 
@@ -101,6 +102,7 @@ def test_probe_of_an_unpublished_port_is_rejected(course):
 
 
 def test_lost_nodes_names_a_node_that_is_not_listed(cluster):
+    """`former={}` means that no machine was replaced."""
     before = users_state(cluster.managers[0])  # the swarm's objects
     nodes = members(cluster)
     assert [*lost_nodes(before, nodes, cluster.machines, former={})] == []
@@ -118,7 +120,9 @@ def test_secret_digests_has_only_mounted_secrets(cluster, monkeypatch):
 def test_unreachable_machine_makes_the_verdict_unknown(course, monkeypatch):
     monkeypatch.setattr("swarmdrill.compat.judging.read_drill_health", lambda *_, **__: LabHealth(()))
     course.found = [Reason(Cause.NO_LEADER, said("no leader"))]
-    assert [*doubts(course, Costs(), docker=(), reached=["manager1", "manager2"])] == ["manager3 cannot be reached"]
+    # `docker` lists Docker's own failures, and `reached` the machines that answered.
+    unknown_causes = list(doubts(course, Costs(), docker=(), reached=["manager1", "manager2"]))
+    assert unknown_causes == ["manager3 cannot be reached"]
 
 
 def test_outcomes_are_collected_from_reports():

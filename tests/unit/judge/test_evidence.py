@@ -4,9 +4,14 @@ of the backup to a warning. The coverage table lists the result for each volume.
 The marker is a file that the drill puts into a volume. A copy is `late` if its task started before its files were in
 place. A query is `trivial` if it gives the same output without the restored data.
 
-A checkpoint is an observation with its baseline. Its assessment has `failures`, and `problems`: those, or else the
-checks that could not be made. A `FileGroup` has a kind ("file" or "marker") and says how the files' content compares
-with the baseline: "same", "absent" or "other" (changed).
+A checkpoint is an observation with its baseline. In its assessment, `failures` lists the checks that failed. `problems`
+is empty only if no check failed and every required check could be made.
+
+A `FileGroup` has a kind ("file" or "marker") and says how the files' content compares with the baseline: "same",
+"absent" or "other" (changed). A store is a volume or bind mount.
+
+By default, `after_restore()` describes a perfect restore: the disaster destroyed the volume "db", and its marker and
+files came back before its task started. Each test changes a part of that.
 """
 
 from dataclasses import replace
@@ -27,37 +32,45 @@ MARKER = FileGroup(kind="marker", content="same")
 # `inherited` files existed before the tasks that mount them were created.
 FILES = FileGroup(kind="file", content="same", inherited=True)
 QUERY = QueryResult(store="db", service="db", machine="node", status=0, digest="rows", query="data.queries.0", slot="1")
+# Values for `surviving_nodes`: the nodes on which the disaster left each store intact.
 NOTHING_SURVIVED = {}
+VOLUME_SURVIVED = {"db": ("node",)}
+NO_DISASTER_YET = None  # the checkpoint follows a backup, not a restore
+# Fields for an anonymous volume that is mounted inside the volume "db", which the drill's `data` section lists.
+# It inherits that volume's policy, so its files must survive too.
+INSIDE_LISTED_VOLUME = {"policy": "files", "inside": "db"}
 
 
 def after_restore(
-    groups=(MARKER, FILES),
+    file_groups=(MARKER, FILES),
     *,
     store=VOLUME,
     original_fields=None,
     copy_fields=None,
     query=None,
     restored_digest=None,
-    survived=NOTHING_SURVIVED,
+    surviving_nodes=NOTHING_SURVIVED,
     **data,
 ):
     """Return the checkpoint after restoring one store on one node.
 
     Args:
-        groups: the store's files, grouped by how they compare with the baseline.
+        file_groups: the store's files, grouped by how they compare with the baseline.
         original_fields, copy_fields: more fields of the original and of the restored `NodeCopy`.
         query: the result of a query in the baseline.
         restored_digest: the digest of that query's output after the restore, if it differs.
-        survived: the nodes where the disaster left each store intact. None means a checkpoint before any disaster.
+        surviving_nodes: `NOTHING_SURVIVED`, `VOLUME_SURVIVED` or `NO_DISASTER_YET`.
         data: more fields of the `DataBaseline`. `probes` maps the passing probe "page" to the service behind it.
     """
     original = NodeCopy(store.name, "node", services=("db",), **(original_fields or {}))
-    copy = NodeCopy(store.name, "node", services=("db",), files={"node": groups}, **(copy_fields or {}))
+    copy = NodeCopy(store.name, "node", services=("db",), files={"node": file_groups}, **(copy_fields or {}))
     queries = {"data.queries.0": query} if query else {}
     results = {key: replace(each, digest=restored_digest or each.digest) for key, each in queries.items()}
     passing_probes = {"page": ProbeResult(good=1, wanted=1)}
     observation = Observation(hosts={}, data=DataState(copies=(copy,), queries=results), probes=passing_probes)
-    baseline_data = DataBaseline(stores=(store,), originals=(original,), queries=queries, survived=survived, **data)
+    baseline_data = DataBaseline(
+        stores=(store,), originals=(original,), queries=queries, survived=surviving_nodes, **data
+    )
     baseline = Baseline(observation, data=baseline_data)
     return Checkpoint("restore", baseline, observation, ("check_data",), state_source="untouched")
 
@@ -99,7 +112,7 @@ def test_matching_files_need_evidence_that_they_were_read(checkpoint, why):
 
 
 def test_data_that_survived_the_disaster_is_not_reported_as_unproven():
-    checkpoint = after_restore(copy_fields={"late": True}, survived={"db": ("node",)})
+    checkpoint = after_restore(copy_fields={"late": True}, surviving_nodes=VOLUME_SURVIVED)
     assert [each.status for each in build_coverage_table([checkpoint])] == ["not-exercised"]
     assert list(find_unproven_data([checkpoint])) == []
 
@@ -122,29 +135,33 @@ def test_matching_query_excuses_missing_files_only_if_they_were_replaced(replace
     assert [each.cause for each in checkpoint.assess().failures] == causes
 
 
-@pytest.mark.parametrize("survived", [None, {}], ids=["after a backup", "after the restore"])
+@pytest.mark.parametrize(
+    "surviving_nodes", [NO_DISASTER_YET, NOTHING_SURVIVED], ids=["after a backup", "after the restore"]
+)
 @pytest.mark.parametrize(
     ("store_fields", "written", "failures", "warnings"),
     [
         pytest.param({}, True, [], ["volume-lost"], id="unlisted"),
-        pytest.param({"policy": "files", "inside": "db"}, True, ["data-detached"], [], id="listed and written"),
-        pytest.param({"policy": "files", "inside": "db"}, False, [], [], id="listed but never written"),
+        pytest.param(INSIDE_LISTED_VOLUME, True, ["data-detached"], [], id="listed and written"),
+        pytest.param(INSIDE_LISTED_VOLUME, False, [], [], id="listed but never written"),
     ],
 )
 def test_replaced_anonymous_volume_fails_only_if_listed_and_written(
-    survived, store_fields, written, failures, warnings
+    surviving_nodes, store_fields, written, failures, warnings
 ):
-    """The name that Docker generated for the volume changes from "a" to "b", so the volume was replaced. A file group
-    marked "other" has changed content. A volume is listed if the drill's `data` section gives it a policy.
+    """The name that Docker generated for the volume changes from "a" to "b", so the volume was replaced.
+
+    That is a failure if the drill lists the volume and the application had `written` to it. If the drill does not list
+    it, the loss is only a warning.
     """
-    groups = (FileGroup("file", "same"), FileGroup("file", "other"))
+    file_groups = (FileGroup("file", "same"), FileGroup("file", "other"))
     store = replace(ANONYMOUS, **store_fields)
     checkpoint = after_restore(
-        groups,
+        file_groups,
         store=store,
         original_fields={"volume": "a", "written": written},
         copy_fields={"volume": "b"},
-        survived=survived,
+        surviving_nodes=surviving_nodes,
     )
     assert [each.cause for each in checkpoint.assess().failures] == failures
     assert [each.cause for each in find_unlisted_losses([checkpoint])] == warnings
@@ -153,28 +170,34 @@ def test_replaced_anonymous_volume_fails_only_if_listed_and_written(
 def test_application_may_change_the_anonymous_volume_that_it_still_has():
     checkpoint = after_restore(
         (FileGroup("file", "other"),),
-        store=replace(ANONYMOUS, policy="files", inside="db"),
+        store=replace(ANONYMOUS, **INSIDE_LISTED_VOLUME),
         original_fields={"volume": "a"},
         copy_fields={"volume": "a"},
-        survived=None,
+        surviving_nodes=NO_DISASTER_YET,
     )
     assert not checkpoint.assess().problems
 
 
-DATA_SURVIVED = after_restore(survived={"db": ("node",)})
-CHECKED_ONLY_BY_QUERY = {"groups": (), "store": replace(VOLUME, policy="query")}
+CHECKPOINT_WITH_INTACT_DATA = after_restore(surviving_nodes=VOLUME_SURVIVED)
+CHECKED_ONLY_BY_QUERY = {"file_groups": (), "store": replace(VOLUME, policy="query")}
 
 
 @pytest.mark.parametrize(
     ("checkpoint", "state_source", "failing"),
     [
-        pytest.param(DATA_SURVIVED, "backup", [], id="only the state was destroyed, and came from the backup"),
+        pytest.param(
+            CHECKPOINT_WITH_INTACT_DATA, "backup", [], id="only the state was destroyed, and came from the backup"
+        ),
         pytest.param(after_restore(), "untouched", [], id="only the data was destroyed, and its files came back"),
         pytest.param(
             after_restore(**CHECKED_ONLY_BY_QUERY, query=QUERY), "untouched", [], id="a query proves the data"
         ),
-        pytest.param(DATA_SURVIVED, "unknown", ["nothing-backed-up", "incomplete-backup"], id="state from a rejoin"),
-        pytest.param(DATA_SURVIVED, "untouched", ["nothing-backed-up", "incomplete-backup"], id="nothing destroyed"),
+        pytest.param(
+            CHECKPOINT_WITH_INTACT_DATA, "unknown", ["nothing-backed-up", "incomplete-backup"], id="state from a rejoin"
+        ),
+        pytest.param(
+            CHECKPOINT_WITH_INTACT_DATA, "untouched", ["nothing-backed-up", "incomplete-backup"], id="nothing destroyed"
+        ),
         pytest.param(after_restore(), "unknown", ["incomplete-backup"], id="data from the backup, state from a rejoin"),
         pytest.param(
             after_restore(**CHECKED_ONLY_BY_QUERY, query=replace(QUERY, trivial=True)),
@@ -205,8 +228,10 @@ def test_suspected_backup_flaw_becomes_a_warning_if_the_restore_disproves_it(che
 def test_backup_that_restored_one_volume_is_not_called_empty():
     """The volume is restored but a query has no result, so the backup may be incomplete but is not empty."""
     checkpoint = after_restore()
-    with_unanswered_query = replace(checkpoint.baseline.data, queries={"data.queries.0": replace(QUERY, store="")})
-    checkpoint = replace(checkpoint, baseline=replace(checkpoint.baseline, data=with_unanswered_query))
+    # The query reads no known store, so it casts no doubt on the volume. Only the baseline gets a result for it.
+    unrelated_query = replace(QUERY, store="")
+    data_baseline = replace(checkpoint.baseline.data, queries={"data.queries.0": unrelated_query})
+    checkpoint = replace(checkpoint, baseline=replace(checkpoint.baseline, data=data_baseline))
     assert checkpoint.assess().problems
     reasons = downgrade_disproved_findings([Reason(cause, message("flaw")) for cause in BACKUP_FLAWS], [checkpoint])
     assert [each.cause for each in reasons if each.severity is Severity.WARNING] == ["nothing-backed-up"]
@@ -221,6 +246,9 @@ def test_backup_that_restored_one_volume_is_not_called_empty():
     ],
 )
 def test_refilled_volume_is_told_apart_from_a_partial_restore(files, none_came_back):
+    """The marker is missing. If all files are also changed and newer than their task, the application wrote them into
+    an empty volume. An intact or older file shows that the restore brought something back.
+    """
     (failure,) = after_restore((FileGroup("marker", "absent"), *files)).assess().failures
     assert failure.cause == "data-missing"
     assert failure.text.startswith("None of the files of volume db came back") is none_came_back

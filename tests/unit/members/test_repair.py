@@ -89,6 +89,7 @@ class TestRejoining:
         """On a slow machine, a join times out after 20 s but continues in the background, so it is not a refusal."""
         before_join = [LEADER_ENTRY, STALE_ENTRY]
         after_join = [*before_join, NodeEntry("3", "manager2", "Reachable")]
+        # `rejoin` lists the nodes once to find the stale entries, and then polls. The third poll sees the new entry.
         leader = leader_engine(before_join, before_join, before_join, after_join)
         rejoin(machine("manager1", leader), [joining_manager("manager2", join_error=JOIN_TIMEOUT)])
         assert leader.shell_commands[-2:] == [f"node demote {STALE_ENTRY.id}", f"node rm --force {STALE_ENTRY.id}"]
@@ -99,10 +100,10 @@ class TestRejoining:
         failed_attempt = NodeEntry("3", "", "Unreachable")
         manager3 = NodeEntry("4", "manager3", "Reachable")
         leader = leader_engine(
-            [LEADER_ENTRY],
-            [LEADER_ENTRY, manager2],
-            [LEADER_ENTRY, manager2, failed_attempt],
-            [LEADER_ENTRY, manager2, failed_attempt, manager3],
+            [LEADER_ENTRY],  # before any join
+            [LEADER_ENTRY, manager2],  # after manager2's join
+            [LEADER_ENTRY, manager2, failed_attempt],  # when manager3 is found in the state "error"
+            [LEADER_ENTRY, manager2, failed_attempt, manager3],  # after manager3's second attempt
         )
         others = [joining_manager("manager2"), joining_manager("manager3", swarm_state="error")]
         rejoin(machine("manager1", leader), others)

@@ -137,14 +137,14 @@ class Distribution:
         label_width = max((display_width(name) for name in self._row_labels()), default=0)
         lines = []
         for factor, table in self.tables.items():
-            if len(table) == 1:
+            if len(table) == 1:  # the factor had the same value in every trial, so one line replaces its table
                 name, only_value = from_stored_text(factor), from_stored_text(next(iter(table)))
                 lines.append(localized(message("{factor}: always {value}", factor=name, value=only_value)))
                 continue
             lines.append(f"{pad_to_width(_display_text(factor), label_width)}  {'  '.join(headings)}")
             for value, counts in list(table.items())[:MAX_FACTOR_VALUES]:
                 cells = (
-                    f"{counts.get(outcome, 0):>{display_width(heading)}}"
+                    str(counts.get(outcome, 0)).rjust(display_width(heading))
                     for outcome, heading in zip(self.counts, headings, strict=True)
                 )
                 lines.append(f"  {pad_to_width(_display_text(value), label_width - 2)}  {'  '.join(cells)}")

@@ -30,7 +30,7 @@ from swarmdrill._internal.pipeline.settle_wait import wait_until_settled
 
 @dataclass(frozen=True)
 class RestorePoint:
-    """The state that a restore must bring back: the swarm at the start of the second backup."""
+    """The state that a restore must bring back: the swarm at the start of the last backup."""
 
     state: ClusterState  # without the `ignored_fields`
     secret_digests: Mapping[str, str]  # of the readable secrets
@@ -55,11 +55,11 @@ def read_restore_point(deployment: Deployment) -> RestorePoint:
     contents = deployment.baseline.contents or {}  # the digests of each mounted object, by a name like "secret/NAME"
     backup = context.journal.backups[-1]
     leader_log = read_raft_log(wait_for_leader(context.cluster))
-    secrets = {name.removeprefix("secret/"): each for name, each in contents.items() if name.startswith("secret/")}
+    secrets = {name: digests for name, digests in contents.items() if name.startswith("secret/")}
     writes_before_backup = (each for each in context.monitor.timed_writes if each.acknowledged_at < backup.started_at)
     return RestorePoint(
         state=backup.state,
-        secret_digests={name: digests[0] for name, digests in secrets.items()},
+        secret_digests={name.removeprefix("secret/"): digests[0] for name, digests in secrets.items()},
         timed_write_names=[each.name for each in writes_before_backup],
         node_ids=read_node_ids(context.cluster),
         newest_log_position=leader_log.recency_key,
@@ -87,7 +87,7 @@ def run_restore(
     baseline = _prepare_restore(deployment, restore_point, disaster)
     cluster, journal = context.cluster, context.journal
     earlier_finding_count = len(journal.findings)
-    impact = assess_state_impact(deployment, disaster, baseline)
+    impact = assess_state_impact(deployment, disaster, baseline)  # what the disaster did to the swarm's state
     raft_starts = RaftStarts.from_current_logs(cluster)  # tracks the Raft log position of each later engine start
     # A Python procedure may check, as the built-in one does, that the managers hold nothing newer than its backup.
     writes_paused = context.monitor.pause_writes() if context.request.python_procedure else nullcontext()
@@ -104,9 +104,9 @@ def run_restore(
         journal.findings += backup_checks.check_restart_order(activity, managers, times.began)
         observer.read_unrestored_managers = partial(raft_starts.unrestored_managers, restore_point.newest_log_position)
     with trace.phase("check the restored swarm"):
-        record = partial(times.record, baseline)
+        note_time = partial(times.record, baseline)  # notes when each part of the swarm has recovered
         checkpoint = check_recovery(
-            context, message("restore"), observer, baseline, on_observation=record, reported_keys=reported_keys
+            context, message("restore"), observer, baseline, on_observation=note_time, reported_keys=reported_keys
         )
     observed = checkpoint.observation
     source = find_state_source(  # whether the swarm's state really came from the backup
@@ -128,7 +128,7 @@ def _prepare_restore(deployment: Deployment, restore_point: RestorePoint, disast
     if unsettled_note:
         context.step_runner.add_remark(unsettled_note)
     data_baseline = context.data_tracker.before_restore(context.roles)
-    if any(data_baseline.destroyed_copies(store) for store in data_baseline.stores):  # volumes and bind mounts
+    if any(data_baseline.destroyed_copies(store) for store in data_baseline.stores):  # a volume or bind mount is lost
         # A probe that fails while the data is gone depends on that data, so it can show that the data is back.
         failing = probes.failing_content_probes(context.monitor, context.request.stacks, deployment.required_responses)
         data_baseline = replace(data_baseline, probes=failing)
@@ -152,4 +152,4 @@ def build_restore_baseline(
     timed_writes = tuple(restore_point.timed_write_names)
     observation = replace(deployed, hosts=hosts, state=restore_point.state, marks=timed_writes)
     old_names = {new_name: old_name for new_name, (old_name, _address) in roles.predecessors.items()}
-    return Baseline(observation, same_ids, former=old_names)
+    return Baseline(observation, same_ids, former=old_names)  # `former`: the machine that each replacement replaced

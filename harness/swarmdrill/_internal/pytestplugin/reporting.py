@@ -65,7 +65,7 @@ class Reporting:
         # A command may end the summary with questions and their answers.
         self.conclusions: Callable[[Sequence[ScenarioRecord]], Sequence[tuple[Message, Message]]] = lambda _: ()
         self.concluding_scenarios: Sequence[str] = ()  # the scenario id behind each conclusion, in the same order
-        self._brief_output: BriefOutput | None = None
+        self._brief_output: BriefOutput | None = None  # the progress bar of a parallel run without -v
         self._allure_generator: PreloadedGenerator | None = None
         self._dead_workers: set[object] = set()
         self._buffered_events: list[Event] = []
@@ -165,24 +165,26 @@ class Reporting:
 
     def pytest_runtest_logreport(self, report: Any) -> None:
         """Combine the reports of a scenario's setup, call and teardown into one record, and print it as one line."""
-        key = getattr(report, "node", None), report.nodeid
+        key = (getattr(report, "node", None), report.nodeid)  # `node` is the xdist worker, if any
         self._pending_reports[key][report.when] = report
         # The last report is that of the teardown, or the one without a phase that xdist creates for a dead worker.
         if report.when not in ("setup", "call"):
             record = self._record_scenario(self._pending_reports.pop(key))
             if not self._worker_id:
-                reporter: Any = self._config.pluginmanager.getplugin("terminalreporter")
-                brief = self._brief_output
-                with brief.reporting_result(report.nodeid, record.status) if brief else nullcontext():
-                    reporter.write_line(summary.scenario_line(record, status_words(self._config)))
-                    reporter.flush()
-        if not self._worker_id:
-            # Preload after the first setup, not before, because a lab's boot leaves no processor idle.
-            if not self._allure_generator:
-                self._allure_generator = allure_page.preload_generator()
-                if self._allure_generator:
-                    self._config.add_cleanup(self._allure_generator.close)
-            self._save_checkpoint_if_due()
+                self._print_result(report.nodeid, record)
+        if self._worker_id:
+            return
+        if not self._allure_generator:  # preload after the first setup, as a lab's boot leaves no processor idle
+            self._allure_generator = allure_page.preload_generator()
+            if self._allure_generator:
+                self._config.add_cleanup(self._allure_generator.close)
+        self._save_checkpoint_if_due()
+
+    def _print_result(self, nodeid: str, record: ScenarioRecord) -> None:
+        reporter: Any = self._config.pluginmanager.getplugin("terminalreporter")
+        with self._brief_output.reporting_result(nodeid, record.status) if self._brief_output else nullcontext():
+            reporter.write_line(summary.scenario_line(record, status_words(self._config)))
+            reporter.flush()
 
     def _save_checkpoint_if_due(self) -> None:
         """Save the results so far in case the process is killed, including failures that are still in teardown."""
@@ -197,7 +199,7 @@ class Reporting:
         record = build_scenario_record(phases, partial(collected_name, self._config))
         self.records.append(record)
         has_dead_worker = any(getattr(each, "node", None) in self._dead_workers for each in phases.values())
-        if has_dead_worker and "teardown" not in phases:
+        if has_dead_worker and "teardown" not in phases:  # the worker died before it wrote an Allure result
             results = Path(self._config.option.allure_report_dir)
             label = trial_label(record.name, record.trial)
             write_placeholder_result(results, label, record.title, record.status, record.reason)

@@ -90,7 +90,7 @@ class SwarmCheck:
     @cached_property
     def _log_comparisons(self) -> Mapping[str, ReplicaFate]:
         """Compare each manager's own log with the leader's. Asking a manager would only return the leader's state."""
-        listed_managers = {node.hostname for node in self._nodes if node.reachability}
+        listed_managers = {node.hostname for node in self._nodes if node.reachability}  # workers have none
         members = [each for each in self._cluster.managers if self._is_member(each) and each.name in listed_managers]
         members_with_log = [each for each in members if WAL_PATTERN not in self._facts[each.name].missing_files]
         if self._leader is None or self._leader not in members_with_log:
@@ -106,8 +106,8 @@ class SwarmCheck:
 
     def _most_urgent_problem(self, machine: Machine) -> RepairFinding | None:
         for check in (self._check_engine, self._check_membership, self._check_next_boot, self._check_log):
-            for what, why, is_transient in check(machine):
-                return RepairFinding(machine.name, what, why, is_transient)
+            if problem := next(check(machine), None):
+                return RepairFinding(machine.name, problem.what, problem.why, problem.is_transient)
         return None
 
     def _check_engine(self, machine: Machine) -> Iterator[_Problem]:
@@ -117,26 +117,26 @@ class SwarmCheck:
             what = message("Docker is not running (docker.service: {unit})", unit=facts.unit_summary)
             yield _Problem(what, self._impact_of_absence(machine))
             return
-        state = self._engines[machine.name].swarm
+        swarm = self._engines[machine.name].swarm  # the swarm section of `docker info`
         if facts.certificate_expired:
             why = message("other nodes reject it, and swarm mode does not start")
             yield _Problem(message("its certificate has expired"), why)
         elif not self._engines[machine.name].version:
             yield _Problem(message("Docker does not answer yet"), message("its state is unknown"), is_transient=True)
-        elif state.matches("locked"):
+        elif swarm.matches("locked"):
             yield _Problem(message("its swarm is locked"), message("it stays inactive until it is unlocked"))
-        elif state.error and not (state.matches("active") and is_leaderless_error(state.error)):
+        elif swarm.error and not (swarm.matches("active") and is_leaderless_error(swarm.error)):
             # Only the state `error` is final; the others can heal.
-            what = message("Docker reports: {error}", error=state.error)
-            yield _Problem(what, self._impact_of_absence(machine), is_transient=not state.matches("error"))
+            what = message("Docker reports: {error}", error=swarm.error)
+            yield _Problem(what, self._impact_of_absence(machine), is_transient=not swarm.matches("error"))
         elif facts.swarm_id and facts.swarm_id != self._healthy_state.cluster_id:
             yield _Problem(message("it is in another swarm"), message("that swarm has none of your objects"))
-        elif state.error or not state.state:
+        elif swarm.error or not swarm.state:  # an error here can only be that of a missing leader
             why = message("an election needs a connected majority of the managers")
             yield _Problem(message("it gets no answer from a leader"), why, is_transient=True)
-        elif not state.matches("active"):
+        elif not swarm.matches("active"):
             why = self._impact_of_absence(machine)
-            yield _Problem(message("it is not in a swarm"), why, is_transient=state.matches("pending"))
+            yield _Problem(message("it is not in a swarm"), why, is_transient=swarm.matches("pending"))
 
     def _check_membership(self, machine: Machine) -> Iterator[_Problem]:
         """Yield a problem if others cannot reach the machine, or the leader does not list it as a healthy member."""
@@ -235,7 +235,7 @@ class SwarmCheck:
         )
 
     def _may_have_unseen_leader(self) -> bool:
-        """Whether a leader may exist despite the timeouts: most managers may be running, and none reports otherwise."""
+        """Whether timeouts may hide a leader: most managers may be running, and no node says that it has no leader."""
         managers = self._cluster.managers
         maybe_running = [each for each in managers if self._is_member(each) or each.name in self._unresponsive_machines]
         leaderless = any(each.reports_no_leader or self._facts[name].leaderless for name, each in self._engines.items())
@@ -256,11 +256,14 @@ class SwarmCheck:
             if node.hostname not in self._facts:
                 what = message("{node} is listed but is not a node of this lab", node=node.hostname)
                 yield RepairFinding("", what, why)
+        yield from self._check_objects(self._leader)
+
+    def _check_objects(self, leader: Machine) -> Iterator[RepairFinding]:
         try:
-            now = read_cluster_state(self._leader.engine).without((*SERVICE_HISTORY_FIELDS, *VERSION_SPECIFIC_FIELDS))
+            now = read_cluster_state(leader.engine).without((*SERVICE_HISTORY_FIELDS, *VERSION_SPECIFIC_FIELDS))
         except (DaemonError, ConditionNotMet) as problem:
             if isinstance(problem, DaemonSilent):
-                self._unresponsive_machines += (self._leader.name,)
+                self._unresponsive_machines += (leader.name,)
             yield RepairFinding("", summarize_error(problem), message("its state is unknown"), is_transient=True)
             return
         before = self._healthy_state.without(VERSION_SPECIFIC_FIELDS)
@@ -273,8 +276,7 @@ class SwarmCheck:
             if subject in before.names:
                 yield RepairFinding("", what, why)
             else:
-                # An engine lists a network that was removed until its last task there has ended.
-                is_transient = subject.startswith("network/")
+                is_transient = subject.startswith("network/")  # a removed network is listed until its last task ends
                 yield RepairFinding("", what, message("it did not exist before the challenge"), is_transient)
         if len(changes) > MAX_NAMED_OBJECTS:
             what = message("{number} more objects differ from the original", number=len(changes) - MAX_NAMED_OBJECTS)

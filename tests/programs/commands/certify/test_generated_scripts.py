@@ -23,7 +23,10 @@ def run_node_function(root, *command, stdin=b"", stopped=True, mounts=()):
     `stopped` is whether Docker appears stopped. `mounts` are the "TYPE PATH" lines of a fake findmnt. `pack` also needs
     the file run/stopped: starting Docker removes it, so its absence means that Docker ran during the copy.
     """
-    # The fake findmnt lists the types and paths, or only the paths, or else echoes the path that it was asked about.
+    # The fake findmnt answers node.sh's three calls, in this order:
+    #   -lno FSTYPE,TARGET    every mount's type and path
+    #   -lno TARGET           every mount's path
+    #   -no TARGET -T PATH    PATH itself, as if each path were on a file system of its own
     script = f"""
         source {shlex.quote(str(SCRIPTS / "node.sh"))}
         RUN_DIR={root}/run
@@ -176,6 +179,9 @@ def test_path_that_contains_the_data_root_is_refused_rather_than_skipped(tmp_pat
     ids=["enough room", "too little room", "remote storage"],
 )
 def test_restore_is_refused_beforehand_without_room_or_on_remote_storage(tmp_path, file_system, free_kib, error):
+    """`check_swap STAGING` runs before `swap_in`. The 200 kB of live files must fit into the staging directory, where
+    they are moved aside. `kib_free` is faked to report `free_kib`.
+    """
     write_files(tmp_path, {"live/rows": "x" * 200_000, f"now/new{tmp_path}/live/rows": "saved"})
     script = f"kib_free() {{ echo {free_kib}; }}; check_swap {tmp_path}/now"
     process = run_node_function(
@@ -187,6 +193,7 @@ def test_restore_is_refused_beforehand_without_room_or_on_remote_storage(tmp_pat
 
 @pytest.mark.parametrize(("broken", "status"), [("none", 0), ("proxy", 1)], ids=["all start", "the first one fails"])
 def test_a_container_that_does_not_start_again_is_an_error(tmp_path, broken, status):
+    """`start_standalone` starts the containers outside the swarm, whose names are in run/standalone."""
     write_files(tmp_path, {"run/standalone": "proxy\ncache\n"})
     # The fake `docker start NAME` creates the file NAME, except for the `broken` container.
     script = f"sleep() {{ :; }}; docker() {{ [[ $2 != {broken} ]] && touch {tmp_path}/$2; }}; start_standalone"
@@ -194,9 +201,14 @@ def test_a_container_that_does_not_start_again_is_an_error(tmp_path, broken, sta
     assert (tmp_path / "cache").exists(), "the other container is started in any case"
 
 
-# A backup run that records its plan and ends with the command $2. Its swarm has one manager, and one pinned service
-# (db, restart policy on-failure) that runs again only after a forced update. The function `on`, which runs commands on
-# nodes, is faked: it answers API calls, and appends each update's [ForceUpdate, Labels] to the file `updates`.
+# A backup run that ends early. $1 is the scripts' directory, and $2 the command that ends the run.
+#
+# `begin` and `commit_plan` come from common.sh. The plan, in spool/plan, tells the run's clean-up what to undo. Here it
+# has one service, db, which is pinned (tied to its node, and labelled swarm-backup.pins). Its restart policy is
+# on-failure, so it runs again only after a forced update.
+#
+# `on`, which runs a command on a node, is faked to answer API calls. It appends each service update's
+# [ForceUpdate, Labels] to the file `updates`, and lists db's container only after the first update.
 INTERRUPTED_RUN = r"""
 source "$1/common.sh"
 WORK_DIR=$PWD spool=$PWD/spool pending=$PWD/pending half_restored=$PWD/half-restored

@@ -51,7 +51,7 @@ def roll_back_from_backup(
     )
     monkeypatch.setattr(rollback, "current_leader", lambda *_: "")
     monkeypatch.setattr(rollback.RollbackTester, "_test_downgrade", lambda *_: [])  # only the restore is under test
-    tester = rollback.RollbackTester(installer, fake_overload_guard(context), "old", [])
+    tester = rollback.RollbackTester(installer, fake_overload_guard(context), original_engine="old", results=[])
     tester.test_rollback(step_number=1, restore_point=SimpleNamespace(state=None))  # type: ignore[arg-type]
     return tester.results[-1], [each.name for each in monitor.timed_writes]
 
@@ -91,9 +91,7 @@ def test_new_node_ids_are_reported_unless_replaced_on_purpose() -> None:
 
 
 @pytest.mark.parametrize(
-    # `problem` is the downgrade's error, and `changes` are the findings after it. The old engines failed to read the
-    # state if an object is lost or they were installed and do not start. After any other error, it is unknown (None).
-    ("problem", "dockerd_runs", "changes", "state_was_read"),
+    ("downgrade_error", "dockerd_runs", "changes", "state_was_read"),
     [
         pytest.param("", True, [], True, id="success"),
         pytest.param("", True, [timeout_finding(message("users are not served"))], True, id="only-a-timeout"),
@@ -104,22 +102,29 @@ def test_new_node_ids_are_reported_unless_replaced_on_purpose() -> None:
     ],
 )
 def test_downgrade_reports_whether_the_old_engines_read_the_state(
-    problem: str,
+    downgrade_error: str,
     dockerd_runs: bool,
     changes: list[Reason],
     state_was_read: bool | None,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
+    """`changes` are the findings after a downgrade without an error. `state_was_read` is:
+
+    - True if no object was lost, even if a service is slow to recover;
+    - False if an object was lost, or if the old engine is installed but does not start;
+    - None (unknown) after any other error.
+    """
     monkeypatch.setattr(rollback, "dockerd_pids", lambda *_: dockerd_runs)
     monkeypatch.setattr(rollback, "find_changes", lambda *_: changes)
-    monkeypatch.setattr(rollback.RollbackTester, "_downgrade", lambda _: problem)
+    monkeypatch.setattr(rollback.RollbackTester, "_downgrade", lambda _: downgrade_error)
     monkeypatch.setattr(rollback.RollbackTester, "_test_restore", lambda *_: [])
-    engine_by_node = {"manager1": "" if "apt" in problem else "old"}  # "": the installation failed
+    installation_failed = downgrade_error == "apt fails"
+    engine_by_node = {"manager1": "" if installation_failed else "old"}  # "" is an unknown version
     installer: Any = SimpleNamespace(cluster=cluster(machine("manager1")), engine_by_node=engine_by_node)
-    tester = rollback.RollbackTester(installer, fake_overload_guard(), "old", [])
+    tester = rollback.RollbackTester(installer, fake_overload_guard(), original_engine="old", results=[])
     tester.test_rollback(step_number=1, restore_point=SimpleNamespace(state=None))  # type: ignore[arg-type]
     downgrade, restore = tester.results
-    assert downgrade.works == (not problem and not changes)
+    assert downgrade.works == (not downgrade_error and not changes)
     # `read` says whether the old engines could read the swarm's state. It applies only to a downgrade.
     assert downgrade.read is state_was_read
     assert restore.works

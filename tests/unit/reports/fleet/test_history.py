@@ -103,10 +103,12 @@ def test_shards_of_one_night_share_a_column(tmp_path: Path, run_index: RunIndex)
         store_shard(tmp_path, night, shard_number=1, trial=record(name="a", status=status_of_a), hour=1)
         store_shard(tmp_path, night, shard_number=2, trial=record(name="b"), hour=2)
     grid = build_grid(run_index, tmp_path)
-    assert grid.stored_run_count == 2
+    assert grid.stored_run_count == 2  # the shards of one night count as one run
     assert trial_counts_by_run(grid, "a") == [{"failed": 1}, {"passed": 1}]
     assert trial_counts_by_run(grid, "b") == [{"passed": 1}] * 2
-    assert [(change.row.name, change.earlier_column.first.id) for change in grid.changes] == [("a", run_id(3))]
+    (change,) = grid.changes
+    assert change.row.name == "a"
+    assert change.earlier_column.first.id == run_id(3)  # the first shard of night 1
 
 
 @pytest.mark.parametrize(
@@ -122,7 +124,11 @@ def test_shards_of_one_night_share_a_column(tmp_path: Path, run_index: RunIndex)
 def test_missing_shard_alone_is_not_a_change(
     tmp_path: Path, run_index: RunIndex, nights: list[list[Outcome]], is_change: bool
 ) -> None:
-    """`nights` has D1's outcome in each shard, oldest night first. A night with one outcome lacks its second shard."""
+    """`nights` has D1's outcome in each shard, oldest night first. A night with one outcome lacks its second shard.
+
+    A night that lacks a shard may look better only because the refuting trial is missing. So a better result from such
+    a night is ignored, whether it is the newest night or an earlier one. A worse result counts.
+    """
     for night, outcomes in enumerate(nights, start=1):
         for shard_number, outcome in enumerate(outcomes, start=1):
             trial = record(make_verdict("D1", outcome), name="a" if shard_number == 1 else "b")

@@ -103,7 +103,7 @@ class StateFiles:
     def _needed_segments(self) -> Sequence[Segment]:
         """Return the segments that an engine reads with its newest snapshot (etcd storage/wal/util.go, searchIndex)."""
         snapshots, _ = parse_snapshots(self.files_in(SNAPSHOTS))
-        snapshot_index = snapshots[0].index if snapshots else 0
-        older_segments = [number for number, segment in enumerate(self.segments) if segment.index <= snapshot_index]
-        first_needed = max(older_segments, default=0)
-        return self.segments[first_needed:]
+        newest_index = snapshots[0].index if snapshots else 0
+        # Read from the last segment whose first entry (`segment.index`) is not after the snapshot.
+        possible_starts = [number for number, segment in enumerate(self.segments) if segment.index <= newest_index]
+        return self.segments[max(possible_starts, default=0) :]

@@ -71,7 +71,7 @@ class RollbackTester:
         return self._run_and_record(RollbackMethod.BACKUP, step_number, lambda: self._test_restore(restore_point))
 
     def upgrade_and_test_rollback(self, step_number: int, engine_by_node: Mapping[str, str]) -> bool:
-        """Upgrade to `engine_by_node`, then test a downgrade and a restore. Raises ConditionNotMet."""
+        """Back up, upgrade to `engine_by_node`, then test a downgrade and a restore. Raises ConditionNotMet."""
         restore_point, _ = back_up_for_rollback(self._deployment)
         self._upgrade(engine_by_node)
         return self.test_rollback(step_number, restore_point)
@@ -83,8 +83,7 @@ class RollbackTester:
             restore_point, failures = back_up_for_rollback(self._deployment)
             if failures:
                 return rollback_failures(failures)
-            # The downgrade itself may fail: the restore replaces the state.
-            with suppress(ConditionNotMet):
+            with suppress(ConditionNotMet):  # the downgrade itself may fail: the restore replaces the state
                 downgrade_problem = self._downgrade()
                 if not downgrade_problem:
                     wait_for_workload(self._deployment)
@@ -109,9 +108,9 @@ class RollbackTester:
     def _test_downgrade(self, before: ClusterState) -> Problems:
         """Downgrade and compare with `before`. Fields that the upgraded engine's API omitted must be back."""
         if problem := self._downgrade():
-            # The old engine has provably rejected the state only if it is installed everywhere and has exited.
+            # The old engine has provably rejected the state only if all nodes have it and it exited on a manager.
             is_downgraded = {*self.installer.engine_by_node.values()} == {self.original_engine}
-            has_exited = is_downgraded and not all(dockerd_pids(each) for each in self.installer.cluster.managers)
+            has_exited = is_downgraded and any(not dockerd_pids(each) for each in self.installer.cluster.managers)
             self._old_engine_read_state = False if has_exited else None
             return [timeout_finding(problem)]
         differences = list(find_changes(self._deployment, before))
@@ -126,25 +125,25 @@ class RollbackTester:
             text = message("{machines:,} could not be downgraded to Docker {version}", machines=stuck, version=version)
             return [timeout_finding(text)]
         context = self._deployment.context
-        monitor, backup = context.monitor, context.journal.backups[-1]
+        monitor = context.monitor
+        backup = context.journal.backups[-1]
         earlier_run_count = len(context.step_runner.runs)
-        # The monitor keeps writing to the swarm (`timed_writes`). A restore must undo the writes after the backup.
-        writes_after_backup = {each.name for each in monitor.timed_writes if backup.ended_at < each.requested_at}
-        # Without a leader, keep the previous roles: a restore stops all managers anyway.
-        if current_leader(context.cluster):
+        # The monitor keeps creating configs (`timed_writes`). A restore must undo those made after the backup ended.
+        must_be_undone = {each.name for each in monitor.timed_writes if backup.ended_at < each.requested_at}
+        if current_leader(context.cluster):  # without one, keep the machines' roles: a restore stops all managers
             context.refresh_roles()
             # A procedure that keeps no ids recreates the objects. Remove them, or an empty restore would pass.
             if not context.requires_same_ids:
                 target = DisasterTarget(context.roles, tuple(context.request.stacks), restore_point.state)
                 context.assign_roles(cause_disaster(Disaster.STACK_REMOVED, target))
         restored = run_restore(self._deployment, restore_point, managers_run_newer_state=True)
-        # Tell the monitor to stop expecting the writes that the restore has rightly undone.
-        recent_writes = {each.name for each in monitor.timed_writes if each.acknowledged_at >= backup.started_at}
-        monitor.discard_writes(recent_writes - restored.surviving_writes)
+        # Writes during the backup may be missing from it too. Stop expecting those that the restore has undone.
+        may_be_undone = {each.name for each in monitor.timed_writes if each.acknowledged_at >= backup.started_at}
+        monitor.discard_writes(may_be_undone - restored.surviving_writes)
         # An upgrade leaves the user's objects unchanged, so only the loss of the later writes can prove a restore.
-        surviving = writes_after_backup & restored.surviving_writes
-        if context.requires_same_ids and surviving:
-            text = message("the restore had no effect: {n} changes made after the backup still exist", n=len(surviving))
+        remaining = must_be_undone & restored.surviving_writes
+        if context.requires_same_ids and remaining:
+            text = message("the restore had no effect: {n} changes made after the backup still exist", n=len(remaining))
             return [*rollback_failures(restored.findings), difference_finding(text)]
         require_restore_at_fault(context.cluster, restored.findings, context.step_runner.runs[earlier_run_count:])
         return rollback_failures(restored.findings)

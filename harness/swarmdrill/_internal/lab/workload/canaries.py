@@ -27,7 +27,6 @@ class Canaries:
 
     @property
     def expected_files(self) -> dict[str, str]:
-        """The expected content of each file in the container, by path."""
         return {SECRET_FILE: f"secret {self.text}", CONFIG_FILE: f"config {self.text}"}
 
     def create(self, cluster: Cluster, networks: Sequence[str] = ()) -> None:

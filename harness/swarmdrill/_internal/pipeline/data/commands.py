@@ -55,7 +55,7 @@ def run_private_steps(
     variables = {**servers.step_variables(declared.drill.drill), "BACKUP": str(backup_number)}
     for number, step in enumerate(steps):
         command, machines = step.run, step.on
-        if step.service:
+        if step.service:  # run the step in one of the service's containers, through `docker exec`
             service = min(declared.resolve_services(step.service))  # the preflight check allows only one match
             if service in declared.stand_in_services:
                 continue
@@ -70,7 +70,7 @@ def run_private_steps(
         name = (step.name or "").strip() or ".".join(map(str, (*key_path, number)))
         resolved_step = step.model_copy(update={"run": command, "on": machines, "name": name})
         with trace.hiding_command_output():
-            phase = str(key_path[1]) if key_path[0] == "data" else "disaster"  # data.seed has the phase "seed"
+            phase = str(key_path[1]) if key_path[0] == "data" else "disaster"  # "seed", "change" or "disaster"
             runs = StepRunner(variables, hide_commands=True).run(phase, [resolved_step], roles)
         if not all(each.succeeded for each in runs):
             require_healthy_lab(roles.cluster)
@@ -109,13 +109,14 @@ def _wait_for_steady_results(
         has_output = any(run.result.status == 0 and run.result.digest for run in first_runs)
         second_results = {run.key: run.result for run in run_query()} if has_output else {}
         error_outputs.extend(run.stderr for run in first_runs if run.stderr)
-        problems = {run.key: _why_unusable(run.result, second_results.get(run.key)) for run in first_runs}
         latest_results.clear()
-        for run in first_runs:
-            text = message("Before the backup on {machine}: {why}", machine=run.result.machine, why=problems[run.key])
-            latest_results[run.key] = replace(run.result, problem=text if problems[run.key] else "")
-        distinct_problems = dict.fromkeys(filter(None, problems.values()))
-        return NotYet(join_messages(distinct_problems)) if distinct_problems else Done(None)
+        problems = []
+        for key, result, _stderr in first_runs:
+            if problem := _why_unusable(result, second_results.get(key)):
+                problems.append(problem)
+            text = message("Before the backup on {machine}: {why}", machine=result.machine, why=problem)
+            latest_results[key] = replace(result, problem=text if problem else "")
+        return NotYet(join_messages(dict.fromkeys(problems))) if problems else Done(None)
 
     try:
         cluster.wait(message("the query works before the backup"), run_twice_and_compare, seconds=_READY_SECONDS)
@@ -139,8 +140,8 @@ def _why_unusable(result: QueryResult, repeated: QueryResult | None) -> Message:
 
 
 def _runnable_query_indexes(declared: DeclaredData) -> list[int]:
-    services = (declared.resolve_services(each.service) for each in declared.data.queries)
-    return [number for number, names in enumerate(services) if not names & declared.stand_in_services]
+    services_per_query = (declared.resolve_services(query.service) for query in declared.data.queries)
+    return [index for index, services in enumerate(services_per_query) if not services & declared.stand_in_services]
 
 
 def _run_query(
@@ -154,35 +155,36 @@ def _run_query(
     query = declared.data.queries[query_index]
     query_key = f"data.queries.{query_index}"
     service = min(declared.resolve_services(query.service))  # the preflight check allows only one match
-    declared_names = declared.stores_for_query(query)
+    declared_names = declared.stores_for_query(query)  # the stores that the query's `volume` option names
     matching_names = [each.name for each in stores if matches_any_name(each, declared_names)]
     default_store = min(matching_names or declared_names, default="")  # reported if no task mounts a store
     empty_result = QueryResult(default_store, service, query=query_key)
     oldest_first = sorted((each for each in containers if each.service == service), key=lambda each: each.created_at)
     # Keep the newest container of each place: a slot (replica number) or, for a global service, a machine.
-    tasks = {each.slot or each.machine: each for each in oldest_first}
-    task_stores = {place: queried_stores(query, each, stores, declared) for place, each in tasks.items()}
-    if not tasks:
+    task_by_place = {each.slot or each.machine: each for each in oldest_first}
+    stores_by_place = {place: queried_stores(query, task, stores, declared) for place, task in task_by_place.items()}
+    if not task_by_place:
         yield _QueryRun(query_key, empty_result, stderr="")
-    elif query.volume is not None and not any(task_stores.values()):
+        return
+    if query.volume is not None and not any(stores_by_place.values()):
         # No task mounts the query's volume, so the query reads over the network and any task (`ANY_SLOT`) will do.
-        task = next(iter(tasks.values()))
+        task = next(iter(task_by_place.values()))
         status, digest, stderr = _exec_in_container(cluster, task, query.exec)
         result = replace(empty_result, machine=task.machine, status=status, digest=digest, slot=ANY_SLOT)
         yield _QueryRun(query_key, result, stderr)
-    else:
-        output_by_location: dict[object, tuple[int, str, str]] = {}
-        for place, task in sorted(tasks.items()):
-            store_names = tuple(each.name for each in task_stores[place])
-            location = (task.machine, store_names or task.id)  # the same stores on one machine hold the same data
-            if location not in output_by_location:
-                output_by_location[location] = _exec_in_container(cluster, task, query.exec)
-            status, digest, stderr = output_by_location[location]
-            # With several stores, it is unknown which of these candidates holds the queried data.
-            store = store_names[0] if len(store_names) == 1 else ""
-            candidates = () if store else store_names
-            result = QueryResult(store, service, task.machine, status, digest, query_key, task.slot, candidates)
-            yield _QueryRun(query_key if len(tasks) == 1 else f"{query_key}@{place}", result, stderr)
+        return
+    output_by_location: dict[object, tuple[int, str, str]] = {}
+    for place, task in sorted(task_by_place.items()):
+        store_names = tuple(each.name for each in stores_by_place[place])
+        location = (task.machine, store_names or task.id)  # the same stores on one machine hold the same data
+        if location not in output_by_location:
+            output_by_location[location] = _exec_in_container(cluster, task, query.exec)
+        status, digest, stderr = output_by_location[location]
+        # With several stores, it is unknown which of these candidates holds the queried data.
+        store = store_names[0] if len(store_names) == 1 else ""
+        candidates = () if store else store_names
+        result = QueryResult(store, service, task.machine, status, digest, query_key, task.slot, candidates)
+        yield _QueryRun(query_key if len(task_by_place) == 1 else f"{query_key}@{place}", result, stderr)
 
 
 def _exec_in_container(cluster: Cluster, task: RunningContainer, command: str) -> tuple[int, str, str]:

@@ -70,7 +70,7 @@ def install_packages(names: Sequence[str], cluster: Cluster, nodes: Sequence[Mac
 def _binds_by_entry(
     drill: LoadedDrill, stacks: Mapping[str, ComposeFile], excluded_paths: Sequence[str]
 ) -> dict[str, Bind]:
-    """Return a node's bind mounts by their entry in drill.yaml, omitting the files below `excluded_paths`."""
+    """Return the bind mounts by their entry in drill.yaml. `content`, the paths to copy, omits `excluded_paths`."""
     binds = {}
     for entry in interpolated_externals(drill.drill, stacks).binds:
         bind = read_bind(entry, drill.directory)
@@ -78,8 +78,8 @@ def _binds_by_entry(
         if bind.is_directory:  # `content` lists the directory itself, which is kept even if all its files are excluded
             excluded.discard(bind.path)
         content = tuple(path for path in bind.content if path not in excluded)
-        # Drop the bind of a single excluded file. A bind that never had content is kept, and created empty.
-        if content or not bind.content:
+        is_excluded_file = bool(bind.content) and not content  # a bind that never had content is created empty
+        if not is_excluded_file:
             binds[entry] = replace(bind, content=content)
     return binds
 
@@ -158,13 +158,13 @@ def load_images_and_volumes(
             node.engine.docker("tag", WORKLOAD_IMAGE, STAND_IN_IMAGE, why=why).or_raise()
         for file, image in image_by_archive.items():
             is_pinned_by_digest = "@" in image
-            if drill.drill.servers.hosts_image(image) and not is_pinned_by_digest and node != publisher:
+            is_pulled_from_lab_registry = drill.drill.servers.hosts_image(image) and not is_pinned_by_digest
+            if is_pulled_from_lab_registry and node != publisher:
                 continue
             reply = node.engine.docker("load", "--quiet", "--input", str(file), why=why, timeout=LOAD_SECONDS)
             if not reply.succeeded:
                 raise UsageProblem(message("{file} cannot be loaded: {why}", file=image or file, why=reply.text))
-            # `docker load` drops digests, so tag the image by the id that ends its output.
-            if is_pinned_by_digest:
+            if is_pinned_by_digest:  # `docker load` drops digests, so tag the image by the id that ends its output
                 node.engine.docker("tag", reply.stdout.split()[-1], pinned_tag(image), why=why).or_raise()
         for name in interpolated_externals(drill.drill, stacks).volumes:
             _run_docker(node, "volume", "create", "--", name)
@@ -181,7 +181,7 @@ def _export_image(image: str, lab: Lab, drill: Drill) -> Path | None:
             host.docker("save", f"--output={file}", "--", name_on_host(image, host), timeout=TRANSFER_TIMEOUT_SECONDS)
             _require_all_layers(image, file)
     except ClientFailed:
-        if drill.lab.is_isolated or not lab.plan().registry:
+        if drill.lab.is_isolated or not lab.plan().registry:  # the nodes cannot pull it either
             raise
         return None
     return file
@@ -219,6 +219,6 @@ def create_external_objects(drill: Drill, stacks: Mapping[str, ComposeFile], man
 
 def _run_docker(node: Machine, *argv: str, stdin: str = "") -> None:
     why = message("create the stack's external resources")
-    reply = node.engine.typed(shlex.join(argv), why=why, stdin=stdin)
+    reply = node.engine.typed(shlex.join(argv), why=why, stdin=stdin)  # runs `docker ...` in the node's shell
     if not reply.succeeded:
         raise UsageProblem(message("{name}: {why}", name=shlex.join(["docker", *argv]), why=reply.text))

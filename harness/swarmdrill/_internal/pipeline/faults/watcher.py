@@ -118,7 +118,7 @@ def watching(deployment: Deployment, destinations: Destinations, trigger: Trigge
     roles.cluster.on_each(start, roles.all_machines)
     activity = Activity()
     yield activity
-    if trigger:
+    if trigger:  # give the backup's traps and remote commands time to end
         with suppress(ConditionNotMet):
             what = message("the signalled backup has ended")
             roles.cluster.wait_for_each(what, describe_if_busy, seconds=_SURVIVOR_SECONDS, machines=roles.all_machines)
@@ -184,7 +184,7 @@ def _signal_at_point(
     elif triggered:
         event = _describe_event(point, triggered[0])
         injection.miss_reason = message("The backup ended too soon after {event} to be signalled", event=event)
-        # A file `is_complete` if it appeared all at once, as by a rename. No retry could interrupt that write.
+        # A file that appeared whole (`is_complete`), as by a rename, was not missed: no retry could interrupt it.
         injection.missed_a_write = point == "write" and not triggered[0]["is_complete"]
     else:
         injection.miss_reason = message("The backup did not reach the point `{point}` again", point=point)

@@ -131,19 +131,19 @@ def describe_failures(matrix: Matrix) -> str:
 
     A scenario is often changed after it fails, which outdates that trial. The current trials alone would look too good.
     """
-    trials, tally = _count_trials(matrix.runs), _count_failures(matrix.runs)
+    trials, tally = _format_trial_count(matrix.runs), _format_failure_count(matrix.runs)
     current = message("Current evidence: {trials}, of which {ended}", trials=trials, ended=tally)
     if not matrix.outdated_runs:
         return current
-    trials, tally = _count_trials(matrix.outdated_runs), _count_failures(matrix.outdated_runs)
+    trials, tally = _format_trial_count(matrix.outdated_runs), _format_failure_count(matrix.outdated_runs)
     return message("{today}; outdated evidence: {trials}, of which {ended}", today=current, trials=trials, ended=tally)
 
 
-def _count_trials(runs: Iterable[StoredRun]) -> Message:
+def _format_trial_count(runs: Iterable[StoredRun]) -> Message:
     return pluralize(sum(record.status != "skipped" for stored in runs for record in stored.scenarios), "trial")
 
 
-def _count_failures(runs: Iterable[StoredRun]) -> Message:
+def _format_failure_count(runs: Iterable[StoredRun]) -> Message:
     statuses = [record.status for stored in runs for record in stored.scenarios]
     failed, broken = statuses.count("failed"), statuses.count("broken")
     return message("{failed} failed and {broken} broke", failed=failed, broken=broken)
@@ -168,7 +168,7 @@ def describe_uncompared(matrix: Matrix) -> str:
 
 
 def short_reason(cell: Cell) -> str:
-    """Return the few words before the colon of a cell's reason for not being checked, or ""."""
+    """Return the summary in a reason such as "summary: details" for not checking a cell; "" if it has no colon."""
     return cell.reason.partition(":")[0] if ":" in cell.reason else ""
 
 
@@ -219,7 +219,7 @@ def describe_expectation(row: ClaimRow, engines: Iterable[str]) -> str:
 
 def describe_provenance(row: ClaimRow) -> str:
     """Describe when the claim's expected outcome was written down and which runs it is based on, as far as known."""
-    provenance = row.claim.written
+    provenance = row.claim.written  # the day (`since`), commit and runs behind the expected outcome
     parts = []
     if provenance.since:
         day = provenance.since
@@ -233,7 +233,7 @@ def describe_provenance(row: ClaimRow) -> str:
         parts.append(message("It is based on {runs:,}.", runs=provenance.runs))
     elif provenance.hindsight:
         parts.append(message("No stored run has that observation."))
-    if row.never_varied:
+    if row.never_varied:  # it is expected to vary on some setups, but all trials there (`varying_counts`) agree
         parts.append(message("Never seen to vary: no stored run has the opposite outcome."))
         if row.varying_counts.evidence_count:
             result = describe_result(row.claim.kind, row.varying_counts)

@@ -41,7 +41,7 @@ def is_empty_range(pattern: str) -> bool:
     bounds = [*map(parse_version, range_bounds(pattern))]
     # If the range has any version, its lowest is zero, a bound, or the next version after a bound. Try those.
     successors = [(*bound[:-1], bound[-1] + 1) for bound in bounds]
-    candidates = [".".join(map(str, parts)) + ".0.0" for parts in ((0,), *bounds, *successors)]
+    candidates = [".".join(map(str, parts)) + ".0.0" for parts in ((0,), *bounds, *successors)]  # 28 -> 28.0.0
     return all(_in_range(version, pattern) is False for version in candidates)
 
 
@@ -131,12 +131,12 @@ def matches_image(repository: str, tag: str, digest: str, patterns: Sequence[str
 
 
 def _matches_repository(repository: str, pattern: str) -> bool:
-    short_name = _DOCKER_HUB_PREFIX.sub("", repository).removeprefix("library/")
+    short_name = _DOCKER_HUB_PREFIX.sub("", repository).removeprefix("library/")  # docker.io/library/nginx -> nginx
     if fnmatchcase(repository, pattern) or fnmatchcase(short_name, pattern):
         return True
-    # Only a pattern with `docker.io/` or `library/` matches the full name, or `*docker*` would match all of Docker Hub.
-    is_on_hub = image_registry(short_name) == DOCKER_HUB
-    pattern_has_prefix = bool(_DOCKER_HUB_PREFIX.match(pattern)) or pattern.startswith("library/")
+    # `nginx` also matches `docker.io/library/*`. That needs a prefix in the pattern, or `*docker*` would match it too.
+    has_hub_prefix = bool(_DOCKER_HUB_PREFIX.match(pattern)) or pattern.startswith("library/")
+    if not has_hub_prefix or image_registry(short_name) != DOCKER_HUB:
+        return False
     hub_names = (short_name,) if "/" in short_name else (short_name, f"library/{short_name}")
-    short_pattern = _DOCKER_HUB_PREFIX.sub("", pattern)
-    return is_on_hub and pattern_has_prefix and any(fnmatchcase(name, short_pattern) for name in hub_names)
+    return any(fnmatchcase(name, _DOCKER_HUB_PREFIX.sub("", pattern)) for name in hub_names)

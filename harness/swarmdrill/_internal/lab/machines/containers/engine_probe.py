@@ -80,7 +80,7 @@ def try_daemon_json(image: str, host: Host, daemon_json: str, version: str = "")
     config = adapt_for_lab(daemon_json, version).applied_settings
     probe_config = {key: _DATA_ROOT if key in DATA_ROOT_KEYS else value for key, value in config.items()}
     error = _find_swarm_init_error(image, host, json.dumps(probe_config))
-    default_error = _find_swarm_init_error(image, host, "{}") if error else ""
+    default_error = _find_swarm_init_error(image, host, "{}") if error else ""  # is the configuration to blame?
     if default_error:
         raise LabBroken(message("{image} cannot run a swarm on this host: {error}", image=image, error=default_error))
     return error
