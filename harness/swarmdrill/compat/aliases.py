@@ -2,6 +2,7 @@
 
 The aliases are set on the classes themselves, so that instances which current code creates have them too. Users may
 also override or patch a member under its old ("released") name, and current code must then call their version.
+`_Alias` forwards old names to new ones. For the reverse, see `_PatchableMethod` and `forward_overrides`.
 """
 
 import sys
@@ -92,7 +93,7 @@ class _AliasingFinder:
 
 def _accept_old_keywords(owner: type, name: str, renamed: Mapping[str, str]) -> None:
     method = getattr_static(owner, name)
-    pairs = tuple(renamed.items())
+    pairs = tuple(renamed.items())  # hashable, for the cache
     if isinstance(method, _PatchableMethod):  # inherited from a class that has its aliases already
         method = method.__wrapped__
     if isinstance(method, classmethod | staticmethod):
@@ -131,8 +132,8 @@ def _adapt_override(override: Any, overridden: object) -> Any:
     renamed = getattr(overridden, "_released_keywords", ())
     if not renamed or not isfunction(override):
         return override
-    reverse_renames = tuple((new_name, old_name) for old_name, new_name in renamed)
-    return with_released_keywords(override, reverse_renames)
+    new_to_old = tuple((new_name, old_name) for old_name, new_name in renamed)
+    return with_released_keywords(override, new_to_old)  # with swapped pairs, the wrapper accepts the new names
 
 
 class _Alias:
@@ -142,13 +143,14 @@ class _Alias:
         self._owner, self._old_name, self._new_name = owner, old_name, new_name
 
     def __get__(self, instance: object, owner: type) -> Any:
-        if not isinstance(getattr_static(owner, self._old_name), _Alias):
-            # An override or patch of the old name is calling the original. The new name would lead back to that caller.
+        is_overridden = not isinstance(getattr_static(owner, self._old_name), _Alias)
+        if is_overridden:  # the override is calling the original, as with super(); the new name would loop back to it
             original = getattr_static(self._owner, self._new_name, None)
             if hasattr(original, "__get__"):
                 return original.__get__(instance, owner)
-        # A field without a default exists only on instances.
-        return getattr(owner, self._new_name, self) if instance is None else getattr(instance, self._new_name)
+        if instance is None:  # accessed on the class, which lacks any field that has no default
+            return getattr(owner, self._new_name, self)
+        return getattr(instance, self._new_name)
 
     def __set__(self, instance: object, value: object) -> None:
         setattr(instance, self._new_name, value)

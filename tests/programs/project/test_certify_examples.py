@@ -1,8 +1,8 @@
 """Run the exact commands of the GitHub action and the GitLab template in a repository without swarmdrill's scripts.
 
-`job(runner, verdict)` runs one CI job on a fake runner, with a drill that gives that verdict. Certificates of earlier
-runs are kept in the CI's cache. `runner.home` has the signing key `ops.key`, and files in which the runner's fake
-programs record their input: `package`, `tar` and `docker`.
+`job(runner, verdict)` runs one CI job (`github` or `gitlab`) on a fake runner, with a drill that gives that verdict.
+Certificates of earlier runs are kept in the CI's cache. `runner.home` has the signing key `ops.key`, and these records:
+`package` is the path that the fake pip installed, `tar` is a copy of that file, and `docker` lists the Docker calls.
 """
 
 import shutil
@@ -54,10 +54,8 @@ def read_text(file: Path) -> str:
 
 def files_with_private_key(runner: CiRunner) -> list[Path]:
     """Return the files in the repository and the temporary directory that contain a private key."""
-    candidates = [
-        path for place in ("a repository", "temp") for path in (runner.home / place).rglob("*") if path.is_file()
-    ]
-    return [path for path in candidates if b"PRIVATE KEY" in path.read_bytes()]
+    paths = [*runner.repository.rglob("*"), *(runner.home / "temp").rglob("*")]
+    return [path for path in paths if path.is_file() and b"PRIVATE KEY" in path.read_bytes()]
 
 
 def keep_only_cached_certificates(runner: CiRunner) -> Path:
@@ -87,7 +85,7 @@ def test_job_signs_with_the_secret_and_exits_with_the_drills_status(
     assert "PRIVATE KEY" not in run.log
     if job is github:
         assert run.outputs["verdict"] == verdict
-        assert (REASON in run.summary) is (status == 1)
+        assert (REASON in run.summary) is (verdict == "does-not-restore")  # the fake drill's reason for failing
         assert "No verdict" not in run.summary
 
 
@@ -148,15 +146,20 @@ def test_action_installs_itself_and_reports_a_missing_certificate(runner: CiRunn
 
 
 def test_template_delegates_cgroups_and_requires_a_package(runner: CiRunner) -> None:
+    """Nested Docker needs the job's cgroup controllers, so the template enables them before it checks its inputs."""
     for name, content in (("type", ""), ("procs", "1\n"), ("controllers", "cpu pids\n")):
         (runner.home / "cgroup" / f"cgroup.{name}").write_text(content, encoding="ascii")
-    assert "says which swarmdrill" in gitlab(runner, package="").log
+    run_without_package = gitlab(runner, package="")
+    assert "says which swarmdrill" in run_without_package.log  # the error about the missing $PACKAGE
     assert read_text(runner.home / "cgroup" / "cgroup.subtree_control") == "+cpu +pids\n"
+
+
+def test_template_uses_the_same_image_as_the_action() -> None:
     assert GITLAB_JOB["image"] in read_text(ROOT / "examples/ci/in-debian")
 
 
 def test_action_caches_certificates_and_uploads_reports_after_a_failure(tmp_path: Path) -> None:
-    failed_run = CiRunner(tmp_path).github("1")  # the drill exits with status 1
+    failed_run = CiRunner(tmp_path).github(drill_result="1")  # without the `runner` fixture, this is an exit status
     # `used` lists the other actions that the action called, each as (name, inputs).
     cache_restore, _, cache_save, upload = (inputs for _, inputs in failed_run.used)
     assert cache_restore["path"] == cache_save["path"] == f"reports/{files.HISTORY_DIRECTORY}"

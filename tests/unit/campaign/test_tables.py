@@ -1,6 +1,8 @@
 """`shortfall` lists the scenarios that have fewer stored trials (runs of one scenario) than a campaign requires.
 
-`Column(provider, engine, trials)` is a requirement. With `alone`, trials of parallel runs do not count.
+`Column(provider, engine, trials)` is a requirement. With `alone`, trials of parallel runs do not count. `only`
+limits it to the named scenarios or cases. `shortfall` takes stored runs, scenario ids and requirements, and returns a
+Markdown table with "STORED of REQUIRED" in each cell.
 """
 
 from campaign.profile import Column
@@ -20,7 +22,8 @@ def test_largest_requirement_applies_and_broken_or_outdated_trials_do_not_count(
         Column("docker", "26.1.5", trials=3),
         Column("docker", "26.1.5", trials=5, alone=True),
     ]
-    # The last cell is for the `alone` requirement: the stored run was parallel, so none of its trials count there.
+    # The first two requirements share a cell. The last cell is for `alone`:
+    # the stored run was parallel, so none of its trials count there.
     assert shortfall(STORED, ["x"], columns).endswith("| `x[a]` | 1 of 10 | 0 of 5 |")
 
 

@@ -14,19 +14,28 @@ from swarmdrill._internal.observe import leadership
 from swarmdrill._internal.observe.leadership import LeaderWatch
 
 
+def output(stdout: str) -> CommandResult:
+    return CommandResult(exit_status=0, stdout=stdout, stderr="", duration=0.0)
+
+
 def mark_with_logs(logs: dict[str, str]) -> LogMark:
     """Return a `LogMark` after which each named machine's engine has logged the given text."""
-    machines = [machine(name, run=lambda _, text=text: CommandResult(0, text, "", 0.0)) for name, text in logs.items()]
+    machines = [machine(name, run=lambda _, text=text: output(text)) for name, text in logs.items()]
     return LogMark(dict.fromkeys(machines, 0))
 
 
+WATCH_START_SECOND = 1
+
+
 class TestLeaderless:
+    """The swarm counts as leaderless from the start of the watch until the last leader change in any manager's log."""
+
     @staticmethod
     def watch(*logs: str, clock_offset: float = 0) -> LeaderWatch:
-        """Return a watch on these logs that began at second 1. The last manager's clock is `clock_offset` s fast."""
+        """Return a watch on these logs, one per manager. The last manager's clock is `clock_offset` s fast."""
         mark = mark_with_logs({f"manager{number}": text for number, text in enumerate(logs, 1)})
-        start_times = {f"manager{number}": NOON + 1 for number in range(1, len(logs))}
-        start_times[f"manager{len(logs)}"] = NOON + 1 + clock_offset
+        start_times = {f"manager{number}": NOON + WATCH_START_SECOND for number in range(1, len(logs) + 1)}
+        start_times[f"manager{len(logs)}"] += clock_offset
         return LeaderWatch(mark, start_times)
 
     def test_lasts_until_the_last_manager_has_a_leader(self) -> None:
@@ -35,24 +44,22 @@ class TestLeaderless:
             line(f"raft.node: {B} elected leader {B} at term 4", second=15.25),
         ]
         first_log = line(f"raft.node: {A} elected leader {B} at term 4", second=14.5)
-        assert self.watch(first_log, "\n".join(second_log)).leaderless_seconds() == 15.25 - 1
+        assert self.watch(first_log, "\n".join(second_log)).leaderless_seconds() == 15.25 - WATCH_START_SECOND
 
     def test_uses_each_machines_own_clock(self) -> None:
         elected = line(f"raft.node: {A} elected leader {B} at term 4", second=41)
-        assert self.watch("", elected, clock_offset=30).leaderless_seconds() == 41 - 30 - 1
+        assert self.watch("", elected, clock_offset=30).leaderless_seconds() == 41 - 30 - WATCH_START_SECOND
 
     def test_leadership_transfer_counts_as_a_change(self) -> None:
         changed = line(f"raft.node: {A} changed leader from {A} to {B} at term 5", second=3)
-        assert self.watch(changed, "").leaderless_seconds() == 3 - 1
+        assert self.watch(changed, "").leaderless_seconds() == 3 - WATCH_START_SECOND
 
     def test_is_none_without_a_leader_change(self) -> None:
         assert self.watch(line(f"{A} became follower at term 4"), "").leaderless_seconds() is None
 
     def test_watch_starts_at_the_machines_time_and_log_position(self) -> None:
         # The machine's log has 12 bytes, and its clock shows half a second after NOON.
-        manager = machine(
-            "manager1", run=lambda command: CommandResult(0, "12" if "wc" in command else f"{NOON + 0.5}", "", 0.0)
-        )
+        manager = machine("manager1", run=lambda command: output("12" if "wc" in command else f"{NOON + 0.5}"))
         watch = LeaderWatch.start([manager])
         assert watch.start_times == {"manager1": NOON + 0.5}
         assert watch.log_mark.positions == {manager: 12}

@@ -21,7 +21,7 @@ def require_compatible_api(client_path: str, engine_version: str) -> None:
         return
     engine_lowest, engine_highest = _api_range(engine_version)
     if engine_lowest <= min(_HIGHEST_API.values()) and engine_highest >= max(_LOWEST_API.values()):
-        return  # every client fits, so none has to be run
+        return  # the engine's range overlaps that of every client, so this one need not be run
     docker_client = client.probe_client(client_path)
     if parse_version(docker_client.version) < client.MINIMUM_VERSION:
         return  # `doctor` reports a client that is missing or too old
@@ -47,9 +47,7 @@ def require_compatible_api(client_path: str, engine_version: str) -> None:
 
 def _api_range(version: str) -> tuple[Version, Version]:
     """Return the lowest and highest API version of a Docker release, as far as the tables above distinguish them."""
-
-    def look_up(table: Mapping[Version, Version]) -> Version:
-        latest_change = max(release for release in table if release <= parse_version(version))
-        return table[latest_change]
-
-    return look_up(_LOWEST_API), look_up(_HIGHEST_API)
+    parsed = parse_version(version)
+    lowest_since = max(release for release in _LOWEST_API if release <= parsed)
+    highest_since = max(release for release in _HIGHEST_API if release <= parsed)
+    return _LOWEST_API[lowest_since], _HIGHEST_API[highest_since]

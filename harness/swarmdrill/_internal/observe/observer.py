@@ -1,7 +1,8 @@
 """Read an `Observation` from a lab: the data that the checks judge a recovery by.
 
 The probe service is swarmdrill's own service with a task on every node, which tests service discovery. An eligible node
-is ready and active. Requests use swarmdrill's own socket, so they never start a stopped engine.
+is ready and active. `hosts` are the machines' own reports, by name; a report's `leader` is a node id, but an
+observation's is a machine name. Requests use swarmdrill's own socket, so they never start a stopped engine.
 """
 
 import secrets
@@ -108,15 +109,15 @@ def _read_machine(machine: Machine) -> _MachineStatus:
         output = machine.shell.run_untraced(_HOST_SCRIPT)
         time_text, dockerd_status, wal_status, nested_state_path, certificate = output.split("\n", 4)
         machine_time = float(time_text)
-        # The offset is 0 if the machine's time lies between the start and the end of the call.
-        offset = machine_time - min(max(machine_time, call_started_at), time.time())
+        nearest_time_during_call = min(max(machine_time, call_started_at), time.time())
+        clock_offset = machine_time - nearest_time_during_call  # 0 unless the clocks provably differ
         node_id = _parse_node_id(certificate)
         host = MachineReport(is_manager, running=dockerd_status == "0", node_id=node_id, nested=nested_state_path)
         view = read_manager_view(machine.engine) if is_manager and host.running else ManagerView(machine.name)
     except LabBroken as problem:
         return _MachineStatus(MachineReport(is_manager, running=None, error=summarize_error(problem)))
     host = replace(host, leader=next((node.id for node in view.nodes if node.is_leader), ""), error=view.error)
-    return _MachineStatus(host, view.nodes, offset, has_raft_log=wal_status == "0")
+    return _MachineStatus(host, view.nodes, clock_offset, has_raft_log=wal_status == "0")
 
 
 def _find_leader(hosts: Mapping[str, MachineReport]) -> str:
@@ -272,10 +273,11 @@ class Observer:
         members = tuple(Member(n.id, n.hostname, n.state, n.availability, n.reachability) for n in nodes)
         ready_ids = {each.id for each in members if each.is_ready}
         for name, host in hosts.items():
-            is_unready = bool(leader) and host.node_id not in ready_ids
-            is_missing = bool(host.error) if host.manager else is_unready  # a manager is missing if it lists no nodes
-            # Ask a missing node for its own swarm state, unless there is no leader: then the call blocks for seconds.
-            if host.running and is_missing and not is_leaderless_error(host.error):
+            if not host.running or is_leaderless_error(host.error):  # without a leader, asking blocks for seconds
+                continue
+            is_failing_manager = host.manager and bool(host.error)  # it cannot list the nodes
+            is_unready_worker = not host.manager and bool(leader) and host.node_id not in ready_ids
+            if is_failing_manager or is_unready_worker:  # ask for its own swarm state, such as `locked`
                 swarm = self._read_section(name, partial(swarm_state, self.cluster.machine(name).engine))
                 if swarm:
                     hosts[name] = replace(host, swarm=swarm.state, error=swarm.error or host.error)
@@ -343,7 +345,8 @@ class Observer:
 
         Managers that are stopped, have no log or are in no member list are skipped: they are lost, not diverged.
         """
-        manager_ids = {node.id for each in self._machines.values() for node in each.nodes if node.reachability}
+        listed_nodes = (node for status in self._machines.values() for node in status.nodes)
+        manager_ids = {node.id for node in listed_nodes if node.reachability}  # workers have no reachability
         hosts_in_swarm = {name: host for name, host in observation.hosts.items() if not host.is_outside_swarm}
         manager_names = [name for name, host in hosts_in_swarm.items() if host.node_id in manager_ids]
         managers = [self.cluster.machine(name) for name in manager_names if self._machines[name].has_raft_log]
@@ -354,6 +357,6 @@ class Observer:
 
 
 def _list_marker_configs(manager: Machine) -> tuple[str, ...]:
-    """Return the names of the configs that the drill created to detect lost writes."""
+    """Return the names of the marks: the configs that the drill created to detect lost writes."""
     configs = list_object_names(manager.engine, "config")
     return tuple(sorted(name for name in configs if name.startswith(f"{OWN_PREFIX}mark-")))

@@ -2,6 +2,7 @@
 
 A sample is one result of a periodic check, such as a user's probe. A mark (`timed_writes`) is a config that the monitor
 wrote at a known time; the lost marks determine the RPO. A `Span` is a finished phase of a recovery, named by `what`.
+`required_responses` maps each probe to the number of nodes that must answer it for a combined sample to pass.
 """
 
 import math
@@ -36,16 +37,14 @@ def measure_costs(
     disaster_started_at: float,
     restored_marks: Collection[str],
 ) -> Costs:
-    """Return the recovery time and point, the outages during the backups, and the size of the last backup.
-
-    `required_responses` is the number of nodes that must answer each probe. `restored_marks` survived the restore.
-    """
+    """Return the recovery time and point, the outages during the backups, and the size of the last backup."""
     if recovery.spans:
         trace.emit_timing(message("recovery after the restore"), recovery.spans)
-    is_unfinished = bool(_RTO_PHASES & recovery.problems.keys()) or math.isinf(recovery.data_restored_at)
+    unfinished_phases = recovery.problems.keys()
+    is_unfinished = bool(_RTO_PHASES & unfinished_phases) or math.isinf(recovery.data_restored_at)
     rto = _measure_rto(monitor, recovery, required_responses)
     at_risk_count, lost_count, rpo = _measure_data_loss(monitor, backups[-1], disaster_started_at, restored_marks)
-    per_machine = backups[-1].machine_backups.values()
+    node_backups = backups[-1].machine_backups.values()
     # Outages are measured from the start of each backup until the next backup or the disaster.
     windows = list(pairwise([*(each.started_at for each in backups), disaster_started_at]))
     degraded = service_outage = None  # degraded: too few nodes answer a probe; outage: none does
@@ -62,7 +61,7 @@ def measure_costs(
         management=_measure_outage(monitor.management_samples, windows),
         services=degraded,
         service_outage=service_outage,
-        backup_bytes=sum(file.size_bytes for each in per_machine for file in each.new_files) if per_machine else None,
+        backup_bytes=sum(file.size_bytes for each in node_backups for file in each.new_files) if node_backups else None,
     )
 
 
@@ -85,20 +84,21 @@ def _measure_data_loss(
     at_risk = [each for each in writes if each.requested_at >= last_backup.started_at]
     lost = [each for each in at_risk if each.name not in restored_marks]
     restored_write_times = [each.requested_at for each in writes if each.name in restored_marks]
-    # The RPO is unknown if no write was at risk, or if none was restored.
-    rpo = 0.0 if at_risk and not lost else None
-    if lost and restored_write_times:
+    rpo: float | None = None  # unknown if no write was at risk, or if none was restored
+    if at_risk and not lost:
+        rpo = 0.0
+    elif lost and restored_write_times:
         rpo = round(disaster_started_at - max(restored_write_times), 1)
     return len(at_risk), len(lost), rpo
 
 
 def last_recovery_time(samples: Sequence[Sample]) -> float:
     """Return when the samples last changed from failing to passing, or the first sample's time if they never did."""
-    last = samples[0].at if samples else 0.0
+    recovered_at = samples[0].at if samples else 0.0
     for before, after in pairwise(samples):
         if after.passed and not before.passed:
-            last = after.at + after.delay_seconds + after.duration_seconds
-    return last
+            recovered_at = after.at + after.delay_seconds + after.duration_seconds  # when its response arrived
+    return recovered_at
 
 
 def _measure_outage(samples: Sequence[Sample], windows: Sequence[Period]) -> Outage:
@@ -177,11 +177,12 @@ def time_recovery_phases(
         if span.what != "users served":
             # Ignore samples after the confirmed end: on a busy host, a slow answer would look like another election.
             samples = [each for each in samples if each.at <= span.ended]
-        end_by_phase[span.what] = last_recovery_time(samples) if samples and samples[-1].passed else span.ended
+        shows_recovery = bool(samples) and samples[-1].passed
+        end_by_phase[span.what] = last_recovery_time(samples) if shows_recovery else span.ended
     # Nodes cannot be ready before there is a leader, although one response can show both.
-    ready = message("nodes ready")
-    if ready in end_by_phase:
-        end_by_phase[ready] = max(end_by_phase[ready], end_by_phase.get(message("leader"), started_at))
+    ready_phase = message("nodes ready")
+    if ready_phase in end_by_phase:
+        end_by_phase[ready_phase] = max(end_by_phase[ready_phase], end_by_phase.get(message("leader"), started_at))
     phases: list[Span] = []
     for name in sorted(end_by_phase, key=lambda name: end_by_phase[name]):
         phases.append(Span(name, began=phases[-1].ended if phases else started_at, ended=end_by_phase[name]))
@@ -189,10 +190,11 @@ def time_recovery_phases(
 
 
 def _tasks_running_since(
-    tasks: Sequence[tuple[float, frozenset[str]]], started_at: float, confirmed_at: float
+    samples: Sequence[tuple[float, frozenset[str]]], started_at: float, confirmed_at: float
 ) -> float:
-    """Return when the tasks that ran at `confirmed_at` first ran together. `tasks` has (time, running task ids)."""
-    final_ids = next((running for at, running in tasks if at >= confirmed_at), None)
-    if not final_ids:
-        return confirmed_at
-    return next((at for at, running in tasks if started_at <= at < confirmed_at and final_ids <= running), confirmed_at)
+    """Return when the tasks that ran at `confirmed_at` first ran together. A sample is (time, task ids)."""
+    final_task_ids = next((running_ids for at, running_ids in samples if at >= confirmed_at), None)
+    for at, running_ids in samples:
+        if final_task_ids and started_at <= at < confirmed_at and final_task_ids <= running_ids:
+            return at
+    return confirmed_at

@@ -50,8 +50,7 @@ def choose_fault(seed: int, minutes: float) -> FaultPlan:
 def prepare_game_day(cluster: Cluster, lab: Lab, plan: FaultPlan) -> ChallengeState:
     """Set up a healthy swarm with users, and make its machines record the commands that are typed on them.
 
-    Raises UsageProblem when the challenge is missing or invalid. Raises LabBroken when the swarm does not become
-    healthy, or does not serve its users.
+    Raises UsageProblem if the challenge is missing or invalid, and LabBroken if the swarm is unhealthy or not serving.
     """
     swarm_state = challenge_setup.set_up(cluster, load_challenge(plan.challenge))
     cluster.on_each(partial(command_history.start_recording, lab), cluster.machines)
@@ -136,7 +135,7 @@ class _GameDayOver:
     def __call__(self) -> Answer[None]:
         self.on_tick(self._seconds_left())
         if self.fault_injected:
-            is_over = self._check_repair()
+            is_over = self._check_whether_over()
         else:
             self._inject_fault_if_due()
             is_over = self._seconds_left() <= 0
@@ -146,15 +145,15 @@ class _GameDayOver:
         if time.time() - self.state.at >= self.plan.delay_seconds:  # `state.at` is the start of the game day
             self.fault_injected = True
             injected_at = time.time()
-            challenge_setup.run_scripts(self.cluster, self.state.challenge.breaks)
+            challenge_setup.run_scripts(self.cluster, self.state.challenge.breaks)  # the fault's scripts
             GameDayEvent.BROKE.emit(at=injected_at)
             self.state.save(self.lab)
 
     def _seconds_left(self) -> float:
         return self.state.at + self.minutes * 60 - time.time()
 
-    def _check_repair(self) -> bool:
-        """Check the swarm; return whether the day is over. Lab errors count only at the end: a node may reboot."""
+    def _check_whether_over(self) -> bool:
+        """Return whether the swarm is repaired or time is up. Lab errors count only at the end: a node may reboot."""
         try:
             verdict = judge_challenge(self.cluster, self.state)
         except LabBroken:

@@ -1,6 +1,8 @@
 """Inspection of a backup: its identity, replayed state, secrets, encryption keys and change history.
 
-A new `BackupBuilder` has Raft id 7 and three log entries of term 2. `encode_object` takes an id and a name.
+A new `BackupBuilder` has Raft id 7 and three log entries of term 2: they create the Raft member n1, the cluster
+`default` and the node manager1. So a test's first change has index 4. `encode_object` takes an id and a name, and
+`encode_message` maps protobuf field numbers to values. The DEK (data encryption key) encrypts the log.
 A finding with `Weight.TROUBLE` is a warning.
 """
 
@@ -39,23 +41,39 @@ NODE_KEY = "certificates/swarm-node.key"
 # Protobuf field numbers: the services in a snapshot's store, and the data in a secret, config or encrypted record.
 SNAPSHOT_SERVICES_FIELD = 2
 DATA_FIELD = 2
+# In a service's spec, and in the messages nested in it.
+TASK_TEMPLATE_FIELD = 2
+REPLICATED_MODE_FIELD = 3
+CONTAINER_FIELD = IMAGE_FIELD = REPLICAS_FIELD = 1
+# In a membership change.
+CHANGE_TYPE_FIELD = 2
+RAFT_ID_FIELD = 3
+MEMBER_FIELD = 4
+# In an encrypted record.
+ALGORITHM_FIELD = 1
+
+# Protobuf enum values.
+MEMBERSHIP_ENTRY_KIND = 1
+REMOVAL_CHANGE_TYPE = 1
+FERNET_ALGORITHM = 2
 
 
 def add_manager(builder: BackupBuilder, raft_id: int, node_id: str, address: str = "") -> None:
-    """Append a membership change (entry kind 1) that adds a manager. Field 3 is the Raft id, and 4 the member."""
-    builder.write(encode_message({3: raft_id, 4: encode_member(raft_id, node_id, address)}), kind=1)
+    change = encode_message({RAFT_ID_FIELD: raft_id, MEMBER_FIELD: encode_member(raft_id, node_id, address)})
+    builder.write(change, kind=MEMBERSHIP_ENTRY_KIND)
 
 
 def remove_manager(builder: BackupBuilder, raft_id: int) -> None:
-    """Append a membership change (entry kind 1). Field 2 is its type, 1 for a removal, and field 3 the Raft id."""
-    builder.write(encode_message({2: 1, 3: raft_id}), kind=1)
+    change = encode_message({CHANGE_TYPE_FIELD: REMOVAL_CHANGE_TYPE, RAFT_ID_FIELD: raft_id})
+    builder.write(change, kind=MEMBERSHIP_ENTRY_KIND)
 
 
 def test_intact_backup_is_described_without_findings() -> None:
     builder = BackupBuilder()
-    task_template = encode_message({1: encode_message({1: b"nginx"})})  # a container with this image
-    replicated_mode = encode_message({1: 2})  # two replicas
-    builder.change(SERVICE, encode_object("s1", "web", version=3, spec={2: task_template, 3: replicated_mode}))
+    task_template = encode_message({CONTAINER_FIELD: encode_message({IMAGE_FIELD: b"nginx"})})
+    replicated_mode = encode_message({REPLICAS_FIELD: 2})
+    spec = {TASK_TEMPLATE_FIELD: task_template, REPLICATED_MODE_FIELD: replicated_mode}
+    builder.change(SERVICE, encode_object("s1", "web", version=3, spec=spec))
     inspection = inspect_builder(builder)
     assert inspection.findings == ()
     assert inspection.is_good
@@ -114,7 +132,7 @@ class TestState:
         builder.change(SERVICE, encode_object("s1", "old", version=3))
         builder.snapshot(index=4, store={SNAPSHOT_SERVICES_FIELD: encode_object("s3", "in the snapshot", version=3)})
         builder.change(SERVICE, encode_object("s2", "later", version=4))
-        # Two newer snapshots that are unusable: one is corrupt and one is empty.
+        # Two newer snapshots that are unusable: one is corrupt and one is empty. Their names are TERM-INDEX.snap.
         for index, content in ((5, b"\x08\x01\x12\x02xy"), (6, b"")):
             builder.files[f"{SNAPSHOTS}/{2:016x}-{index:016x}.snap"] = content
         inspection = inspect_builder(builder)
@@ -182,8 +200,8 @@ class TestKeys:
         builder = BackupBuilder()
         builder.last_index += 1
         token = Fernet(urlsafe_b64encode(DEK)).encrypt(encode_change(SERVICE, encode_object("s1", "strict", version=4)))
-        # An encrypted record: field 1 is the algorithm (2 for Fernet), and field 2 the data.
-        builder.log.append_entry(builder.last_index, 2, encode_message({1: 2, 2: token}))
+        encrypted_record = encode_message({ALGORITHM_FIELD: FERNET_ALGORITHM, DATA_FIELD: token})
+        builder.log.append_entry(index=builder.last_index, term=2, content=encrypted_record)
         assert object_names(inspect_builder(builder), ObjectKind.SERVICE) == ["strict"]
 
 

@@ -65,14 +65,19 @@ def reported_failures() -> list[str]:
     return messages
 
 
-# `removed` are the directories that are deleted first. The earlier certificate must be found in those that remain.
+# The earlier certificate is stored by its shard (in `1`) and by the merge (in `reports`). `removed` are the directories
+# that are deleted first. The merge must find the certificate in those that remain.
 @pytest.mark.parametrize(
     "removed",
     [["reports"], ["1", "2"], ["reports", "1/certificates"]],
     ids=["kept by the shards", "kept by the merge", "shard 1 has no history"],
 )
 def test_disaster_removed_from_a_drill_fails_the_merge_even_after_changing_shard(removed: list[str]) -> None:
-    """A drill that tests less than its last certificate did fails once. Being shorter, shop also moves to shard 2."""
+    """A drill that tests less than its last certificate did fails once.
+
+    Shards are balanced by duration, so the shortened shop moves to shard 2. That shard has no earlier certificate of
+    shop and passes, so only the merge can notice.
+    """
     run_and_merge_passing_shards()
     for directory in removed:
         shutil.rmtree(directory)
@@ -113,6 +118,7 @@ def test_disaster_removed_from_a_drill_fails_in_junit_and_allure(
 def test_rejected_or_interrupted_command_leaves_no_old_verdict(
     argv: Sequence[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    """Stale reports must be deleted even if the command gets no further, or CI would publish them as its result."""
     assert run_shard(1) == ExitStatus.GOOD
     assert main(["merge", "1"]) == ExitStatus.LAB_BROKE  # shard 2 is missing, but the reports are written
     # Add more reports of an earlier run, and a JUnit file of the user's own, which must stay.
@@ -123,13 +129,14 @@ def test_rejected_or_interrupted_command_leaves_no_old_verdict(
     monkeypatch.setattr(programs, "run_in_foreground", lambda _: ExitStatus.INTERRUPTED)
     assert main(argv) in (ExitStatus.BAD_REQUEST, ExitStatus.INTERRUPTED)
     patterns = ("jobs/*/*", "junit/*", "html/*", "allure-results/*-result.json")
-    assert [path.name for each in patterns for path in Path("reports").glob(each)] == ["mine.xml"]
+    remaining_files = [path.name for pattern in patterns for path in Path("reports").glob(pattern)]
+    assert remaining_files == ["mine.xml"]
 
 
 def test_merge_removes_nothing_from_its_input() -> None:
     assert run_shard(1) == ExitStatus.GOOD
     assert main(["merge", "1/jobs/shop", "--reports-dir=1"]) == ExitStatus.BAD_REQUEST
-    assert batch.document_digests(Path("1/jobs/shop"))
+    assert batch.document_digests(Path("1/jobs/shop")), "the job's certificate must still be there"
 
 
 def test_merge_fails_on_an_argument_that_is_not_a_shard(capsys: Capture) -> None:
@@ -137,6 +144,7 @@ def test_merge_fails_on_an_argument_that_is_not_a_shard(capsys: Capture) -> None
     assert run_shard(2) == ExitStatus.GOOD
     assert main([*MERGE, "typo"]) == ExitStatus.LAB_BROKE
     assert "typo: no shard is recorded" in capsys.readouterr().err
+    # A directory that has results, but was not written by a shard.
     Path("3/jobs").mkdir(parents=True)
     write_run(make_run(record(status="failed")), Path("3/results"))
     assert main([*MERGE, "3"]) == ExitStatus.BAD_REQUEST
@@ -144,7 +152,8 @@ def test_merge_fails_on_an_argument_that_is_not_a_shard(capsys: Capture) -> None
 
 
 def test_planned_drill_without_a_certificate_fails_max_age(capsys: Capture) -> None:
-    # The job is still called wiki, but its certificates are now called pages.
+    """`certificates --max-age` needs a recent pass for each drill that a batch planned, even if it never ran."""
+    # Rename a drill, to show that the check uses the drill's name (pages) and not its job's (wiki).
     Path(WIKI_DRILL).write_text(Path(WIKI_DRILL).read_text().replace("name: wiki", "name: pages"))
     # Shard 1 passes on its own, but the merge knows that shard 2 was planned too.
     assert run_shard(1) == ExitStatus.GOOD
@@ -158,7 +167,7 @@ def test_planned_drill_without_a_certificate_fails_max_age(capsys: Capture) -> N
     assert run_shard(2) == ExitStatus.GOOD
     assert main(MERGE) == ExitStatus.GOOD
     assert main(CHECK_AGE) == ExitStatus.GOOD
-    # A job that only the profile requires counts as planned too.
+    # A profile lists the jobs that a batch must have. The job `gone` has no drill file, yet counts as planned.
     Path("nightly.toml").write_text('jobs = ["gone"]')
     assert main(["certify", BLOG_DRILL, "--profile=nightly.toml"]) == ExitStatus.BAD_REQUEST
     assert main(CHECK_AGE) == ExitStatus.FAILED
@@ -189,6 +198,7 @@ def test_docker_host_password_is_not_stored_or_printed(
 def fingerprints(*argv: str) -> object:
     """Return the digests of the command's options and inputs. A shard records them, and the merge compares them."""
     with pytest.MonkeyPatch.context() as patch:
+        # The digests are recorded before any job runs, so interrupt the first job.
         patch.setattr(programs, "run_in_foreground", lambda _: ExitStatus.INTERRUPTED)
         assert main([*argv, "--shard=1/1"]) == ExitStatus.INTERRUPTED
     return batch.read(Path("reports")).requests
@@ -215,11 +225,11 @@ def test_future_option_changes_the_fingerprint_but_host_specific_ones_do_not(
         parser.add_argument("--new")
 
     monkeypatch.setattr(module, "add_arguments", add_arguments_and_a_new_one)
-    plain = fingerprints(*argv)
-    assert fingerprints(*argv, "--timeout-scale=2", "--key=mine", "--lang=ja") == plain
-    assert fingerprints(*argv, "--new=1") != plain
+    default_fingerprints = fingerprints(*argv)
+    assert fingerprints(*argv, "--timeout-scale=2", "--key=mine", "--lang=ja") == default_fingerprints
+    assert fingerprints(*argv, "--new=1") != default_fingerprints
     monkeypatch.setenv("SWARMDRILL_REGISTRY", "yes")
-    assert fingerprints(*argv) != plain
+    assert fingerprints(*argv) != default_fingerprints
 
 
 @pytest.mark.parametrize("option", ["--backup={}", "--daemon-json={}/d.json", "--stack={}/compose.yaml"])

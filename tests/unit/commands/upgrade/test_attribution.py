@@ -38,7 +38,10 @@ def make_findings(*causes: Cause) -> list[Reason]:
 def test_busy_host_explains_only_timeouts(
     lag_before: float, lag_during: float, overloaded_nodes: list[str], explanation: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """`confirm_failures` returns the failures as text, or raises if the busy host explains them all."""
+    """`confirm_failures` returns the failures as text, or raises LabBroken if the busy host explains them all.
+
+    It can explain a timeout, but not a lost secret. `explanation` is the sign of overload that the error must name.
+    """
     monkeypatch.setattr(attribution, "require_healthy_lab", lambda *_: None)
     monkeypatch.setattr(attribution, "find_overloaded_machines", lambda _: overloaded_nodes)
     monkeypatch.setattr(load, "summarize_requests", lambda *_: Requests(sent=9, late=lag_during))
@@ -100,7 +103,7 @@ def test_failed_step_is_excused_only_if_its_output_shows_a_known_bug() -> None:
         machine="manager1",
         result=SimpleNamespace(output_tail=docker_failures.LOST_LEADERSHIP),
     )
-    assert is_blamed_on_restore(Cause.STEP_FAILED)
+    assert is_blamed_on_restore(Cause.STEP_FAILED)  # without any step's output, nothing shows a bug
     with pytest.raises(LabBroken, match=docker_failures.LOST_LEADERSHIP):
         attribution.require_restore_at_fault(
             cluster=None, findings=make_findings(Cause.STEP_FAILED), step_runs=[step_hit_by_bug]

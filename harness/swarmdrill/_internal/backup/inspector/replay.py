@@ -116,7 +116,7 @@ class Replay:
         end = self._log.state.commit if log_index is None else log_index
         encoded, members = self._replay_to(end)
         cluster = _find_cluster_message(encoded)
-        digest_key = b"" if cluster is None else derive_digest_key(cluster)
+        digest_key = b"" if cluster is None else derive_digest_key(cluster)  # secrets are shown as keyed digests
         objects = tuple(read_object(kind, message, digest_key) for (kind, _), message in encoded.items())
         return StoredState(end, objects, tuple(members.values()))
 
@@ -136,14 +136,14 @@ class Replay:
         # A snapshot is usable if the log continues it without a gap. Start from the newest that is not past `end`.
         usable_snapshots = [each for each in self._snapshots if each.index >= first_index - 1]
         snapshot = next((each for each in usable_snapshots if each.index <= end), None)
-        is_compacted = first_index > 1
+        is_compacted = first_index > 1  # the earliest entries are gone, so a snapshot is required
         if not 0 <= end <= self._log.last_index or (is_compacted and snapshot is None):
             oldest = min((each.index for each in usable_snapshots), default=first_index - 1) if is_compacted else 0
             raise LookupError(f"its log covers only entries {oldest} to {self._log.last_index}")
         encoded, members = self._load_snapshot(snapshot)
         for entry in self._nonempty_entries(snapshot.index if snapshot else 0, end):
             content = self._keyring.decrypt(entry.ciphertext)
-            if entry.kind is EntryKind.STATE:
+            if entry.kind is EntryKind.STATE:  # it changes objects; any other entry changes the membership
                 for change, kind, message in _decode_store_actions(content):
                     key = kind, _object_id(message)
                     if change is ChangeKind.REMOVED:

@@ -84,18 +84,18 @@ def provision(
         prerequisites.create_binds(drill, stacks or {}, roles.cluster, nodes, excluded_paths)
         if load_images:
             # In the first call, one node pushes the images to the lab's registry. Nodes must then pull them from there.
-            publisher = nodes[0] if is_first_call else None
-            prerequisites.load_images_and_volumes(drill, stacks or {}, roles.cluster, nodes, publisher)
+            pushing_node = nodes[0] if is_first_call else None
+            prerequisites.load_images_and_volumes(drill, stacks or {}, roles.cluster, nodes, pushing_node)
             if registry:
-                if publisher:
-                    registry.push(publisher)
+                if pushing_node:
+                    registry.push(pushing_node)
                 roles.cluster.on_each(registry.remove_images_from, nodes)
         runner = steps.StepRunner(servers.step_variables(spec))
         steps.require_steps_succeeded(runner.run("provision", spec.provision, roles, only_machines=machines))
 
 
 def carried_path(entry: str) -> str:
-    """Return a carried file's path under /opt/procedure. A file outside the project keeps only its base name."""
+    """Return a `carry:` entry's path under /opt/procedure. A file outside the project keeps only its base name."""
     path = PurePosixPath(os.path.normpath(entry))
     return path.name if path.is_absolute() or ".." in path.parts else str(path)
 
@@ -120,18 +120,18 @@ def _absolute(path: Path) -> str:
 
 
 def deploy(drill: Drill, stacks: Mapping[str, ComposeFile], roles: MachineRoles, *, host_mode_ports: bool) -> None:
-    """Deploy the user's stacks from the client. Raises UsageProblem with Docker's error if one is rejected."""
+    """Deploy the stacks; with `host_mode_ports`, bypass the ingress mesh. Raises UsageProblem with Docker's error."""
     for name, compose in stacks.items():
         with trace.phase("deploy stack {name} from the client", name=name):
             files = _copy_stack(drill, compose, roles.client, host_mode_ports=host_mode_ports)
-            options = " --compose-file ".join(shlex.quote(quote_compose_path(Path(each))) for each in files)
-            line = f"docker stack deploy --resolve-image never --with-registry-auth --compose-file {options} {name}"
+            options = " ".join(f"--compose-file {shlex.quote(quote_compose_path(Path(each)))}" for each in files)
+            line = f"docker stack deploy --resolve-image never --with-registry-auth {options} {name}"
             exported = {key: each for key, each in compose.variables.items() if key not in _SHELL_VARIABLES}
             environment = {**exported, **drill.variables, "DOCKER_HOST": f"ssh://{roles.cluster.managers[0].name}"}
             result = steps.run_shell_line(roles.client, line, environment, timeout=DEPLOY_SECONDS)
             if result.exit_code != 0:
                 why = result.interruption or result.output_tail.strip()
-                error_class = UsageProblem if result.exit_code is None else StackRefused
+                error_class = UsageProblem if result.exit_code is None else StackRefused  # None: Docker did not finish
                 raise error_class(message("stack {name} cannot be deployed: {why}", name=name, why=why))
 
 
@@ -149,7 +149,7 @@ def _copy_stack(drill: Drill, compose: ComposeFile, client: Machine, *, host_mod
         STACKS_DIRECTORY + name: f"#{prerequisites.PLACEHOLDER_CONTENT}-{path.name}" for name, path in missing.items()
     }
     files = [STACKS_DIRECTORY + _absolute(each.path) for each in compose.sources]
-    model = compose.adaptation.model  # the resolved stack with the lab's changes
+    model = compose.adaptation.model  # the output of `docker stack config` with the lab's changes; may be unset
     # Deploy the resolved model if the original files would give other settings, bind paths or variables here.
     uses_shell_variables = _SHELL_VARIABLES & {*compose.variables}
     if model and (model != compose.file.data or drill.external.binds or missing or uses_shell_variables):

@@ -45,13 +45,13 @@ class Operator:
         cluster = self._context.cluster
         deployed = self._deployment.baseline.services or {}
         long_running = {name: each for name, each in deployed.items() if each.mode != "job" and not each.completed}
-        abandoned = [name for name, each in long_running.items() if name in services and not each.always_restarts]
-        if not abandoned:
+        to_restart = [name for name, each in long_running.items() if name in services and not each.always_restarts]
+        if not to_restart:
             return
         with suppress(ConditionNotMet):
             wait_for_leader(cluster)
         if leader := current_leader(cluster):
-            for name in abandoned:
+            for name in to_restart:
                 update = ("service", "update", "--detach", "--force", "--no-resolve-image", name)
                 cluster.machine(leader).engine.docker(*update, why=message("restart the service"))
 
@@ -73,7 +73,7 @@ class Operator:
                 if service.mode == "replicated":
                     engine.docker("service", "scale", "--detach", f"{name}={service.wanted}", why=why)
             observed = observation.services or {}
-            fully_running = {name for name, each in observed.items() if len(each.running) >= each.wanted > 0}
+            fully_running = {name for name, each in observed.items() if 0 < each.wanted <= len(each.running)}
             self.restart_stopped_services(set(baseline.services or {}) - fully_running)
 
 

@@ -170,7 +170,6 @@ def estimate_scenarios(config: pytest.Config) -> "dict[str, ScenarioEstimate]":
     settings = settings_of(config)
     shipped_seconds = scenario_durations.shipped_durations(settings.provider)
     local_seconds = scenario_durations.longest_seconds([settings.stored_runs], settings.provider)
-
     estimates = {}
     for nodeid, scenario in _read_collection(config).scenarios.items():
         is_skipped = not scenario.seconds

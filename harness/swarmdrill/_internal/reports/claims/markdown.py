@@ -2,6 +2,7 @@
 
 A trial is one run of a scenario, and is outdated if the scenario or claim has changed since. Evidence is the trials
 that reached a verdict. The ledger lists every stored run, and `matrix.runs` only those with current evidence.
+A cell is one claim on one lab setup. A version change is a setup in which the engine is upgraded or downgraded.
 """
 
 from collections.abc import Iterator
@@ -61,9 +62,9 @@ def _summary_lines(matrix: Matrix) -> list[str]:
     is_default_procedure = matrix.procedure == PROCEDURES[0]
     hint = " Select another with: `--procedure`." if is_default_procedure else ""
     lines = [f"- **Procedure: {escape_text(matrix.procedure)}.** Only its results are shown.{hint}"]
-    left_out = runs.describe_other_procedures(matrix.ledger, matrix.procedure)
-    if left_out:
-        lines.append(f"- **Left out:** {escape_text(left_out)}.")
+    other_procedures = runs.describe_other_procedures(matrix.ledger, matrix.procedure)
+    if other_procedures:
+        lines.append(f"- **Left out:** {escape_text(other_procedures)}.")
     for kind, heading in labels.HEADINGS.items():
         rows = matrix.rows_of_kind(kind)
         lines.append(f"- **{heading}: {len(rows)}.** {labels.summarize_findings(rows, kind).capitalize() or 'None'}.")
@@ -71,17 +72,16 @@ def _summary_lines(matrix: Matrix) -> list[str]:
     names = ", ".join(claim_link(row.claim.id) for row in unexpected)
     checked_count = sum(row.has_evidence for row in matrix.rows)
     links = f" {names}." if unexpected else ""
-    uncompared = labels.describe_uncompared(matrix)
+    uncompared = labels.describe_uncompared(matrix)  # on varying claims with too few trials to judge
     line = f"- **Unexpected: {len(unexpected)}** of {checked_count} that were checked.{links} {uncompared}"
     lines.append(line.rstrip())
     if matrix.runs:
         reasons = " [Current ones, with reasons](#trials-that-failed-or-broke)." if matrix.failures else ""
         lines.append(f"- **{labels.describe_failures(matrix)}.**{reasons}")
-    constant = [row for row in matrix.rows if row.never_varied]
-    if constant:
+    if constant := [row for row in matrix.rows if row.never_varied]:
         names = ", ".join(claim_link(row.claim.id) for row in constant)
         lines.append(f"- **Expected to vary, but constant so far: {len(constant)}.** {names}.")
-    return [*lines, _describe_runs(matrix, has_other_procedures=bool(left_out))]
+    return [*lines, _describe_runs(matrix, has_other_procedures=bool(other_procedures))]
 
 
 def _describe_runs(matrix: Matrix, *, has_other_procedures: bool) -> str:
@@ -152,7 +152,7 @@ def _evidence_section(matrix: Matrix, row: ClaimRow) -> list[str]:
     source = escaping.link(claim.source, claim.url)
     because = f" {escape_prose(claim.because)}" if claim.because else ""
     lines.append(f"Source: {source}. Expected: {labels.describe_expectation(row, matrix.engines)}.{because}")
-    if provenance := labels.describe_provenance(row):
+    if provenance := labels.describe_provenance(row):  # what the expectation is based on
         lines += ["", escape_text(provenance)]
     if claim.out_of_reach:  # the reason why no scenario can check the claim
         lines += ["", f"Out of reach: {escape_prose(claim.out_of_reach)}"]

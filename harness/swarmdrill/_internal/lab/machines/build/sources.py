@@ -98,6 +98,7 @@ def locate_sources(release: EngineRelease, scratch: Path) -> EngineRelease:
 
     Raises UsageProblem if no source has the version, and LabBroken if Debian's mirror is unreachable.
     """
+    # Opening an apt checks its source, and the apt's `release` has the mirror or key that worked.
     if release.repository:  # the sources.list line of a repository other than Debian's
         release = open_repository_apt(release, scratch).release if has_apt() else _with_readable_key(release)
     if not release.base:  # the node image is built from scratch, not on a base image
@@ -154,7 +155,7 @@ def _open_suite(release: EngineRelease, scratch: Path) -> Apt | None:
 
 
 def _uses_debian_engine(release: EngineRelease) -> bool:
-    return _DEBIAN_PACKAGE in release.packages and not release.repository and not release.files
+    return _DEBIAN_PACKAGE in release.packages and not release.repository and not release.files  # files: --engine-from
 
 
 def open_repository_apt(release: EngineRelease, scratch: Path) -> Apt:
