@@ -36,6 +36,7 @@ def test_available_version_is_used_without_a_warning(version):
 
 
 def test_package_version_selects_dockers_build_or_says_that_debians_is_used(monkeypatch, capsys):
+    """The engine "26.1.5" is Debian's build, and "26.1.5+docker" is Docker's own, which the package version names."""
     assert choose_engine_for_version("5:26.1.5-1~debian.12~bookworm") == "26.1.5"
     assert "26.1.5 (Debian trixie) is used instead" in capsys.readouterr().err
     assert choose_engine_for_version("26.1.5+docker") == "26.1.5+docker"
@@ -78,6 +79,7 @@ def test_substitute_is_explained(version, engine, reason):
     ids=["built in", "downloadable", "release candidate"],
 )
 def test_drill_file_keeps_every_released_version(version, engine, warning):
+    """A drill file may run on another host, which can download the version. Only a pre-release is substituted."""
     match = match_drill_engine(version)
     assert match.name == engine
     assert bool(match.warning) == bool(warning)

@@ -42,6 +42,7 @@ def cluster(lab):
 
 
 def raises_lab_broken(call, cluster):
+    """Return whether `call(cluster)` raises LabBroken, which is how most commands report a lab failure."""
     try:
         call(cluster)
     except LabBroken:
@@ -86,6 +87,7 @@ def kill_engine(simulation, last_log_line, restarted=False):
 def test_engine_exit_blames_the_lab_unless_docker_rejected_its_state(
     simulation, cluster, last_log_line, is_lab_failure, restarted
 ):
+    """A kill or a lack of resources comes from the host. A bad Raft log or certificate is a result of the test."""
     kill_engine(simulation, last_log_line, restarted)
     blamed_by_mode = lab_blamed_by_mode(cluster)
     assert blamed_by_mode == dict.fromkeys(blamed_by_mode, is_lab_failure)
@@ -96,6 +98,7 @@ def test_engine_exit_blames_the_lab_unless_docker_rejected_its_state(
     [None, MachineFailure.UNREACHABLE, MachineFailure.FULL_DISK, MachineFailure.HANGS, MachineFailure.STARVED],
 )
 def test_every_machine_failure_blames_the_lab(simulation, cluster, failure):
+    """None is the control: a healthy lab is not blamed."""
     if failure:
         simulation.inject_failure("manager2", failure)
     blamed_by_mode = lab_blamed_by_mode(cluster)

@@ -11,6 +11,7 @@ A scenario that still reports the same result does not really depend on that ver
 
 from collections.abc import Iterator
 from pathlib import Path
+from typing import NamedTuple
 
 import pytest
 
@@ -24,13 +25,18 @@ from fakes.verdict_checks.unpaired import EXCLUDED_SCENARIOS, UNPAIRED
 from fakes.verdict_checks.verdict_hooks import VerdictHooks
 from swarmdrill._internal.base.events import Outcome
 
-# ((module, line), the number of earlier verdicts on that line). This identifies a verdict across simulations.
-VerdictLocation = tuple[tuple[str, int], int]
 # The paired cases (`DRILLS`) and the unpaired ones, by name.
 ALL_CASES = {**DRILLS, **UNPAIRED}
 # Claim A11 is a warning about hot copies (backups taken while Docker runs). Three copies that happen to agree cannot
 # refute a warning, so this verdict holds or is unknown. Another verdict can refute A11.
 IRREFUTABLE_VERDICT = "test_hot_copy: A11: the survival of more than one change depends on which manager is elected"
+
+
+class VerdictLocation(NamedTuple):
+    """The identity of a verdict across simulations. One line can give several verdicts, as in a loop."""
+
+    module_and_line: tuple[str, int]
+    earlier_on_this_line: int
 
 
 def scenario_names() -> list[str]:
@@ -83,16 +89,26 @@ def simulations_for(case_name: str) -> list[tuple[str, Setup]]:
 
 def verdict_numbers(hooks: VerdictHooks) -> dict[VerdictLocation, int]:
     """Return the sequence number, from 1, of each verdict that `hooks` has recorded."""
-    numbers = {}
+    number_by_location = {}
     for index, source_line in enumerate(hooks.verdict_locations):
         earlier_on_this_line = hooks.verdict_locations[:index].count(source_line)
-        numbers[source_line, earlier_on_this_line] = index + 1
-    return numbers
+        number_by_location[VerdictLocation(source_line, earlier_on_this_line)] = index + 1
+    return number_by_location
 
 
 def status_and_outcomes(result: ScenarioResult) -> tuple[str, dict[str, Outcome | None]]:
     """Return the scenario's status and its outcome for each claim, as a report shows them."""
     return result.record.status, {claim: result.outcome_of(claim) for claim in result.record.claims}
+
+
+def is_negation_detected(
+    case: str, setup: Setup, verdict_number: int, original: ScenarioResult, clock: FakeClock, directory: Path
+) -> bool:
+    """Repeat a simulation with one verdict negated. Return whether that makes its result differ from `original`."""
+    hooks = VerdictHooks(negated=verdict_number)
+    mutated = ALL_CASES[case].run(clock, directory, setup=setup, hooks=hooks)
+    reached_the_verdict = hooks.verdict_count >= verdict_number
+    return reached_the_verdict and status_and_outcomes(mutated) != status_and_outcomes(original)
 
 
 def test_every_scenario_is_mutation_tested_or_excluded_with_a_reason() -> None:
@@ -121,15 +137,12 @@ def test_negating_any_verdict_changes_the_reported_result(
     for case, setup in simulations_for(case_name):
         recorder = VerdictHooks()
         original = ALL_CASES[case].run(fake_time, tmp_path, setup=setup, hooks=recorder)
-        numbers = verdict_numbers(recorder)
-        if undetected is None:
-            undetected = set(numbers)
+        number_by_location = verdict_numbers(recorder)
+        if undetected is None:  # the first simulation decides which verdicts are tested
+            undetected = set(number_by_location)
             tally.negated += len(undetected)
-        for location in sorted(undetected & numbers.keys()):
-            hooks = VerdictHooks(negated=numbers[location])  # negates the verdict with this sequence number
-            mutated = ALL_CASES[case].run(fake_time, tmp_path, setup=setup, hooks=hooks)
-            reached_the_verdict = hooks.verdict_count >= numbers[location]
-            if reached_the_verdict and status_and_outcomes(mutated) != status_and_outcomes(original):
+        for location in sorted(undetected & number_by_location.keys()):
+            if is_negation_detected(case, setup, number_by_location[location], original, fake_time, tmp_path):
                 undetected.remove(location)
                 tally.caught += 1
         if not undetected:
@@ -141,7 +154,8 @@ def test_negating_any_verdict_changes_the_reported_result(
 def test_each_verdict_can_be_refuted(fake_time: FakeClock, tmp_path: Path) -> None:
     """Every verdict that holds in some simulation is refuted in another, except `IRREFUTABLE_VERDICT`.
 
-    `EXTRA_SETUPS` adds simulations for this. An unpaired case must refute each of its verdicts itself, including
+    `EXTRA_SETUPS` adds simulations that provoke refutations. For paired cases, only verdicts on claims count, and any
+    case in the same scenario file may refute them. An unpaired case must refute all its verdicts itself, including
     those without claims.
     """
     # The results of each verdict: True if it held, False if it was refuted, None if it was unknown.
@@ -153,11 +167,13 @@ def test_each_verdict_can_be_refuted(fake_time: FakeClock, tmp_path: Path) -> No
             # A `SetupAtVerdict` changes the swarm only when the scenario reaches a certain verdict.
             initial_setup = setup.begin(hooks) if isinstance(setup, SetupAtVerdict) else setup
             ALL_CASES[case].run(fake_time, tmp_path, setup=initial_setup, hooks=hooks)
-            # Paired cases pool their results by scenario file, so a sibling case may refute a verdict.
-            label = case_name if case_name in UNPAIRED else Path(DRILLS[case].file).stem
-            with_claims = hooks.results_with_claims
-            without_claims = hooks.results_without_claims if case_name in UNPAIRED else {}
-            for verdict, results in (with_claims | without_claims).items():
+            if case_name in UNPAIRED:
+                label = case_name
+                recorded_results = hooks.results_with_claims | hooks.results_without_claims
+            else:
+                label = Path(DRILLS[case].file).stem
+                recorded_results = hooks.results_with_claims
+            for verdict, results in recorded_results.items():
                 results_by_verdict.setdefault(f"{label}: {verdict}", set()).update(results)
     never_refuted = {
         verdict: results for verdict, results in results_by_verdict.items() if True in results and False not in results

@@ -23,10 +23,8 @@ FORBID_UNKNOWN_FIELDS = ConfigDict(strict=True, extra="forbid", defer_build=True
 
 
 def escape_surrogates(text: str) -> str:
-    """Make `text` encodable as UTF-8 by escaping lone surrogates, as in `\\udce9`.
-
-    os.fsdecode produces them from invalid bytes, and JSON readers may reject them.
-    """
+    """Make `text` encodable as UTF-8 by escaping lone surrogates, as in `\\udce9`."""
+    # os.fsdecode produces them from invalid bytes, and JSON readers may reject them.
     return text.encode("utf-8", "backslashreplace").decode()
 
 

@@ -5,7 +5,8 @@ import unicodedata
 from collections.abc import Iterable, Sequence
 from itertools import accumulate
 
-# An ASCII word or a Japanese letter. No line begins with a closing mark or a small kana (JIS X 4051).
+# An ASCII word or one other letter, with any space and opening marks before it. It also keeps the closing marks and
+# small kana after it, because no line may begin with those (JIS X 4051).
 _UNBREAKABLE_PIECE = r" ?[(「]*(?:[!-~]+|.)[、。」):ーァィゥェォッャュョっゃゅょ]*"
 
 

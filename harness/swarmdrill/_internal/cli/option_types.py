@@ -13,7 +13,6 @@ def add_flag(parser: _Parser, name: str, help_text: str) -> None:
 
 
 def add_option(parser: _Parser, name: str, metavar: str | None, help_text: str, **more: Any) -> None:
-    """Add an argument that takes a value. `more` is passed on to `add_argument`."""
     parser.add_argument(name, metavar=metavar, help=help_text, **more)
 
 

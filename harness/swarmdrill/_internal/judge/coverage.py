@@ -2,9 +2,9 @@
 lost, excluded, not checked (no evidence either way) or not exercised (the drill did not test its restore).
 
 A checkpoint is the observation after a backup or the restore. A copy is the live store on one node, not a backup of it.
-An original is a copy at the time of the backup. A store is "listed" if it is under `data:` in drill.yaml. A query is a
-command that prints an application's data. The marker is a file with random content that the drill puts in a store.
-A stand-in is a stub that runs in place of a service whose image the lab does not have.
+The baseline is the state at the last backup, and an original is a copy at that time. A store is "listed" if it is under
+`data:` in drill.yaml. A query is a command that prints an application's data. The marker is a file with random content
+that the drill puts in a store. A stand-in is a stub that replaces a service whose image the lab does not have.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -69,10 +69,7 @@ def _find_losses(store: Store, checkpoints: Sequence[Checkpoint]) -> list[Reason
 
 
 def _store_status(store: Store, checkpoints: Sequence[Checkpoint]) -> tuple[Coverage, str]:
-    """Return a store's status and the explanation.
-
-    It counts as restored only if the disaster destroyed all its copies, and files or queries prove them to be back.
-    """
+    """Return a store's status and why. RESTORED requires that all its copies were destroyed and are proven back."""
     last = checkpoints[-1]
     if store.policy == "excluded":
         return Coverage.EXCLUDED, ""
@@ -83,22 +80,24 @@ def _store_status(store: Store, checkpoints: Sequence[Checkpoint]) -> tuple[Cove
     data = last.baseline.data
     if not any(each.written for each in data.original_copies(store)):
         return Coverage.NOT_EXERCISED, message("The application wrote nothing to it")
-    if data.survived is None:  # the last checkpoint is that of a backup
+    if data.survived is None:  # no restore has begun, so the last checkpoint is that of a backup
         return Coverage.NOT_EXERCISED, message("Its tasks still have it, but no restore was tested")
     survivors = data.survived.get(store.name, ())  # the nodes whose copy the disaster spared
     survival_note = message("It was in place on {machines:,} before the restore began", machines=survivors)
     destroyed = data.destroyed_copies(store)
     if not destroyed:
         return Coverage.NOT_EXERCISED, survival_note
-    # Judge only the copies that the disaster destroyed.
-    destroyed_data = replace(data, originals=tuple(destroyed))
-    checkpoint = replace(last, baseline=replace(last.baseline, data=destroyed_data))
     find_status = _status_by_files if store.compares_files else _status_by_queries
-    status, detail = find_status(store, checkpoint)
+    status, detail = find_status(store, _restrict_to_originals(last, destroyed))
     if status is Coverage.RESTORED and survivors:  # only a partial proof: the other copies were never destroyed
         restored = message("It was restored on {machines:,}", machines=[each.machine for each in destroyed])
         return Coverage.NOT_EXERCISED, join_messages([survival_note, restored])
     return status, detail
+
+
+def _restrict_to_originals(checkpoint: Checkpoint, originals: Sequence[NodeCopy]) -> Checkpoint:
+    data = replace(checkpoint.baseline.data, originals=tuple(originals))
+    return replace(checkpoint, baseline=replace(checkpoint.baseline, data=data))
 
 
 def _unchecked_reason(store: Store, checkpoint: Checkpoint) -> str:
@@ -142,12 +141,12 @@ def _is_read_by_application(store: Store, original: NodeCopy, checkpoint: Checkp
 def _status_by_files(store: Store, checkpoint: Checkpoint) -> tuple[Coverage, str]:
     """For a store without losses, return RESTORED if its files prove a restore, else NOT_CHECKED."""
     baseline, now = checkpoint.baseline, checkpoint.observation
-    files = files_in_use(store, baseline, now)  # groups of baseline files, by how they compare now
-    compared = [each for each in files if not is_volatile(each)]  # the application keeps changing volatile files
-    if not files:
+    file_groups = files_in_use(store, baseline, now)  # the marker and the baseline's files, by how they compare now
+    stable_groups = [each for each in file_groups if not is_volatile(each)]  # the application changes the others
+    if not file_groups:
         return Coverage.NOT_CHECKED, message("It had no files in the baseline")
-    # Only the marker and files that are older than their tasks (`inherited`) cannot have been recreated.
-    if not any(each.kind == "marker" or each.inherited for each in compared):
+    # A new task could recreate its own files, but not the marker or files that are older than the task (`inherited`).
+    if not any(each.kind == "marker" or each.inherited for each in stable_groups):
         why = message("Its image or application may have recreated the files. List it under data.")
         return Coverage.NOT_CHECKED, why
     copy_pairs = [(original, current) for original, _service, current in copies_in_use(store, baseline, now)]
@@ -155,9 +154,9 @@ def _status_by_files(store: Store, checkpoint: Checkpoint) -> tuple[Coverage, st
     if data_places := sorted({place for original in originals for place in original.elsewhere}):
         why = message("It held only the drill's marker, while its service keeps data in {places:,}", places=data_places)
         return Coverage.NOT_CHECKED, why
-    if not any(each.kind == "file" for each in files):
+    if not any(each.kind == "file" for each in file_groups):
         return Coverage.RESTORED, message("It held only the drill's marker")
-    # A copy is `late` if its task started before its files were in place.
+    # A task that started before its files were in place (a `late` copy) may never have loaded them.
     late_pairs = [(original, current) for original, current in copy_pairs if current.late]
     unread = [current for original, current in late_pairs if not _is_read_by_application(store, original, checkpoint)]
     if unread:
@@ -166,12 +165,12 @@ def _status_by_files(store: Store, checkpoint: Checkpoint) -> tuple[Coverage, st
             "shows that the application has read them.",
             machines=sorted({each.machine for each in unread}),
         )
-    matching_count = count_files(each for each in compared if each.kind == "file")
+    matching_count = count_files(each for each in stable_groups if each.kind == "file")
     if not matching_count and not all(is_confirmed_by_query(store, original, baseline, now) for original in originals):
         return Coverage.NOT_CHECKED, message("The application keeps changing all its files. Check them with a query.")
     parts = [message("matching files: {number}", number=matching_count)]
-    if volatile := count_files(filter(is_volatile, files)):
-        parts.append(message("changing files, present but not compared: {number}", number=volatile))
+    if volatile_count := count_files(filter(is_volatile, file_groups)):
+        parts.append(message("changing files, present but not compared: {number}", number=volatile_count))
     return Coverage.RESTORED, join_messages(parts)
 
 
@@ -180,7 +179,8 @@ def _image_status(image: str, checkpoint: Checkpoint) -> tuple[Coverage, str]:
     data = checkpoint.baseline.data
     if image in data.excluded_images:
         return Coverage.EXCLUDED, ""
-    if not data.images[image]:  # no service ran this image
+    service_names = data.images[image]  # the services that ran it before the disaster
+    if not service_names:
         return Coverage.NOT_CHECKED, message("A stand-in ran in its place")
     for finding in check_registry(checkpoint.baseline, checkpoint.observation):
         if isinstance(finding, NotChecked) and image in data.lost_images:
@@ -190,7 +190,7 @@ def _image_status(image: str, checkpoint: Checkpoint) -> tuple[Coverage, str]:
     if image not in data.lost_images:  # the disaster did not destroy it
         return Coverage.NOT_EXERCISED, message("The nodes kept it, or the lab supplied it again")
     services = checkpoint.observation.services or {}
-    image_services = [services[name] for name in data.images[image] if name in services]
+    image_services = [services[name] for name in service_names if name in services]
     if any(each.running or each.rerun for each in image_services):  # `rerun` tasks have completed since the restore
         return Coverage.RESTORED, message("A task runs it again")
     if any(is_missing_image_error(each.error) for each in image_services):

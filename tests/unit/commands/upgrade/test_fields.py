@@ -1,6 +1,10 @@
 """An upgrade risk rule can test any field of a service, network, volume or daemon.json.
 
-Each condition is the TOML of a rule's `when` table. In the stack, `app` sets many fields and `plain` only invalid ones.
+Each condition is the TOML of a rule's `when` table. Its keys are field paths in the Engine API's objects, to which the
+Compose file is converted: durations are in nanoseconds, sizes in bytes, and file modes are decimal (0400 is 256).
+In a value, `*` is a wildcard, `!` negates, and `<` and `>` compare numbers.
+
+In the stack, `app` sets many fields. `plain` sets only invalid ones, so it has Docker's defaults.
 """
 
 import pytest
@@ -85,6 +89,7 @@ def load_rule(tmp_path, monkeypatch):
     ],
 )
 def test_a_condition_selects_objects_by_their_fields(load_rule, tmp_path, kind, condition, expected):
+    """`expected` has the names of the objects that the rule matches."""
     (tmp_path / "compose.yaml").write_text(STACK)
     checks = check_risks(load_rule(kind, condition), "29.0.0", [read_stack(tmp_path / "compose.yaml", {})], DAEMON)
     assert [name for each in checks if each.risk for name in each.risk.names] == expected

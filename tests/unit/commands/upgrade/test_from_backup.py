@@ -1,4 +1,8 @@
-"""`upgrade --from-backup` before the boot: refusals, the lab's nodes and the services' specs."""
+"""`upgrade --from-backup` rehearses an upgrade on a small lab copy of a backed-up swarm.
+
+These tests cover the planning: which input is refused, which of the swarm's nodes get a lab machine, and how the
+services' specs are adapted to the lab.
+"""
 
 import json
 from copy import deepcopy
@@ -39,7 +43,7 @@ def test_unusable_input_is_refused(options, error, tmp_path, monkeypatch, capsys
     # Two managers of a locked swarm, whose logs have different entries at the same index.
     for name in ("n1", "n2"):
         builder = BackupBuilder(name, days=CENTURY_DAYS, locked=True, first="n1")
-        builder.change(SERVICE, encode_object(f"of-{name}", name, 3))
+        builder.change(SERVICE, encode_object(f"of-{name}", name, 3))  # the entry in which the logs differ
         builder.change(SECRET, encode_object("x1", "later", 4))
         builder.write_to(Path(name), committed=builder.last_index if name == "n1" else builder.last_index - 1)
     # A backup without its Raft log.
@@ -96,7 +100,8 @@ def test_lab_workers_are_chosen_to_suit_the_services_placement(nodes, constraint
     has labels that no chosen worker has (w1's empty set, w3's disk), or is needed as a second node for overlay traffic.
     """
     facts = SwarmFacts(nodes, services=[service(*constraints)], networks=())
-    assert " ".join(map(hostname, assign_nodes(facts, ["m2"], workers).values())) == chosen
+    node_by_lab_machine = assign_nodes(facts, restored_manager_ids=["m2"], workers=workers)
+    assert " ".join(map(hostname, node_by_lab_machine.values())) == chosen
 
 
 def test_a_lab_that_could_run_nothing_is_refused():

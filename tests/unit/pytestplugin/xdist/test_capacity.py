@@ -44,7 +44,10 @@ def test_cores_limit_the_capacity() -> None:
 
 
 def test_memory_limits_the_capacity() -> None:
-    """A container takes 0.25 GiB, and a virtual machine 1.2 GiB."""
+    """A container takes 0.25 GiB, so 5 GiB hold 20: six clusters of three, or two of seven.
+
+    A virtual machine takes 1.2 GiB, so 12 GiB hold ten: three clusters of three.
+    """
     assert count_clusters(CONTAINER_FOOTPRINT, cores=8, gib=5) == 6
     assert count_clusters(CONTAINER_FOOTPRINT, cores=8, gib=5, machine_counts=[7] * 70) == 2
     assert count_clusters(VM_FOOTPRINT, cores=16, gib=12) == 3
@@ -60,6 +63,7 @@ def test_capacity_does_not_exceed_the_number_of_scenarios() -> None:
 
 
 def test_machine_limit_limits_the_capacity() -> None:
+    """The limit comes from the host's inotify instances. 26 machines are enough for eight clusters of three."""
     assert count_clusters(CONTAINER_FOOTPRINT, cores=8, gib=64, machine_limit=26) == 8
 
 
@@ -73,7 +77,10 @@ def test_capacity_is_at_least_one() -> None:
 def test_capacity_depends_on_the_provider(
     provider: str, expected: int, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
-    """The fake host has four cores, which are scarcer than its memory and its inotify instances."""
+    """The fake host has ample memory and inotify instances, so its four cores decide.
+
+    They run 20 clusters of containers, or 2 of virtual machines.
+    """
     meminfo = tmp_path / "meminfo"
     meminfo.write_text(f"MemTotal: {99 * GIB // 1024} kB\nMemAvailable: {50 * GIB // 1024} kB\n")
     monkeypatch.setattr(resources, "MEMINFO", meminfo)

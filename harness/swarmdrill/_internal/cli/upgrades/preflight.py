@@ -49,7 +49,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     if arguments.after:
         arguments.daemon_json = settings.daemon_json
     has_rehearsal_option = any(vars(arguments).get(name) for name in _REHEARSAL_OPTIONS)
-    if arguments.depth != Depth.QUICK or has_rehearsal_option or arguments.max_failed == 0:  # 0 is set, but falsy
+    if arguments.depth != Depth.QUICK or has_rehearsal_option or arguments.max_failed == 0:  # `any` misses a 0
         error = message("rehearsal options require --from=VERSION; without it only the preflight checks run")
         raise UsageProblem(error)
     target_version = "" if arguments.after is None else _resolve_target(arguments, settings)
@@ -105,12 +105,12 @@ def run_checks(
 
 
 def _resolve_target(arguments: argparse.Namespace, settings: Settings) -> str:
-    """Return the version that --to names, which may be an unknown release, or its engine if a check must run that."""
+    """Return the version that --to names. If a check must run that Docker, return the name of its lab engine."""
     requested = arguments.after
     name = releases.resolve_version(requested)
     if name in releases.known_releases():
-        needs_engine = arguments.daemon_json or arguments.api_client
-    else:  # an unknown name needs an engine only if it is a path to packages
+        needs_engine = arguments.daemon_json or arguments.api_client  # both are tested on a running engine
+    else:  # a path to packages needs an engine; any other unknown name is only parsed as a version
         needs_engine = "/" in requested or (requested and locations.resolve_in_project(requested).exists())
     if needs_engine:
         from swarmdrill._internal.cli import engine_choice

@@ -49,21 +49,21 @@ class Interrupter:
     """Interrupts the upgrade of `machine`, a follower, and tests each repair."""
 
     installer: DockerInstaller
-    overload_guard: OverloadGuard
+    overload_guard: OverloadGuard  # raises LabBroken for failures that an overloaded host explains
     machine: Machine
     target_engine: str
     _lost_node_labels: Mapping[str, str] = field(default_factory=dict)
 
     @cached_property
-    def _in_place_obstacle(self) -> Message:
-        """The reason why apt cannot upgrade this node in place; empty if it can. It is the same for all cases."""
+    def _why_apt_cannot_upgrade(self) -> Message:
+        """Copy the target packages to the node, once. Return why apt cannot install them in place; empty if it can."""
         return self.installer.stage_packages([self.machine], self.target_engine)
 
     def skipped_cases(self) -> Iterator[Message]:
         """Yield a note for the report on each interruption that cannot be tested in this lab."""
         if self.installer.context.data_tracker.baseline.stores:
             yield message("volume data from the loss of a node onwards (test that with certify)")
-        if why := self._in_place_obstacle:
+        if why := self._why_apt_cannot_upgrade:
             yield message("partly installed packages, with or without a power cut: {why}", why=why)
         elif not self.installer.cluster.hypervisor.is_available:  # the lab does not run on VMs
             yield message("a power cut during the upgrade (requires --provider=libvirt)")
@@ -86,7 +86,7 @@ class Interrupter:
         )
         invalid_config = message("daemon.json is invalid")
         yield _InterruptionCase(invalid_config, self._break_configuration, config_advice, self._fix_configuration)
-        if not self._in_place_obstacle:
+        if not self._why_apt_cannot_upgrade:
             half_installed = message("packages are half installed")
             yield _InterruptionCase(half_installed, self._unpack_only, reinstall_advice, self._reinstall)
             if self.installer.cluster.hypervisor.is_available:
@@ -108,7 +108,7 @@ class Interrupter:
                 if self.installer.image_tracker:
                     self.installer.image_tracker.refresh([self.machine])
                 if case.replaces_node:
-                    context.data_tracker.stop()
+                    context.data_tracker.stop()  # the node's volumes will be lost, so stop checking data
                 interrupted_state = message("{left}; {others}", left=case.inject(), others=self._leader_status())
                 case.repair()
                 self.installer.wait_ready([self.machine])
@@ -130,7 +130,7 @@ class Interrupter:
         self.installer.change_and_recover(self.overload_guard.deployment, [self.machine], engine)
 
     def _break_configuration(self) -> Message:
-        if self._in_place_obstacle:
+        if self._why_apt_cannot_upgrade:
             self._switch_engine(self.target_engine)
         else:
             self.installer.install(self.machine, self.target_engine)

@@ -134,11 +134,9 @@ def stop(daemon: Daemon | None = None) -> bool:
 
 
 def dockerd_daemon(program: str, state_dir: Path | None = None) -> Daemon:
-    """Return the `Daemon` that describes this checkout's dockerd, without starting it.
-
-    It gets its own PID file, because dockerd refuses to start if a stale default one names a PID that has been reused.
-    """
+    """Return the `Daemon` that describes this checkout's dockerd, without starting it."""
     state_dir = state_dir or locations.state_directory() / STATE_SUBDIRECTORY
+    # Use a separate PID file: dockerd refuses to start if a stale default one names a PID that has been reused.
     return Daemon(program, state_dir, arguments=(f"--pidfile={state_dir / 'docker.pid'}",))
 
 

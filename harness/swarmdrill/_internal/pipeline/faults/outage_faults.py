@@ -117,12 +117,12 @@ def _node_down(deployment: Deployment, operator: Operator, node: Machine) -> Ite
     why = message("take the node down")
     services = sorted({each.service for each in running_containers(node) if each.service})
     peers = ",".join(each.address for each in roles.all_machines if each != node)
-    jumps = (f"INPUT -s {peers} -j {_CHAIN}", f"OUTPUT -d {peers} -j {_CHAIN}")
+    jump_rules = (f"INPUT -s {peers} -j {_CHAIN}", f"OUTPUT -d {peers} -j {_CHAIN}")
     # Reject, as the network does when a host is off. Dropping would only make every client wait for its timeout.
     # Let TCP resets pass, or the chain would also block its own rejections.
     rules = [f"-N {_CHAIN}", f"-A {_CHAIN} -p tcp --tcp-flags RST RST -j ACCEPT"]
     rules += [f"-A {_CHAIN} -p tcp -j REJECT --reject-with tcp-reset", f"-A {_CHAIN} -j DROP"]
-    rules += [f"-I {jump}" for jump in jumps]
+    rules += [f"-I {jump}" for jump in jump_rules]
     node.run(" && ".join(f"iptables -w {rule}" for rule in rules), why=why)
     node.stop_docker()
     others = roles.cluster.of_machines([each for each in roles.cluster.machines if each != node])
@@ -136,7 +136,7 @@ def _node_down(deployment: Deployment, operator: Operator, node: Machine) -> Ite
         raise LabBroken(message("{machine} can still be reached", machine=node))
     effect = message("{machine} refused connections, and the managers listed it as down", machine=node)
     yield Injection(effect, node_down=node, stopped_services=services)  # the backup runs here
-    undo = (*(f"-D {each}" for each in jumps), f"-F {_CHAIN}", f"-X {_CHAIN}")
+    undo = (*(f"-D {each}" for each in jump_rules), f"-F {_CHAIN}", f"-X {_CHAIN}")
     node.run("; ".join(f"iptables -w {each}" for each in undo), why=message("bring the node back"), check=False)
     operator.start_engines([node])
     operator.restart_stopped_services(services)  # those that Swarm may not restart by itself
@@ -160,16 +160,16 @@ def _service_down(deployment: Deployment, operator: Operator, service: str) -> I
             # Kill, not stop: a task that exits 0 would count as finished work, and no longer be checked.
             machine.engine.docker("kill", *containers, why=message("take the service down"))
 
-    def why_running(machine: Machine) -> Message:
+    def describe_if_running(machine: Machine) -> Message:
         text = message("{service} still runs on {machine}", service=service, machine=machine)
         return text if containers_on(machine) else NO_MESSAGE
 
     cluster.on_each(keep_down, cluster.machines)
     what = message("{service} has no running task", service=service)
-    cluster.wait_for_each(what, why_running, seconds=_DOWN_SECONDS, machines=cluster.machines)
+    cluster.wait_for_each(what, describe_if_running, seconds=_DOWN_SECONDS, machines=cluster.machines)
     effect = message("{service} had no running task before and after the backup", service=service)
     yield Injection(effect, stopped_services=[service])  # the backup runs here
-    still_running = [text for text in cluster.on_each(why_running, cluster.machines).values() if text]
+    still_running = [text for text in cluster.on_each(describe_if_running, cluster.machines).values() if text]
     cluster.on_each(lambda machine: machine.shell.run_untraced(f"rm {_RUNC_WRAPPER}"), cluster.machines)
     operator.restart_stopped_services([service])
     if still_running:

@@ -41,7 +41,6 @@ def host_of(probe: Probe) -> str:
 
 
 def targets_lab_machine(probe: Probe) -> bool:
-    """Whether the probe's URL targets a lab machine, by name or through `{node}`."""
     return "{node}" in probe.url or bool(MACHINE_NAME.fullmatch(host_of(probe)))
 
 
@@ -49,7 +48,8 @@ def find_probe_errors(
     drill: LoadedDrill, stacks: Mapping[str, ComposeFile], *, no_mesh_reason: str
 ) -> Iterator[Message]:
     """Yield an error for each probe that can never pass. `no_mesh_reason` is empty if the lab has an ingress mesh."""
-    services = {each for name, stack in stacks.items() for key in stack.services for each in (key, f"{name}_{key}")}
+    services = {key for stack in stacks.values() for key in stack.services}
+    services |= {f"{name}_{key}" for name, stack in stacks.items() for key in stack.services}
     # Setup steps and packages can start services that the stacks do not list.
     knows_all_services = not drill.drill.has_setup_steps and not drill.drill.lab.packages
     for number, probe in enumerate(drill.drill.probes):

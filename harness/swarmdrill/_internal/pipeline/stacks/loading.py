@@ -22,7 +22,6 @@ def load_stack(drill: LoadedDrill, entry: StackFile, environment: Mapping[str, s
 
 
 def interpolated_externals(drill: Drill, stacks: Mapping[str, ComposeFile]) -> External:
-    """Return the drill's `external` section, with the stacks' variables interpolated."""
     return External(**_interpolated(drill.external.model_dump(), _variables_of(stacks)))
 
 

@@ -28,7 +28,7 @@ class MergedBatch:
     missing_results: Sequence[Message]  # about jobs that were planned
     unmet_requirements: Sequence[Message]  # about jobs that only the profile names
     plan: batch.BatchRecord  # any one shard's record
-    failure_reasons: Mapping[Path, Message] = field(default_factory=dict)  # for jobs that only the merge fails
+    failure_reasons: Mapping[Path, Message] = field(default_factory=dict)  # for jobs failed by the merge itself
 
     @property
     def status(self) -> ExitStatus:
@@ -45,15 +45,16 @@ def is_batch_shard(directory: Path) -> bool:
         began = batch.read(directory).began
     except UsageProblem:  # `merge` reports the damage
         return True
-    return max(owned_files.read_start_times(directory, include_merged=False), default=0) < int(began)
+    last_session_start = max(owned_files.read_start_times(directory, include_merged=False), default=0)
+    return last_session_start < int(began)
 
 
-def _died_early(directory: Path) -> bool:
-    """Return whether a shard died before writing its record. It is no shard if its newest run is not a job's."""
+def _died_before_writing_record(directory: Path) -> bool:
     run_ids = attempts.stored_run_ids(directory)
     if (directory / batch.RECORD_FILE).exists():
         return False
     try:
+        # If the newest run is not a job's, another command used the directory, so it is not a shard at all.
         return not run_ids or bool(read_run(directory / "results" / f"{run_ids[-1]}.json").run.job)
     except UsageProblem:  # neither a record nor a readable run
         return True
@@ -109,8 +110,8 @@ def read_fresh_records(
 def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> MergedBatch:
     """Merge the shards. Raises UsageProblem if they are from different batches or a job appears twice."""
     # A shard that died before writing its record counts as missing, so that the others' results are still reported.
-    died_early = [directory for directory in directories if _died_early(directory)]
-    directories = [directory for directory in directories if directory not in died_early]
+    dead_shards = [directory for directory in directories if _died_before_writing_record(directory)]
+    directories = [directory for directory in directories if directory not in dead_shards]
     if non_shards := [directory for directory in directories if not is_batch_shard(directory)]:
         problem = message("{directory} is not a shard: run certify or upgrade with --shard", directory=non_shards[0])
         raise UsageProblem(problem)
@@ -118,17 +119,18 @@ def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> Me
     _require_one_batch(shards)
     _, plan = shards[0]  # every shard's record has the plan of the whole batch
     jobs = {path / batch.JOBS_DIR / name: job for path, record in shards for name, job in record.ended.items()}
-    changed = [path for path, job in jobs.items() if batch.document_digests(path) != job.documents]
-    missing = [message("{directory}: its documents are missing or were changed", directory=path) for path in changed]
-    missing += [*shard_problems, *find_damaged_junit(jobs), *_describe_missing_jobs(plan, {path.name for path in jobs})]
-    missing += [message("{directory}: no shard is recorded there", directory=path) for path in died_early]
-    # A job with damaged or changed files cannot pass. Its runs are dropped, and so are its documents if they changed.
+    altered = [path for path, job in jobs.items() if batch.document_digests(path) != job.documents]
+    missing = [message("{directory}: its documents are missing or were changed", directory=path) for path in altered]
+    missing += [*shard_problems, *find_damaged_junit(jobs)]
+    missing += _describe_missing_jobs(plan, finished_jobs={path.name for path in jobs})
+    missing += [message("{directory}: no shard is recorded there", directory=path) for path in dead_shards]
+    # A job with damaged runs or altered documents cannot pass. Its runs are dropped, and so are altered documents.
     for path, job in jobs.items():
         if damage := _describe_damage(path, job):
             missing.append(damage)
-        if damage or path in changed:
+        if damage or path in altered:
             status = batch.worst_exit_status([job.status, ExitStatus.LAB_BROKE])
-            jobs[path] = batch.JobRecord(status, documents={} if path in changed else job.documents, runs=())
+            jobs[path] = batch.JobRecord(status, documents={} if path in altered else job.documents, runs=())
     return MergedBatch(jobs, missing, plan.unmet_requirements, plan)
 
 
@@ -180,8 +182,8 @@ def collect_job_results(merged: MergedBatch, reports: Path) -> Path:
         for path in (job_run.directory / merged_files.ALLURE_RESULTS_DIR).glob("*-result.json"):
             _prefix_with_job(results / path.name, job_run.directory.name)
     for job_dir, job in merged.jobs.items():
+        # `merge` drops damaged runs, but their job's verdict must stay in the certificate history.
         if job.documents and not job.runs and (job_dir / "certificates").is_dir():
-            # A damaged run must not remove its job's verdict from the certificate history.
             shutil.copytree(job_dir / "certificates", reports / "certificates", dirs_exist_ok=True)
         # If none of a failed job's own runs shows a failure, add one to the merged JUnit file and Allure results.
         if job.status is ExitStatus.FAILED and not (job.runs and merged_files.has_failure(job_dir)):

@@ -26,7 +26,7 @@ RIGHT_X = timing_chart.WIDTH - 10 - END_WIDTH
 _MARK_LABELS = {"backup": message("backup"), "restore": message("restore"), "candidate": message("stands for election")}
 _CAPTIONED_KINDS = ("backup", "restore", "leader", "panic", "killed", "conflict", scenes.SAMPLE_KIND)
 _FAILURE_TITLES = {"failed": message("THE DRILL FAILED"), "broken": message("THE LAB BROKE")}
-# Row labels by recovery phase. A row's bar stops when its phase ends: all tasks resolve, or users are served.
+# Row labels by recovery phase. "discovery whole" ends when DNS resolves all tasks, and "served" when users are served.
 _RECOVERY_ROWS = {message("discovery whole"): message("discovery"), message("served"): message("users")}
 
 
@@ -92,12 +92,7 @@ class _Canvas:
             is_nested = any(other.began < step.began and step.ended < other.ended for other in steps)
             if not is_nested:
                 left, right = self._x_position(step.began), self._x_position(step.ended)
-                title = self.translate(step.what).strip()
-                box_columns = int((right - left) / timing_chart.CHARACTER_WIDTH)
-                short_title = f"{truncate_to_width(title, max(box_columns - 4, 6))}..."
-                # The shortest label is the number of a procedure's step, recognised by `who` in its title (`what`).
-                number = str(step.what.args.get("number", "")) if "who" in step.what.args else ""
-                self._add_box(left, right, THIN_ROW_HEIGHT, "step", title, short_title, number)
+                self._add_box(left, right, THIN_ROW_HEIGHT, "step", *self._step_labels(step.what, right - left))
         if steps:
             self._end_row(message("steps"), THIN_ROW_HEIGHT)
 
@@ -128,7 +123,7 @@ class _Canvas:
             if scene.machine == name and scene.kind in _MARK_LABELS and scene.at >= self._timeline.start_event.at
         ]
         for left, right, entries in self._segments(entries_at_startup):
-            if entries and left > LEFT_X:  # only for a start during the scenario
+            if entries and left > LEFT_X:  # a segment at the left edge began before the scenario
                 full_label = message("starts with {entries} entries", entries=entries)
                 self._add_box(left, right, ROW_HEIGHT, "step", full_label, str(entries))
         for left, right, state in self._segments(lambda machines: machines[name].state_letter):
@@ -170,7 +165,7 @@ class _Canvas:
                     answering, probed = counts
                     style = "answers" if answering else "stopped"
                     if answering < probed:
-                        style = "crashed"  # borrowed from the role, for its colour
+                        style = "crashed"  # like "stopped", the CSS class of a role, used here for its colour
                     short_label = f"{answering}/{probed}" if probed else ""
                     self._add_box(left, right, THIN_ROW_HEIGHT, style, describe_probes(answering, probed), short_label)
             self._end_row(message("probes"), THIN_ROW_HEIGHT)
@@ -196,6 +191,14 @@ class _Canvas:
             self.texts.append((33, self.top + 14, self.translate(meaning)))
             self.top += ROW_HEIGHT + 3
         self.top += GAP
+
+    def _step_labels(self, title: Message, box_width: float) -> tuple[str, str, str]:
+        """Return a step's labels from longest to shortest: its title, the title cut to fit, and its number, if any."""
+        text = self.translate(title).strip()
+        box_columns = int(box_width / timing_chart.CHARACTER_WIDTH)
+        is_procedure_step = "who" in title.args  # such a title is "{number} {who}: {what}"
+        number = str(title.args.get("number", "")) if is_procedure_step else ""
+        return text, f"{truncate_to_width(text, max(box_columns - 4, 6))}...", number
 
     def _segments(self, value_of: Callable[[MachineStates], T]) -> Iterator[tuple[float, float, T]]:
         """Yield (left, right, value) for each stretch in which the result of `value_of` stays the same, in pixels."""

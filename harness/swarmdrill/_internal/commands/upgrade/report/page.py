@@ -92,16 +92,10 @@ def step_title(step: UpgradeStep) -> str:
 
 def rollback_summary(outcome: UpgradeOutcome) -> str:
     """Say after which steps a rollback works, or name the first step after which none does. Empty if unknown."""
-    rollbacks = outcome.way_back  # each was tested after the step with the number `after`
-    tested_steps = {rollback.after for rollback in rollbacks}
-    number = outcome.point_of_no_return  # a step number, counted from 1; step 0 has no title
-    if number is not None:
-        step = message("step {number}", number=number)
-        if number:
-            step = message("step {number} ({who})", number=number, who=step_title(outcome.steps[number - 1]))
-        if not tested_steps.issuperset(range(1, number)):
-            step = message("{step} or earlier (not all earlier steps were tested)", step=step)
-        return message("Point of no return: {when}. No tested rollback works after it.", when=step)
+    rollbacks = outcome.way_back
+    tested_steps = {rollback.after for rollback in rollbacks}  # `after` is the number of the step that it followed
+    if outcome.point_of_no_return is not None:
+        return _describe_point_of_no_return(outcome, outcome.point_of_no_return, tested_steps)
     reversible_steps = {rollback.after for rollback in rollbacks if rollback.works}
     if not reversible_steps:
         return ""
@@ -111,6 +105,15 @@ def rollback_summary(outcome: UpgradeOutcome) -> str:
     if tested_steps == reversible_steps:
         others = message("other steps were not tested")
     return message("Rollback works after step {steps:,}; {others}.", steps=sorted(reversible_steps), others=others)
+
+
+def _describe_point_of_no_return(outcome: UpgradeOutcome, number: int, tested_steps: set[int]) -> str:
+    step = message("step {number}", number=number)
+    if number:  # steps count from 1, so step 0 has no title
+        step = message("step {number} ({who})", number=number, who=step_title(outcome.steps[number - 1]))
+    if not tested_steps.issuperset(range(1, number)):
+        step = message("{step} or earlier (not all earlier steps were tested)", step=step)
+    return message("Point of no return: {when}. No tested rollback works after it.", when=step)
 
 
 def describe_step_impact(step: UpgradeStep) -> str:
@@ -158,7 +161,7 @@ def _mixed_version_lines(outcome: UpgradeOutcome) -> Iterator[str]:
 
 def _failed_call_lines(outcome: UpgradeOutcome) -> Iterator[str]:
     for number, step in enumerate(outcome.steps, 1):
-        failed_calls = (call for call in step.calls if call.problem)
+        failed_calls = (call for call in step.calls if call.problem)  # a call is a Docker command run on a manager
         for call in failed_calls:
             yield message(
                 "✗ after step {number}: {name}, run on {through}: {problem}",
@@ -175,7 +178,7 @@ def _comparison_lines(outcome: UpgradeOutcome) -> Iterator[str]:
         yield message("✓ all objects and nodes match the baseline")
     elif not outcome.changes:
         yield message("? not compared with the baseline")
-    for name in outcome.crowded:
+    for name in outcome.crowded:  # services
         yield message(
             "! {name} runs on fewer nodes. If it keeps no local data, rebalance it: `docker service update "
             "--force {name}`",
@@ -208,7 +211,7 @@ def _interruption_lines(outcome: UpgradeOutcome) -> Iterator[str]:
             mark=mark,
             name=each.name,
             machine=each.machine,
-            left=each.left,
+            left=each.left,  # the state that the interruption left behind
             came=result,
         )
 

@@ -36,7 +36,7 @@ def start_services(cluster: Cluster, swarm_copy: SwarmCopy) -> list[Message]:
     active_ids = swarm_copy.active_service_ids()
     resources = _read_lab_resources(cluster, swarm_copy, [*services.values()])
     skip_reasons: dict[str, str] = {}  # by service name
-    services_by_note = defaultdict[Message, list[str]](list)
+    services_by_note = defaultdict[Message, list[str]](list)  # each note names something that was adapted
     for name, service in services.items():
         if why := specs.skip_reason(service, resources, was_active=service["ID"] in active_ids):
             skip_reasons[name] = why
@@ -47,6 +47,7 @@ def start_services(cluster: Cluster, swarm_copy: SwarmCopy) -> list[Message]:
             for note in adaptation_notes:
                 services_by_note[note].append(name)
     if startup_errors := _wait_for_startup(cluster, services.keys() - skip_reasons.keys()):
+        # Rule out an overloaded or broken lab before these services are given up.
         has_timed_out = TIMEOUT_WITHOUT_ERROR in startup_errors.values()
         require_healthy_lab(cluster, reasons=[timeout_finding(TIMEOUT_WITHOUT_ERROR)] if has_timed_out else ())
     for name in startup_errors:
@@ -93,8 +94,8 @@ def _read_lab_resources(cluster: Cluster, swarm_copy: SwarmCopy, services: Seque
     manager = cluster.managers[0]
     cluster.on_each(partial(load_archives, archives=swarm_copy.image_archives), cluster.machines)
     # The lab's own nginx is not the user's image of that name.
-    ignored = {"", WORKLOAD_IMAGE, WORKLOAD_IMAGE.partition(":")[0]}
-    image_names = ({*map(specs.image_name, services)} - ignored) if swarm_copy.image_archives else ()
+    ignored_images = {"", WORKLOAD_IMAGE, WORKLOAD_IMAGE.partition(":")[0]}
+    image_names = ({*map(specs.image_name, services)} - ignored_images) if swarm_copy.image_archives else ()
     inspect_image = partial(manager.engine.docker, "image", "inspect", "--format={{.Id}}", "--", why=_TRACE_REASON)
     mounts = (mount for each in services for mount in lookup(each, "Spec.TaskTemplate.ContainerSpec.Mounts") or ())
     paths = {each["Source"] for each in mounts if each.get("Type", "bind") == "bind"}
@@ -112,11 +113,11 @@ def _wait_for_startup(cluster: Cluster, names: Collection[str]) -> dict[str, str
     observer = Observer(cluster, time.time(), read_only=True)
     latest: dict[str, Service] = {}  # each service as last observed
 
-    def has_started(name: str, service: Service) -> bool:
+    def is_settled(name: str, service: Service) -> bool:  # not awaited, finished, or running all its tasks
         return name not in names or bool(service.completed) or len(service.running) >= max(service.wanted, 1)
 
     with suppress(ConditionNotMet):
-        wait_for_services(observer, has_started, PROBE_WAIT_SECONDS, on_poll=latest.update)
-    pending = sorted(name for name in names if name not in latest or not has_started(name, latest[name]))
+        wait_for_services(observer, is_settled, PROBE_WAIT_SECONDS, on_poll=latest.update)
+    pending = sorted(name for name in names if name not in latest or not is_settled(name, latest[name]))
     errors = {name: service.error for name, service in latest.items()}
     return {name: errors.get(name) or TIMEOUT_WITHOUT_ERROR for name in pending}

@@ -134,7 +134,6 @@ class Grid:
 
     @property
     def changes(self) -> list[RowChange]:
-        """The rows whose result in the newest run differs from the previous comparable run."""
         changes = (self._find_change(row) for row in self.rows)
         return [change for change in changes if change is not None]
 
@@ -143,17 +142,17 @@ class Grid:
         if after is None:
             return None
         newest, *older = self.columns
-        # Compare with the latest run that has this row and the same setup. Missing trials are not a change.
+        # Compare with the latest earlier run that has this row, the same lab setup and no misleading gaps.
         for column, before in zip(older, row.cells[1:], strict=True):
             is_same_setup = column.first.lab_setup == newest.first.lab_setup
-            if before is None or not is_same_setup or _is_due_to_missing_trials(column, before, after):
+            if before is None or not is_same_setup or _may_hide_failures(column, before, other=after):
                 continue
-            is_change = after.differs_from(before) and not _is_due_to_missing_trials(newest, after, before)
+            is_change = after.differs_from(before) and not _may_hide_failures(newest, after, other=before)
             return RowChange(row, before, after, column) if is_change else None
         return None
 
 
-def _is_due_to_missing_trials(column: GridColumn, cell: GridCell, other: GridCell) -> bool:
+def _may_hide_failures(column: GridColumn, cell: GridCell, other: GridCell) -> bool:
     """Whether `cell` may look better than `other` only because its run (`column`) lacks the trials that would fail."""
     is_worse = _WORST_FIRST.index(cell.outcome) < _WORST_FIRST.index(other.outcome)
     return column.missing_count > 0 and cell.trial_count < other.trial_count and not is_worse
@@ -180,8 +179,8 @@ def _group_shards(runs: Iterable[IndexedRun]) -> Iterator[GridColumn]:
         if group and is_new_shard and is_same_run(_start_time(group[0]) - _start_time(run)):
             group.append(run)
         else:
-            new_group = last_group_by_plan[plan] = [run]
-            groups.append(new_group)
+            groups.append([run])
+            last_group_by_plan[plan] = groups[-1]
     return (GridColumn(tuple(group)) for group in groups)
 
 
@@ -196,7 +195,7 @@ def _build_row(name: str, results: Sequence[IndexedResult], columns: Sequence[Gr
         outcome = str(outcome_word(name, Outcome(each.outcome))) if each.kind == "claim" else each.outcome
         counts.setdefault(column_of[each.run_path], Counter())[outcome] += each.trial_count
     cells = tuple(GridCell(counts[column]) if column in counts else None for column in columns)
-    if results[0].kind == "claim":
+    if results[0].kind == "claim":  # a row's results are all of one kind: "claim" or "scenario"
         claim = all_claims().get(name)
         kind = RowKind.TROUBLE if claim and claim.kind == "trouble" else RowKind.CLAIM  # trouble: a known issue
         return GridRow(kind, name, claim.text if claim else "", cells)
