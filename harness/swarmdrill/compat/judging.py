@@ -1,6 +1,6 @@
 """Legacy API: judge a restore, by delegating to the current observations, checks and failure attribution.
 
-A `Course` is the state of one drill. Marks are configs written at known times, to find out which writes survive.
+A `Course` is one drill's state, and its `cast` the machines. Marks are timed writes of configs, to see which survive.
 """
 
 import time

@@ -42,6 +42,7 @@ PERMANENT = RepairFinding("manager1", message("Docker is not running"), message(
 def test_only_transient_findings_count_as_healing_and_only_for_a_while(
     findings: tuple[RepairFinding, ...], min_uptime_seconds: int, transient_seconds: float, expected: RepairStatus
 ) -> None:
+    """A transient finding is wrong only once both it and the most recently started engine exceed `HEALING_SECONDS`."""
     assert RepairCheckResult(findings, min_uptime_seconds).repair_status(transient_seconds) is expected
 
 

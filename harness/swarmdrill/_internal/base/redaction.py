@@ -50,8 +50,8 @@ _PATTERNS: tuple[tuple[re.Pattern[str], str], ...] = (
 # rSA"). After a user's backup is restored, these are the keys of the user's own swarm.
 _GOSSIP_KEYS = re.compile(r"Keys:\[\[(?:(?!\]\])(?:[\d\[\]\s]|\\+[rn]))*(?:\]\])?")
 _OVERLAY_KEY = re.compile(r"Key: 0x[0-9a-f]+")
-# The base64 of each secret's prefix, after 0, 1 or 2 other bytes. The slice drops the characters at both ends that
-# also encode bits of the neighbouring bytes: at the start, ceil(8 * skipped / 6), since a character has 6 bits.
+# Base64 encodes three bytes at a time, so a secret's prefix has three encodings: after 0, 1 or 2 `skipped` bytes. The
+# slice drops the 6-bit characters that depend on neighbouring bytes: the first ceil(8 * skipped / 6), and the last.
 _BASE64_PREFIXES = tuple(
     base64.b64encode(bytes(skipped) + secret).decode().rstrip("=")[(8 * skipped + 5) // 6 : -1]
     for secret in (b"-----BEGIN ", b"SWMTKN-1-", b"SWMKEY-1-")

@@ -135,7 +135,7 @@ class QueryResult:
     trivial: bool = False
 
     def covers(self, store: Store) -> bool:
-        """Whether the queried data is in this store."""
+        """Whether the queried data is in this store, or in the store that it lies inside."""
         return bool(self.store) and self.store in (store.name, store.inside)
 
 

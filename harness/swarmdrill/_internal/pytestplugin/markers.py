@@ -234,7 +234,7 @@ def _unknown_claims_error(claims: tuple[str, ...]) -> Message:
 
 
 def _wrong_type_error(expected_type: type, **arguments: object) -> Message:
-    """Return an error for the first argument that is not of `expected_type`; empty if all are."""
+    """Return an error for the first argument that is not of `expected_type`. A bool does not count as an int."""
     for name, value in arguments.items():
         if not isinstance(value, expected_type) or (isinstance(value, bool) and expected_type is not bool):
             return message(

@@ -29,9 +29,8 @@ CERTIFY_INI_KEYS = {
 }
 SCENARIO_FLAGS = ("--scenario", "--swarmdrill-scenario")
 _UNPREFIXED_NAMES = {SCENARIO_DEST: SCENARIO_FLAGS[0], **{each.dest: each.flag for each in OPTIONS}}
-# Both names of each option whose value may follow as a separate argument.
-_OPTIONS_WITH_VALUE = {name for each in OPTIONS if not each.is_flag for name in (each.flag, each.prefixed_flag)}
-_OPTIONS_WITH_VALUE.update(SCENARIO_FLAGS)
+_NAMES_TAKING_VALUE = {name for each in OPTIONS if not each.is_flag for name in (each.flag, each.prefixed_flag)}
+_NAMES_TAKING_VALUE.update(SCENARIO_FLAGS)
 
 
 def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginManager) -> None:
@@ -44,8 +43,9 @@ def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginMa
     parser.addini(project_conftest.CONFTEST_INI_KEY, help=conftest_help, default="")
     parser.addini("swarmdrill_command", help="for `swarmdrill export`: the command that repeats the run", default="")
     parser.addini(_ORIGINS_INI_KEY, help="for `swarmdrill drill`: option names to use in error messages", type="args")
-    if any(name.endswith("conftest.py") for name, _ in pluginmanager.list_name_plugin()):
-        _add_options(parser, unused_names=set())  # pytest will not call `pytest_load_initial_conftests` below
+    is_loaded_by_conftest = any(name.endswith("conftest.py") for name, _ in pluginmanager.list_name_plugin())
+    if is_loaded_by_conftest:  # then it is too late for pytest to call `pytest_load_initial_conftests` below
+        _add_options(parser, unused_names=set())
 
 
 @pytest.hookimpl(wrapper=True)
@@ -135,13 +135,13 @@ def _registered_names(parser: pytest.Parser) -> dict[str, str]:
 def _exclude_option_values_from_paths(config: pytest.Config, args: Sequence[str]) -> None:
     """Stop pytest from mistaking option values for test paths when it looks for conftest files.
 
-    Pytest takes `26.1.5` in `--engine 26.1.5` for a path. A value that exists on disk stays, because the option may be
-    another plugin's flag.
+    Our options are not registered yet, so pytest takes `26.1.5` in `--engine 26.1.5` for a path. A value that exists on
+    disk stays in the list: the option may be another plugin's flag of the same name, followed by a real test path.
     """
-    values = [value for name, value in pairwise(args) if name in _OPTIONS_WITH_VALUE and not value.startswith("-")]
+    values = [value for name, value in pairwise(args) if name in _NAMES_TAKING_VALUE and not value.startswith("-")]
     if not values:
         return
-    guessed_paths = config.known_args_namespace.file_or_dir
+    guessed_paths = config.known_args_namespace.file_or_dir  # pytest's own list, which is changed in place below
     test_paths = list(guessed_paths)
     for value in values:
         if value in test_paths:

@@ -166,7 +166,6 @@ class Transcript(TranscriptWriter):
 
 
 def transcript_name(worker: str = "") -> str:
-    """Return the file name of the transcript that a pytest-xdist worker writes, or a session without workers."""
     return f"transcript-{worker}.txt" if worker else "transcript.txt"
 
 

@@ -69,6 +69,6 @@ def test_every_further_service_adds_the_same_work(tmp_path, monkeypatch):
 
     lines_per_command(1)  # imports modules and fills caches
     for small, medium, large in zip(lines_per_command(3), lines_per_command(9), lines_per_command(15), strict=True):
-        # Linear work grows equally from 3 to 9 services and from 9 to 15. One line for each pair of services would make
-        # the second increase larger by 36, so allow half of that.
+        # Linear work grows equally from 3 to 9 services and from 9 to 15. The pairs of services number 3, 36 and 105,
+        # so one line per pair would make the second increase larger by 69 - 33 = 36. Allow half of that.
         assert (large - medium) - (medium - small) < 18, (small, medium, large)

@@ -16,7 +16,7 @@ from swarmdrill._internal.pipeline.monitoring.monitor import Sample
 from swarmdrill._internal.pipeline.request.drill_file import Probe
 
 PROBE_URL = "http://{node}/"
-# The number of nodes that must answer the probe.
+# The number of nodes that must answer the probe in a healthy swarm.
 ONE_NODE = {PROBE_URL: 1}
 TWO_NODES = {PROBE_URL: 2}
 
@@ -77,13 +77,18 @@ class TestRequests:
         assert requests.failures == {"http://{node}/": 1}
 
     def test_node_without_a_task_has_no_failed_requests(self) -> None:
-        """One task in host mode moves from the first machine to the second.
+        """One task, whose port is published only on its own node, moves from machine one to machine two.
 
-        A node's failures count only after it has answered once, and only until another node answers instead.
+        A node without the task is expected to fail. So a node's failures count only after it has answered once, and
+        only until another node answers instead:
+
+            index  0123456789
+            one    ...xxxxxxx   the failures at 3, 4 and 5 count; from 6 on, two is known to have the task
+            two    xxxxx.....   no failure counts, because it has not answered yet
         """
         requests = load.summarize_requests(fake_monitor(one="...xxxxxxx", two="xxxxx....."), ONE_NODE, since=0, until=1)
         assert requests.sent == 11  # the 8 successes and the 3 failures that count
-        assert requests.failed == 3  # those of machine one at the indexes 3 to 5; machine two then answers
+        assert requests.failed == 3
         assert requests.longest_outage_seconds == 0.2  # no machine answers at the indexes 3 and 4
         # If the task then fails on the second machine, those two requests count too.
         failing_again = fake_monitor(one="...xxxxxxx", two="xxxxx...xx")
@@ -101,6 +106,7 @@ class TestRequests:
         assert load.find_unmonitored_targets(monitor, 8) == ["http://{node}/ on one"]
 
     def test_stopped_leader_polling_is_noticed(self) -> None:
+        """The requests go on until second 8, but the monitor no longer polls the managers for their leader."""
         monitor = fake_monitor(one="." * 80)
         monitor.is_running = False
         assert load.find_unmonitored_targets(monitor, 8) == ["the managers"]

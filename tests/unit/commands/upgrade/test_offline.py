@@ -24,24 +24,27 @@ EXAMPLE_RULE = (ROOT / "docs/upgrade-risks.md").read_text(encoding="utf-8").spli
 # One service that mounts the Docker socket. %s is its image.
 STACK_TEMPLATE = "services:\n  app: {image: '%s', volumes: ['/run/docker.sock:/s']}\nsecrets: {key: {file: missing}}"
 # The inputs that the tests name in options: stacks (.yaml), daemon.json files (.json), custom rules (.toml) and keys.
-# Docker 29.0 rejects the API version of Traefik 2.11 in old.yaml (rule `traefik-api`).
-# The example rule says that Docker 29 breaks log-agent before 4.2. Without it, agent.yaml is only a possible risk,
-# because it mounts the Docker socket. `when = false` disables a rule, and `covers` says for which versions the rules
-# are complete.
 FILES = {
+    # Docker 29.0 rejects the API version of Traefik 2.11 (the built-in rule `traefik-api`).
     "old.yaml": STACK_TEMPLATE % "traefik:${TRAEFIK_TAG:-v2.11.2}",
+    # Only a possible risk under the built-in rules, because it mounts the Docker socket.
     "agent.yaml": STACK_TEMPLATE % "team/log-agent:4.1",
     "unset.yaml": STACK_TEMPLATE % "traefik:${TRAEFIK_TAG}",
     "external.yaml": "services: {app: {networks: [lan]}}\nnetworks: {lan: {external: true}}",
     "api.json": '{"min-api-version": "1.24"}',
     "nft.json": '{"firewall-backend": "nftables"}',
+    # Says that Docker 29 breaks log-agent before 4.2, which makes agent.yaml a certain risk.
     "own.toml": EXAMPLE_RULE,
+    # A custom rule with the id of a built-in one replaces it.
     "replace.toml": EXAMPLE_RULE.replace("old-log-agent", "traefik-api"),
+    # Declares that the rules are complete for Docker 99.0.
     "covers.toml": 'covers = "=99.0"',
+    # `when = false` disables a built-in rule. The second and third file name rules that do not exist.
     "off.toml": '[[rule]]\nid = "traefik-api"\nwhen = false',
     "misspelt.toml": '[[rule]]\nid = "open-file-limit"\nwhen = false',
     "invented.toml": '[[rule]]\nid = "zzz"\nwhen = false',
     "override.yaml": "services: {proxy: {deploy: {replicas: 2}}, web: {image: nginx}}",
+    # The stack gives the full name of a Docker Hub image, and the rule its short name.
     "hub.yaml": STACK_TEMPLATE % "docker.io/library/log-agent:4.1",
     "hub.toml": EXAMPLE_RULE.replace("*/", ""),
     "wrong-key": "SWMKEY-1-" + "B" * 42 + "A",
@@ -81,6 +84,7 @@ def upgrade(tmp_path, monkeypatch, capsys):
         ("--to=29.0.0 --stack=unset.yaml", 0, "unset variables: services.app.image"),
         ("--to=29.0.0 --stack=external.yaml", 0, "were not checked: lan"),
         ("--to=29.9.0 --stack=agent.yaml", 0, "! Nothing is certain to break"),
+        # A version that the rules do not cover makes the check incomplete, unless something is certain to break.
         ("--to=99.0.0 --stack=agent.yaml", 3, "the rules are complete only up to Docker 29.9.0"),
         ("--to=29 --stack=agent.yaml", 3, "Give the full version"),
         ("--to=19.03.15 --stack=agent.yaml", 3, "the rules cover only Docker >=20.10"),
@@ -101,6 +105,7 @@ def upgrade(tmp_path, monkeypatch, capsys):
         ("--to=29.0.0 --stack=old.yaml --rules=misspelt.toml", 2, "to disable; did you mean open-files-limit?"),
         ("--to=29.0.0 --stack=old.yaml --rules=invented.toml", 2, "no rule zzz to disable; the rules are"),
         ("--to=29.0.0 --stack=override.yaml", 0, "services without an image: proxy (images,"),
+        # Several rehearsals would each read the backup, but a pipe can be read only once.
         ("--pair=26.1.5,28.5.2 --backup=-", 2, "- is a pipe"),
         ("--from=26.1.5 --to=28.5.2 --order=random --trials=2 --backup=-", 2, "- is a pipe"),
         ("--to=latest --stack=old.yaml", 2, "expected a version"),

@@ -41,11 +41,11 @@ def node(name: str, role: str, address: str, availability: str = "active", **lab
 NODES = BackedUpNodes(
     [
         node("m1", "manager", "10.0.0.1"),
-        node("m2", "manager", "10.0.0.2", "drain"),
+        node("m2", "manager", "10.0.0.2", availability="drain"),
         node("w1", "worker", "10.1.0.1", disk="ssd"),
     ],
-    ["id-m1", "id-m2"],
-    {"id-w1": EngineTraits("windows", "x86_64", {"zone": "b"})},
+    ["id-m1", "id-m2"],  # the restored nodes
+    {"id-w1": EngineTraits("windows", "x86_64", {"zone": "b"})},  # the known engines
 )
 
 
@@ -115,8 +115,11 @@ def test_each_unmet_requirement_gets_its_own_kind(
 
 
 @pytest.mark.parametrize(
-    # No lab node meets the constraints of a row with a `kind`. "constraint-here": a node in the backup does, or might.
-    # "constraint-in-backup": none in the backup does either. "availability": only a drained node does.
+    # The `kind` says why no lab node can run the service, and `expected` is part of the explanation:
+    #   ""                    a lab node can run it
+    #   availability          only a drained node meets the constraints
+    #   constraint-here       a node in the backup meets them, or might have with its original engine
+    #   constraint-in-backup  no node in the backup meets them either
     ("constraints", "kind", "expected"),
     [
         (["Node.Role == Manager", "node.labels.disk != ssd", "node.ip==10.0.0.0/24", "node.id==id-m1"], "", ""),

@@ -19,7 +19,7 @@ from swarmdrill._internal.lab.swarm.machine import InjectedFault, Machine
 
 def powered_off(victim: Machine) -> Cluster:
     """Return a cluster in which `victim` is powered off."""
-    victim.taken.add(InjectedFault.POWER)
+    victim.taken.add(InjectedFault.POWER)  # `taken` is the set of faults injected into a machine
     result = cluster(victim)
     result.hypervisor = cast(Any, SimpleNamespace(power_on=lambda _: None))
     return result

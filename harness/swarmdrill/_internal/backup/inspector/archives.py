@@ -231,7 +231,6 @@ def _zip_modification_time(header: zipfile.ZipInfo) -> float:
 
 
 def _normalize_member_path(name: str) -> str:
-    """Normalize a member's name. Raises ValueError if it points outside the archive."""
     path = PurePosixPath(_PATH_PREFIX.sub("", name))
     if ".." in path.parts:
         raise ValueError(f"{name} points outside the archive")

@@ -123,7 +123,7 @@ def _act_on_challenge(action: str, target: str | None, lab: Lab, printer: Printe
             return _check(lab, state, target, printer, settings)
         case "hint":
             scores.record_score(lab, state, "hint")
-            _print_hint(lab, state, printer)
+            _print_next_or_last_hint(lab, state, printer)
         case "explain":
             printer.print_message(state.challenge.explain)
         case "solve":
@@ -223,7 +223,7 @@ def _report_verdict(lab: Lab, verdict: ChallengeVerdict, printer: Printer) -> Ex
     match verdict.status:
         case RepairStatus.SOLVED:
             scores.record_score(lab, state, "solved")
-            # As on a class's board, the time starts when the lab was ready.
+            # As on a class's scoreboard, count from when the lab was ready, not from the setup's start (`state.at`).
             attempt_starts = [each.started for each in scores.read_attempts(lab)]
             minutes = (time.time() - max([state.at, *attempt_starts])) / 60
             summary = message("solved in {minutes:.0f} min; hints used: {hints}", minutes=minutes, hints=state.hints)
@@ -265,8 +265,7 @@ def _print_next_step(state: ChallengeState, printer: Printer) -> None:
         printer.print_message(next_step)
 
 
-def _print_hint(lab: Lab, state: ChallengeState, printer: Printer) -> None:
-    """Print the next hint, or repeat the last one."""
+def _print_next_or_last_hint(lab: Lab, state: ChallengeState, printer: Printer) -> None:
     if state.hints < HINT_COUNT:
         state = state.with_one_more_hint()
         state.save(lab)

@@ -4,6 +4,7 @@ without a fault (good backups), then a backup under each fault, and then restore
 All backups come first, so that they run on the original machines. The restores follow from the newest backup to the
 oldest, each after the same disaster. A damaged backup comes last, because its restore is the most likely to do harm.
 
+A "trial" is one backup under a fault, with the restore of what it left.
 A "generation" is a version of the data: at the start of the backup ("attempt"), at the last good backup before that
 ("last-good"), or just before the disaster ("live"). "Doubts" are the reasons for an unknown verdict.
 Each constant such as `NEW_BACKUP_GENERATIONS` lists the generations that a restore may yield.
@@ -45,9 +46,9 @@ from swarmdrill._internal.pipeline.faults.repair import Operator
 from swarmdrill._internal.pipeline.faults.restores import RestoreRunner
 from swarmdrill._internal.pipeline.request.drill_file import Disaster, DisasterName
 
-_SIGNALS = {Fault.INTERRUPTED: signal.SIGTERM, Fault.KILLED: signal.SIGKILL}
+_SIGNAL_BY_FAULT = {Fault.INTERRUPTED: signal.SIGTERM, Fault.KILLED: signal.SIGKILL}
 # Only a second backup prunes old ones, shows the size of an incremental one, and leaves an older one to fall back on.
-_FAULTS_NEEDING_TWO_BACKUPS = {*_SIGNALS, Fault.DESTINATION_FULL, Fault.BACKUP_DAMAGED}
+_FAULTS_NEEDING_TWO_BACKUPS = {*_SIGNAL_BY_FAULT, Fault.DESTINATION_FULL, Fault.BACKUP_DAMAGED}
 _FATAL_ERRORS = (ConditionNotMet, DaemonError, LabBroken)
 _OUTCOME_BY_STATUS = {CheckStatus.HOLDS: Outcome.HELD, CheckStatus.VIOLATED: Outcome.REFUTED}
 # Nothing is timed here, so the probes need only show whether the services answer.
@@ -65,7 +66,7 @@ def run_fault_drill(request: DrillRequest, disaster: DisasterName, cluster: Clus
     Raises UsageProblem if the stack does not start or a preparation step fails.
     """
     context = DrillContext.create(request, cluster, client)
-    drill = None
+    drill = None  # stays None if the deployment fails
     doubts: list[Message] = []
     context.monitor.requests_per_second = _PROBES_PER_SECOND
     try:
@@ -155,16 +156,17 @@ class _FaultDrill:
             backup, doubts = self._backups.run_without_fault()
             self.recording = replace(self.recording, first_backups=(*self.recording.first_backups, backup))
             assessment = assess_backup(backup)
-            # `problems` also covers required checks that could not run. Those alone leave the result inconclusive.
-            if doubts or (assessment.problems and not assessment.failures):
+            is_inconclusive = assessment.problems and not assessment.failures  # a required check could not run
+            if doubts or is_inconclusive:
                 raise LabBroken(join_messages(doubts or assessment.problems))
             causes = {each.cause for each in assessment.failures}
-            if self._is_registry_static and self._backups.good_backups and causes == {Cause.STALE_BACKUP}:
+            second_backup_wrote_nothing = self._backups.good_backups and causes == {Cause.STALE_BACKUP}
+            if self._is_registry_static and second_backup_wrote_nothing:
                 raise LabBroken(_REGISTRY_UNCHANGED)
             if assessment.failures:
                 return False
             # Watch the next backup for triggers: the moments at which a later backup can be sent a signal.
-            self._backups.needs_triggers = any(each in _SIGNALS for each in self._faults)
+            self._backups.needs_triggers = any(each in _SIGNAL_BY_FAULT for each in self._faults)
         return True
 
     def _plan_injectors(self, fault: Fault) -> Sequence[Injector]:
@@ -181,7 +183,7 @@ class _FaultDrill:
                 return outage_faults.plan_node_outage(deployment, self._operator)
             case Fault.SERVICE_DOWN:
                 return outage_faults.plan_service_outage(deployment, self._operator)
-        return watcher.plan_signals(deployment, destinations, self._backups.triggers, _SIGNALS[fault])
+        return watcher.plan_signals(deployment, destinations, self._backups.triggers, _SIGNAL_BY_FAULT[fault])
 
     def _reject_python_procedure(self) -> None:
         if self._deployment.context.drill.procedure:
@@ -190,7 +192,7 @@ class _FaultDrill:
     def _test_backup_under(self, fault: Fault) -> None:
         earlier_trial_count = len(self.recording.trials)
         later_faults = self._faults[self._faults.index(fault) + 1 :]
-        self._backups.needs_triggers = any(each in _SIGNALS for each in later_faults)
+        self._backups.needs_triggers = any(each in _SIGNAL_BY_FAULT for each in later_faults)
         try:
             injectors = self._plan_injectors(fault)
         except NotApplicable as reason:
@@ -198,13 +200,13 @@ class _FaultDrill:
             return
         for inject in injectors:
             self._run_trial(fault, inject)
-        trials = self.recording.trials[earlier_trial_count:]
-        if fault in _SIGNALS and not self._backups.blocked_reason and all(each.skipped for each in trials):
+        all_skipped = all(each.skipped for each in self.recording.trials[earlier_trial_count:])
+        if fault in _SIGNAL_BY_FAULT and all_skipped and not self._backups.blocked_reason:
             doubt = message("The fault did not take effect: no signal was delivered")
             self._add_trial(FaultTrial(fault, doubts=(doubt,)))
 
     def _run_trial(self, fault: Fault, inject: Injector) -> None:
-        if not self._backups.recover_backup_procedure():
+        if not self._backups.recover_backup_procedure():  # backups still fail since an earlier fault
             self._add_trial(FaultTrial(fault, skipped=self._backups.blocked_reason))
             return
         try:
@@ -295,7 +297,7 @@ class _FaultDrill:
         position = len(self.recording.trials)
         trial = FaultTrial(Fault.BACKUP_DAMAGED, effect=effect)
         self._add_trial(trial)
-        self._backups.change_data()
+        self._backups.change_data()  # so that the live data differs from the backup's
         good_backups = self._backups.good_backups
         previous_backup = good_backups[max(good_backups.index(good_backup) - 1, 0)]  # the same one if it is the first
         generations = self._generations(good_backup.contents) | {"last-good": previous_backup.contents}

@@ -1,7 +1,7 @@
 """Rule out the lab and known Docker failures before reporting a failed step, rollback or repair."""
 
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from swarmdrill._internal.base.errors import LabBroken
@@ -39,23 +39,24 @@ def step_reasons(step: UpgradeStep, failed_checks: Sequence[Reason]) -> list[Rea
 def require_upgrade_at_fault(cluster: Cluster, step: UpgradeStep, results_so_far: UpgradeResults) -> None:
     """Raise LabBroken if the upgrade step failed, but the lab or a known Docker bug explains its failure."""
     checkpoints = results_so_far.notes.checkpoints
-    request = results_so_far.plan.request
-    max_outage, max_failed = request.max_outage, request.max_failed  # the user's limits, in seconds and requests
     failed_checks = checkpoints[-1].assess().failures if step.failures and checkpoints else ()
-    reasons = step_reasons(step, failed_checks)
-    # If outages are the step's only failures, report them as timeouts, which an overloaded host can explain.
-    if not reasons:
-        total_failed = sum(each.requests.failed for each in (*results_so_far.steps, step))
-        if results_so_far.lost_quorum(step):
-            reasons.append(timeout_finding(message("management outage {unmanaged:.1f} s", unmanaged=step.unmanaged)))
-        outage = step.requests.longest_outage_seconds
-        if max_outage is not None and outage > max_outage:
-            reasons.append(timeout_finding(message("service outage {longest:.1f} s", longest=outage)))
-        if max_failed is not None and step.requests.failed and total_failed > max_failed:
-            text = message("{number} requests failed; the limit is {most}", number=total_failed, most=max_failed)
-            reasons.append(timeout_finding(text))
+    reasons = step_reasons(step, failed_checks) or list(_outages_as_timeouts(step, results_so_far))
     if reasons:
         require_healthy_lab(cluster, [each.text for each in reasons], reasons=reasons)
+
+
+def _outages_as_timeouts(step: UpgradeStep, results_so_far: UpgradeResults) -> Iterator[Reason]:
+    """Yield each limit that the step's outages exceeded as a timeout, so that an overloaded host can explain it."""
+    limits = results_so_far.plan.request
+    total_failed = sum(each.requests.failed for each in (*results_so_far.steps, step))
+    if results_so_far.lost_quorum(step):
+        yield timeout_finding(message("management outage {unmanaged:.1f} s", unmanaged=step.unmanaged))
+    outage_seconds = step.requests.longest_outage_seconds
+    if limits.max_outage is not None and outage_seconds > limits.max_outage:
+        yield timeout_finding(message("service outage {longest:.1f} s", longest=outage_seconds))
+    if limits.max_failed is not None and step.requests.failed and total_failed > limits.max_failed:
+        text = message("{number} requests failed; the limit is {most}", number=total_failed, most=limits.max_failed)
+        yield timeout_finding(text)
 
 
 def rollback_failures(findings: Sequence[Reason]) -> list[Reason]:
@@ -70,8 +71,8 @@ def require_restore_at_fault(cluster: Cluster, findings: Sequence[Reason], step_
     if not failures:
         return
     health = read_drill_health(cluster, findings, step_runs)
-    if why := find_culprit({each.cause for each in failures}, health).explanation:
-        raise LabBroken(join_messages([*why, *(each.text for each in failures)]))
+    if lab_or_docker_faults := find_culprit({each.cause for each in failures}, health).explanation:
+        raise LabBroken(join_messages([*lab_or_docker_faults, *(each.text for each in failures)]))
 
 
 @dataclass(frozen=True)
@@ -99,7 +100,7 @@ class OverloadGuard:
     def _describe_overload(self, since: float) -> Message | None:
         context = self.deployment.context
         requests = load.summarize_requests(context.monitor, self.deployment.required_responses, since, time.time())
-        lag_seconds = max(self.lag_seconds, requests.late)  # during the upgrade, and during this test
+        lag_seconds = max(self.lag_seconds, requests.late)  # `late` is the load generator's lag during this test
         if load.is_overloaded(lag_seconds, self.slowdown):
             return message("requests were late by {seconds:.2f} s: this host is overloaded", seconds=lag_seconds)
         if busy := find_overloaded_machines(context.cluster):

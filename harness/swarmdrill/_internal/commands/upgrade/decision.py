@@ -2,6 +2,7 @@
 
 A load generator sends requests on a fixed schedule, and its lag is how far it falls behind. `requests.late` is the
 lag's 99th percentile: a high one means an overloaded host. `speed.pace` is the factor by which the lab is slow.
+A stall is the maximum lag. A doubt is a reason for UNKNOWN; a timeout on an overloaded host is only a doubt.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -63,11 +64,9 @@ ADVICE_BY_CAUSE = {  # by the cause of a NO-GO
 
 @dataclass(frozen=True)
 class UpgradeVerdict:
-    """A verdict with its reasons. `causes` are the ids of the NO-GO reasons."""
-
     verdict: Decision
     reasons: Sequence[Message]
-    causes: Sequence[str]
+    causes: Sequence[str]  # the ids of the NO-GO reasons
 
 
 @dataclass(frozen=True)
@@ -90,15 +89,15 @@ def decide(results: UpgradeResults, lab_failure: Message = NO_MESSAGE) -> Upgrad
     causes: set[str] = set()
     for cause, finding, lag_seconds in _find_no_go_reasons(results):
         worst_lag_seconds = max(lag_seconds, results.load.requests.late)  # of this finding's step, or of the whole run
-        if is_timeout(finding) and is_overloaded(worst_lag_seconds, results.speed.pace):
-            # The host may have caused the timeout, so it is only a doubt. `_find_doubts` reports overload of the whole
-            # run; overload of one step is reported here.
-            if not _was_host_overloaded(results) and _overload_message(lag_seconds) not in doubts:
-                doubts.append(_overload_message(lag_seconds))
-            doubts.append(finding.text)
-        else:
+        host_may_be_at_fault = is_timeout(finding) and is_overloaded(worst_lag_seconds, results.speed.pace)
+        if not host_may_be_at_fault:
             findings.append(finding)
             causes.add(cause)
+            continue
+        only_step_was_overloaded = not _was_whole_run_overloaded(results)  # `_find_doubts` covers the whole run
+        if only_step_was_overloaded and _overload_message(lag_seconds) not in doubts:
+            doubts.append(_overload_message(lag_seconds))
+        doubts.append(finding.text)
     decision = _DECISIONS.get(derive_verdict(findings, doubts, failure_confirmed=True), Decision.NO_GO)
     return UpgradeVerdict(decision, [*(each.text for each in findings), *doubts], sorted(causes))
 
@@ -154,12 +153,12 @@ def _format_version_change(earlier: str, later: str) -> str:
 
 
 def _coverage_gaps(results: UpgradeResults) -> Iterator[Message]:
-    """Yield a message for each thing that this run did not test."""
     request = results.plan.request
+    # The last test at full depth restores a backup from after the last step. `after` is a step's number.
     steps_with_later_backup = [each.after for each in results.rollbacks if each.way is RollbackMethod.LATER_BACKUP]
     if request.depth is not Depth.FULL:
         yield from NEEDS_FULL_DEPTH
-    elif len(results.steps) not in steps_with_later_backup:  # the final test restores a backup of the last step
+    elif len(results.steps) not in steps_with_later_backup:
         yield message("the remaining rollbacks and interruptions (the drill ended early)")
     yield from results.notes.not_covered
     yield from (each.finding for each in results.checks if each.id == FROM_VERSION_CHECK_ID)
@@ -195,7 +194,7 @@ def _find_no_go_reasons(results: UpgradeResults) -> Iterator[tuple[str, Reason, 
             yield "changed", change, 0
     # Failed rollbacks and repairs are conclusive: if the lab could explain one, the drill would have ended there.
     for rollback in results.rollbacks:
-        if rollback.way is RollbackMethod.BACKUP and not rollback.works:
+        if rollback.way is RollbackMethod.BACKUP and not rollback.works:  # BACKUP: the one from before the upgrade
             step_number, error = rollback.after, rollback.found
             text = message("rollback from the backup failed after step {n}: {why}", n=step_number, why=error)
             yield "no-way-back", difference_finding(text), 0
@@ -203,7 +202,7 @@ def _find_no_go_reasons(results: UpgradeResults) -> Iterator[tuple[str, Reason, 
         if each.problem:
             text = message("{case}, and the repair failed: {why}", case=each.name, why=each.problem)
             yield "not-repaired", difference_finding(text), 0
-    if not results.load.unmonitored_targets and not _was_host_overloaded(results):  # the measurements are reliable
+    if not results.load.unmonitored_targets and not _was_whole_run_overloaded(results):  # the measurements are reliable
         lag_seconds = max((step.requests.late for step in results.steps), default=0)
         yield from (("over-limit", timeout_finding(each), lag_seconds) for each in _exceeded_limits(results))
 
@@ -211,7 +210,7 @@ def _find_no_go_reasons(results: UpgradeResults) -> Iterator[tuple[str, Reason, 
 def _exceeded_limits(results: UpgradeResults) -> Iterator[Message]:
     limits, requests = results.plan.request, results.load.requests
     # Count only the part of the outage during which requests were really sent.
-    measured_outage = requests.longest_outage_seconds - _unmeasured_seconds(results)
+    measured_outage = requests.longest_outage_seconds - _outage_error_seconds(results)
     if limits.max_outage is not None and measured_outage > limits.max_outage:
         outage, limit = requests.longest_outage_seconds, limits.max_outage
         yield message("a service outage of {seconds:.1f} s exceeds the limit of {most:g} s", seconds=outage, most=limit)
@@ -219,10 +218,10 @@ def _exceeded_limits(results: UpgradeResults) -> Iterator[Message]:
         yield message("{number} requests failed; the limit is {most}", number=requests.failed, most=limits.max_failed)
 
 
-def _unmeasured_seconds(results: UpgradeResults) -> float:
+def _outage_error_seconds(results: UpgradeResults) -> float:
     """Return the margin of error of a measured outage: the longest stall plus the longest gap between two requests."""
-    gap = results.load.requests.gap
-    return _longest_stall_seconds(results) + (gap if gap > RESOLUTION_SECONDS else 0.0)
+    longest_gap = results.load.requests.gap
+    return _longest_stall_seconds(results) + (longest_gap if longest_gap > RESOLUTION_SECONDS else 0.0)
 
 
 def _longest_stall_seconds(results: UpgradeResults) -> float:
@@ -234,10 +233,10 @@ def _longest_stall_seconds(results: UpgradeResults) -> float:
 def _is_near_a_limit(results: UpgradeResults) -> bool:
     """Whether a gap in the measurement could change the result of --max-outage or --max-failed."""
     limits, requests = results.plan.request, results.load.requests
-    unmeasured = _unmeasured_seconds(results)
-    if not unmeasured:
+    error_seconds = _outage_error_seconds(results)
+    if not error_seconds:
         return False
-    if limits.max_outage is not None and abs(requests.longest_outage_seconds - limits.max_outage) <= unmeasured:
+    if limits.max_outage is not None and abs(requests.longest_outage_seconds - limits.max_outage) <= error_seconds:
         return True
     # --max-failed may be met now, but be exceeded if the requests that a stall held back had failed.
     requests_per_second = REQUESTS_PER_SECOND / rate_divisor(results.speed.pace)
@@ -245,7 +244,7 @@ def _is_near_a_limit(results: UpgradeResults) -> bool:
     return limits.max_failed is not None and 0 <= limits.max_failed - requests.failed < unsent_requests
 
 
-def _was_host_overloaded(results: UpgradeResults) -> bool:
+def _was_whole_run_overloaded(results: UpgradeResults) -> bool:
     return is_overloaded(results.load.requests.late, results.speed.pace)
 
 
@@ -262,8 +261,8 @@ def _find_doubts(results: UpgradeResults) -> Iterator[Message]:
         yield message("the plan does not upgrade every node")
     elif len(results.steps) == len(moves):
         # A service command that fails after the last step gives UNKNOWN: one attempt is too few for a NO-GO.
-        for call in results.steps[-1].calls:
-            # The secrets remount race is reported as Docker's failure instead; a later task has run since.
+        for call in results.steps[-1].calls:  # the management commands that were tried
+            # The secrets remount race, a known Docker bug, is reported separately; a later task has run since.
             if call.problem and call.name in SERVICE_COMMANDS and not is_secrets_remount_race(call.problem):
                 yield message("after the last step, {call}: {problem}", call=call.name, problem=call.problem)
     if not results.load.requests.sent:
@@ -274,10 +273,10 @@ def _find_doubts(results: UpgradeResults) -> Iterator[Message]:
         yield message("the pre-upgrade backup was not restored")
     if results.ending.early_end_reason:
         yield message("--depth=full ended early: {why}", why=results.ending.early_end_reason)
-    if _was_host_overloaded(results):
+    if _was_whole_run_overloaded(results):
         yield _overload_message(results.load.requests.late)
     elif _is_near_a_limit(results):
-        gap = _unmeasured_seconds(results)
+        gap = _outage_error_seconds(results)
         yield message("no request was sent for {seconds:.1f} s, so the limit could not be checked", seconds=gap)
     unanswered = (each for each in results.checks if each.is_requested_but_unchecked)
     yield from (message("{check}: {found}", check=each.id, found=each.finding) for each in unanswered)

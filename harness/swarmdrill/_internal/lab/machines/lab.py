@@ -95,7 +95,7 @@ class Lab:
         return project if project != locations.project_directory() and os.access(project, os.F_OK) else None
 
     def mark_not_reusable(self) -> None:
-        """Mark the lab as not reusable, after a change that a reset cannot undo."""
+        """Record a change that a reset cannot undo."""
         (self.directory / "used-up").touch()
 
     @property

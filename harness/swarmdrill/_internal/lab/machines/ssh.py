@@ -110,7 +110,7 @@ class SshConnection:
         return self._connection is not None and not self._connection.is_closed()
 
     def close(self) -> None:
-        """Close the connection and its tunnels; the next command would open it again."""
+        """Close the connection and its tunnels; the next command opens the connection again."""
         _run_coroutine(self._close())
 
     async def _ensure_connected(self) -> "asyncssh.SSHClientConnection":
@@ -146,15 +146,7 @@ class SshConnection:
         connection = await self._ensure_connected()
         started = time.monotonic()
         try:
-            streams: dict[str, Any] = {"stdout": stdout, "encoding": None} if stdout else {}
-            if not stdin:  # asyncssh sends no end of file after an empty `input`, but the command needs one
-                streams["stdin"] = asyncssh.DEVNULL
-            elif not stdout:
-                streams["input"] = stdin
-            elif isinstance(stdin, Path):
-                streams["stdin"] = stdin
-            else:  # output to a file makes the channel binary, so text input has to be encoded here
-                streams["input"] = stdin.encode()
+            streams = _stream_options(stdin, stdout)
             result = await connection.run(
                 _with_timeout(command, timeout), **streams, timeout=timeout + 2 * GRACE_SECONDS, errors="replace"
             )
@@ -218,6 +210,18 @@ class SshConnection:
         for listener in self._tunnels.values():
             listener.close()
         self._tunnels.clear()
+
+
+def _stream_options(stdin: str | Path, output_file: Path | None) -> dict[str, Any]:
+    """Return asyncssh's options for a command's input and output. An output file makes both directions binary."""
+    import asyncssh  # noqa: PLC0415  (slow import)
+
+    output: dict[str, Any] = {"stdout": output_file, "encoding": None} if output_file else {}
+    if not stdin:  # asyncssh sends no end of file after an empty `input`, but the command needs one
+        return {**output, "stdin": asyncssh.DEVNULL}
+    if not output_file:
+        return {"input": stdin}
+    return {**output, "stdin": stdin} if isinstance(stdin, Path) else {**output, "input": stdin.encode()}
 
 
 def _with_timeout(command: str, timeout: float) -> str:

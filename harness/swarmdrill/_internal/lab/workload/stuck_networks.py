@@ -2,7 +2,6 @@
 
 An engine may fail on overlay interfaces left from its previous run (libnetwork#1765), or reject overlay tasks after an
 unlock (moby#34864). The workaround for both is `remove_stale_interfaces`, which also restarts Docker.
-
 A "scaled" timeout is longer on a slow host.
 """
 

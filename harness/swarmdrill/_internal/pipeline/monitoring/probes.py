@@ -38,13 +38,13 @@ def adapt_probes(probes: Sequence[Probe], stacks: Mapping[str, ComposeFile]) -> 
         if probe.tcp or not _reaches_stand_in(probe, stacks):
             adapted.append(probe)
         elif probe.http:
-            host = "{node}" if "{node}" in probe.url else probe_counts.host_of(probe)
+            host = "{node}" if "{node}" in probe.url else probe_counts.host_of(probe)  # {node} stands for every node
             adapted.append(Probe(http=f"http://{host}:{probe_counts.port_of(probe)}/"))
-    return list(dict.fromkeys(adapted))
+    return list(dict.fromkeys(adapted))  # several probes may have become the same plain request
 
 
 def list_unchecked_probes(probes: Sequence[Probe], stacks: Mapping[str, ComposeFile]) -> Iterator[NotChecked]:
-    """Yield the probes whose content only the real service could provide."""
+    """Yield the probes that a stand-in cannot pass, because it lacks the real service's content."""
     for probe in probes:
         if not probe.tcp and _reaches_stand_in(probe, stacks):
             yield NotChecked(f"probe/{probe.name}", message("A stand-in does not serve the real content"))
@@ -68,8 +68,10 @@ def _probed_service(probe: Probe, stacks: Mapping[str, ComposeFile]) -> str | No
     """Return the service that publishes an HTTP probe's port, or that an exec probe names, with its stack's prefix."""
     targets_lab = probe.http and probe_counts.targets_lab_machine(probe)
     port = probe_counts.find_published_port(probe, stacks) if targets_lab else None
+    if port:
+        return port.service
     full_names = (f"{prefix}_{probe.service}" for prefix, stack in stacks.items() if probe.service in stack.services)
-    return port.service if port else next(full_names, probe.service)
+    return next(full_names, probe.service)  # the probe may already give the full name
 
 
 def pin_baseline_statuses(monitor: Monitor) -> list[Message]:

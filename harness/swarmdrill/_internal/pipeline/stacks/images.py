@@ -21,7 +21,7 @@ from swarmdrill._internal.pipeline.stacks.placement import MAX_MANAGERS, MAX_WOR
 TRANSFER_TIMEOUT_SECONDS = 1800
 JOB_IMAGES_VARIABLE = "SWARMDRILL_JOB_IMAGES"
 _LAB_MACHINES = {"client", *lab_nodes(MAX_MANAGERS, MAX_WORKERS, {})}
-_HUB = "docker.io"
+_DOCKER_HUB = "docker.io"
 _MAX_MANIFEST_BYTES = 10_000_000
 
 
@@ -52,7 +52,7 @@ class ImageSources:
             return Source.STAND_IN
         if is_lab_registry(registry_of(image)):
             return Source.LAB
-        if canonical_image(image) in job_images(self.host):
+        if canonical_image(image) in job_images(self.host):  # supplied by a CI job, so it must not be pulled
             return Source.HOST
         if self.allows_pulls:
             return Source.REGISTRY
@@ -94,17 +94,17 @@ def _volume_paths(config: object) -> tuple[str, ...]:
 
 def canonical_image(image: str) -> str:
     """Return `name:tag` or `name@digest`, as `docker images` prints it."""
-    name, _, digest = image.removeprefix("index.docker.io/").removeprefix(f"{_HUB}/").partition("@")
-    path, slash, last = name.removeprefix("library/").rpartition("/")
-    repository, _, tag = last.partition(":")
-    return f"{path}{slash}{repository}" + (f"@{digest}" if digest else f":{tag or 'latest'}")
+    name, _, digest = image.removeprefix("index.docker.io/").removeprefix(f"{_DOCKER_HUB}/").partition("@")
+    namespace, slash, name_and_tag = name.removeprefix("library/").rpartition("/")  # the namespace may have a :port
+    repository, _, tag = name_and_tag.partition(":")
+    return f"{namespace}{slash}{repository}" + (f"@{digest}" if digest else f":{tag or 'latest'}")
 
 
 def registry_of(image: str) -> str:
     """Return the registry's host, with its port."""
-    first, slash, _ = canonical_image(image).partition("/")
-    is_host = "." in first or ":" in first or first == "localhost"
-    return first if slash and is_host else _HUB
+    first_part, slash, _ = canonical_image(image).partition("/")
+    is_host = "." in first_part or ":" in first_part or first_part == "localhost"
+    return first_part if slash and is_host else _DOCKER_HUB
 
 
 def is_lab_registry(registry: str) -> bool:
@@ -162,14 +162,14 @@ def _read_archive(archive: Path) -> tuple[Any, dict[str, tuple[str, ...]]]:
 def pull(images: Iterable[str], host: Host, logins: Sequence[Login], environment: Mapping[str, str]) -> dict[str, str]:
     """Pull each image on the host, and return Docker's errors by image. The user's Docker config is not changed."""
     errors = {}
-    # Normalise each login's registry as if it were the start of an image's name.
+    # Turn each login's registry into an image name, so that `registry_of` normalises both in the same way.
     login_by_registry = {registry_of(f"{each.registry.split('://')[-1]}/image"): each for each in logins}
     for image in images:
         with TemporaryDirectory() as config:
             server = registry_of(image)
             if login := login_by_registry.get(server):
                 auth = b64encode(f"{login.username}:{environment[login.password_env]}".encode()).decode()
-                auths = {f"https://index.{_HUB}/v1/" if server == _HUB else server: {"auth": auth}}
+                auths = {f"https://index.{_DOCKER_HUB}/v1/" if server == _DOCKER_HUB else server: {"auth": auth}}
                 Path(config, "config.json").write_text(json.dumps({"auths": auths}), encoding="utf-8")
             options = [f"--config={config}"] if login else []
             try:

@@ -114,7 +114,7 @@ class TimelineSampler:
     def _on_event(self, event: Event) -> None:
         """Add the event to the timeline, and queue any kill, backup or restore for its machine's next sample."""
         self.timeline.add_event(event)
-        powered_off = {each.name for each in self._pollers if InjectedFault.POWER in each.taken}
+        powered_off = {each.name for each in self._pollers if InjectedFault.POWER in each.taken}  # `taken`: its faults
         for name in powered_off - self._powered_off:
             self._pending_actions[name].put(EngineMoment(event.at, "killed"))
         self._powered_off = powered_off
@@ -137,7 +137,7 @@ class TimelineSampler:
             at=now,
             step=0,
             machine=machine.name,
-            runs=None if status.role is SwarmRole.UNREACHABLE else status.role is not SwarmRole.STOPPED,
+            runs=None if status.role is SwarmRole.UNREACHABLE else status.role is not SwarmRole.STOPPED,  # Docker runs
             log=logs.pop(STATE_DIR_NAME, None),  # the Raft log in the state directory; the others are in copies of it
             copies=tuple(logs.values()),
             tasks=status.container_count,
@@ -161,7 +161,7 @@ class TimelineSampler:
 def _is_worth_emitting(sample: Looked, previous: Looked | None, *, after_step: bool) -> bool:
     if previous is None or sample.moments:
         return True
-    # A new sample always has the default `after_step=True`. Equalize the fields that are not the machine's state.
+    # To compare only the state, give `previous` the new sample's other fields (whose `after_step` is always True).
     has_state_changed = sample != replace(previous, at=sample.at, moments=(), after_step=True)
     # Repeat an unchanged sample once, to show that the state still held when the step ended.
     return has_state_changed or (after_step and not previous.after_step)
@@ -192,5 +192,5 @@ def parse_engine_events(lines: Iterable[str]) -> Iterator[EngineMoment]:
 
 def _summarize_log(log: RaftLog, objects: Mapping[str, str] | None) -> SeenLog:
     """Reduce a Raft log to its last index, its commit index, and the first index of each term."""
-    terms = tuple((next(entries).index, term) for term, entries in groupby(log.entries, lambda each: each.term))
-    return SeenLog(log.last_index, log.state.commit, terms or ((_UNKNOWN_INDEX, log.last_term),), objects)
+    term_starts = tuple((next(entries).index, term) for term, entries in groupby(log.entries, lambda each: each.term))
+    return SeenLog(log.last_index, log.state.commit, term_starts or ((_UNKNOWN_INDEX, log.last_term),), objects)

@@ -181,7 +181,7 @@ def document_digests(directory: Path) -> dict[str, str]:
 def worst_exit_status(statuses: Iterable[ExitStatus]) -> ExitStatus:
     """Combine exit statuses. A failure outranks a missing verdict, which outranks a refused request."""
     problems = set(statuses) - {ExitStatus.GOOD}
-    # A lower status is worse, except that BAD_REQUEST comes last.
+    # Of the exit codes, the lowest is the worst (1 failed, 3 no verdict), except that BAD_REQUEST (2) comes last.
     return min(problems, key=lambda status: (status is ExitStatus.BAD_REQUEST, status), default=ExitStatus.GOOD)
 
 

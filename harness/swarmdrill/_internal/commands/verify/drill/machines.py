@@ -73,11 +73,11 @@ def identity_script(name: str, identities: Mapping[str, Identity], lab_addresses
         lines.append(f'ip address replace {own.address}/32 dev "$device"')
     for other, identity in identities.items():
         address = identity.address or lab_addresses[other]
-        if other != name and identity.address:
+        if other != name and identity.address:  # route its production address through its lab address
             # Swarm records the source address of a node's connections as that node's address.
             source = own.address or lab_addresses[name]
             lines.append(f"ip route replace {address}/32 via {lab_addresses[other]} src {source}")
-        if identity.hostname != other:
+        if identity.hostname != other:  # its production name differs from its lab name
             entry = shlex.quote(f"{address} {identity.hostname}")
             lines.append(f"grep -qxF {entry} /etc/hosts || echo {entry} >> /etc/hosts")
     return "\n".join(lines) + "\n"
@@ -86,12 +86,12 @@ def identity_script(name: str, identities: Mapping[str, Identity], lab_addresses
 def _choose_leader_and_follower(request: RealBackupRequest, managers: list[str]) -> tuple[str, str]:
     """Return the managers that run the steps with `on: leader` and `on: any-follower`."""
     machines_with_backup = {each.machine for each in request.parts}
-    # The role that takes the backup goes to the `preferred` manager: one that holds the backup's files, if any does.
-    preferred, *others = sorted(managers, key=lambda name: name not in machines_with_backup)
+    # The role that takes the backup goes to a manager that holds the backup's files, if any does. Those sort first.
+    backup_holder, *others = sorted(managers, key=lambda name: name not in machines_with_backup)
     follower_takes_backup = any(step.on == On.ANY_FOLLOWER for step in request.drill.drill.backup)
     if not others:
-        return preferred, ""
-    return (others[0], preferred) if follower_takes_backup else (preferred, others[0])
+        return backup_holder, ""
+    return (others[0], backup_holder) if follower_takes_backup else (backup_holder, others[0])
 
 
 def provision_machines(request: RealBackupRequest, roles: MachineRoles, listed_paths: list[str]) -> None:
