@@ -13,10 +13,7 @@ from swarmdrill._internal.observe.health import read_health
 
 
 def killed(cluster: Cluster) -> Sequence[str]:
-    """Return the names of the machines whose engines have exited without logging why.
-
-    An engine writes a line to its log when it is stopped, and when it fails. Unreachable machines are left out.
-    """
+    """Name the reachable machines whose engines exited without logging why. An engine logs a stop or a failure."""
     machines = read_health(cluster).machines
     fatal = (ExitKind.KILLED, ExitKind.EXHAUSTED)
     return [each.name for each in machines if any(end.kind in fatal and not end.restarted for end in each.exits)]

@@ -29,7 +29,7 @@ services:
     deploy: {restart_policy: {delay: 60s}}
 volumes: {rows: {}, queue: {}, shard: {name: "shard-{{.Task.Slot}}"}}
 """
-# Only the time of day differs from the installed timer.
+# Makes the installed timer fire in 10 s, waits for the backup that it starts, and fails unless that succeeded.
 WAIT_FOR_THE_TIMER = r"""
 mkdir -p /etc/systemd/system/swarm-backup.timer.d
 printf '[Timer]\nOnCalendar=%s\nAccuracySec=1s\n' "$(date -d '10 seconds' '+%F %T')" \
@@ -50,16 +50,18 @@ refuses() {
     tail -n 3 /tmp/said; grep -q "$1" /tmp/said; [ "$(started)" = "$before" ]
 }
 """
-# These run once, before the first backup.
+# Shell scripts by step name. Each must exit with 0. They run once, before the first backup.
 BACKUP_CHECKS = {
     "refuse to lose an anonymous volume": """
         trap 'ssh worker1 docker rm -fv scratch' EXIT
         ssh worker1 'docker run -d --name scratch -v /cache nginx && docker exec scratch touch /cache/file'
         refuses scratch:/cache ./backup.sh
     """,
-    # `hasty` is a copy of the scripts with a 40 s downtime limit. Kills its backup while Docker is stopped, and waits
-    # for Docker to come back and 20 s more for the tasks. Then swaps the two shards' nodes in the saved plan:
-    # `--resume` must move the replicas accordingly. A plan line is: task, node, restart condition, restart delay.
+    # 1. Start a backup from `hasty`, a copy of the scripts with a 40 s downtime limit, and kill it once Docker has
+    #    stopped. When the limit expires, Docker must be started and unlocked without the backup's help.
+    # 2. Give the tasks 20 s to start. The killed backup has left a plan of where they belong, with one line per task:
+    #    task, node, restart condition, restart delay.
+    # 3. Swap the nodes of the two shards in that plan. `--resume` must then move the replicas accordingly.
     "start and unlock Docker after the deadline, and move swapped replicas": """
         cp -r . /opt/swarm/hasty; sed -i s/=15min/=40s/ ../hasty/backup.conf
         setsid ../hasty/backup.sh & backup=$!
@@ -77,7 +79,7 @@ BACKUP_CHECKS = {
         [ "$(shards)" = "$swapped" ]
     """,
 }
-# These run once, before the restore.
+# The same, before the restore. The second one makes the newest snapshot look foreign by changing its tags.
 RESTORE_CHECKS = {
     "refuse without a confirmation": "refuses 'Nothing was changed' ./restore.sh <<< no",
     "refuse a backup of another swarm": """
@@ -96,7 +98,10 @@ def client_step(name, script, **step_keys):
 
 
 def run_once_steps(scripts):
-    """Return steps that run only once, and whose failure does not hide the drill's verdict."""
+    """Return steps that run only in the first of the drill's two backups, or in its restore.
+
+    A failure does not stop the drill, so that it still reaches a verdict. The test checks each step's status instead.
+    """
     skip_if_run_before = '[ ! -e "/run/{name}" ] || exit 0; touch "/run/{name}"'
     return [
         client_step(name, skip_if_run_before.format(name=name) + _PRELUDE + script, allow_failure=True)

@@ -46,7 +46,7 @@ def test_certify_request_keeps_its_order_of_arguments():
 
 
 def test_course_exposes_the_drill_file_and_the_fields_ignored_in_comparisons(course):
-    assert course.same_ids is True
+    assert course.same_ids is True  # restored objects must keep their ids
     assert course.drill.backup[0].run == "a"  # the backup command in the fixture's drill file
     assert course.way_back is None
     # The fixture's drill file accepts a change of `service/web replicas`.
@@ -73,7 +73,7 @@ def test_deployment_is_stored_in_the_course(course, monkeypatch):
 def test_recover_records_a_checkpoint_with_an_observer_that_follows_the_course(course):
     """The observer sees later changes of the course. A checkpoint is the last observation of a wait for recovery."""
     observer = observer_of(course, since=0)
-    course.expected = {"page": 2}
+    course.expected = {"page": 2}  # changed after the observer was created
     assert observer.probes()["page"].wanted == 2
     checkpoint = recover(course, said("restore"), observer, Baseline(course.baseline), [check_leader])
     assert course.checkpoints == [checkpoint]
@@ -82,12 +82,14 @@ def test_recover_records_a_checkpoint_with_an_observer_that_follows_the_course(c
 
 @pytest.mark.usefixtures("leaderless")
 def test_backup_stores_its_results_in_the_course(course):
-    assert taking.back_up(course, 1, restored=True) is False
+    has_leader = taking.back_up(course, 1, restored=True)
+    assert has_leader is False
     assert len(course.backups) == 1
     assert len(course.checkpoints) == 1
     assert Cause.ENGINE_LEFT_STOPPED in {each.cause for each in course.found}
     taking.look_at_backups(course)  # reads the engines' starts and stops into `watched`
     assert course.watched == {"manager1": [(0.0, "up")]}
+    # The evidence for a stale backup cites the stored time of the backup.
     evidence_lines = Evidence(course, logs={}).of(Reason(Cause.STALE_BACKUP, said("restore")))
     assert "the last backup began" in evidence_lines[0]
 
@@ -96,7 +98,7 @@ def test_backup_stores_its_results_in_the_course(course):
 def test_restore_stores_its_results_and_legacy_restore_returns_a_judge_that_can_recheck(course):
     taking.back_up(course, 1, restored=True)
     before = restoring.known(course)  # reads the swarm state that the restore is compared with
-    course.found = []
+    course.found = []  # discards the backup's findings, so that only the restore's remain
     course.struck = True
     result = restore.restore(course, before, state_goes_on=False)
     assert result.reasons

@@ -58,6 +58,7 @@ def test_replay_gives_the_expected_reasons(case):
         if checkpoint.stage == "restore":
             reasons += checkpoint.assess().failures
             continue
+        # Any other checkpoint follows a backup, which must also have left the swarm's objects unchanged.
         reasons += findings_after_backup(checkpoint, number)
         if checkpoint.observation.state:
             reasons += find_backup_side_effects(checkpoint.baseline.seen.state, checkpoint.observation.state, number)
@@ -66,7 +67,7 @@ def test_replay_gives_the_expected_reasons(case):
     assert causes <= {*case.expect, *case.also}, "no other cause is reported"
     for name in case.names:
         assert any(name in each.text for each in reasons), f"no finding mentions {name}"
-    if not causes:
+    if not causes:  # a healthy case must pass, and not merely go unchecked
         assert not recording.checkpoints[-1].assess().problems
 
 
@@ -153,7 +154,11 @@ def with_web_service(observation, **changes):
     ],
 )
 def test_a_periodic_service_must_run_again_in_every_slot(healthy, slots_rerun, restart_delay, causes):
-    """The service has two slots (replicas). A restart delay of an hour is too long to wait for, so nothing fails."""
+    """A periodic service's tasks exit, and Swarm starts them again after `restart_delay` seconds.
+
+    At the baseline, both slots (replicas) have completed a run. Since then, `slots_rerun` of them have run again.
+    A delay of an hour is too long to wait for, so the service is then not checked instead of failing.
+    """
     runs = healthy.observation.services["app_web"].running
     before = with_web_service(healthy.observation, running=(), completed=runs, restart_delay=restart_delay)
     assessment = assess(Baseline(before), with_web_service(before, rerun=runs[:slots_rerun]))
@@ -170,6 +175,7 @@ def test_a_periodic_service_must_run_again_in_every_slot(healthy, slots_rerun, r
     ],
 )
 def test_traffic_that_worked_only_within_a_node_is_not_required_between_nodes(healthy, target, causes):
+    """The baseline has only a ping from manager1 to itself. Later, a ping from manager1 to `target` fails."""
     path = NetworkPath(network="back", kind="ping", source="manager1", target="manager1", service="app_web", works=True)
     before = replace(healthy.observation, paths=(path,))
     assessment = assess(Baseline(before), replace(before, paths=(replace(path, target=target, works=False),)))
@@ -275,7 +281,7 @@ def test_lasting_network_failure_is_reported_in_every_upgrade_step_but_waited_fo
     context = Mock(journal=Journal(), data_tracker=Mock(baseline=healthy.baseline.data))
     deployment = Deployment(context, healthy.baseline.seen)
     began = clock.now
-    for step in range(3):
+    for step in range(3):  # after the first step, the upgrade knows that a check has failed
         failures = comparison.check_workload(deployment, NO_MESSAGE, since=0, after_failure=step > 0)
         assert list(failures) == ["network-broken"]
     # Only the first of the three steps waits until the deadline.

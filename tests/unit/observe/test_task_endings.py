@@ -32,6 +32,7 @@ BEFORE_START, AFTER_EXIT = 1, 4_000_000_000
 def test_exited_container_is_classified(
     exit_code: int, was_stopped: bool, failed_checks: int, engine_started: int, exit_reason: str
 ) -> None:
+    """`was_stopped` means that the container did not exit by itself. `failed_checks` counts failed health checks."""
     labels = {"task.name": "api.1.t", "service.name": "api", "task.id": "t"}
     inspected = {
         "Config": {"Labels": {f"com.docker.swarm.{key}": value for key, value in labels.items()}},

@@ -1,4 +1,4 @@
-"""Each known Docker bug explains only the failures that it can cause.
+"""Each known Docker bug explains only the failures that it can cause. The last test covers outage targets instead.
 
 The bugs are recognized by errors in the engine logs or in a step's output. If they explain all of a drill's failures
 (`Cause`), Docker is blamed instead of the user's procedure. The bugs are:
@@ -30,9 +30,14 @@ from swarmdrill._internal.pipeline.execution.steps import CommandExit, StepRun
 from swarmdrill._internal.pipeline.outcome import Costs, Outage
 from swarmdrill._internal.pipeline.request.drill_file import Step, Targets
 
-# The Unix time at which the log is read. An error is recent if it was logged between time 1000 and READ_AT. A later
-# time means that the machine's clock has since gone back.
-READ_AT = 1000 + NETWORK_RECOVERY_SECONDS
+# Unix times. NETWORK_RECOVERY_SECONDS (30 s) is both the age up to which an error is recent, and the time for which
+# "swarm is not active" must be logged before it counts as a bug.
+READ_AT = 1000 + NETWORK_RECOVERY_SECONDS  # the log is read
+RECENT, OLD = 1001, 900
+# Times after READ_AT, which a log has if the machine's clock was set back after the error.
+FUTURE, FAR_FUTURE = 2800, 4500
+# The times of the first and the last error. Both periods are old.
+LONG_PERIOD, BRIEF_PERIOD = (700, 825), (900, 902)
 
 
 def engine_log(error: str, at: Sequence[int]) -> str:
@@ -49,27 +54,32 @@ def logs_of_manager2(text: str) -> dict[str, EngineLog]:
     # The log, whether a bug is found in it, and whether that bug explains a service that is not serving.
     ("log_text", "is_reported", "explains"),
     [
-        pytest.param(engine_log(STALE_INTERFACE_ERROR, at=[900, 1001]), True, True, id="stale interface, recent"),
-        pytest.param(engine_log(STALE_INTERFACE_ERROR, at=[900]), True, False, id="stale interface, old"),
-        pytest.param(engine_log(STALE_INTERFACE_ERROR, at=[2800]), True, False, id="stale interface, clock went back"),
-        pytest.param(engine_log(SWARM_INACTIVE_ERROR, at=[4500, 1001]), True, True, id="inactive, clock went back"),
-        pytest.param(engine_log(SWARM_INACTIVE_ERROR, at=[900, 1001]), True, True, id="inactive for long, recent"),
-        pytest.param(engine_log(SWARM_INACTIVE_ERROR, at=[700, 825]), True, True, id="inactive for long, old"),
-        pytest.param(engine_log(SWARM_INACTIVE_ERROR, at=[900, 902]), False, False, id="inactive briefly"),
+        pytest.param(engine_log(STALE_INTERFACE_ERROR, at=[OLD, RECENT]), True, True, id="stale interface, recent"),
+        pytest.param(engine_log(STALE_INTERFACE_ERROR, at=[OLD]), True, False, id="stale interface, old"),
         pytest.param(
-            f"{engine_log(SWARM_INACTIVE_ERROR, at=[700, 825])}\n{STARTUP_LINE}", False, False, id="restarted since"
+            engine_log(STALE_INTERFACE_ERROR, at=[FUTURE]), True, False, id="stale interface, clock went back"
         ),
-        pytest.param(engine_log(SWARM_INACTIVE_ERROR, at=[1001]), False, False, id="inactive once"),
-        pytest.param(engine_log("something else", at=[900, 1001]), False, False, id="unrelated error"),
+        pytest.param(
+            engine_log(SWARM_INACTIVE_ERROR, at=[FAR_FUTURE, RECENT]), True, True, id="inactive, clock went back"
+        ),
+        pytest.param(engine_log(SWARM_INACTIVE_ERROR, at=[OLD, RECENT]), True, True, id="inactive for long, recent"),
+        pytest.param(engine_log(SWARM_INACTIVE_ERROR, at=LONG_PERIOD), True, True, id="inactive for long, old"),
+        pytest.param(engine_log(SWARM_INACTIVE_ERROR, at=BRIEF_PERIOD), False, False, id="inactive briefly"),
+        pytest.param(
+            f"{engine_log(SWARM_INACTIVE_ERROR, at=LONG_PERIOD)}\n{STARTUP_LINE}", False, False, id="restarted since"
+        ),
+        pytest.param(engine_log(SWARM_INACTIVE_ERROR, at=[RECENT]), False, False, id="inactive once"),
+        pytest.param(engine_log("something else", at=[OLD, RECENT]), False, False, id="unrelated error"),
     ],
 )
 def test_network_failure_explains_findings_only_while_it_lasts(
     log_text: str, is_reported: bool, explains: bool
 ) -> None:
-    """A stale interface explains failures only if its last error is recent.
+    """A stale interface explains failures only if its last error is recent. An error from the future is not recent.
 
     "Swarm is not active" counts only if it was logged for longer than NETWORK_RECOVERY_SECONDS since the engine last
-    started. Its age then does not matter, because the engine stays broken.
+    started. Its age then does not matter, because the engine stays broken. If the clock went back between the
+    first error and the last, the distance between their times still counts as the duration.
     """
     bugs = [*find_bugs_in_logs(logs_of_manager2(log_text))]
     reported_machines = [str(bug.line).partition(":")[0] for bug in bugs]
@@ -109,29 +119,11 @@ def test_lost_leadership_explains_a_restore_that_failed_on_it(runs: list[StepRun
 
 
 @pytest.mark.parametrize(
-    ("ended", "target", "undecided_count"),
-    [
-        pytest.param(False, 300, 1, id="unfinished"),
-        pytest.param(True, 300, 0, id="finished"),
-        pytest.param(False, None, 0, id="no target"),
-    ],
-)
-def test_unfinished_outage_below_its_target_leaves_the_target_undecided(
-    ended: bool, target: int | None, undecided_count: int
-) -> None:
-    """An outage of 130 s has not missed a target of 300 s. If it has not ended, it still might."""
-    costs = Costs(services=Outage(total=130, longest=130, ended=ended))
-    targets = Targets(service_outage=target) if target else Targets()
-    assert [*measure.find_missed_targets(costs, targets)] == []
-    assert len([*measure.find_undecided_targets(costs, targets)]) == undecided_count
-
-
-@pytest.mark.parametrize(
     ("times", "failed_phases", "explains"),
     [
-        pytest.param((700, 825), ["restore"], True, id="inactive for long"),
-        pytest.param((900, 902), ["restore"], False, id="inactive briefly"),
-        pytest.param((700, 825), ["backup", "restore"], False, id="a backup step failed too"),
+        pytest.param(LONG_PERIOD, ["restore"], True, id="inactive for long"),
+        pytest.param(BRIEF_PERIOD, ["restore"], False, id="inactive briefly"),
+        pytest.param(LONG_PERIOD, ["backup", "restore"], False, id="a backup step failed too"),
     ],
 )
 def test_lasting_inactive_swarm_explains_only_restore_steps(
@@ -155,6 +147,24 @@ def test_lasting_inactive_swarm_explains_only_restore_steps(
 )
 def test_inactive_swarm_explains_what_an_aborted_restore_left_undone(failed_phases, cause, explains) -> None:
     """A restore that stops at a failed step skips the later ones, so nodes and data may be missing, but not damaged."""
-    logs = logs_of_manager2(engine_log(SWARM_INACTIVE_ERROR, at=[700, 825]))
+    logs = logs_of_manager2(engine_log(SWARM_INACTIVE_ERROR, at=LONG_PERIOD))
     bugs = [*find_bugs_in_logs(logs, [failed_step_run(each, "no running task") for each in failed_phases])]
     assert is_explained_by_docker({Cause.NOT_SERVING, cause}, bugs) is explains
+
+
+@pytest.mark.parametrize(
+    ("ended", "target", "undecided_count"),
+    [
+        pytest.param(False, 300, 1, id="unfinished"),
+        pytest.param(True, 300, 0, id="finished"),
+        pytest.param(False, None, 0, id="no target"),
+    ],
+)
+def test_unfinished_outage_below_its_target_leaves_the_target_undecided(
+    ended: bool, target: int | None, undecided_count: int
+) -> None:
+    """An outage of 130 s has not missed a target of 300 s. If it has not ended, it still might."""
+    costs = Costs(services=Outage(total=130, longest=130, ended=ended))
+    targets = Targets(service_outage=target) if target else Targets()
+    assert [*measure.find_missed_targets(costs, targets)] == []
+    assert len([*measure.find_undecided_targets(costs, targets)]) == undecided_count

@@ -154,7 +154,6 @@ def take_ticket(directory: Path, wait_until_ready: Callable[[], None] = lambda: 
 
 
 def held_tickets(directory: Path) -> list[int]:
-    """Return the ticket numbers that live processes hold in the queue in `directory`."""
     return [int(path.stem) for path in directory.glob("*.lock") if is_lock_held(path)]
 
 

@@ -87,12 +87,12 @@ def _read_until(
 
 
 def _try_read(engine: Engine, condition: Callable[[ClusterState], bool]) -> Answer[ClusterState]:
-    """Return `Done` with the state if it meets `condition`. A vanished object or a missing leader gives `NotYet`."""
     try:
         state = _read_state(engine)
     except EngineRefused as problem:
         stderr = problem.stderr.lower()
-        if "not found" in stderr or "no such" in stderr or is_leaderless_error(problem.stderr):
+        has_object_vanished = "not found" in stderr or "no such" in stderr
+        if has_object_vanished or is_leaderless_error(problem.stderr):
             return NotYet(message("the state cannot be read in full: {short}", short=short_error(problem.stderr)))
         raise
     return Done(state) if condition(state) else NotYet(message("the state differs"))

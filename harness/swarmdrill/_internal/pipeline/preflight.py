@@ -3,7 +3,7 @@
 import codecs
 import os
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from itertools import chain
@@ -80,19 +80,22 @@ def check_drill(
         if all(drill.resolve_path(each).exists() for each in (entry.file, *entry.overrides)):
             with result.collect_problems():
                 result.stacks[entry.name] = load_stack(drill, entry, environment)
-    archive_listings = []  # for each image archive, its images' VOLUME paths by image name; None if it cannot be listed
+    archived: dict[str, Sequence[str]] = {}  # the VOLUME paths of each image in the drill's archives
+    are_archives_listed = True
     for archive in filter(Path.exists, map(drill.resolve_path, spec.images)):
         with result.collect_problems():
             require_loadable([archive])
-            archive_listings.append(read_archived_volume_paths(archive))
-    archived = {name: paths for each in archive_listings for name, paths in (each or {}).items()}
+            listing = read_archived_volume_paths(archive)  # None if the archive cannot be listed
+            archived.update(listing or {})
+            are_archives_listed = are_archives_listed and listing is not None
     has_vips, why_no_vips = provider.can(SERVICE_VIPS)  # without virtual IPs, the lab has no ingress mesh either
+    image_sources = ImageSources(archived, provider.host, settings.registry, use_stand_ins, archived_volumes=archived)
     lab = LabTraits(
-        placement.lab_nodes(settings.managers, settings.workers, interpolated_nodes(spec, result.stacks)),
-        ImageSources(archived, provider.host, settings.registry, use_stand_ins, archived_volumes=archived),
-        host_mode_ports,
-        has_vips,
-        spec.lab.is_isolated,
+        nodes=placement.lab_nodes(settings.managers, settings.workers, interpolated_nodes(spec, result.stacks)),
+        image_sources=image_sources,
+        host_mode_ports=host_mode_ports,
+        has_vips=has_vips,
+        is_isolated=spec.lab.is_isolated,
         is_sealed=spec.lab.is_isolated and not spec.lab.allow,
         labels_known=not spec.has_setup_steps,
     )
@@ -101,7 +104,7 @@ def check_drill(
         result.substitutions += stack.adaptation.substitutions
         result.problems += checks.find_deploy_errors(name, stack)
         if not spec.has_setup_steps:  # such steps may add the labels, plugins and images that the services need
-            _check_services_can_start(result, stack, lab, provider, are_archives_listed=None not in archive_listings)
+            _check_services_can_start(result, stack, lab, provider, are_archives_listed=are_archives_listed)
     result.problems += checks.find_port_conflicts(result.stacks)
     result.problems += checks.find_unmet_needs(drill, result.stacks, lab.nodes)
     result.warnings += checks.find_bind_warnings(drill, result.stacks, lab.nodes)

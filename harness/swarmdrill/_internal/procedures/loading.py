@@ -15,13 +15,10 @@ def list_procedures() -> list[str]:
 
 
 def load_procedure(name: str) -> Procedure:
-    """Instantiate the named procedure. The default one also works in a checkout that is not installed.
-
-    Raises UsageProblem if it is unknown, cannot be imported, or lacks `backup` or `restore`.
-    """
+    """Instantiate the named procedure. Raises UsageProblem if it is unknown, cannot be imported or lacks a method."""
     is_default = name == PROCEDURES[0]
     if is_default and name not in plugins.find_entry_points(plugins.PROCEDURES):
-        return DocumentProcedure()
+        return DocumentProcedure()  # a checkout that is not installed has no entry points
     procedure = cast(type[Procedure], plugins.load_entry_point(plugins.PROCEDURES, name))()
     if not all(callable(getattr(procedure, method, None)) for method in ("backup", "restore")):
         problem = message(

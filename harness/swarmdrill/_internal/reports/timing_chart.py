@@ -24,10 +24,8 @@ COLOURS = ("#e69f00", "#56b4e9", "#f0e442", "#cc79a7", "#9ad0b9", "#d9a384", "#8
 
 @dataclass(frozen=True)
 class TimelineBar:
-    """One timed part in a lane, positioned in pixels."""
-
-    left: float
-    width: float
+    left: float  # in pixels
+    width: float  # in pixels
     colour: str
     label: str
     tooltip: Message
@@ -35,10 +33,8 @@ class TimelineBar:
 
 @dataclass(frozen=True)
 class Lane:
-    """The bars of one machine or of the whole swarm. `top` is in pixels."""
-
-    name: str
-    top: int
+    name: str  # a machine, or the whole swarm
+    top: int  # in pixels
     bars: tuple[TimelineBar, ...]
 
 

@@ -43,7 +43,8 @@ def volume(tmp_path, monkeypatch):
     path = str(tmp_path / "volume")
     monkeypatch.setattr(nodes, "CHECKSUM_CACHE", str(tmp_path / "cache"))
     run("mkdir dir ../outside; ln -s ../outside link")  # an empty directory, and a link that leads out of the volume
-    # Every file has the text "planted". The fourth has a name that is not UTF-8 and contains a line break.
+    # The word "planted" is the text of every file and the name of the first, so that a leak of either is easy to find.
+    # The fourth file has a name that is not UTF-8 and contains a line break.
     run(r"echo planted | tee planted log a.tmp $'\xff\n#' ../outside/file")
     return SimpleNamespace(scan=scan, run=run)
 
@@ -111,7 +112,7 @@ def test_damage_is_told_apart_from_the_applications_own_writes(volume, restore, 
     copy = NodeCopy(store="v", machine="node", services=("db",), files={"node": file_groups})
     observation = Observation(hosts={}, data=DataState((copy,)))
     store = Store("volume", name="v", path="", policy="files")
-    baseline = Baseline(observation, data=DataBaseline((store,), (copy,), survived={}))
+    baseline = Baseline(observation, data=DataBaseline((store,), (copy,), survived={}))  # no copy survived
     causes = [each.cause for each in check_data(baseline, observation) if isinstance(each, Reason)]
     assert causes == ([cause] if cause else [])
     # The files' names and contents must not appear in the results.
@@ -145,7 +146,7 @@ def test_marking_and_wiping_follow_no_link(volume, tmp_path):
     [
         pytest.param(
             "rm aof.1.base aof.1.incr; touch aof.2.base aof.2.incr; echo 2 > manifest",
-            3,
+            3,  # two rotated files, and the rewritten `manifest`
             0,
             id="Redis rotates its files",
         ),

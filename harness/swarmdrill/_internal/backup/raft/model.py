@@ -159,11 +159,7 @@ def predict(logs: Mapping[str, LogPosition]) -> Prediction:
         usual_fate, reason = _outcome_if_first_candidate(name, logs)
         same_log = [other for other in candidates if logs[other] == logs[name]]
         reasons[message("{managers} can be elected. {reason}", managers=same_log, reason=reason)] = None
-        # If an old log can be elected, unusual timing can lead to any of these fates (rules 2 to 6).
-        possible_fates = {ReplicaFate.FROZEN, ReplicaFate.DIVERGED, ReplicaFate.STUCK} if can_old_log_win else set()
-        committed_more = _managers_committed_beyond(name, logs)
-        if can_old_log_win and all(_could_be_only_empty_entries(logs[name], logs[other]) for other in committed_more):
-            possible_fates.add(ReplicaFate.ALIKE)  # rule 5: no real change that is committed would have to be undone
+        possible_fates = _fates_with_unusual_timing(name, logs) if can_old_log_win else set()
         if usual_fate:
             usual.add(StartOutcome(state_name, usual_fate))
             possible_fates.add(usual_fate)
@@ -173,6 +169,14 @@ def predict(logs: Mapping[str, LogPosition]) -> Prediction:
         text = message("{managers} cannot be elected: too many other managers have newer logs.", managers=unelectable)
         reasons[text] = None
     return Prediction(frozenset(usual), frozenset(possible), _join_lines([*_describe_logs(logs), *reasons]))
+
+
+def _fates_with_unusual_timing(leader: str, logs: Mapping[str, LogPosition]) -> set[ReplicaFate]:
+    """Return the fates that are possible under `leader` if some old log can be elected (rules 2 to 6 of `predict`)."""
+    fates = {ReplicaFate.FROZEN, ReplicaFate.DIVERGED, ReplicaFate.STUCK}
+    if all(_could_be_only_empty_entries(logs[leader], logs[each]) for each in _managers_committed_beyond(leader, logs)):
+        fates.add(ReplicaFate.ALIKE)  # rule 5: no real change that is committed would have to be undone
+    return fates
 
 
 def _outcome_if_first_candidate(name: str, logs: Mapping[str, LogPosition]) -> tuple[ReplicaFate | None, Message]:

@@ -206,10 +206,7 @@ class Cluster:
         return self.managers_leader_first()[1:]  # the first one is the leader
 
     def change_leader(self) -> None:
-        """Stop the leader's engine until another is elected, then start it and wait until all nodes are ready.
-
-        Raises ConditionNotMet if no leader is elected within 120 s (scaled).
-        """
+        """Stop the leader's engine until another is elected, then restart it. Raises ConditionNotMet on a timeout."""
         former_leader = self.leader()
         others = [machine for machine in self.managers if machine != former_leader]
         former_leader.stop_docker()

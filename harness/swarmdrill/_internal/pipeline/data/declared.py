@@ -26,7 +26,7 @@ _SYSTEM_PATH = re.compile(
     r"usr(/local|/share)?|(boot|dev|proc|sys|(usr/)?(s?bin|lib)|(var/)?run|etc/(docker|ssh|systemd)|"
     r"var/lib/(docker|containerd|swarmdrill))(/.*)?)"
 )
-# The disasters that lose a node's disk, and with it any backup that is stored there.
+# The disasters that lose a node's disk, and with it any backup that is stored there (the drill's `keep` paths).
 _DISK_DISASTERS = {Disaster.ALL_MANAGERS_LOST, Disaster.NEW_MACHINES, Disaster.EVERYTHING_LOST, Disaster.WORKER_LOST}
 _DISASTERS_THAT_SPARE_VOLUMES = {
     Disaster.STACK_REMOVED,

@@ -27,6 +27,7 @@ from swarmdrill._internal.judge.data_model import MARKER_FILE, NodeCopy, Store
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.pipeline.data import containers
+from swarmdrill._internal.pipeline.data.containers import RunningContainer
 from swarmdrill._internal.pipeline.data.manifests import summarize_manifest
 
 READ_SECONDS = 1800
@@ -80,32 +81,28 @@ class Scanner:
 
     def _scan(self, machine: Machine, stores_to_mark: Collection[str] | None) -> Iterator[Scan]:
         tasks = [each for each in _list_task_containers(machine) if each.service in self.services]
-        new_ids = [each.id for each in tasks if each.id not in self._details_by_container]
-        self._details_by_container.update(_inspect_containers(machine, new_ids))
+        uninspected_ids = [each.id for each in tasks if each.id not in self._details_by_container]
+        self._details_by_container.update(_inspect_containers(machine, uninspected_ids))
         paths = _store_paths(machine, self.stores, tasks)
         users = {store: [each for each in tasks if each.mount_of(store)] for store in paths}
-        owners = {store: _find_owner_ids(store, store_users) for store, store_users in users.items()}
+        owner_ids = {store: _find_owner_ids(store, store_users) for store, store_users in users.items()}
         markers: dict[str, str] = {}  # the content of each new marker, by the store's path
         if stores_to_mark is not None:
             markable = (each for each in paths if each.policy == "files" and not each.inside)
             markers = {paths[each]: f"{uuid4()}\n" for each in markable if each.name in stores_to_mark or users[each]}
-        pids = {paths[store]: [self._details_of(each).pid for each in ids] for store, ids in owners.items()}
+        pids = {paths[store]: [self._details_of(id_).pid for id_ in owner_ids[store]] for store in paths}
         compared_paths = sorted({path for store, path in paths.items() if store.compares_files})
-        read = partial(run_volume_files_script, ignore_patterns=self.ignore_patterns, markers=markers, pids=pids)
-        results = read(machine, compared_paths, self.manifest_directory) if compared_paths else {}
+        run_script = partial(run_volume_files_script, ignore_patterns=self.ignore_patterns, markers=markers, pids=pids)
+        results = run_script(machine, compared_paths, self.manifest_directory) if compared_paths else {}
         for store, path in paths.items():
             status, manifest = results[path] if store.compares_files else ("ok", None)
-            error = "" if status in _OK_STATUSES else message("{machine}: {line}", machine=machine.name, line=status)
-            services = tuple(sorted({each.service for each in users[store]}))
-            anonymous_mount = users[store][0].mount_of(store) if store.is_anonymous else None
-            volume_name = anonymous_mount.source if anonymous_mount else ""
-            copy = NodeCopy(store.name, machine.name, services, exists=status != "absent", error=error)
+            copy = _describe_copy(machine, store, users[store], status)
             yield Scan(
-                copy=replace(copy, volume=volume_name, late=status == "unmounted"),  # late: files came after the task
-                manifest=None if error else manifest,
+                copy=copy,
+                manifest=None if copy.error else manifest,
                 tasks_created_at=min((self._details_of(each.id).created_at for each in users[store]), default=math.inf),
-                owner_ids=frozenset(owners[store]),
-                started_at=min((self._details_of(each).started_at for each in owners[store]), default=math.inf),
+                owner_ids=frozenset(owner_ids[store]),
+                started_at=min((self._details_of(each).started_at for each in owner_ids[store]), default=math.inf),
             )
 
     def _details_of(self, container: str) -> _ContainerDetails:
@@ -188,18 +185,29 @@ def _wait_for_killed_containers(machine: Machine, container_ids: Collection[str]
         raise LabBroken(problem) from None
 
 
-def _find_owner_ids(store: Store, users: Sequence[containers.RunningContainer]) -> list[str]:
+def _describe_copy(machine: Machine, store: Store, users: Sequence[RunningContainer], status: str) -> NodeCopy:
+    anonymous_mount = users[0].mount_of(store) if store.is_anonymous else None
+    return NodeCopy(
+        store=store.name,
+        machine=machine.name,
+        services=tuple(sorted({each.service for each in users})),
+        exists=status != "absent",
+        error="" if status in _OK_STATUSES else message("{machine}: {line}", machine=machine.name, line=status),
+        volume=anonymous_mount.source if anonymous_mount else "",
+        late=status == "unmounted",  # a task started before the files were in place
+    )
+
+
+def _find_owner_ids(store: Store, users: Sequence[RunningContainer]) -> list[str]:
     writer_ids = [each.id for each in users if (mount := each.mount_of(store)) and mount.writable]
     return writer_ids or [each.id for each in users]
 
 
-def _list_task_containers(machine: Machine) -> list[containers.RunningContainer]:
+def _list_task_containers(machine: Machine) -> list[RunningContainer]:
     return [each for each in containers.running_containers(machine) if each.service and each.mounts]
 
 
-def _store_paths(
-    machine: Machine, stores: Sequence[Store], tasks: Sequence[containers.RunningContainer]
-) -> dict[Store, str]:
+def _store_paths(machine: Machine, stores: Sequence[Store], tasks: Sequence[RunningContainer]) -> dict[Store, str]:
     """Return each store's path on a machine. An anonymous volume has one only where a task mounts it."""
     paths = {store: store.path for store in stores if not store.is_anonymous}
     anonymous_volume_names: dict[Store, str] = {}
@@ -235,10 +243,10 @@ def describe_originals(scans: Sequence[tuple[Store, Scan]], scanner: Scanner, cl
     def find_other_data_locations(empty_scan: Scan) -> Iterator[str]:
         for store, scan in scans:
             # Skip the stores that drill.yaml lists itself: data is expected there, so it suggests no wrong mount.
-            is_candidate = store.kind == "volume" and (store.inside or not store.is_listed)
+            is_unexpected_place = store.kind == "volume" and (store.inside or not store.is_listed)
             # An anonymous volume starts with the image's files, so it counts only if a task wrote to it.
             has_data = summaries[scan.manifest].file_count and (is_written_since_start(scan) or not store.is_anonymous)
-            if is_candidate and scan.owner_ids & empty_scan.owner_ids and has_data:
+            if is_unexpected_place and has_data and not scan.owner_ids.isdisjoint(empty_scan.owner_ids):
                 yield str(store)
         for directory in scanner.find_layer_data_directories(cluster.machine(empty_scan.copy.machine), empty_scan):
             yield message("{path} in its container", path=directory)

@@ -80,7 +80,7 @@ def find_uncovered(declared: DeclaredData, images: ImageSources) -> UncoveredDat
     nested: dict[Mount, Mount] = {}
     for mount in mounts:
         if _is_anonymous(mount) and mount.name not in excluded:
-            outer = _enclosing_mount(mount, mounts_by_service[mount.service])
+            outer = _innermost_enclosing_mount(mount, mounts_by_service[mount.service])
             if outer and outer.name in covered and not _is_anonymous(outer):
                 nested[mount] = outer
     unmentioned = (each for each in mounts if each.name not in needs_no_warning and each not in nested)
@@ -126,8 +126,7 @@ def _normalize_path(path: str) -> str:
     return os.path.normpath("/" + path.lstrip("/"))
 
 
-def _enclosing_mount(mount: Mount, mounts: Collection[Mount]) -> Mount | None:
-    """Return the innermost of a service's `mounts` that contains this one."""
+def _innermost_enclosing_mount(mount: Mount, mounts: Collection[Mount]) -> Mount | None:
     parents = {str(each) for each in PurePosixPath(mount.target).parents}
     enclosing = (each for each in mounts if each.target in parents)
     return max(enclosing, key=lambda each: len(each.target), default=None)

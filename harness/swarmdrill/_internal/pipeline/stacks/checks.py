@@ -57,7 +57,7 @@ def find_deploy_errors(name: str, stack: ResolvedStack) -> Iterator[Message]:
     for kind in ("secrets", "configs"):
         for key, definition in defined[kind].items():
             file = Path(definition.get("file", ""))
-            if file.is_file() and not file.stat().st_size:
+            if file.is_file() and file.stat().st_size == 0:
                 text = message("{file} is empty, which Swarm rejects. Give it content.", file=file)
                 yield stack.with_location((kind, key), text)
             elif file.is_file() and file.stat().st_size >= _MAX_SIZE_KIB[kind] * 1024:
@@ -132,7 +132,7 @@ def find_scheduling_errors(stack: ResolvedStack, lab: LabTraits) -> Iterator[Mes
 
 def find_oversized_reservations(stack: ResolvedStack, idle_services: Collection[str] = ()) -> Iterator[Message]:
     """Yield an error for each resource reservation that exceeds this host. `idle_services` get no task, and pass."""
-    for name, service in section(stack.adaptation.model or {}, "services").items():
+    for name, service in section(stack.adaptation.model or {}, "services").items():  # as rewritten for the lab
         for key, value in section(service, "deploy", "resources", "reservations").items():
             if name not in idle_services and placement.required_node_count(service) and _exceeds_host(key, value):
                 text = message(
@@ -174,8 +174,8 @@ def find_unmet_needs(
 ) -> Iterator[Message]:
     """Yield an error for each external object or path that the drill lacks. `nodes` defaults to the largest lab."""
     mounted = _mounted_paths(stacks, nodes or placement.lab_nodes(placement.MAX_MANAGERS, placement.MAX_WORKERS, {}))
-    for need, entry in _missing_externals(drill, stacks):  # `find_bind_warnings` reports the binds that pass here
-        if need.kind != "binds" or (need.name in mounted and not binds.may_exist_on_some_nodes(entry)):
+    for need, entry in _missing_externals(drill, stacks):
+        if not _warning_if_tolerable(need, entry, mounted):
             text = message(
                 "{name} does not exist in the lab. Add it to external.{key} in the drill.", name=entry, key=need.kind
             )
@@ -185,20 +185,22 @@ def find_unmet_needs(
 def find_bind_warnings(
     drill: LoadedDrill, stacks: Mapping[str, ResolvedStack], nodes: placement.Nodes
 ) -> Iterator[Message]:
-    """Yield a warning for each missing bind path that may be harmless: a node may have it, or no task mounts it."""
     mounted = _mounted_paths(stacks, nodes)
-    missing_binds = ((need, entry) for need, entry in _missing_externals(drill, stacks) if need.kind == "binds")
-    for need, entry in missing_binds:
-        if binds.may_exist_on_some_nodes(entry):
-            text = message("{name} may not exist in the lab. To be sure, add it to external.binds.", name=entry)
-            yield need.stack.with_location(need.key_path, text)
-        elif need.name not in mounted:
-            text = message(
-                "{name} does not exist in the lab, but no task mounts it. If a step starts one, add it to "
-                "external.binds.",
-                name=entry,
-            )
-            yield need.stack.with_location(need.key_path, text)
+    for need, entry in _missing_externals(drill, stacks):
+        if warning := _warning_if_tolerable(need, entry, mounted):
+            yield need.stack.with_location(need.key_path, warning)
+
+
+def _warning_if_tolerable(need: Need, entry: str, mounted_paths: Collection[str]) -> Message | None:
+    """Return a warning for a missing bind path that may be harmless. Any other unmet need is an error: return None."""
+    if need.kind == "binds" and binds.may_exist_on_some_nodes(entry):  # depending on the provider and its packages
+        return message("{name} may not exist in the lab. To be sure, add it to external.binds.", name=entry)
+    if need.kind == "binds" and need.name not in mounted_paths:
+        return message(
+            "{name} does not exist in the lab, but no task mounts it. If a step starts one, add it to external.binds.",
+            name=entry,
+        )
+    return None
 
 
 def _mounted_paths(stacks: Mapping[str, ResolvedStack], nodes: placement.Nodes) -> set[str]:
@@ -223,7 +225,8 @@ def _missing_externals(drill: LoadedDrill, stacks: Mapping[str, ResolvedStack]) 
             continue
         elif need.kind == "binds":
             entry = binds.bind_entry(need.name, need.mount_target, project)
-            if not binds.may_exist_on_nodes(entry):  # a system path, such as one below /etc, needs no entry
+            is_system_path = binds.may_exist_on_nodes(entry)  # such as a path below /etc
+            if not is_system_path:
                 yield need, entry
         else:
             yield need, need.name

@@ -64,27 +64,32 @@ def never_runs(service: Model, nodes: Nodes) -> bool:
 def design_lab(services: Iterable[Model], managers: int, workers: int) -> Nodes:
     """Label the nodes, and add as few as it takes, to place each service. Services that can never fit are skipped."""
     nodes = lab_nodes(managers, workers, declared={})
-    placed_by_key: dict[str, list[tuple[Model, int]]] = {}  # by constraint key: (service, eligible nodes it must keep)
-    # The nodes that can be added, workers first.
-    addable = sorted(lab_nodes(MAX_MANAGERS, MAX_WORKERS, declared={}), key=lambda name: name.startswith("manager"))
+    # By constraint key: each placed service with such a constraint, and the number of eligible nodes that it must keep.
+    placed_by_key: dict[str, list[tuple[Model, int]]] = {}
     # Place the most constrained first: a service that names a host and its role decides which node that host is.
-    for service in sorted(services, key=lambda each: -len(constraints_of(each))):
-        # Try unlabelled nodes first, because differently labelled services usually run apart.
-        existing = sorted(nodes, key=lambda each: len(nodes[each]))
-        for name in existing + [each for each in addable if each not in existing]:
-            if len(eligible_nodes(service, nodes)) >= required_node_count(service):
+    for service in sorted(services, key=lambda each: len(constraints_of(each)), reverse=True):
+        for name in _names_by_preference(nodes):
+            eligible_count = len(eligible_nodes(service, nodes))
+            if eligible_count >= required_node_count(service):
                 break
             proposed = {**nodes, name: _with_required_attributes(name, nodes, service)}
-            gains_node = len(eligible_nodes(service, proposed)) > len(eligible_nodes(service, nodes))
+            gains_node = len(eligible_nodes(service, proposed)) > eligible_count
             # A new attribute can shut out a service that was placed earlier, through a `!=` constraint on that key.
             added_keys = proposed[name].keys() - nodes.get(name, {}).keys()
-            affected = [placed for key in added_keys for placed in placed_by_key.get(key, ())]
-            if gains_node and all(len(eligible_nodes(other, proposed)) >= needed for other, needed in affected):
+            at_risk = [placed for key in added_keys for placed in placed_by_key.get(key, ())]
+            if gains_node and all(len(eligible_nodes(other, proposed)) >= minimum for other, minimum in at_risk):
                 nodes = proposed
-        nodes_to_keep = min(len(eligible_nodes(service, nodes)), required_node_count(service))
+        count_to_keep = min(len(eligible_nodes(service, nodes)), required_node_count(service))
         for key in {each.key for each in constraints_of(service)}:
-            placed_by_key.setdefault(key, []).append((service, nodes_to_keep))
+            placed_by_key.setdefault(key, []).append((service, count_to_keep))
     return nodes
+
+
+def _names_by_preference(nodes: Nodes) -> list[str]:
+    # Existing nodes with few labels come first, because differently labelled services usually run apart.
+    existing = sorted(nodes, key=lambda name: len(nodes[name]))
+    addable = (name for name in lab_nodes(MAX_MANAGERS, MAX_WORKERS, declared={}) if name not in nodes)
+    return existing + sorted(addable, key=lambda name: name.startswith("manager"))  # new workers before new managers
 
 
 def _with_required_attributes(name: str, nodes: Nodes, service: Model) -> dict[str, str]:

@@ -38,8 +38,6 @@ _STEP_STATUS = {
 
 @dataclass
 class _OpenStep:
-    """A step that can still get children."""
-
     result: Any  # Allure's `TestStepResult`
     root_id: int  # the id of the outermost step that contains it
     pending: PendingStep  # its entry in the `PollingFilter`, which omits optional steps from a passing test
@@ -238,10 +236,9 @@ def _verdict_status(event: events.VerdictGiven) -> str:
 def _find_open_item(reporter: Any, kind: type) -> Any:
     """Return the innermost open item of `kind` in the thread that runs the tests, or None.
 
-    `kind` is ExecutableItem (a fixture, test or `allure.step`) or TestResult.
-    `AllureReporter.get_last_item` uses a per-thread copy made on first use, which goes stale in command threads that
-    outlive a test. So this reads the initial thread's items directly (allure-python-commons 2.16.2, reporter.py,
-    ThreadContextItems).
+    `kind` is ExecutableItem (a fixture, test or `allure.step`) or TestResult. `AllureReporter.get_last_item` uses a
+    per-thread copy made on first use, which goes stale in command threads that outlive a test. So this reads the
+    initial thread's items directly (allure-python-commons 2.16.2, reporter.py, ThreadContextItems).
     """
     items = reporter._items
     open_items = list(items._thread_context[items._init_thread].values())

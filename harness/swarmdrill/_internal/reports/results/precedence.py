@@ -53,14 +53,11 @@ def find_workarounds_used(claim: str, record: ScenarioRecord) -> frozenset[str]:
 
 
 def _decisive_outcomes(claim: str, engine: str) -> tuple[Outcome, ...]:
-    """Return the outcomes that decide a trial's verdict on their own, highest precedence first.
-
-    If the engine is unknown, this includes outcomes that contradict the registry on any version.
-    """
+    """Return the outcomes that decide a trial's verdict on their own, highest precedence first."""
     registered = all_claims().get(claim)
     if registered is None:
         return (Outcome.REFUTED,)
-    expected = registered.expected_outcomes(engine)
+    expected = registered.expected_outcomes(engine)  # those of all versions if the engine is unknown
     is_known_issue = registered.kind == "trouble"  # for a known issue, HELD means reproduced
     bad_outcome, good_outcome = (Outcome.HELD, Outcome.REFUTED) if is_known_issue else (Outcome.REFUTED, Outcome.HELD)
     # The bad outcome always decides. If it is expected, the good one contradicts the registry, and so outranks it.

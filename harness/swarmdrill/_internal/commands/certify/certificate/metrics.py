@@ -18,10 +18,7 @@ def write(
     *,
     problem_count: int,
 ) -> None:
-    """Write each drill's latest verdict and time, the time of its last pass, and its RTO and RPO.
-
-    `certificates` are oldest first. `problem_count` is the number of changed or missing certificates.
-    """
+    """Write each drill's latest verdict, time, RTO and RPO, and its last pass. `certificates` are oldest first."""
     registry = CollectorRegistry()
 
     def gauge(name: str, description: str, *labels: str) -> Gauge:

@@ -40,7 +40,7 @@ def read_backed_up_nodes(parts: Sequence[BackupPart], unlock_keys: Sequence[byte
     node_ids_by_machine: dict[str, set[str]] = {}
     for part in parts:
         for each in _inspect_states(part, unlock_keys):
-            if newest is None or each.written > newest.written:
+            if newest is None or each.written > newest.written:  # compares modification times
                 newest = each
             if each.identity and part.machine != CLIENT:
                 node_ids_by_machine.setdefault(part.machine, set()).add(each.identity.node_id)
@@ -91,15 +91,19 @@ def assign_identities(
     sections = {name: declared.get(name, NodeSection()) for name in lab_nodes}
     unassigned = sorted(backed_up, key=lambda each: each.identity.hostname)
     matched: dict[str, Identity] = {}
-    # Match in three passes: by whose state the machine's backup holds, then by host name, then by role alone.
-    for is_match in (
-        lambda name, node: node.holding_machine == name,
-        lambda name, node: node.identity.hostname == (sections[name].hostname or name),
-        lambda name, node: not sections[name].hostname and name.startswith(node.role),
-    ):
+
+    def holds_its_state(name: str, node: BackedUpNode) -> bool:
+        return node.holding_machine == name
+
+    def has_its_hostname(name: str, node: BackedUpNode) -> bool:
+        return node.identity.hostname == (sections[name].hostname or name)
+
+    def has_its_role(name: str, node: BackedUpNode) -> bool:
+        return not sections[name].hostname and name.startswith(node.role)
+
+    for is_match in (holds_its_state, has_its_hostname, has_its_role):  # the strongest evidence first
         for name in (each for each in lab_nodes if each not in matched):
-            node = next((each for each in unassigned if is_match(name, each)), None)  # type: ignore[no-untyped-call]
-            if node:
+            if node := next((each for each in unassigned if is_match(name, each)), None):
                 matched[name] = node.identity
                 unassigned.remove(node)
     identities = {}
