@@ -21,7 +21,8 @@ ENGINE = "26.1.5"
 DOCKER_DELAY_SECONDS = 8
 ODD_NAME = "a \"state\" of 'é', 100 %, " + 40 * "long "
 # $1 is the engine's directory, $2 a node image, $3 the unusual directory, and the rest the command to run. dockerd is
-# paused for some seconds to look like one that is still starting: its process exists, but nothing listens.
+# paused for some seconds to look like one that is still starting: its process exists, but nothing listens. Setup has to
+# wait for it. The test of if_inet6 then checks that no interface has an IPv6 address.
 HOST_SCRIPT = f"""
 set -eu
 engine=$1 image=$2 odd=$3; shift 3

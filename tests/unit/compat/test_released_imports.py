@@ -75,25 +75,30 @@ def test_renamed_parameters_accept_their_released_keywords():
 
 
 def test_renamed_methods_work_under_their_released_names():
-    """`Roster` is now `SwarmSize`, with `parse_moves` for `read` and `shrink_plan` for `shrunk`."""
+    """`Roster` is now `SwarmSize`, with `parse_moves` for `read` and `shrink_plan` for `shrunk`.
+
+    A plan lists the nodes to upgrade, and shrinking it finds the shortest one that still fails.
+    """
     plan = import_module("swarmdrill.certify.upgrades.moves")
     roster = plan.Roster(1, 1)
-    assert roster.parts == ("leader", "worker1")
+    assert roster.parts == ("leader", "worker1")  # the nodes of a swarm with one manager and one worker
     shortest = roster.shrunk(roster.read("leader,worker1"), fails=bool)  # every plan fails unless it is empty
     assert plan.written(shortest) == "leader"  # `written` formats a plan
 
 
 def test_every_renamed_member_is_an_alias_of_one_that_exists():
+    """`moves()["members"]` has, for each class, the current name of each renamed method or field by its old name."""
     import_module("swarmdrill.base")  # importing any old path installs the aliases
     for owner, members in moves()["members"].items():
-        current = resolve_name(f"swarmdrill.{owner}")
+        owner_class = resolve_name(f"swarmdrill.{owner}")
         source = "".join(
-            inspect.getsource(base) for base in current.__mro__ if base.__module__.startswith("swarmdrill")
+            inspect.getsource(base) for base in owner_class.__mro__ if base.__module__.startswith("swarmdrill")
         )
         for old, new in members.items():
-            assert old in vars(current)
+            assert old in vars(owner_class)
             # A field or instance attribute is not on the class, so look for it in the source.
-            assert hasattr(current, new) or re.search(rf"^    {new}:|self\.{new}\b", source, re.MULTILINE), (owner, new)
+            is_in_source = re.search(rf"^    {new}:|self\.{new}\b", source, re.MULTILINE)
+            assert hasattr(owner_class, new) or is_in_source, (owner, new)
 
 
 @pytest.mark.session

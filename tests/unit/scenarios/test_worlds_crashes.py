@@ -46,7 +46,10 @@ def test_only_an_engine_panic_refutes_the_claim(
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """Each of `panic_texts` ends one follower's engine. The remaining engines keep running."""
+    """Each of `panic_texts` ends one follower's engine in a simulated cluster. The remaining engines keep running.
+
+    A panic is Docker's fault. A kill or a lack of memory is the lab's, and even one of those leaves the claim unknown.
+    """
 
     def end_engines(world: Simulation, cluster: Cluster) -> None:
         for machine, panic_text in zip(cluster.followers(), panic_texts, strict=False):
@@ -56,6 +59,7 @@ def test_only_an_engine_panic_refutes_the_claim(
             else:
                 daemon.kill(fake_time.now)
 
+    # Run `expect_every_manager_to_answer` in place of the scenario that `file` and `name` would load.
     monkeypatch.setattr(ScenarioCase, "scenario", staticmethod(expect_every_manager_to_answer))
     case = ScenarioCase(file="unused", name="unused", managers=5)
     record = case.run(fake_time, tmp_path, setup=end_engines).record

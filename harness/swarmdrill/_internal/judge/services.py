@@ -49,7 +49,7 @@ def is_crash_looping(service: Service) -> bool:
 
 def is_deployed(service: Service, stable_seconds: float = 0) -> bool:
     """Whether a new service is ready for the baseline to be observed: its tasks are stable or have finished."""
-    is_periodic = service.completed and service.always_restarts
+    is_periodic = bool(service.completed) and service.always_restarts
     if service.mode == "job" or is_periodic:
         return True
     # A task that may be meant to finish is watched for longer, so that it is not taken for a server.
@@ -57,7 +57,7 @@ def is_deployed(service: Service, stable_seconds: float = 0) -> bool:
     minimum_seconds = BATCH_DELAY_SECONDS if is_batch else STABLE_SECONDS
     if service.always_restarts:
         return len(stable_tasks(service, minimum_seconds)) >= service.wanted
-    # Count against `scheduled`, which excludes the tasks that have finished and will not be restarted.
+    # Tasks that have finished will not be restarted, so require only those that are still `scheduled`.
     return len(stable_tasks(service, max(minimum_seconds, stable_seconds))) >= service.scheduled
 
 
@@ -148,10 +148,11 @@ def _describe_shortfall(name: str, service: Service, shortfall: _Shortfall, *, q
         parts.append(message("a task exited 0 early; if it is a one-shot task, set judge.stable_for to its run time"))
     if service.error:
         parts.append(message("last task error: {error}", error=service.error))
-    scaled_down = service.mode == "replicated" and service.wanted < expected
-    swarm_gave_up = scaled_down or (not service.always_restarts and service.scheduled < expected)
-    # A crash loop counts as degraded, not as down, even at a moment when none of its tasks runs.
-    is_down = not service.running and not stable and (swarm_gave_up or not service.crashed)
+    is_scaled_down = service.mode == "replicated" and service.wanted < expected
+    has_stopped_restarting = not service.always_restarts and service.scheduled < expected
+    swarm_gave_up = is_scaled_down or has_stopped_restarting
+    is_between_crashes = bool(service.crashed) and not swarm_gave_up  # counts as degraded, even if no task runs now
+    is_down = not service.running and not stable and not is_between_crashes
     cause = Cause.NOT_SERVING if is_down else Cause.SERVICE_DEGRADED
     final_after = SETTLE_SECONDS if swarm_gave_up else None
     return Reason(cause, join_messages(parts), evidence=tuple(parts), subject=name, final_after=final_after)

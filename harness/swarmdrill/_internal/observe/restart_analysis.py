@@ -25,7 +25,7 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.logs import LogMark
 from swarmdrill._internal.observe.state_markers import ManagerState
 
-RAFT_START_SECONDS = 60
+RAFT_START_SECONDS = 60  # the time for an engine to log its start; longer on a slow host
 StateNames = Mapping[str, str]  # by manager: a label for the swarm state in its Raft log, such as "the old state"
 
 
@@ -84,10 +84,8 @@ class Restart:
 
 
 def _describe_head_start(positions: Collection[StartPosition]) -> Message:
-    """Compare, to 0.5 s, the first start of a manager with the newest Raft log to the first start of any other.
-
-    A manager that starts earlier also campaigns that much earlier, because all pick their timeouts the same way.
-    """
+    """Compare, to 0.5 s, the first start of a manager with the newest Raft log to the first start of any other."""
+    # A manager that starts earlier also campaigns that much earlier, because all pick their timeouts the same way.
     newest = max(map(_log_end, positions))
     newest_starts = [position.time for position in positions if _log_end(position) == newest]
     other_starts = [position.time for position in positions if _log_end(position) != newest]
@@ -106,11 +104,8 @@ def _log_end(position: StartPosition) -> tuple[int, int]:
 
 
 def wait_for_raft_starts(cluster: Cluster, log_mark: LogMark) -> Restart:
-    """Wait until every manager has started Raft, and then read the restart from the engine logs. No leader is needed.
-
-    Raises LabBroken if an engine logs no start within 60 s, which is lengthened on a slow host.
-    """
-    with suppress(ConditionNotMet):
+    """Wait until every manager has started Raft (no leader is needed), and read the restart. Raises LabBroken."""
+    with suppress(ConditionNotMet):  # `read_restart` reports the engine that logged no start
         what = message("every manager has started Raft")
         cluster.wait(what, partial(poll_raft_starts, log_mark), seconds=RAFT_START_SECONDS)
     return read_restart(log_mark)

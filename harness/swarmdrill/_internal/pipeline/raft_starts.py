@@ -36,11 +36,12 @@ class RaftStarts:
         the disaster, or if its machine was reverted to a snapshot.
         """
         reverted = self.reverted_managers()
-        return {
-            name: bool(starts)
-            for name, starts in self.read_positions().items()
-            if name not in reverted and all((each.last_term, each.last_index) >= newest_position for each in starts)
-        }
+        has_restarted = {}
+        for name, starts in self.read_positions().items():
+            started_on_older_log = any((each.last_term, each.last_index) < newest_position for each in starts)
+            if name not in reverted and not started_on_older_log:
+                has_restarted[name] = bool(starts)
+        return has_restarted
 
     def first_positions_with_log(self) -> Mapping[str, StartPosition]:
         """Return each manager's Raft position at its first start with a Raft log. Raises LabBroken."""

@@ -1,7 +1,4 @@
-"""Pack and unpack a state directory with the tar commands that operators commonly use.
-
-The state is restored only if the paths of both commands match. A mismatch produces no error.
-"""
+"""Pack and unpack a state directory with the tar commands that operators commonly use."""
 
 from collections.abc import Mapping
 
@@ -10,6 +7,7 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.lab.swarm.machine import Machine
 
 ARCHIVE = "/root/swarm.tar.gz"
+# The state is restored only if the paths of the pack and unpack commands match. A mismatch produces no error.
 PACK_COMMANDS: Mapping[str, str] = {
     "by its name": f"tar -C {DATA_ROOT} -czf {ARCHIVE} {STATE_DIR_NAME}",
     "by its path": f"tar -czf {ARCHIVE} {SWARM_DIR}",

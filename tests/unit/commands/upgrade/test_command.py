@@ -116,6 +116,8 @@ def test_failed_preflight_check_sets_the_exit_status_when_the_upgrade_cannot_sta
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
+    """An upgrade that cannot start is a bad request, unless an offline check has failed, which then explains it."""
+
     def refuse(_: object, plugins: Sequence[Any]) -> int:
         """Stand in for the pytest session, and end it as if the upgrade could not start."""
         job = plugins[-1]._plugin  # the last plugin wraps the job that carries the request
@@ -182,11 +184,14 @@ def test_trials_exit_with_the_worst_result_and_shrink_a_no_go(
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    """Shrinking finds the shortest plan that fails for the same cause: here, upgrading only the leader."""
+    """Two random trials get `verdicts`. After a no-go, the command tries shorter lists of moves (shrinking), and prints
+    the shortest that fails for the same cause: here, upgrading only the leader.
+    """
     size = SwarmSize(managers=3, workers=0)
     directories: list[Path] = []
 
     def fake_trial(options: Sequence[str], reports: Path) -> Any:
+        """Stand in for one rehearsal. The last option is --seed for a random trial, and --moves while shrinking."""
         directories.append(reports)
         reports.mkdir(parents=True)
         (reports / "upgrade.json").write_text("{}")
@@ -199,11 +204,13 @@ def test_trials_exit_with_the_worst_result_and_shrink_a_no_go(
                 verdict=Decision(verdicts[int(value)]), moves=moves, causes=["changed"], reasons=[], assumptions=[]
             )
         # A shortened plan (--moves). It fails for the original cause, "changed", only if it includes the leader.
-        return SimpleNamespace(steps=value.split(","), causes=["changed" if "leader" in value else "check"])
+        cause = "changed" if "leader" in value else "check"
+        return SimpleNamespace(steps=value.split(","), causes=[cause])
 
     monkeypatch.setattr(trials, "_run_trial", fake_trial)
     settings: Any = SimpleNamespace(reports_dir=tmp_path)
     argv = ["upgrade", "--from=a", "--order", "random", "--trials=2", "--docker-host=ssh://anna:word@vault"]
-    assert trials.run(argv, size, range(2), settings) == status
+    seeds = range(2)
+    assert trials.run(argv, size, seeds, settings) == status
     assert ("--from=a --moves=leader\n" in capsys.readouterr().out) == ("no-go" in verdicts)
     assert len(set(directories)) == len(directories), "each trial has its own reports directory"

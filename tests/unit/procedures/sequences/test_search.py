@@ -3,7 +3,10 @@ contradiction), and then for a shorter such sequence (shrinking). It must refute
 
 The cluster is simulated, so a search that needs half an hour on real machines takes a second. The random seed is fixed.
 
-A model predicts which state wins when the managers start.
+A model predicts which state wins when the managers start. The arguments of `search` are `examples` (how many random
+sequences to run), `max_shrink_runs` (the limit on runs while shrinking) and `required_passes` (how often a shorter
+sequence must pass before it is discarded, because elections are random). `sequence_count` counts the random sequences
+that ran, without replays and shrinking.
 """
 
 import random
@@ -53,7 +56,7 @@ def followers_always_match(logs: Mapping[str, LogPosition]) -> Prediction:
 
 @pytest.fixture(autouse=True)
 def _seed(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Fix Hypothesis's seed, as `--hypothesis-seed` does."""
+    """Fix Hypothesis's seed, as `--hypothesis-seed` does. It is 1 unless `parametrize_seeds` gives others."""
     monkeypatch.setattr(hypothesis.core, "global_force_seed", getattr(request, "param", 1))
 
 
@@ -70,6 +73,7 @@ def parametrize_seeds(*numbers: int) -> pytest.MarkDecorator:
 class TestWrongModels:
     @parametrize_seeds(0, 1, 2)
     def test_newest_wins_model_is_refuted_by_a_five_step_sequence(self, new_cluster: ClusterFactory) -> None:
+        """Two restored managers are a majority, so they can elect a leader that lacks the change."""
         result = search(new_cluster, MANAGERS, examples=100, model=newest_wins)
         two_managers = r"(manager\d and manager\d)"
         assert re.fullmatch(
@@ -80,6 +84,7 @@ class TestWrongModels:
 
     @pytest.mark.nightly
     def test_hidden_divergence_is_found_after_a_change_of_leader(self, new_cluster: ClusterFactory) -> None:
+        """Only the leader's state is observed, so the last step must be one that can make a follower the leader."""
         result = search(
             new_cluster, MANAGERS, examples=300, model=followers_always_match, required_passes=12, max_shrink_runs=500
         )
@@ -117,7 +122,8 @@ class TestWrongModels:
     @pytest.mark.nightly
     def test_counterexample_has_more_steps_if_shrinking_is_disabled(self, new_cluster: ClusterFactory) -> None:
         result = search(new_cluster, MANAGERS, examples=100, model=newest_wins, max_shrink_runs=0)
-        assert result.contradiction.count("; ") > 4
+        separators_of_five_steps = 4
+        assert result.contradiction.count("; ") > separators_of_five_steps
 
 
 class TestRealModel:

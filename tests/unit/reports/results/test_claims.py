@@ -1,5 +1,10 @@
 """Tests for the registry of claims, the public statements that scenarios check: its completeness, expected outcomes,
 validation, and users' own claims.
+
+A claim's `expected` outcome is held, refuted or varied (it differs between runs). `expected_on` overrides it by Docker
+version, and `because` is its rationale. `written` records when the expectation was set (`since`), and the stored runs
+that it is based on (`runs`, the reference runs). The kind "trouble" is a known Docker issue, and `out_of_reach` says
+why no scenario checks a claim.
 """
 
 import re

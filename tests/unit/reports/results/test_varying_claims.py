@@ -1,4 +1,7 @@
-"""If a claim is expected to hold only in some runs, the runs in docs/results must show it both held and refuted."""
+"""If a claim is expected to hold only in some runs, the runs in docs/results must show it both held and refuted.
+
+A claim is a statement about Docker that scenarios check. The matrix has a row per claim, built from the stored runs.
+"""
 
 from fakes.stored_runs import REFUTED, VARIED, build, make_claim, make_run, make_verdict, record
 from swarmdrill._internal.reports.claims import labels
@@ -11,7 +14,8 @@ def test_claims_expected_to_vary_have_shown_both_outcomes() -> None:
 
 
 def test_single_observed_outcome_is_reported_with_its_count() -> None:
-    refuted = record(make_verdict("D1", REFUTED))
-    (row,) = build([make_claim(expected=VARIED)], [], outdated=[make_run(refuted, refuted)]).rows
+    """The claim is expected to vary, but its only evidence is an outdated run (of older code) with two refutations."""
+    refuted_trial = record(make_verdict("D1", REFUTED))
+    (row,) = build([make_claim(expected=VARIED)], stored=[], outdated=[make_run(refuted_trial, refuted_trial)]).rows
     assert "All stored trials, including outdated ones: refuted, 2 of 2" in labels.describe_provenance(row)
     assert "The variation is assumed" in labels.describe_provenance(row)

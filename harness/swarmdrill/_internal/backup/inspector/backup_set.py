@@ -22,7 +22,7 @@ from swarmdrill._internal.backup.log_entries import EntryKind, RaftLog
 from swarmdrill._internal.backup.raft.model import LogPosition, predict
 from swarmdrill._internal.base.messages import message
 
-_MAX_MANAGERS = 5  # with more, there are too many majorities to list the outcome of each
+_MAX_BACKUPS_FOR_MAJORITIES = 5  # with more, there are too many majorities to list the outcome of each
 
 
 @dataclass(frozen=True)
@@ -81,21 +81,21 @@ def assess_backup_set(
     inspections = [backup.inspection for backup in readable]
     logs = [backup.files.log for backup in readable]
     newest_files, newest = max(readable, key=lambda backup: backup.files.log.recency_key)
-    # Find the managers without a good backup: by node id in the newest state or, if that is locked, by Raft id.
     by_node_id = {each.identity.node_id: each for each in inspections if each.identity}
     manager_ids = newest.state.manager_ids if newest.state else set(by_node_id)
-    voter_ids = set() if newest.state else _voter_ids(newest_files)
     good_node_ids = {node for node, inspection in by_node_id.items() if inspection.is_good}
-    voters_without_backup = voter_ids - {log.raft_id for log in logs}
     without_backup = [_node_name(node, newest.state) for node in manager_ids - good_node_ids]
+    # A locked state hides the managers' node ids, but its snapshot still lists their Raft ids.
+    voter_ids = set() if newest.state else _voter_ids(newest_files)
+    voters_without_backup = voter_ids - {log.raft_id for log in logs}
     without_backup += [f"the manager with Raft id {raft_id:x}" for raft_id in voters_without_backup]
-    # Consistent backups restore the same state, whichever manager is elected. A node's duplicate log counts once.
-    node_logs = {log.node_id: log for log in logs}.values()
-    shortest_log_end = min(log.last_index for log in node_logs)
-    all_have_committed_entries = shortest_log_end >= max(log.state.commit for log in node_logs)
-    logs_agree = _logs_are_prefixes(newest_files.log, node_logs) and all_have_committed_entries
+    # Consistent backups restore the same state, whichever manager is elected.
+    one_log_per_node = {log.node_id: log for log in logs}.values()
+    shortest_log_end = min(log.last_index for log in one_log_per_node)
+    all_have_committed_entries = shortest_log_end >= max(log.state.commit for log in one_log_per_node)
+    logs_agree = _logs_are_prefixes(newest_files.log, one_log_per_node) and all_have_committed_entries
     is_consistent = logs_agree and _states_match(readable, unlock_keys)
-    # If they are not, predict which state wins. That requires one backup per node, all from the same swarm.
+    # For inconsistent backups, predict which state wins. That requires one backup per node, all from the same swarm.
     duplicated_nodes = [node for node, count in Counter(log.node_id for log in logs).items() if count > 1]
     swarm_ids = {each.identity.cluster_id for each in inspections if each.identity}
     should_predict = not is_consistent and not duplicated_nodes and len(swarm_ids) == 1
@@ -191,7 +191,7 @@ def _predict_outcomes(logs: Mapping[str, LogPosition]) -> tuple[str, ...]:
 def _outcomes_by_majority(logs: Mapping[str, LogPosition], manager_count: int) -> dict[str, tuple[str, ...]]:
     """Predict the outcome of restoring each minimal majority alone, if there are more backups than a quorum."""
     quorum = manager_count // 2 + 1
-    if not quorum < len(logs) <= _MAX_MANAGERS:
+    if not quorum < len(logs) <= _MAX_BACKUPS_FOR_MAJORITIES:
         return {}
     return {
         ", ".join(majority): _predict_outcomes({name: logs[name] for name in majority})
@@ -227,13 +227,11 @@ def _shown_fields(stored: StoredObject) -> dict[str, object]:
 
 
 def diff_states(before: StoredState, after: StoredState) -> tuple[ChangedObject, ...]:
-    """Return the objects that differ between two states, sorted by kind and name.
-
-    Only the version and update time are compared, because a CA rotation changes the digests of unchanged objects.
-    """
+    """Return the objects that differ between two states, sorted by kind and name."""
     old = {(each.kind, each.id): each for each in before.objects}
     new = {(each.kind, each.id): each for each in after.objects}
     pairs = (ChangedObject(old.get(key), new.get(key)) for key in old | new)
+    # Digests are not compared, because a CA rotation changes those of unchanged objects.
     changes = [each for each in pairs if _version_and_update_time(each.before) != _version_and_update_time(each.after)]
     return tuple(sorted(changes, key=lambda each: (each.object.kind, each.object.name, each.object.id)))
 

@@ -94,15 +94,12 @@ class SimulatedRun:
 
 
 def newest_win_rate(case: RestoreCase, trials: int, seed: int, timing: SimulationTiming) -> float:
-    """Return the fraction of restarts in which the newest state survives. Only `timing` sets the start times.
-
-    Each restart stops at its first leader, whose writes cannot change the winner.
-    """
+    """Return the fraction of restarts in which the newest state survives. Only `timing` sets the start times."""
     entries, logs = case.newest_entries(), case.log_positions()
 
     def surviving_state(trial: int) -> str:
         cluster = SimulatedCluster.from_logs(entries, logs, random.Random(f"{seed} {trial}"), timing)
-        cluster.run(lambda: cluster.leader() != "")
+        cluster.run(lambda: cluster.leader() != "")  # stop at the first leader, whose writes cannot change the winner
         return _read_outcome(cluster, entries, logs).state_name
 
     return sum(surviving_state(trial) == NEWEST for trial in range(trials)) / trials

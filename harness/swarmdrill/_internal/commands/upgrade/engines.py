@@ -37,7 +37,7 @@ APT_INSTALL = (
 )
 # A script at this path that exits with 101 prevents packages from starting services (invoke-rc.d(8)).
 _POLICY_RC_PATH = "/usr/sbin/policy-rc.d"
-_LAB_FAULT_PATTERN = re.compile(
+_LAB_FAULT_PATTERN = re.compile(  # the node is out of disk space or memory, or apt is locked
     "No space left|enough free space|Cannot allocate memory|signal \\(Killed\\)|Could not get lock"
 )
 # After an unlock, an engine can be ready without having started gossip. It then rejects every task on an overlay
@@ -85,10 +85,9 @@ class DockerInstaller:
                 self._replace_nodes(machines, engine)
             else:
                 self.cluster.on_each(partial(self.install, engine=engine), machines)
-                # Time the leader election from here, so that the installation does not count as time without a leader.
-                # Keep the earlier start if the installation stopped an engine or caused an election.
-                has_stopped = any(InjectedFault.ENGINE in each.taken for each in machines)
-                if not has_stopped and watch.leaderless_seconds() is None:
+                # Unless the installation stopped an engine or caused an election, do not count it as leaderless time.
+                has_stopped_engine = any(InjectedFault.ENGINE in each.taken for each in machines)  # `taken`: its faults
+                if not has_stopped_engine and watch.leaderless_seconds() is None:
                     watch = LeaderWatch.start(watched_managers)
                 self.restart(machines)
             self.wait_ready(machines)
@@ -115,10 +114,11 @@ class DockerInstaller:
         files = packages.download_engine_packages(releases.find_release(engine))
         if not files:
             return message("no packages are available for this version")
-        problems = self.cluster.on_each(partial(self._stage_on_node, engine=engine, files=files), machines).values()
+        stage = partial(self._copy_and_simulate_install, engine=engine, files=files)
+        problems = self.cluster.on_each(stage, machines).values()
         return next((each for each in problems if each), NO_MESSAGE)
 
-    def _stage_on_node(self, machine: Machine, engine: str, files: Sequence[Path]) -> Message:
+    def _copy_and_simulate_install(self, machine: Machine, engine: str, files: Sequence[Path]) -> Message:
         directory = f"{PACKAGE_DIRECTORY}/{engine}"
         already_staged = machine.shell.run_untraced(f"mkdir -p {directory}; ls {directory}")
         if not already_staged:
@@ -129,16 +129,14 @@ class DockerInstaller:
             return message("the current engine was installed from static binaries")
         why = message("check that the packages can be installed")
         simulation = machine.run(f"{APT_INSTALL} --simulate {directory}/*.deb", why=why, check=False)
+        if not simulation.exit_status:
+            return NO_MESSAGE
         dependency_errors = [" ".join(line.split()) for line in simulation.stdout.splitlines() if "Depends:" in line]
         error = dependency_errors[0] if dependency_errors else simulation.stderr.strip()
-        problem = message("{machine} reported: {words}", machine=machine, words=error)
-        return problem if simulation.exit_status else NO_MESSAGE
+        return message("{machine} reported: {words}", machine=machine, words=error)
 
     def install(self, machine: Machine, engine: str) -> None:
-        """Replace the packages on a running node. Raises ConditionNotMet with apt's error.
-
-        Raises LabBroken if the node is out of disk space or memory, or apt is locked.
-        """
+        """Replace a running node's packages. Raises ConditionNotMet with apt's error, or LabBroken for a lab fault."""
         line = f"{APT_INSTALL} {PACKAGE_DIRECTORY}/{engine}/*.deb"
         if parse_version(engine) < parse_version(self.engine_by_node[machine.name]):
             # Downgrading containerd orphans running containers (docs/findings.md), so keep Docker stopped meanwhile.
@@ -255,7 +253,7 @@ def _last_line(text: str) -> str:
 
 
 def _kept_paths(machine: Machine) -> list[str]:
-    """Return `KEPT_DIRECTORIES` without a mounted data root, which stays and is in use while files are put back."""
+    """Return `KEPT_DIRECTORIES`, minus a data root that is a mount: it survives, and is in use during the upload."""
     root = PurePosixPath(machine.data_root())
     paths = list(KEPT_DIRECTORIES)
     is_mount_point = machine.shell.run_untraced(f"! mountpoint -q {root} || echo mounted")

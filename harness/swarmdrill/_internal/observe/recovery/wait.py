@@ -2,6 +2,7 @@
 
 A basic observation is cheap and partial; a full one adds the slow tests (`add_details`). A failure that needs an
 operator has a `final_after`, and is conclusive once it has lasted that many seconds. Any other may still heal.
+An unmanaged container has no task. Its `seconds` say for how long, and `grace` is its service's stop grace period.
 """
 
 import time
@@ -39,19 +40,19 @@ def wait_for_recovery(
     on_observation: Callable[[Observation], None] = lambda _: None,
     reported_keys: Collection[str] = (),
 ) -> Checkpoint:
-    """Observe until every check passes, the verdict is decided, or `seconds` (scaled) have passed.
+    """Observe until every check passes, the verdict is decided, or `seconds` (more on a slow host) have passed.
 
     A failed recovery is not an error: see the checkpoint's `assess()`. `reported_keys` has the `Reason.key` of each
-    loss that was reported earlier, and so is not waited for again.
+    failure of severity LOSS that was reported earlier, and so is not waited for again.
     """
-    poller = _RecoveryPoller(observer, baseline, checks, on_observation, reported_keys, time.monotonic())
+    poller = _RecoveryPoller(observer, baseline, checks, on_observation, reported_keys, started_at=time.monotonic())
     try:
         observation = observer.cluster.wait(message("the swarm has recovered"), poller.poll, seconds=seconds)
         stopped_early = bool(assess(baseline, observation, checks).failures)  # done, although checks still fail
     except ConditionNotMet:  # the deadline has passed
         stopped_early = False
         observation = observer.add_details(observer.observe_basics())
-        # An unmanaged container (one without a task) cannot be judged while it is within its stop grace period.
+        # An unmanaged container may still stop by itself, so it cannot be judged within its grace period.
         if check_containers in checks and any(each.seconds < each.grace for each in observation.unmanaged):
             observation = _wait_out_grace_period(observer, observation)
     if observation.leader:  # clean up after the full observations' test of whether tasks get scheduled
@@ -88,12 +89,12 @@ class _RecoveryPoller:
     on_observation: Callable[[Observation], None]
     reported_keys: Collection[str]
     started_at: float
-    pause_seconds: float = 0.0
+    pause_seconds: float = 0.0  # from the start of one basic observation to the next
     last_basic_observation_at: float = _NEVER
     last_full_observation_at: float = _NEVER
     # By key of each failure with a `final_after`, the time since which it has been seen without interruption.
     failing_since: dict[str, float] = field(default_factory=dict)
-    pending_reason: Message = NO_MESSAGE
+    pending_reason: Message = NO_MESSAGE  # why the wait continues
     had_basic_failures: bool = False  # whether the basic observation had failures when the last full one began
 
     def poll(self) -> Answer[Observation]:
@@ -127,23 +128,25 @@ class _RecoveryPoller:
         self.pause_seconds = min(max(scaled(_SHORTEST_PAUSE), 5 * duration, waited / 20), scaled(_LONGEST_PAUSE))
         self.on_observation(observation)
         failures = assess(self.baseline, observation, self.checks).failures
-        remaining = self._remaining_stability_seconds(observation) if failures else 0
-        if remaining:  # the tasks only have to stay up, so poll slowly, but in time for the end of that period
-            self.pause_seconds = min(max(self.pause_seconds, STABILITY_POLL_SECONDS), duration + remaining)
+        until_stable = self._remaining_stability_seconds(observation) if failures else 0
+        if until_stable:  # the tasks only have to stay up, so poll slowly, but no later than when they become stable
+            self.pause_seconds = min(max(self.pause_seconds, STABILITY_POLL_SECONDS), duration + until_stable)
         return observation, failures
 
     def _is_full_observation_due(self, basic_failures: Sequence[Reason]) -> bool:
+        """Whether a full observation is due: after an interval, or as soon as the basic failures have ended."""
+        if self.had_basic_failures and not basic_failures:
+            return True
         scaled = self.observer.cluster.clock.seconds
         needs_operator = bool(self.failing_since) or any(each.final_after for each in basic_failures)
-        is_starting = bool(basic_failures) and not needs_operator
+        is_starting = bool(basic_failures) and not needs_operator  # every failure may still heal
         if is_starting and self.last_full_observation_at == _NEVER:
-            # Postpone the first one. The backdating makes it due as soon as the swarm is no longer starting.
+            # Pretend that one was made a normal interval ago, so that the first is due as soon as startup ends.
             self.last_full_observation_at = self.last_basic_observation_at - scaled(_NORMAL_INTERVAL)
-        # In a long wait, the interval grows to 1/30 of the time waited.
         waited = self.last_basic_observation_at - self.started_at
-        interval = max(scaled(_STARTUP_INTERVAL if is_starting else _NORMAL_INTERVAL), waited / 30)
-        has_just_recovered = self.had_basic_failures and not basic_failures
-        return time.monotonic() - self.last_full_observation_at >= interval or has_just_recovered
+        base_interval = scaled(_STARTUP_INTERVAL if is_starting else _NORMAL_INTERVAL)
+        interval = max(base_interval, waited / 30)  # it grows in a long wait
+        return time.monotonic() - self.last_full_observation_at >= interval
 
     def _remaining_stability_seconds(self, observation: Observation) -> float:
         """Return how long the user's tasks must still stay up, or 0 if a check also fails for another reason."""

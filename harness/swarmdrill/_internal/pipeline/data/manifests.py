@@ -67,7 +67,7 @@ class ManifestSummary:
 def summarize_manifest(manifest: Path | None) -> ManifestSummary:
     file_count = 0
     last_write_at = marker_created_at = -math.inf
-    for (entry,) in _join_by_name([manifest]):
+    for (entry,) in _join_by_file([manifest]):
         if entry and entry.kind == "marker":
             marker_created_at = entry.created_at
         elif entry and entry.kind == "file":
@@ -82,17 +82,18 @@ def compare(reference: ReferenceManifests, manifest: Path, tasks_created_at: flo
     `tasks_created_at` is when the tasks using the volume were created. Files written since then are the application's.
     """
     counts = Counter[FileGroup]()
-    example_sizes: dict[FileGroup, int] = {}
+    example_sizes: dict[FileGroup, int] = {}  # the size of each group's first file, which helps the user to find it
     absent_by_family, added_by_family = Counter[str](), Counter[str]()
     columns = [reference.before_last_backup, manifest, reference.before_previous_backup, reference.after_damage]
-    rows = _join_by_name([*columns, *reference.later_scans])
+    rows = _join_by_file([*columns, *reference.later_scans])
     for backed_up, current, previous_backup, after_damage, *later_scans in rows:
         if backed_up is None:  # the file is new since the backup
             if current and current.modified_at >= tasks_created_at:
                 added_by_family[current.family] += 1
             continue
-        if None in later_scans and backed_up.kind != "marker":
-            continue  # the application deleted the file during the backup, so the backup need not contain it
+        was_deleted_by_application = None in later_scans and backed_up.kind != "marker"
+        if was_deleted_by_application:  # during the backup, which therefore need not contain it
+            continue
         if current:
             versions = [backed_up, *filter(None, later_scans)]
             group = _classify_existing_file(current, versions, previous_backup, after_damage, tasks_created_at)
@@ -103,7 +104,8 @@ def compare(reference: ReferenceManifests, manifest: Path, tasks_created_at: flo
         counts[group] += 1
         example_sizes.setdefault(group, backed_up.size)
     # A family's absent files were rotated (`replaced`), not lost, if it has at least as many new files.
-    if rotated_count := sum(count for family, count in absent_by_family.items() if added_by_family[family] >= count):
+    rotated_count = sum(count for family, count in absent_by_family.items() if added_by_family[family] >= count)
+    if rotated_count:
         lost, rotated = FileGroup("file", "absent"), FileGroup("file", "absent", replaced=True)
         counts[lost] -= rotated_count
         counts[rotated] = rotated_count
@@ -112,24 +114,25 @@ def compare(reference: ReferenceManifests, manifest: Path, tasks_created_at: flo
 
 
 def _classify_existing_file(
-    current: _Entry, versions: Sequence[_Entry], previous_backup: _Entry | None, damaged: _Entry | None, since: float
+    current: _Entry,
+    versions: Sequence[_Entry],
+    previous_backup: _Entry | None,
+    after_damage: _Entry | None,
+    tasks_created_at: float,
 ) -> FileGroup:
-    """Return the group of a backed-up file that still exists. `since` is when the volume's tasks were created.
-
-    `versions` are its entries from just before the last backup until the disaster, and `damaged` the one after that.
-    """
+    """Return the group of a file that still exists. `versions` are its entries from the last backup to the disaster."""
     backed_up = versions[0]
     content = _classify_content(versions, previous_backup, current)
     # A file that still has the disaster's content was not rewritten by the application.
-    is_still_damaged = damaged is not None and current.checksum == damaged.checksum
-    is_rewritten = current.modified_at >= since and not is_still_damaged
+    is_still_damaged = after_damage is not None and current.checksum == after_damage.checksum
+    is_rewritten = current.modified_at >= tasks_created_at and not is_still_damaged
     has_new_content = content not in ("same", "earlier", "absent")
     has_known_access = any(current.access == each.access for each in versions)
     return FileGroup(
         backed_up.kind,
         content,
         busy=_is_busy(versions),
-        inherited=current.created_at < since,  # older than the tasks
+        inherited=current.created_at < tasks_created_at,
         rewritten=is_rewritten,
         access=None if has_known_access else (backed_up.access, current.access),  # old and new owner and mode
         replaced=is_rewritten and backed_up.kind == "file" and has_new_content,
@@ -165,7 +168,7 @@ def _classify_content(versions: Sequence[_Entry], previous_backup: _Entry | None
     return "other"
 
 
-def _join_by_name(manifests: Sequence[Path | None]) -> Iterator[list[_Entry | None]]:
+def _join_by_file(manifests: Sequence[Path | None]) -> Iterator[list[_Entry | None]]:
     """Yield, for each file name, its entry in each manifest (a column); None where the manifest lacks it."""
 
     def entries(column: int, path: Path) -> Iterator[tuple[_Entry, int]]:

@@ -1,7 +1,4 @@
-"""Apply `--shard`: split the selected scenarios among CI jobs (shards), run this job's part, and record the split.
-
-The partition is the list of each shard's scenarios. Every process computes the same one, so none needs to coordinate.
-"""
+"""Apply `--shard`: split the selected scenarios among CI jobs (shards), run this job's part, and record the split."""
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
@@ -31,6 +28,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
             count=len(items),
         )
         raise usage_error(error)
+    # Every process computes the same partition, so none needs to coordinate.
     record, indexes_by_shard = _partition(config, items, shard.number, shard.of)
     config.stash[SHARD] = record
     own_indexes = set(indexes_by_shard[shard.number - 1])
@@ -41,7 +39,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 def _partition(
     config: pytest.Config, items: Sequence[pytest.Item], number: int, shard_count: int
 ) -> "tuple[ShardRecord, list[list[int]]]":
-    """Return the partition, both as a record for the results and as item indexes per shard."""
+    """Return the partition (each shard's scenarios), both as a record for the results and as item indexes."""
     from swarmdrill._internal.pytestplugin.collecting import collected  # noqa: PLC0415  (it loads pydantic)
     from swarmdrill._internal.reports.fleet import partition  # noqa: PLC0415  (most sessions are not sharded)
     from swarmdrill._internal.reports.fleet.grouping import ScenarioEstimate  # noqa: PLC0415

@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
-# A unit may fill at most this fraction of one worker's time, because sharing an overlong one costs a lab boot.
+# A unit fills at most this fraction of one worker's time, because a worker that helps with it must first boot a lab.
 # The rest goes to scenarios of the default shape, which any worker can run, and which absorb errors in the estimates.
 MAX_UNIT_SHARE = 0.75
 

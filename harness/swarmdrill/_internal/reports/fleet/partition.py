@@ -45,14 +45,12 @@ def split_scenarios(
 
 
 def split_jobs(seconds_by_job: Mapping[str, int], shard_count: int) -> tuple[tuple[str, ...], ...]:
-    """Return each shard's job names: assigned longest first, then balanced by swaps.
-
-    A batch has no short jobs to fill the gaps, so longest-first alone can take a fifth longer than necessary.
-    """
+    """Return each shard's job names: assigned longest first, then balanced by swaps."""
     names = sorted(seconds_by_job)
     estimates = [ScenarioEstimate(seconds=seconds_by_job[name]) for name in names]
     assignment = split_scenarios(names, estimates, shard_count, boot_seconds=0)
     shards = [{names[index]: seconds_by_job[names[index]] for index in part} for part in assignment]
+    # A batch has no short jobs to fill the gaps, so without swaps it can take a fifth longer than necessary.
     has_swapped = True
     while has_swapped:  # try every pair of shards, until a whole round makes no swap
         swap_results = [_swap_jobs(one, other) for one, other in combinations(shards, 2)]

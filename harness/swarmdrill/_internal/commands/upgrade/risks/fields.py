@@ -9,7 +9,7 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.commands.upgrade.preflight.api_fields import visible_fields
 from swarmdrill._internal.commands.upgrade.risks.patterns import all_of, any_of, as_text, matches, matches_number
 
-# Kind of rule -> first part of a path -> type of the object that it stands for.
+# For each kind of object that a rule tests: the words that can start a path, and the API type of each.
 FIELD_ROOTS: Mapping[str, Mapping[str, str]] = {
     "service": {"spec": "ServiceSpec", "container": "ContainerSpec", "network": "Network"},
     "network": {"spec": "Network"},
@@ -57,9 +57,10 @@ def match_fields(value: object, tests: _PatternsByPath) -> bool | None:
         return any_of(match_fields(each, tests) for each in value)
     document = value if isinstance(value, Mapping) else {}
     tests_by_key = defaultdict[str, dict[str, Sequence[str]]](dict)
-    for path in filter(None, tests):  # group the paths by their first key, which is removed from each
+    for path in filter(None, tests):  # {"Mounts.Type": patterns} becomes {"Mounts": {"Type": patterns}}
         key = _first_key(path, document)
-        tests_by_key[key][path.removeprefix(key).removeprefix(".")] = tests[path]
+        rest_of_path = path.removeprefix(key).removeprefix(".")
+        tests_by_key[key][rest_of_path] = tests[path]
     results = [_match_child(document, key, each) for key, each in tests_by_key.items()]
     if "" in tests:  # a path that ends here
         results.append(_match_value(value, tests[""]))
@@ -81,4 +82,6 @@ def _match_value(value: object, patterns: Sequence[str]) -> bool | None:
         return any(each in _PATTERNS_FOR_UNSET for each in patterns)
     if isinstance(value, int) and not isinstance(value, bool):
         return matches_number(value, patterns)
-    return matches([*map(as_text, value)] if isinstance(value, Mapping | list) else as_text(value), patterns)
+    if isinstance(value, Mapping | list):  # any key or item may match
+        return matches([as_text(each) for each in value], patterns)
+    return matches(as_text(value), patterns)

@@ -2,6 +2,7 @@
 
 The data stays on the nodes or in the private log, a file that only its owner can read. Files in a volume do not prove
 a restore, since a task may have created them. Only a file created while no task mounted the volume counts as restored.
+A task's lifetime is the period in which its container could create files. A store is a volume or a bind mount.
 """
 
 import json
@@ -108,16 +109,15 @@ class DataReader:
         self._cluster = cluster
         self._log = log
         self._copy_began = copy_began
-        self._contents: dict[tuple[str, str], VolumeContent] = {}  # by machine and path
-        self._outcomes: dict[tuple[int, str], QueryOutcome] = {}  # by query number and container id
+        self._content_by_machine_and_path: dict[tuple[str, str], VolumeContent] = {}
+        self._query_outcomes: dict[tuple[int, str], QueryOutcome] = {}  # by query number and container id
 
     def read(
         self, machines: Collection[str], placeholder_services: Collection[str]
     ) -> tuple[tuple[RestoredVolume, ...], tuple[RestoredQuery, ...]]:
         """Return the state of the listed volumes, and the results of the queries, for the tasks on these machines.
 
-        `placeholder_services` are the services that run a placeholder image, whose tasks are skipped. Raises LabBroken
-        or DaemonError.
+        `placeholder_services` run a placeholder image, so their tasks are skipped. Raises LabBroken or DaemonError.
         """
         containers = (each for name in machines for each in running_containers(self._cluster.machine(name)))
         tasks = [each for each in containers if each.service not in placeholder_services]
@@ -129,12 +129,12 @@ class DataReader:
         queries: list[RestoredQuery] = []
         for number in range(len(self._declared.data.queries)):
             queries += self._run_query(number, tasks)
-        return tuple(dict.fromkeys(volumes)), tuple(dict.fromkeys(queries))
+        return tuple(dict.fromkeys(volumes)), tuple(dict.fromkeys(queries))  # without duplicates
 
     def measure_bytes(self) -> int:
         """Return the size of the listed volumes that were found."""
         total = 0
-        for machine, path in self._contents:
+        for machine, path in self._content_by_machine_and_path:
             command = f"du --summarize --bytes --dereference-args {shlex.quote(path)} 2>/dev/null | cut -f1"
             total += int(self._cluster.machine(machine).shell.run_untraced(command, timeout=READ_SECONDS) or 0)
         return total
@@ -151,35 +151,34 @@ class DataReader:
         mounted_by = [(mount, task) for mount in mounts for task in tasks if task.service == mount.service]
         for mount, task in mounted_by:
             machine = self._cluster.machine(task.machine)
-            containers = _inspect_containers(machine)
-            task_mounts = next((each["Mounts"] for each in containers if each["Id"] == task.id), ())
-            path = next((each["Source"] for each in task_mounts if each["Destination"].rstrip("/") == mount.target), "")
+            containers = _inspect_all_containers(machine)
+            path = _find_mount_source(containers, task.id, mount.target)
             content = self._classify(machine, path, containers) if path else VolumeContent.NOT_MOUNTED
             yield RestoredVolume(name, task.service, task.machine, content, self._is_queried(mount))
         if not mounted_by:
             # A job has no running task, so any node may hold its volume.
             can_search = mounts[0].kind == "volume" and service not in placeholder_services
             candidates = machines if can_search else ()
-            holder = next((each for each in candidates if self._has_restored_volume(each, name)), "")
-            content = VolumeContent.RESTORED_FILES if holder else VolumeContent.NO_TASK
-            yield RestoredVolume(name, service, holder, content)
+            machine_with_data = next((each for each in candidates if self._has_restored_volume(each, name)), "")
+            content = VolumeContent.RESTORED_FILES if machine_with_data else VolumeContent.NO_TASK
+            yield RestoredVolume(name, service, machine_with_data, content)
 
     def _has_restored_volume(self, machine_name: str, volume: str) -> bool:
         machine = self._cluster.machine(machine_name)
         path = machine.shell.run_untraced(f"echo {FIND_DATA_ROOT}").strip() + f"/volumes/{volume}/_data"
-        return self._classify(machine, path, _inspect_containers(machine)) is VolumeContent.RESTORED_FILES
+        return self._classify(machine, path, _inspect_all_containers(machine)) is VolumeContent.RESTORED_FILES
 
     def _classify(self, machine: Machine, path: str, containers: Sequence[Document]) -> VolumeContent:
         """Tell restored files from those that Docker copied from an image, or that an application created."""
-        if self._contents.get((machine.name, path)) is not VolumeContent.RESTORED_FILES:
+        if self._content_by_machine_and_path.get((machine.name, path)) is not VolumeContent.RESTORED_FILES:
             tasks = (each for each in containers if "com.docker.swarm.task.id" in (each["Config"]["Labels"] or {}))
             lifetimes = [_lifetime(each) for each in tasks if any(mount["Source"] == path for mount in each["Mounts"])]
             # Files from before the backup entered the lab were not restored either, so add that period as a lifetime.
             lifetimes += [(0.0, self._copy_began), *_removed_task_lifetimes(machine, path)]
             command = classify_files_command(path, lifetimes, self._declared.data.ignore)
             code = int(machine.shell.run_untraced(command, timeout=READ_SECONDS))
-            self._contents[machine.name, path] = _CONTENT_BY_CODE[code]
-        return self._contents[machine.name, path]
+            self._content_by_machine_and_path[machine.name, path] = _CONTENT_BY_CODE[code]
+        return self._content_by_machine_and_path[machine.name, path]
 
     def _is_queried(self, mount: Mount) -> bool:
         """Return whether a query with a `min` or `max_age` checks this mount and no other mount."""
@@ -199,19 +198,19 @@ class DataReader:
             yield RestoredQuery(name, service, "", QueryOutcome.NO_TASK)
         for task in service_tasks:
             exit_code = 0
-            outcome = self._outcomes.get((number, task.id))
-            if outcome is None or outcome not in (QueryOutcome.MET, QueryOutcome.NO_EXPECTATION):
+            outcome = self._query_outcomes.get((number, task.id))
+            if outcome is None or outcome not in (QueryOutcome.MET, QueryOutcome.NO_EXPECTATION):  # not cached as good
                 exit_code, output, error = self._execute(name, query, task)
                 outcome = judge_error(error) if exit_code else judge_output(query, output, self._copy_began)
-                self._outcomes[number, task.id] = outcome
+                self._query_outcomes[number, task.id] = outcome
             yield RestoredQuery(name, service, task.machine, outcome, exit_code)
 
     def _execute(self, name: str, query: Query, task: RunningContainer) -> tuple[int, str, str]:
         """Return a query's exit code and the start of its output and errors. The rest is discarded on the node."""
         machine = self._cluster.machine(task.machine)
-        keep_start = f"{{ head --bytes={_MAX_OUTPUT_BYTES} > {_QUERY_FILE}.out; cat > /dev/null; }}"
-        # `docker exec` runs the query, which `$(cat)` reads from stdin. Only its exit code is printed.
-        line = f'exec {task.id} sh -c "$(cat)" 2>{_QUERY_FILE}.err | {keep_start}; echo "${{PIPESTATUS[0]}}"'
+        save_first_bytes = f"{{ head --bytes={_MAX_OUTPUT_BYTES} > {_QUERY_FILE}.out; cat > /dev/null; }}"
+        # `typed` runs `docker LINE` in the node's shell. `$(cat)` reads the query, and only its exit code is printed.
+        line = f'exec {task.id} sh -c "$(cat)" 2>{_QUERY_FILE}.err | {save_first_bytes}; echo "${{PIPESTATUS[0]}}"'
         why = message("read the data")
         reply = machine.engine.typed(line, why=why, timeout=_QUERY_TIMEOUT_SECONDS, stdin=query.exec)
         output = machine.shell.run_untraced(f"cat {_QUERY_FILE}.out")
@@ -220,12 +219,17 @@ class DataReader:
         return int(reply.stdout), output, error
 
 
-def _inspect_containers(machine: Machine) -> list[Document]:
-    """Return all of a machine's containers, including those that have exited."""
+def _inspect_all_containers(machine: Machine) -> list[Document]:
     why = message("read the data")
     ids = machine.engine.docker("ps", "--all", "--quiet", why=why).or_raise().split()
     # A container that was removed meanwhile fails the command, but the others are still printed.
     return json.loads(machine.engine.docker("container", "inspect", *ids, why=why).stdout or "[]") if ids else []
+
+
+def _find_mount_source(containers: Sequence[Document], container_id: str, target: str) -> str:
+    """Return the path on the node that is mounted at `target` in the container, or "" if there is none."""
+    mounts = next((each["Mounts"] for each in containers if each["Id"] == container_id), ())
+    return next((each["Source"] for each in mounts if each["Destination"].rstrip("/") == target), "")
 
 
 def watch_removed_containers(machine: Machine) -> None:
@@ -240,7 +244,7 @@ def _removed_task_lifetimes(machine: Machine, path: str) -> Iterator[tuple[float
 
 
 def _lifetime(container: Document) -> tuple[float, float]:
-    """Return the period in which a container could create files. It starts at creation, when Docker fills volumes."""
+    """Return a container's lifetime. It starts at creation, when Docker fills volumes from the image."""
     created = datetime.fromisoformat(container["Created"]).timestamp()
     ended = math.inf
     with suppress(ValueError):

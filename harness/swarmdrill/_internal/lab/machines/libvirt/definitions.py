@@ -6,8 +6,7 @@ from pathlib import Path
 
 from swarmdrill._internal.lab.machines.plan import CLIENT_OCTET, FIRST_MANAGER_OCTET
 
-# The XML namespace of the network metadata that records the lab's directory.
-NAMESPACE = "urn:swarmdrill:lab"
+NAMESPACE = "urn:swarmdrill:lab"  # the XML namespace of the network metadata that records the lab's directory
 ET.register_namespace("swarmdrill", NAMESPACE)
 MACHINE_OCTETS = range(FIRST_MANAGER_OCTET, CLIENT_OCTET + 1)  # the possible last octets of a machine's IPv4 address
 
