@@ -1,11 +1,20 @@
 """The upgrade classes and functions of earlier releases still work, as adapters over the current ones. They take a
 `Course`, the legacy object for a drill's shared state.
 
-Old names: `said` is now `message`, `Roster` is the swarm's size, `way_back` has the rollback results, `Fairness` is the
-overload guard, and `Administrator` installs engines. The fixture `course` has its findings in `found`, its machines in
-`cast`, and the fields that comparisons ignore in `aside`. A `Regression` (first called `Harm`) is something that an
-upgrade made worse; `waited` marks one that is a timeout. With the fixture `leaderless`, the lab is healthy but the
-managers' engines are stopped, so every wait fails.
+The tests use the old names on purpose:
+- `said` is now `message`, `Roster` is the swarm's size, and `Administrator` installs engines.
+- `way_back` has the rollback results.
+- A `Regression` (first called `Harm`) is something that an upgrade made worse. `waited` marks one that is a timeout.
+- `Fairness` guards against blaming the upgrade for a timeout on an overloaded host.
+
+The fixture `course` has:
+- `order`: the drill's request;
+- `cast`: its machines;
+- `found`: its findings;
+- `aside`: the fields that comparisons ignore;
+- `checkpoints`: the last observation of each wait.
+
+With the fixture `leaderless`, the lab is healthy but the managers' engines are stopped, so every wait fails.
 """
 
 import pickle
@@ -40,9 +49,16 @@ def test_regression_knows_whether_it_is_a_timeout():
     assert Regression(LOSS.text).waited is False
 
 
-@pytest.mark.parametrize(("changes", "verdict"), [([], Decision.GO), ([Regression(LOSS.text)], Decision.NO_GO)])
+@pytest.mark.parametrize(
+    ("changes", "verdict"),
+    [([], Decision.GO), ([Regression(LOSS.text)], Decision.NO_GO)],
+    ids=["no regression", "a regression"],
+)
 def test_decision_accepts_an_upgrade_run(changes, verdict):
-    """`UpgradeRun` is the legacy class for a rehearsal's results. It must also survive pickling."""
+    """`UpgradeRun` is the legacy class for the results of a rehearsal (an upgrade in a lab). It must survive pickling.
+
+    `changes` are its regressions. `step()` builds the result of upgrading one machine.
+    """
     rollback = RollbackResult(RollbackMethod.BACKUP, after=1, works=True, found="")
     # `crowded` lists the services whose tasks are unbalanced after the upgrade.
     fields = {"steps": [step()], "requests": REQUESTS, "way_back": [rollback], "crowded": ["web"], "changes": changes}
@@ -61,8 +77,8 @@ def test_upgrade_run_receives_the_results_in_its_released_fields(course, monkeyp
     def failing_first_stage(installer, _):
         """Replace the rehearsal's first stage: record a change and a workaround, then break the lab."""
         ignored = installer.context.ignored
-        assert {*course.aside} < {*ignored}, "judge.accept and the fields of the version are both ignored"
-        upgrade.changes += [LOSS]
+        assert set(course.aside) < set(ignored), "judge.accept and the fields of the version are both ignored"
+        upgrade.changes += [LOSS]  # `upgrade` is created below, before this stage runs
         installer.remarks.append("a workaround")
         raise LabBroken(said("no route"))
 
@@ -81,13 +97,18 @@ def test_upgrade_run_receives_the_results_in_its_released_fields(course, monkeyp
     assert upgrade.changes == [Regression(LOSS.text)]
 
 
-def test_state_is_read_through_the_course(course, monkeypatch):
-    swarm_objects = comparing.held(course)
+def test_state_is_read_through_the_course(course):
+    swarm_objects = comparing.held(course)  # reads the swarm's objects
     nodes = swarm_objects.beginning("node/")  # selects by prefix
     assert {each.name for each in nodes} == {"manager1", "manager2", "manager3"}
+
     assert comparing.placements(course) == {}
+
+
+def test_lost_volumes_are_read_through_the_course(course, monkeypatch):
     monkeypatch.setattr(comparison, "cluster_volumes", lambda _: ["kept"])
-    assert comparing.lost_volumes(course, ["kept", "gone"]) == [Regression("volume/gone is lost")]
+    volumes_before = ["kept", "gone"]
+    assert comparing.lost_volumes(course, volumes_before) == [Regression("volume/gone is lost")]
 
 
 @pytest.mark.usefixtures("leaderless")

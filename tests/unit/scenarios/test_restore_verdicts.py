@@ -4,6 +4,7 @@ store the same state.
 
 The old state is the one in the backup. The newest state was written after it, and only the unrestored manager3 has it.
 The scenario raises ClaimRefuted for a result that it does not expect, and only records an expected refutation.
+It gives R1 two verdicts: one for electing a leader at all, and a last one for the state that won.
 """
 
 import importlib.util
@@ -32,8 +33,8 @@ from swarmdrill._internal.observe.state_markers import NO_LEADER, ManagerState, 
 # `entries` takes a Raft term and the indexes of its entries.
 OLD_LOG = LogBuilder().entries(1, range(1, 5)).read()
 NEWEST_LOG = LogBuilder().entries(1, range(1, 5)).entries(2, range(5, 9)).read()
-# An old log whose manager became leader in the same term as the newest log's last entries. Its different entry size
-# is what tells the two logs' entries 5 to 8 apart.
+# The old log after a restored manager became leader and reused term 2. Its entries 5 to 8 have the same term and index
+# as those of NEWEST_LOG, so Raft takes them to be equal. The arbitrary `size` gives them different content.
 OLD_LOG_CONTINUED = LogBuilder().entries(1, range(1, 5)).entries(2, range(5, 11), size=77).read()
 MANAGERS = ("manager1", "manager2", "manager3")
 # The two restored managers continue the old log, while the third keeps the newest.
@@ -65,12 +66,18 @@ class FakeProcedure:
             raise ConditionNotMet(message("every manager reports the same leader"))
 
 
+def leader_reporting(name: str, state: ManagerState) -> NextLeader:
+    """Return the result of a forced leader change, after which `name` leads and the managers report `state`."""
+    return NextLeader(name, as_message(state))
+
+
+NO_NEXT_LEADER = NextLeader("", NO_LEADER)
 RunScenario = Callable[..., Mapping[str, list[Outcome]]]
 
 
 @pytest.fixture
 def trial_outcomes() -> list[str]:
-    """The outcomes that the scenario records for the statistics across runs."""
+    """The outcomes that the scenario records for the statistics across runs. Each one replaces the one before."""
     return []
 
 
@@ -104,6 +111,7 @@ def run_scenario(scenario: ModuleType, monkeypatch: pytest.MonkeyPatch, trial_ou
         cluster = fake.cluster(*map(fake.machine, MANAGERS))
         replicated_logs = iter([OLD_LOG, NEWEST_LOG])  # the scenario reads the log once for each state
         start_logs = {name: NEWEST_LOG if name == "manager3" else OLD_LOG for name in MANAGERS}
+        # The end of each manager's log when its engine starts after the restore.
         positions = {
             name: StartPosition(
                 time=0,
@@ -130,6 +138,7 @@ def run_scenario(scenario: ModuleType, monkeypatch: pytest.MonkeyPatch, trial_ou
         monkeypatch.setattr(raft_logs, "compare_settled_logs", lambda _: LogComparison("manager1", logs, comparisons))
         monkeypatch.setattr(state_markers, "read_shown_states", lambda _: dict.fromkeys(MANAGERS, reported_state))
         monkeypatch.setattr(state_markers, "force_leader_change", lambda _: next_leader)
+        # The last argument would select the managers to restore, but `chosen` is replaced above.
         scenario.test_restore_some(cluster, FakeProcedure(elects_leader=elects_leader), "second follower")
         return outcomes_by_claim
 
@@ -140,7 +149,7 @@ def test_identical_logs_confirm_both_claims(run_scenario: RunScenario) -> None:
     outcomes = run_scenario(
         dict.fromkeys(MANAGERS, NEWEST_LOG),
         ManagerState.NEWEST,
-        NextLeader("manager2", as_message(ManagerState.NEWEST)),
+        leader_reporting("manager2", ManagerState.NEWEST),
     )
     assert outcomes["R1"][-1] == Outcome.HELD
     assert outcomes["R2"] == [Outcome.HELD]
@@ -148,7 +157,7 @@ def test_identical_logs_confirm_both_claims(run_scenario: RunScenario) -> None:
 
 def test_diverged_logs_refute_both_claims_even_if_every_leader_shows_the_same_state(run_scenario: RunScenario) -> None:
     """The next leader is a restored manager too, so the visible state never changes."""
-    outcomes = run_scenario(DIVERGED_LOGS, ManagerState.OLD, NextLeader("manager2", as_message(ManagerState.OLD)))
+    outcomes = run_scenario(DIVERGED_LOGS, ManagerState.OLD, leader_reporting("manager2", ManagerState.OLD))
     assert outcomes["R1"][-1] == Outcome.REFUTED
     assert outcomes["R2"] == [Outcome.REFUTED]
 
@@ -156,7 +165,7 @@ def test_diverged_logs_refute_both_claims_even_if_every_leader_shows_the_same_st
 def test_no_leader_after_the_forced_leader_change_is_recorded_as_the_trials_outcome(
     run_scenario: RunScenario, trial_outcomes: list[str]
 ) -> None:
-    outcomes = run_scenario(DIVERGED_LOGS, ManagerState.OLD, NextLeader("", NO_LEADER))
+    outcomes = run_scenario(DIVERGED_LOGS, ManagerState.OLD, NO_NEXT_LEADER)
     assert outcomes["R2"] == [Outcome.REFUTED]
     assert trial_outcomes[-2:] == ["the old state", "the old state, and nobody leads after the change of leader"]
 
@@ -165,7 +174,7 @@ def test_no_leader_after_the_restore_refutes_that_the_newest_state_wins(
     run_scenario: RunScenario, trial_outcomes: list[str]
 ) -> None:
     with pytest.raises(ClaimRefuted, match="R1 refuted"):
-        run_scenario(DIVERGED_LOGS, ManagerState.OLD, NextLeader("", NO_LEADER), elects_leader=False)
+        run_scenario(DIVERGED_LOGS, ManagerState.OLD, NO_NEXT_LEADER, elects_leader=False)
     assert trial_outcomes[-1] == "nobody leads after the restore"
 
 
@@ -174,14 +183,14 @@ def test_broken_lab_records_no_trial(
 ) -> None:
     monkeypatch.setattr(FakeProcedure, "restore", Mock(side_effect=LabBroken(message("no answer"))))
     with pytest.raises(LabBroken):
-        run_scenario(DIVERGED_LOGS, ManagerState.OLD, NextLeader("", NO_LEADER))
+        run_scenario(DIVERGED_LOGS, ManagerState.OLD, NO_NEXT_LEADER)
     assert trial_outcomes == []
 
 
 def test_scenario_fails_if_the_next_leader_shows_another_state_than_its_log_holds(run_scenario: RunScenario) -> None:
     """The log of manager3 has the newest state, so as the leader it must not report the old one."""
     with pytest.raises(ClaimRefuted, match="the next leader, manager3"):
-        run_scenario(DIVERGED_LOGS, ManagerState.OLD, NextLeader("manager3", as_message(ManagerState.OLD)))
+        run_scenario(DIVERGED_LOGS, ManagerState.OLD, leader_reporting("manager3", ManagerState.OLD))
 
 
 def test_old_state_on_all_managers_contradicts_the_model(run_scenario: RunScenario) -> None:
@@ -190,5 +199,5 @@ def test_old_state_on_all_managers_contradicts_the_model(run_scenario: RunScenar
         run_scenario(
             dict.fromkeys(MANAGERS, OLD_LOG_CONTINUED),
             ManagerState.OLD,
-            NextLeader("manager2", as_message(ManagerState.OLD)),
+            leader_reporting("manager2", ManagerState.OLD),
         )

@@ -35,22 +35,22 @@ class DyingLab:
     `victim` is that machine's name, or empty until then.
     """
 
-    def __init__(self, failure: MachineFailure, usual: Setup = no_setup) -> None:
+    def __init__(self, failure: MachineFailure, normal_setup: Setup = no_setup) -> None:
         self.victim = ""
         self._failure = failure
-        self._usual = usual
+        self._normal_setup = normal_setup
         self._running: tuple[Simulation, Cluster] | None = None
 
     def set_up(self, world: Simulation, cluster: Cluster) -> None:
-        """Apply the `usual` setup, and remember the simulation so that `kill_machine` can kill one of its machines."""
-        self._usual(world, cluster)
+        """Apply the normal setup, and remember the simulation so that `kill_machine` can kill one of its machines."""
+        self._normal_setup(world, cluster)
         self._running = world, cluster
 
     def kill_machine(self) -> None:
         """Kill a machine, unless one has already died."""
         assert self._running is not None
         world, cluster = self._running
-        # A wrong clock does no damage.
+        # `machine.taken` has the faults that the scenario injected. Of those, only a wrong clock does no damage.
         undamaged = [machine.name for machine in reversed(cluster.machines) if machine.taken <= {InjectedFault.CLOCK}]
         if undamaged and not self.victim:
             self.victim = undamaged[0]
@@ -59,8 +59,8 @@ class DyingLab:
 
 def run_dying_before_verdict(claim: str, failure: MachineFailure, time: FakeClock, scratch: Path) -> ScenarioResult:
     """Run the claim's scenario on a lab that dies just before the first verdict on that claim."""
-    drill, usual = CLAIMS[claim]
-    lab = DyingLab(failure, usual)
+    drill, normal_setup = CLAIMS[claim]
+    lab = DyingLab(failure, normal_setup)
     hooks = VerdictHooks(before_verdict=lambda claims, _: lab.kill_machine() if claim in claims else None)
     result = drill.run(time, scratch, setup=lab.set_up, hooks=hooks)
     assert lab.victim, "no verdict names the claim"
@@ -78,6 +78,7 @@ def possible_failures(claim: str) -> tuple[MachineFailure, ...]:
 
 
 def test_every_testable_claim_is_covered() -> None:
+    """`out_of_reach` is set for a claim that no scenario can test."""
     assert CLAIMS.keys() == {id_ for id_, claim in all_claims().items() if not claim.out_of_reach}
 
 

@@ -118,9 +118,10 @@ def next_record_offset(content: bytes, offset: int) -> int | None:
             continue
         next_record = _record_at(content, frame.end_offset)
         if next_record is not None:
-            if next_record.crc == google_crc32c.extend(record.crc, next_record.data):
-                return position
-        elif not any(content[frame.end_offset : frame.end_offset + LENGTH_BYTES]):  # the zeros that end a log
+            is_confirmed = next_record.crc == google_crc32c.extend(record.crc, next_record.data)
+        else:
+            is_confirmed = not any(content[frame.end_offset : frame.end_offset + LENGTH_BYTES])  # zeros end a log
+        if is_confirmed:
             return position
     return None
 

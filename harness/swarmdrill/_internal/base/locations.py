@@ -84,11 +84,11 @@ def _is_own_directory(path: Path) -> bool:
 
 
 def _is_writable_or_creatable(path: Path) -> bool:
-    existing = next(each for each in (path, *path.parents) if os.access(each, os.F_OK))
-    return existing.is_dir() and os.access(existing, os.W_OK)
+    nearest_existing = next(each for each in (path, *path.parents) if os.access(each, os.F_OK))
+    return nearest_existing.is_dir() and os.access(nearest_existing, os.W_OK)
 
 
-def _is_user_state_directory(directory: Path) -> bool:
+def _is_shared_by_projects(directory: Path) -> bool:
     return directory.resolve() in map(Path.resolve, user_state_directories())
 
 
@@ -105,12 +105,12 @@ def tool_path(relative_path: str) -> Path:
 
 
 def state_owner() -> Path:
-    """Return the directory that marks a daemon started by `swarmdrill setup` as belonging to this project.
+    """Return the path with which `swarmdrill setup` labels the daemons that it starts, to recognize them later.
 
-    Projects that share a state directory get the same result, so they share those daemons.
+    Projects that share one of the user's state directories get the same path, so they share those daemons.
     """
     state = state_directory()
-    if not _is_user_state_directory(state):
+    if not _is_shared_by_projects(state):
         return project_directory()
     if CHECKOUT is not None and state.resolve() == (CHECKOUT / STATE_DIRECTORY_NAME).resolve():
         return CHECKOUT
@@ -121,7 +121,8 @@ def project_state_file(state_dir: Path, name: str) -> Path:
     """Return the path of a file that only this project uses, even in a state directory that projects share."""
     file = state_dir / name
     project = project_directory()
-    if not _is_user_state_directory(state_dir) or state_dir.resolve() == (project / STATE_DIRECTORY_NAME).resolve():
+    is_projects_own = state_dir.resolve() == (project / STATE_DIRECTORY_NAME).resolve()
+    if is_projects_own or not _is_shared_by_projects(state_dir):
         return file
     project_digest = hashlib.sha256(bytes(project)).hexdigest()[:8]
     return file.with_stem(f"{file.stem}-{project_digest}")

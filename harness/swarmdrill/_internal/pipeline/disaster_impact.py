@@ -39,6 +39,7 @@ def assess_state_impact(deployment: Deployment, disaster: DisasterName | None, b
         return StateImpact.DAMAGED
     if isinstance(disaster, Disaster):
         return _IMPACTS.get(disaster, StateImpact.DESTROYED)
+    # A custom disaster: observe once, changing nothing. Skip the data, because the tracker knows of any damage.
     observer = create_observer(deployment, since=0)
     observer = replace(observer, read_only=True, recreate_probe_service=False, read_data=lambda _: DataState())
     observation = observer.add_details(observer.observe_basics())
@@ -55,7 +56,7 @@ def assess_state_impact(deployment: Deployment, disaster: DisasterName | None, b
             name=disaster.value,
         )
         raise LabBroken(text)
-    return StateImpact.UNTOUCHED
+    return StateImpact.UNTOUCHED  # only the workload or its data was harmed
 
 
 def find_state_source(
@@ -67,7 +68,9 @@ def find_state_source(
     managers_with_log: set[str],
     restore_started_at: float,
 ) -> Literal["untouched", "backup", "unknown"]:
-    """Return where the restored state came from. `managers_with_log` already had a Raft log when they started."""
+    """Return the source of the state after the restore: "backup" only if there is proof, since surviving managers
+    could also have supplied it. `managers_with_log` already had a Raft log when they started.
+    """
     if impact is StateImpact.UNTOUCHED:
         return "untouched"
     backup_ended = context.journal.backups[-1].ended_at
@@ -77,11 +80,11 @@ def find_state_source(
     later_marks = {each.name for each in writes_since_backup if each.acknowledged_at < restore_started_at}
     is_rewound = observation.marks is not None and bool(later_marks) and later_marks.isdisjoint(observation.marks)
     # A replacement manager can get the old node id only from the backup: rejoining would give it a new one.
-    hosts_before = baseline.seen.hosts
-    has_old_id = any(
+    hosts_before = baseline.seen.hosts  # by machine name, as observed before the disaster
+    replacement_has_old_id = any(
         observation.hosts[name].node_id == hosts_before[baseline.old_name(name)].node_id
         for name in context.roles.replacement_names & managers_with_log
     )
-    is_from_backup = impact is StateImpact.DESTROYED or is_rewound or has_old_id
+    is_from_backup = impact is StateImpact.DESTROYED or is_rewound or replacement_has_old_id
     # A procedure that recreates the objects, with new ids, does not restore the state itself.
     return "backup" if context.requires_same_ids and is_from_backup else "unknown"

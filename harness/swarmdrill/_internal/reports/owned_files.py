@@ -1,7 +1,8 @@
 """Recognize the files that swarmdrill wrote in a reports directory, so that it replaces or removes only those.
 
 A stream is an event file or a transcript. A signature is a pattern in a file's content that shows who wrote it.
-`results` is the Allure results directory. It is None if the user chose that directory, which is then left alone.
+`reports` is the reports directory, and `results` the Allure results directory. `results` is None if the user chose that
+directory, which is then left alone. The `require_` functions raise UsageProblem if another program's file is there.
 """
 
 import json
@@ -31,7 +32,7 @@ _ALLURE_FILE_NAME = re.compile(
 _OWN_CATEGORY_WORD = "swarmdrill"  # only this project's categories contain it, in qualified exception names
 _REPORT_TITLE = re.compile(r"<title>\s*swarmdrill\s*</title>")
 JUNIT_SUITE_NAME = "swarmdrill"  # pytest's `junit_suite_name` in a drill; a merge appends the shard number
-_JUNIT_SIGNATURE = re.compile(rf'<testsuite name="{JUNIT_SUITE_NAME}( \d+)*"')
+_JUNIT_SIGNATURE = re.compile(rf'<testsuite name="{JUNIT_SUITE_NAME}(?P<shard> \d+)*"')
 _CLAIMS_TITLE = message("Docker Swarm backups: which advice holds?")
 _HISTORY_SIGNATURE = re.compile(r'\A{\s*"schema": \d+,\s*"stored": \d+,\s*"runs": ')
 _CLAIMS_SIGNATURE = re.compile(r'\A{\s*"schema": \d+,\s*"columns": ')
@@ -51,7 +52,7 @@ _HEAD_LENGTH = 1000  # a file's title or first line is within this many characte
 def require_no_foreign_files(reports: Path, results: Path | None) -> None:
     """Raise UsageProblem if a run would replace files that swarmdrill did not write. Changes nothing."""
     for path, prefix in _find_streams(reports):
-        if not _starts_with(path, prefix):
+        if not _is_own_stream(path, prefix):
             raise _foreign_file_error(path, "--reports-dir", reports)
     require_own_page(reports)
     if results is not None and results.exists() and not _is_own_results_dir(results):
@@ -59,7 +60,6 @@ def require_no_foreign_files(reports: Path, results: Path | None) -> None:
 
 
 def require_own_page(reports: Path) -> None:
-    """Raise UsageProblem if another program's file is where the HTML report goes."""
     _require_signature(reports / "html" / "index.html", _REPORT_TITLE, "--reports-dir", reports)
 
 
@@ -94,8 +94,8 @@ def remove_documents(reports: Path, names: Iterable[str], option: str = "--repor
     for path in existing:
         signature = next(signature for suffix, signature in _DOCUMENT_SIGNATURES.items() if path.name.endswith(suffix))
         content = path.read_text(encoding="utf-8", errors="replace") if path.is_file() else None
-        # A killed process may have left an empty file.
-        if path.is_symlink() or content is None or (content and not signature.search(content)):
+        is_own = content is not None and (content == "" or signature.search(content))  # a kill can leave it empty
+        if path.is_symlink() or not is_own:
             raise _foreign_file_error(path, option, reports)
     for path in existing:
         path.unlink()
@@ -112,7 +112,7 @@ def _require_signature(path: Path, signature: re.Pattern[str], option: str, dire
 def remove_last_run(reports: Path, results: Path | None) -> None:
     """Remove the last run's event streams, transcripts and Allure results. Files of other programs stay."""
     for path, prefix in _find_streams(reports):
-        if _starts_with(path, prefix):
+        if _is_own_stream(path, prefix):
             path.unlink()
     if results is not None and results.is_dir() and _is_own_results_dir(results):
         for path in allure_files(results):
@@ -123,8 +123,8 @@ def remove_test_reports(reports: Path) -> None:
     """Remove the last run's JUnit files, Allure results and page. Files of other programs stay."""
     for path in (reports / "junit").glob("*.xml"):
         signature = _JUNIT_SIGNATURE.search(_read_head(path))
-        # Group 1 is the shard number, which only the files of a merge have.
-        if signature and (signature[1] or path.name == "scenarios.xml"):
+        # Only the files of a merge have a shard number.
+        if signature and (signature["shard"] or path.name == "scenarios.xml"):
             path.unlink()
     results = reports / "allure-results"
     if _is_own_results_dir(results):
@@ -171,7 +171,7 @@ def _find_streams(reports: Path) -> Iterator[tuple[Path, str]]:
                 yield path, prefix
 
 
-def _starts_with(path: Path, prefix: str) -> bool:
+def _is_own_stream(path: Path, prefix: str) -> bool:
     """Whether a regular file starts with `prefix`, or was truncated within it because the run was killed at once."""
     if path.is_symlink() or not path.is_file():
         return False

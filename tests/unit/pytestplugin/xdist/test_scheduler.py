@@ -1,8 +1,11 @@
 """How the scheduler assigns scenarios to xdist workers, and how long the simulated run then takes. A shape is the kind
 of lab that a scenario needs, and a unit is a group of scenarios with one shape.
 
+A worker boots a new lab whenever its next scenario has another shape. The shape "" is the default, and all others are
+called special. An item is a scenario, identified by its index in the list of items. Its node id is that index as text.
+
 A spare worker replaces one whose remote host was lost. Where a test has both, the scheduler plans with `estimates`, and
-the simulation takes the `actual` durations. The shape "" is the default.
+the simulation takes the `actual` durations.
 """
 
 import cProfile
@@ -72,7 +75,7 @@ def simulate_longest_first(
 
 
 @pytest.mark.parametrize(("workers", "max_time_ratio"), [(10, 0.92), (8, 0.9), (4, 0.9), (2, 0.9)])
-def test_full_drill_is_faster_than_the_baseline_with_half_the_boots(workers: int, max_time_ratio: float) -> None:
+def test_full_drill_is_faster_than_the_baseline_and_boots_fewer_labs(workers: int, max_time_ratio: float) -> None:
     baseline = simulate_longest_first(full_drill(), workers)
     run = simulate_unit_scheduler(full_drill(), workers)
     assert run.seconds < max_time_ratio * baseline.seconds
@@ -113,10 +116,12 @@ def test_underestimated_boot_time_delays_the_end() -> None:
 def test_two_workers_boot_the_minimum_number_of_labs() -> None:
     """Each special shape is booted once, and the default shape once per worker."""
     booted = [worker.booted_shapes for worker in simulate_unit_scheduler(full_drill(), workers=2).workers]
-    assert sorted(shape for each in booted for shape in each) == sorted([*SECONDS_BY_SHAPE, ""])
+    special_shapes = [shape for shape in SECONDS_BY_SHAPE if shape]
+    assert sorted(shape for each in booted for shape in each) == sorted([*special_shapes, "", ""])
 
 
 def test_workers_begin_with_the_lab_that_the_longest_units_need() -> None:
+    """The four "workers=2" scenarios take 473 s together, more than those of any other special shape."""
     run = simulate_unit_scheduler(full_drill(), workers=10)
     initial_shapes = [worker.booted_shapes[0] for worker in run.workers]
     assert initial_shapes[0] == "workers=2"
@@ -130,7 +135,9 @@ def test_repeated_trials_of_one_scenario_are_spread_over_all_workers() -> None:
 
 
 def test_idle_worker_takes_the_tail_of_another_unit_if_that_is_faster() -> None:
-    """The idle worker was expected to be busy for 1,900 s, but finishes after 10 s."""
+    """The second worker was expected to be busy for 1,900 s, but finishes after 10 s. It then takes the last of the
+    first worker's four scenarios, because a boot costs far less than waiting for the other three.
+    """
     estimates = [*[ScenarioEstimate("managers=5", 600)] * 4, ScenarioEstimate("", 1900)]
     actual = [*[ScenarioEstimate("managers=5", 600)] * 4, ScenarioEstimate("", 10)]
     run = simulate_run(unit_scheduler(2, by_node_id(estimates), BOOT_SECONDS), actual, BOOT_SECONDS)
@@ -139,13 +146,17 @@ def test_idle_worker_takes_the_tail_of_another_unit_if_that_is_faster() -> None:
 
 
 def test_idle_worker_takes_nothing_if_that_is_not_faster() -> None:
+    """The first worker is idle after 200 s, but the second has only the scenario that it is already running."""
     run = simulate_unit_scheduler([*[ScenarioEstimate("managers=5", 50)] * 4, ScenarioEstimate("", 300)], workers=2)
     assert [worker.booted_shapes for worker in run.workers] == [["managers=5"], [""]]
 
 
 def test_a_worker_that_dies_leaves_its_unit_to_the_one_that_replaces_it() -> None:
     items = [*[ScenarioEstimate("managers=5", 100)] * 3, *[ScenarioEstimate("", 100)] * 12]
-    assert simulate_unit_scheduler(items, workers=3).workers[0].run_indices[:3] == [0, 1, 2]
+    five_manager_unit = [0, 1, 2]
+    without_crash = simulate_unit_scheduler(items, workers=3)
+    assert without_crash.workers[0].run_indices[:3] == five_manager_unit
+
     run = simulate_unit_scheduler(items, workers=3, crashing=[0])
     assert run.crashed_node_ids == ["0"]
     crashed_worker, replacement = run.workers[0], run.workers[3]
@@ -155,7 +166,9 @@ def test_a_worker_that_dies_leaves_its_unit_to_the_one_that_replaces_it() -> Non
 
 
 def test_requeued_item_goes_to_another_shape_if_its_worker_has_shut_down() -> None:
-    """Another plugin can requeue a scenario with xdist's `mark_test_pending`."""
+    """Another plugin can requeue a scenario with xdist's `mark_test_pending`. Here that is item 0, the only one of the
+    default shape. Its worker is shutting down, so the five-manager worker must take it after its own items.
+    """
     items = [ScenarioEstimate("", 400), *[ScenarioEstimate("managers=5", 100)] * 3]
     scheduler = unit_scheduler(2, by_node_id(items), BOOT_SECONDS)
     workers = [FakeWorker(SimpleNamespace(id=name)) for name in ("gw0", "gw1")]
@@ -241,10 +254,11 @@ def test_file_order_is_clearly_worse_than_the_ideal() -> None:
 def test_very_long_items_are_spread_over_the_workers() -> None:
     """By default xdist gives each worker a quarter of its share at once, so the first would get three of the four."""
     items = [*[ScenarioEstimate("", 400)] * 4, *[ScenarioEstimate("", 5)] * 76]
-    assert simulate_run(load_scheduler(4, chunk=None), items).seconds > 1200
-    assert simulate_unit_scheduler(items, workers=4, boot_seconds=0).seconds == pytest.approx(
-        sum(item.seconds for item in items) / 4, rel=0.02
-    )
+    xdist_default_run = simulate_run(load_scheduler(4, chunk=None), items)
+    assert xdist_default_run.seconds > 3 * 400
+    even_split_seconds = sum(item.seconds for item in items) / 4
+    run = simulate_unit_scheduler(items, workers=4, boot_seconds=0)
+    assert run.seconds == pytest.approx(even_split_seconds, rel=0.02)
 
 
 def simulate_host_loss(items: Sequence[ScenarioEstimate], workers: int, loss: HostLoss) -> SimulatedRun:
@@ -275,6 +289,7 @@ def test_late_host_loss_adds_detection_boot_and_rerun_time() -> None:
         ([400, 390, 200, 190], [[400], [390], [200, 190]]),
         ([400, 390, 380, 30, 20, 10], [[400, 10], [390, 20], [380, 30]]),
     ],
+    ids=["one each", "the two shortest share a worker", "the longest gets the shortest"],
 )
 def test_spare_workers_share_the_unfinished_scenarios_of_a_lost_host(
     seconds: list[int], expected_by_spare: list[list[int]]
@@ -290,7 +305,8 @@ def test_no_work_is_reserved_for_a_spare_worker_that_has_exited() -> None:
     items = [ScenarioEstimate("", 100)] * 2
     exited_spare = FakeWorker(gateway=None, shutting_down=True)
     loss = HostLoss(worker_numbers=range(1), at=10, spare_workers=[exited_spare])
-    assert simulate_host_loss(items, workers=1, loss=loss).workers[-1].run_indices == [0, 1]
+    new_spare = simulate_host_loss(items, workers=1, loss=loss).workers[-1]
+    assert new_spare.run_indices == [0, 1]
 
 
 def test_scheduling_cost_is_not_quadratic_in_the_workers() -> None:

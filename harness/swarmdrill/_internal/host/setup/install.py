@@ -21,7 +21,7 @@ def set_up(required: Sequence[Requirement], *, suggested_command: str = "") -> N
     Raises StepFailed if a step fails, and UserMustAct if the user must intervene.
     """
     statuses = requirements.check_requirements(required)
-    skipped: dict[str, Message] = {}
+    skipped: dict[str, Message] = {}  # why each optional requirement is skipped, by name; the steps below add to it
     missing: list[Requirement] = []
     for requirement in required:
         if statuses[requirement.name].ok:
@@ -65,7 +65,6 @@ def _skip_reason(requirement: Requirement, skipped: Mapping[str, Message]) -> Me
 
 
 def _too_old_reason(requirement: Requirement) -> Message:
-    """Return why the version that apt offers is too old; empty if it is new enough."""
     offered = apt.candidate_version(requirement.packages[0])
     if tools.parse_version(offered) >= requirement.minimum_version:
         return NO_MESSAGE
@@ -92,7 +91,7 @@ def _install_packages(missing: Sequence[Requirement], skipped: dict[str, Message
             backports.install(each.packages, each.minimum_version, sudo_prefix)
     for each in missing:
         if each.optional:
-            skipped.update(_try_to_install(each, sudo_prefix))
+            _install_optional(each, sudo_prefix, skipped)
     for each in missing:
         status = each.check()
         if not status.ok and each.name not in skipped:
@@ -106,7 +105,7 @@ def _install_packages(missing: Sequence[Requirement], skipped: dict[str, Message
 
 
 def _require_root_prefix(missing: Sequence[Requirement]) -> tuple[str, ...]:
-    """Return the privilege prefix for installing the requirements. Raises UserMustAct with the command to run."""
+    """Return the prefix that runs apt as root. If there is none, raise UserMustAct with a command for the user."""
     backported = [each for each in missing if not each.optional and apt.has_package_lists() and _too_old_reason(each)]
     ordinary_packages = _list_packages(each for each in missing if each not in backported)
     # Backports need a separate command: the ordinary one would install the version that is too old.
@@ -141,15 +140,15 @@ def _explaining_missing_backports(requirement: Requirement) -> Iterator[None]:
         raise UserMustAct(text) from None
 
 
-def _try_to_install(requirement: Requirement, sudo_prefix: Sequence[str]) -> dict[str, Message]:
-    """Install an optional requirement. Return `{name: reason}` if it has to be skipped."""
+def _install_optional(requirement: Requirement, sudo_prefix: Sequence[str], skipped: dict[str, Message]) -> None:
     reason = _too_old_reason(requirement)
     if not reason:
         try:
             apt.install(requirement.packages, sudo_prefix)
         except (StepFailed, UserMustAct) as problem:
             reason = message_from_error(problem)
-    return {requirement.name: reason} if reason else {}
+    if reason:
+        skipped[requirement.name] = reason
 
 
 def _run_custom_installer(requirement: Requirement, skipped: dict[str, Message]) -> None:

@@ -118,8 +118,8 @@ def _as_command_exit(problem: BaseException) -> CommandExit:
 def _rekey_for_replacements(backup: Backup, roles: MachineRoles) -> Backup:
     """Return the backup with each replaced machine's entries under the name of its replacement."""
     old_names = {new_name: old_name for new_name, (old_name, _address) in roles.predecessors.items()}
-    names = {manager.name: old_names.get(manager.name, manager.name) for manager in roles.cluster.managers}
-    manifests = {new: backup.manifests[old] for new, old in names.items() if old in backup.manifests}
+    names_at_backup = {manager.name: old_names.get(manager.name, manager.name) for manager in roles.cluster.managers}
+    manifests = {new: backup.manifests[old] for new, old in names_at_backup.items() if old in backup.manifests}
     return replace(backup, manifests=manifests)
 
 

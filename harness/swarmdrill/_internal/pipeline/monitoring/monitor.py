@@ -87,9 +87,9 @@ Samples = Mapping[str, Sequence[Sample]]  # by series: "PROBE on MACHINE" for a 
 
 
 def find_outages(samples: Sequence[Sample], since: float, until: float) -> list[tuple[float, float]]:
-    """Return each period from a failed sample to the next good one, or to `until`.
+    """Return the start and end of each period from a failed sample to the next good one, or to `until`.
 
-    Time that was not observed counts only if the samples on both sides of it failed.
+    If unobserved samples come just before that end, the outage ends at the first of them: it may have been over then.
     """
     periods: list[tuple[float, float]] = []
     outage_began = None
@@ -112,26 +112,22 @@ def find_outages(samples: Sequence[Sample], since: float, until: float) -> list[
 
 @dataclass
 class Monitor:
-    """The monitoring threads, which run from `start` to `stop`. Replace `cluster` when machines are replaced.
-
-    `resolve_service` expands a probe's service to its full names, `mark_file` gets the content of a mark, and
-    `interval_factor` lengthens all intervals. `management_samples` come from the leader polls.
-    """
+    """The monitoring threads, which run from `start` to `stop`. Replace `cluster` when machines are replaced."""
 
     cluster: Cluster
     client: Machine
     probes: Sequence[Probe]
-    resolve_service: Callable[[str], Sequence[str]]
-    mark_file: Path
+    resolve_service: Callable[[str], Sequence[str]]  # expands a probe's service to its full names
+    mark_file: Path  # receives the content of a mark
     requests_per_second: float = REQUESTS_PER_SECOND
-    interval_factor: float = 1.0
-    management_samples: list[Sample] = field(default_factory=list)
+    interval_factor: float = 1.0  # lengthens all intervals
+    management_samples: list[Sample] = field(default_factory=list)  # each passes if a manager reported a leader
     exec_samples: dict[str, list[Sample]] = field(default_factory=dict)
-    timed_writes: list[TimedWrite] = field(default_factory=list)
+    timed_writes: list[TimedWrite] = field(default_factory=list)  # the marks that were written
     _stop_event: threading.Event = field(default_factory=threading.Event)
-    _write_lock: threading.Lock = field(default_factory=threading.Lock)
+    _write_lock: threading.Lock = field(default_factory=threading.Lock)  # held while a mark is written
     _threads: list[threading.Thread] = field(default_factory=list)
-    _network_probe_names: list[str] = field(default_factory=list)
+    _network_probe_names: list[str] = field(default_factory=list)  # the series names, in the order of the targets
     _network_samples: dict[str, list[Sample]] = field(default_factory=dict)
     _network_probes_started_at: float = 0.0
     _write_manager: Machine | None = None  # writes the marks; the manager that last named a leader
@@ -167,7 +163,7 @@ class Monitor:
         restarter = ProbeRestarter()
         while not self._stop_event.wait(TASK_POLL_SECONDS * self.interval_factor):
             manager = self._write_manager
-            if manager and self._restart_lock.acquire(blocking=False):
+            if manager and self._restart_lock.acquire(blocking=False):  # skip this round during `pause_writes`
                 try:
                     with suppress(LabBroken, DaemonError):
                         restarter.poll(self.cluster, manager)
@@ -191,11 +187,11 @@ class Monitor:
     def _start_thread(self, title: Message, loop: Callable[[], None]) -> None:
         """Run `loop` in a thread with its own report step, so that polling does not clutter the drill's steps."""
 
-        def as_step() -> None:
+        def run_in_step() -> None:
             with trace.titled_step(title), trace.polling():
                 loop()
 
-        self._threads.append(threading.Thread(target=copy_context().run, args=(as_step,), daemon=True))
+        self._threads.append(threading.Thread(target=copy_context().run, args=(run_in_step,), daemon=True))
         self._threads[-1].start()
 
     def stop(self) -> None:
@@ -240,12 +236,13 @@ class Monitor:
 
     @cached_property
     def probe_names(self) -> Mapping[Probe, str]:
-        """The name of each probe. Probes with the same target are named after their expected responses too."""
+        """A unique name for each probe. A shared name gets the expected response, and then a number if needed."""
         counts = Counter(probe.name for probe in self.probes)
         names: dict[Probe, str] = {}
         for number, probe in enumerate(dict.fromkeys(self.probes), 1):
-            expectation = probe.equals or probe.contains or probe.status
-            name = f"{probe.name} ({expectation})" if counts[probe.name] > 1 and expectation else probe.name
+            expected_response = probe.equals or probe.contains or probe.status
+            is_ambiguous = counts[probe.name] > 1
+            name = f"{probe.name} ({expected_response})" if is_ambiguous and expected_response else probe.name
             names[probe] = f"{name} #{number}" if name in names.values() else name
         return names
 
@@ -256,8 +253,8 @@ class Monitor:
         last_activity_at = max([self._network_probes_started_at, *latest_times])
         if self._network_probe_names and last_activity_at < time.time() - SILENCE_SECONDS * self.interval_factor:
             raise LabBroken(message("{machine} has stopped sending HTTP probes", machine=self.client))
-        cutoff = time.time() - EXEC_SILENCE_SECONDS * self.interval_factor
-        stale = [name for name, series in self.exec_samples.items() if samples[name] and series[-1].at < cutoff]
+        exec_cutoff = time.time() - EXEC_SILENCE_SECONDS * self.interval_factor
+        stale = [name for name, series in self.exec_samples.items() if samples[name] and series[-1].at < exec_cutoff]
         if stale:
             raise LabBroken(message("{probes:,} can no longer be probed", probes=stale))
         return samples
@@ -274,8 +271,9 @@ class Monitor:
 
     def samples_until(self, timestamp: float) -> Samples:
         """Return the samples up to a time, including those of machines that were since destroyed."""
-        current = {name: [*self._previous_samples.get(name, ()), *series] for name, series in self.samples().items()}
-        merged = {**self._previous_samples, **current}
+        merged = dict(self._previous_samples)
+        for name, series in self.samples().items():
+            merged[name] = [*merged.get(name, ()), *series]
         return {name: [each for each in series if each.at < timestamp] for name, series in merged.items()}
 
     def samples(self) -> Samples:
@@ -305,7 +303,7 @@ class Monitor:
         while not self._stop_event.wait(LEADER_POLL_SECONDS * self.interval_factor):
             manager = self._write_manager
             is_due = time.time() - last_mark_at > MARK_INTERVAL_SECONDS * self.interval_factor
-            if manager and is_due and self._write_lock.acquire(blocking=False):
+            if manager and is_due and self._write_lock.acquire(blocking=False):  # skip this round during `pause_writes`
                 last_mark_at = time.time()
                 try:
                     with suppress(LabBroken, DaemonError):
@@ -314,7 +312,9 @@ class Monitor:
                     self._write_lock.release()
 
     def _find_manager(self) -> tuple[Machine | None, str, float]:
-        """Return the first manager that reports a leader, the error if none does, and the time of the request."""
+        """Return (the first manager that reports a leader, "", when it was asked), or (None, the error, when the search
+        began). On success, also record in `readiness_samples` whether all nodes are ready.
+        """
         problem = "no manager is available"
         began = time.time()
         unreachable_count = 0
@@ -349,12 +349,12 @@ class Monitor:
     def _run_exec_probes(self, probes: Sequence[Probe]) -> None:
         """Run the exec probes. Retry sooner if a service has no container: that is cheap, and times its recovery."""
         due_at = dict.fromkeys(probes, 0.0)
-        scale = max(self.cluster.clock.seconds(1), self.interval_factor)  # longer pauses spare emulated machines
-        while not self._stop_event.wait(EXEC_POLL_SECONDS * scale):
+        slowdown = max(self.cluster.clock.seconds(1), self.interval_factor)  # longer pauses spare emulated machines
+        while not self._stop_event.wait(EXEC_POLL_SECONDS * slowdown):
             for probe in (each for each in probes if due_at[each] <= time.monotonic()):
                 sent_at = time.time()
                 has_container = True  # after a lab failure, wait the full interval
                 with suppress(LabBroken):
                     error, has_container = exec_probe.run(self.cluster, probe, self.resolve_service(str(probe.service)))
                     self.exec_samples.setdefault(self.probe_names[probe], []).append(Sample(sent_at, error))
-                due_at[probe] = time.monotonic() + (EXEC_INTERVAL_SECONDS * scale if has_container else 0)
+                due_at[probe] = time.monotonic() + (EXEC_INTERVAL_SECONDS * slowdown if has_container else 0)

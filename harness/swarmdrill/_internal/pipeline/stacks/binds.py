@@ -42,7 +42,7 @@ def path_to_entry(path: str, project: Path) -> str:
 
 
 def bind_entry(path: str, target: str, project: Path) -> str:
-    """Return the `external.binds` entry for a mount. The entry of a directory ends in `/`."""
+    """Return the entry for mounting the node's `path` at a container's `target`. A directory's entry ends in `/`."""
     entry = path_to_entry(path, project)
     is_in_project = entry.startswith(".")
     if is_in_project and Path(path).exists():
@@ -62,7 +62,7 @@ def read_bind(entry: str, project: Path) -> Bind:
     root, path = entry_to_path(".", project), entry_to_path(entry, project)
     is_inside = not entry.startswith("/") and path.is_relative_to(root)
     is_inside_without_links = is_inside and Path(os.path.realpath(path)) == root.resolve() / path.relative_to(root)
-    if not is_inside_without_links or not path.exists():
+    if not is_inside_without_links or not path.exists():  # nothing to copy
         return Bind(path, is_directory=entry.endswith("/"), substitution=_describe_empty_bind(entry))
     content: list[Path] = []
     skipped: list[str] = []
@@ -103,12 +103,12 @@ def _walk(path: Path) -> Iterator[Path]:
 
 
 def may_exist_on_nodes(entry: str) -> bool:
-    """Whether a path may be part of a node's operating system, so that only a lab can tell if it is missing."""
+    """Whether a path is in a system directory that every node has. Such a path needs no entry in drill.yaml."""
     system = r"/(bin|boot|dev|etc|lib|opt/procedure|run|sbin|usr|var/(backups|cache|lib|log|run|tmp))/.*|/(mnt|media)/"
     return re.fullmatch(system, entry) is not None
 
 
 def may_exist_on_some_nodes(entry: str) -> bool:
-    """Whether some providers or packages give nodes this path, so that its absence is only a warning."""
+    """Whether only some providers or packages create this path. A missing entry is then a warning, not an error."""
     paths = r"/(lib\w+|opt/containerd|(root|home/\w+)/\.[^/]+|home/vagrant|var/(local|lock|mail|opt|spool))(/.*)?"
     return re.fullmatch(paths, entry) is not None

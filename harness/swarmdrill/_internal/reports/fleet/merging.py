@@ -58,21 +58,22 @@ def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> Me
     runs_or_problems = [each for directory in directories for each in shard_files.read_shard_runs(directory)]
     runs = [each for each in runs_or_problems if isinstance(each, ShardRun)]
     usable_runs: list[ShardRun] = []
-    # A shard without a usable run does not hide the others, but fails the merge: it may be its engine's only one.
     missing_results: list[Message] = []
-    for entry in runs_or_problems:
-        if not isinstance(entry, ShardRun):
-            missing_results.append(entry)
-        elif too_old := _why_too_old(entry, runs, max_age):
+    for run_or_problem in runs_or_problems:
+        # An unusable shard fails the merge even if no scenario seems missing: it may be the only one of its engine.
+        if not isinstance(run_or_problem, ShardRun):
+            missing_results.append(run_or_problem)
+        elif too_old := _why_too_old(run_or_problem, runs, max_age):
             missing_results.append(too_old)
         else:
-            usable_runs.append(entry)
+            usable_runs.append(run_or_problem)
     missing_results += shard_files.find_damaged_junit(shard.directory for shard in usable_runs)
-    # A killed run left only a checkpoint. Its failures count, but its passes do not.
-    checkpoints = filter(None, map(shard_files.find_killed_run, directories))
-    killed_runs = [each for each in checkpoints if not _why_too_old(each, runs, max_age)]
+
+    # A killed run left only partial results. Its failures count, but its passes do not.
+    all_killed_runs = filter(None, map(shard_files.find_killed_run, directories))
+    killed_runs = [each for each in all_killed_runs if not _why_too_old(each, runs, max_age)]
     failures = [failure for each in killed_runs for failure in shard_files.list_failures_before_kill(each)]
-    # A directory may hold the output of an earlier merge that found nothing but such failures.
+    # A directory may hold the output of an earlier merge that found nothing but the failures of killed runs.
     failed_merges = [each for each in directories if shard_files.is_failed_merge(each, max_age)]
     failures += [describe_exit_status(each, ExitStatus.FAILED) for each in failed_merges]
     if not usable_runs and not failures:
@@ -84,13 +85,9 @@ def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> Me
         runs_by_setup[shard.lab_setup].append(shard)  # provider, engine and swarm size; each setup is a separate run
     unmet_requirements: list[Message] = []
     for shards in runs_by_setup.values():
-        _require_same_in_runs(shards, "partition", lambda run: run.shard.partition if run.shard else "none")
-        _require_same_in_runs(shards, "profile", lambda run: _describe_profile(run.profile))
-        _require_same_in_runs(shards, "daemon.json", lambda run: run.daemon_json or "none")
-        _require_one_procedure(shards)
-        require_no_duplicates([(shard.directory, shard.labels) for shard in shards])
-        missing_results += _find_missing(shards)
-        unmet_requirements += _check_profile(shards)
+        _require_parts_of_one_run(shards)
+        missing_results += _find_missing_scenarios(shards)
+        unmet_requirements += _find_unmet_requirements(shards)
     merged = MergedRun(tuple(usable_runs), tuple(missing_results), tuple(unmet_requirements), tuple(failures))
     for shard in usable_runs:
         merged = _apply_exit_status(merged, shard)
@@ -98,8 +95,8 @@ def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> Me
 
 
 def _apply_exit_status(merged: MergedRun, shard: ShardRun) -> MergedRun:
-    """Add a shard's exit status as a problem if it is worse than the merged status so far."""
-    last_command = attempts.read_last_attempt(shard.directory)
+    """Add a shard's exit code as a problem, but only if that worsens the merged status."""
+    last_command = attempts.read_last_attempt(shard.directory)  # the swarmdrill command that ran the shard
     if last_command and last_command.status is not None:
         exit_code = status = last_command.status
     else:  # only pytest's own exit code is known, so translate it to an `ExitStatus`
@@ -132,10 +129,10 @@ def _describe_profile(profile: ProfileRecord | None) -> str:
 
 def _why_too_old(shard: ShardRun, all_runs: Sequence[ShardRun], max_age: timedelta) -> Message | None:
     """Return why a run is too old, by itself or compared with the other shards on its lab setup; otherwise None."""
-    run = shard.stored.run  # its `shard` field is None if the run was not split; then it is compared with no other
+    run = shard.stored.run  # a run's `shard` field is None if the run was not split
     same_setup = (each.stored.run for each in all_runs if each.lab_setup == shard.lab_setup)
-    start_times = [each.start_timestamp for each in same_setup if each.shard]
-    return check_shard_age(shard.directory, run.start_timestamp, start_times if run.shard else (), max_age)
+    sibling_start_times = [each.start_timestamp for each in same_setup if each.shard] if run.shard else []
+    return check_shard_age(shard.directory, run.start_timestamp, sibling_start_times, max_age)
 
 
 def _require_same_in_runs(shards: Sequence[ShardRun], what: str, value: Callable[[RunRecord], str]) -> None:
@@ -191,13 +188,17 @@ def check_shard_age(
     )
 
 
-def _require_one_procedure(shards: Sequence[ShardRun]) -> None:
+def _require_parts_of_one_run(shards: Sequence[ShardRun]) -> None:
+    _require_same_in_runs(shards, "partition", lambda run: run.shard.partition if run.shard else "none")
+    _require_same_in_runs(shards, "profile", lambda run: _describe_profile(run.profile))
+    _require_same_in_runs(shards, "daemon.json", lambda run: run.daemon_json or "none")
     procedures = sorted({record.procedure for shard in shards for record in shard.stored.scenarios} - {""})
     if len(procedures) > 1:
         raise UsageProblem(message("the shards drilled several procedures: {found:,}", found=procedures))
+    require_no_duplicates([(shard.directory, shard.labels) for shard in shards])  # labels name the scenarios that ran
 
 
-def _find_missing(shards: Sequence[ShardRun]) -> Iterator[Message]:
+def _find_missing_scenarios(shards: Sequence[ShardRun]) -> Iterator[Message]:
     """Report each scenario that was planned for a shard, or selected in an unsharded run, but did not run."""
     completed = Counter(name for shard in shards for name in shard.labels)
     plan = shards[0].stored.run.shard  # every shard records the plan of all shards
@@ -219,7 +220,7 @@ def _find_missing(shards: Sequence[ShardRun]) -> Iterator[Message]:
             )
 
 
-def _check_profile(shards: Sequence[ShardRun]) -> list[Message]:
+def _find_unmet_requirements(shards: Sequence[ShardRun]) -> list[Message]:
     run = shards[0].stored.run
     all_skipped = message("nothing was drilled on {engine}: every scenario was skipped", engine=run.engine)
     records = (record for shard in shards for record in shard.stored.scenarios)

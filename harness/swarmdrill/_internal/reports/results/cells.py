@@ -1,6 +1,7 @@
 """Define the claims matrix: a row per claim (a public statement about Swarm), a column per lab setup, and cells that
 combine trials. A trial is one run of a scenario that checks the claim. It is outdated if the scenario or the claim has
-changed since. `counts.evidence_count` is the number of trials that reached a verdict.
+changed since. Its outcome is held, refuted or varied. Trials without such an outcome are not evidence.
+claims.toml gives each claim's expected outcome. The reference runs are earlier runs that new ones are compared with.
 """
 
 import re
@@ -37,14 +38,11 @@ def classify_counts(counts: TrialCounts) -> CellFinding:
 
 @dataclass(frozen=True)
 class Column:
-    """A lab setup that claims were checked on: a provider and an engine version, or a change between two versions.
-
-    `procedure` is the tested procedure, or empty for the default one.
-    """
+    """A lab setup that claims were checked on: a provider and an engine version, or a change between two versions."""
 
     engine: str
     provider: str
-    procedure: str = ""
+    procedure: str = ""  # the tested backup procedure; empty for the default one
 
     @property
     def is_version_change(self) -> bool:
@@ -75,7 +73,7 @@ class Cell:
 
     `expected` is the outcome that claims.toml predicts, if any. `reason` says why the claim is not checked, if so.
     A scenario's share is the fraction of its trials in which the claim held. `compared_scenarios` have enough trials to
-    compare their share with earlier reference runs, and `deviating_scenarios` are those of them whose share differs.
+    compare their share with the reference runs, and `deviating_scenarios` are those of them whose share differs.
     """
 
     column: Column
@@ -110,10 +108,7 @@ class Cell:
 
     @property
     def depends_on_scenario(self) -> bool:
-        """Whether the result differs between scenarios but never within one.
-
-        Such variation comes from the circumstances, not from chance, so there is no share of trials to estimate.
-        """
+        """Whether results differ between scenarios but never within one. That is not chance, so it has no share."""
         with_evidence = [scenario.counts for scenario in self.scenarios if scenario.counts.evidence_count]
         return self.finding is CellFinding.VARIED and all(counts.is_unanimous for counts in with_evidence)
 
@@ -133,7 +128,7 @@ class Cell:
 
     @property
     def unexpected(self) -> bool:
-        """Whether any scenario contradicts the registry's expectation.
+        """Whether any scenario contradicts the expected outcome.
 
         A claim that is expected to vary may show only one outcome in a few trials. It is unexpected only if its share
         differs from that of the reference runs.
@@ -177,18 +172,17 @@ class ClaimRow:
 
     @property
     def rerun_candidates(self) -> list[ScenarioEvidence]:
-        """The scenarios with evidence, best to repeat first: current before outdated, and then the last column first.
-
-        Within a column, they are sorted by how often the claim held. For a known issue, those that reproduced it lead.
+        """The scenarios with evidence, the best one to repeat first. In order of priority, this prefers: one that
+        reproduced a known issue, current to outdated evidence, a later column, and a higher share.
         """
         current = [cell.scenarios for cell in reversed(self.cells)]
         outdated = [cell.outdated_scenarios for cell in reversed(self.cells)]
         candidates: list[ScenarioEvidence] = []
         for scenarios in current + outdated:
             with_evidence = [each for each in scenarios if each.counts.evidence_count]
-            candidates += sorted(with_evidence, key=lambda each: -each.counts.held / each.counts.evidence_count)
+            candidates += sorted(with_evidence, key=_share_held, reverse=True)
         if self.claim.kind == "trouble":  # a known issue, for which "held" means reproduced
-            candidates.sort(key=lambda each: each.counts.held == 0)
+            candidates.sort(key=lambda each: each.counts.held == 0)  # stable, so ties keep the order above
         return candidates
 
     @property
@@ -201,5 +195,11 @@ class ClaimRow:
     def never_varied(self) -> bool:
         """Whether the claim is expected to vary somewhere, yet all stored trials have the same outcome."""
         counts = self.varying_counts
-        should_vary = Outcome.VARIED in (self.claim.expected, *self.claim.expected_on.values())
-        return should_vary and not counts.varied and not (counts.held and counts.refuted)
+        is_expected_to_vary = Outcome.VARIED in (self.claim.expected, *self.claim.expected_on.values())
+        varied_within_a_trial = counts.varied > 0
+        varied_between_trials = counts.held > 0 and counts.refuted > 0
+        return is_expected_to_vary and not varied_within_a_trial and not varied_between_trials
+
+
+def _share_held(scenario: ScenarioEvidence) -> float:
+    return scenario.counts.held / scenario.counts.evidence_count

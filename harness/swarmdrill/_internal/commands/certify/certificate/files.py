@@ -79,7 +79,7 @@ def read_certificate_history(
     (changed or missing certificates), and a note on each certificate signed with another key.
     """
     certificates, problems, other_key_notes = [], [], []
-    digests = set()  # of the stored certificates, whichever key signed them
+    stored_digests = set()  # of all certificates, whichever key signed them
     for path in sorted((directory / HISTORY_DIRECTORY).glob(f"*{SIGNATURE_SUFFIX}")):
         json_file = path.with_name(f"{path.name.removesuffix(SIGNATURE_SUFFIX)}.json")
         json_digest = hashlib.sha256(json_file.read_bytes()).hexdigest() if json_file.exists() else None
@@ -88,21 +88,22 @@ def read_certificate_history(
             certificates.append(CERTIFICATE_ADAPTER.validate_python(statement.certificate))
         except signature.SignedWithOtherKey as error:
             other_key_notes.append(message("{file}: {why}", file=path, why=summarize_error(error)))
-            digests.add(json_digest or "")
+            stored_digests.add(json_digest or "")
         except signature.NotAuthentic as error:
             problems.append(message("{file}: {why}", file=path, why=summarize_error(error)))
         except ValidationError as invalid:
             why = describe_validation_error(invalid)
             problems.append(message("{file} is not a certificate: {problem}", file=path, problem=why))
         else:  # the envelope holds the certificate and the signed digest of each of its files
-            digests.add(statement.digests.get(CERTIFICATE_FILE, ""))
-            if json_digest is not None and json_digest != statement.digests.get(CERTIFICATE_FILE):
+            signed_digest = statement.digests.get(CERTIFICATE_FILE, "")
+            stored_digests.add(signed_digest)
+            if json_digest is not None and json_digest != signed_digest:
                 problems.append(message("{file} does not match its signature", file=json_file))
     unsigned = [path for path in _history_files(directory) if not path.with_suffix(SIGNATURE_SUFFIX).exists()]
     problems += [message("{file} has no signature file", file=path) for path in unsigned]
     # Sort by the signed time, not by name: a file can be renamed.
     certificates.sort(key=lambda each: each.issued)
-    return certificates, [*problems, *find_chain_gaps(certificates, digests)], other_key_notes
+    return certificates, [*problems, *find_chain_gaps(certificates, stored_digests)], other_key_notes
 
 
 def find_chain_gaps(certificates: Sequence[Certificate], digests: Collection[str]) -> Iterator[Message]:
@@ -111,7 +112,7 @@ def find_chain_gaps(certificates: Sequence[Certificate], digests: Collection[str
     `certificates` are those of one key, oldest first; older ones may have been pruned. `digests` has the SHA-256 of
     every stored certificate, whoever signed it.
     """
-    # The predecessor of the oldest certificate may be gone. Concurrent runs can name that same predecessor.
+    # The oldest certificates (several, if issued at once) may lack their predecessors. That is pruning, not a gap.
     may_be_pruned = {each.previous for each in certificates if each.issued == certificates[0].issued}
     for each in certificates:
         if each.previous and each.previous not in digests and each.previous not in may_be_pruned:
@@ -142,7 +143,7 @@ def find_removed_disasters(
 
     A complete pass skipped no disaster (`left_out`). Earlier certificates are read from `directories`.
     """
-    pending_by_name = {each.name: each for each in certificates}  # the drills whose last pass is still to be found
+    pending_by_name = {each.name: each for each in certificates}  # current ones, until their last pass is found
     removed = {}
     for earlier in _read_newest_first(directories):
         if not pending_by_name:
@@ -168,20 +169,17 @@ def _read_newest_first(directories: Iterable[Path]) -> Iterator[Certificate]:
 def find_last_passes(certificates: Sequence[Certificate]) -> Mapping[str, Certificate | None]:
     """Return each drill's newest passing certificate, or None, by name. `certificates` are sorted oldest first.
 
-    A pass counts only if it skipped (`left_out`) no disaster or fault, and covers the disasters of the last pass that
-    skipped no disaster. So the first pass after a disaster is removed from the drill file does not count.
+    A pass counts only if it skipped (`left_out`) no disaster or fault, and covers the required disasters: those of the
+    previous pass that skipped none. So the first pass after a disaster is removed from the drill file does not count.
     """
-    newest_pass: dict[str, Certificate | None] = {}
+    newest_pass: dict[str, Certificate | None] = {each.name: None for each in certificates}
     required_disasters: dict[str, set[DisasterName]] = {}
-    for certificate in certificates:
+    for certificate in (each for each in certificates if each.verdict is DrillVerdict.RESTORES):
         disasters = {each.disaster for each in certificate.disasters}
         has_omissions = certificate.left_out or certificate.faults_left_out
-        is_complete = not has_omissions and disasters >= required_disasters.get(certificate.name, set())
-        newest_pass.setdefault(certificate.name, None)
-        if certificate.verdict is not DrillVerdict.RESTORES:
-            continue
-        # A certificate that is dated in the future would satisfy any --max-age.
-        if is_complete and disasters and age(certificate) > timedelta(0):
+        covers_required = disasters >= required_disasters.get(certificate.name, set())
+        is_complete = bool(disasters) and covers_required and not has_omissions
+        if is_complete and age(certificate) > timedelta(0):  # one dated in the future would satisfy any --max-age
             newest_pass[certificate.name] = certificate
         if not certificate.left_out:
             required_disasters[certificate.name] = disasters

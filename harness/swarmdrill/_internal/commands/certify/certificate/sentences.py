@@ -111,11 +111,11 @@ def _describe_recovery_time(result: DisasterResult) -> Message:
 
 def describe_backup_outages(results: Sequence[DisasterResult]) -> Iterator[Message]:
     """Yield one line with the longest outages during any backup, if there was one."""
-    measured = [costs for each in results for costs in each.measured]
-    management = _longest_nonzero(each.management for each in measured)
-    no_service = _longest_nonzero(each.service_outage for each in measured)
-    degraded = _longest_nonzero(each.services for each in measured)
-    parts = [message("no management for {time}", time=management.formatted)] if management else []
+    trials = [trial for result in results for trial in result.measured]
+    no_management = _longest_nonzero(each.management for each in trials)
+    no_service = _longest_nonzero(each.service_outage for each in trials)
+    degraded = _longest_nonzero(each.services for each in trials)
+    parts = [message("no management for {time}", time=no_management.formatted)] if no_management else []
     parts += [message("no service for {time}", time=no_service.formatted)] if no_service else []
     if degraded and degraded != no_service:
         parts.append(message("degraded service for {time}", time=degraded.formatted))

@@ -45,7 +45,7 @@ def always_restarts(service: Document) -> bool:
 
 
 def skip_reason(service: Document, lab: LabResources, *, was_active: bool) -> Message:
-    """Say why the rehearsal does not run a service; empty if it does."""
+    """Say why the lab does not run a service; empty if it does. `was_active` means it had a task at backup time."""
     mode = service["Spec"]["Mode"]
     if not image_name(service):
         return message("it runs a plugin")
@@ -85,12 +85,12 @@ def adapt_spec(service: Document, lab: LabResources) -> tuple[Spec, list[Message
 
 
 def _translate_placement(spec: Spec, service: Document, lab: LabResources) -> Iterator[Message]:
-    """Keep the constraints on labels and roles. Replace the others by excluding the machines that fail them."""
+    """Keep constraints on labels and roles. Turn others, such as node ids, into exclusions of lab machines by name."""
     placement = spec["TaskTemplate"].setdefault("Placement", {})
     eligible = lab.eligible_machines(service)
     portable = [each for each in constraints(service) if Constraint.parse(each).key.startswith((LABEL_PREFIX, ROLE))]
-    matching = (name for name, node in lab.nodes.items() if satisfies_constraints(node, portable))
-    excluded = [name for name in matching if name not in eligible]
+    allowed_by_portable = (name for name, node in lab.nodes.items() if satisfies_constraints(node, portable))
+    excluded = [name for name in allowed_by_portable if name not in eligible]
     placement["Constraints"] = [*portable, *(f"node.hostname!={name}" for name in excluded)]
     placement.pop("Platforms", None)
     if (lookup(spec, "Mode.Replicated.Replicas") or 0) > len(eligible):

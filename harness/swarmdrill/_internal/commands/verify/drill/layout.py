@@ -37,9 +37,9 @@ class BackupSize:
 def find_parts(root: Path, drill: Drill, node_names: Mapping[str, str]) -> list[BackupPart]:
     """Return the parts of the backup in `root`. `node_names` maps each accepted directory name to a lab machine.
 
-    The drill's destinations are its SFTP directories, its S3 buckets and its `keep` paths (paths on the nodes). `root`
-    holds their files in `sftp/DIRECTORY`, `s3/BUCKET` and `NODE/`. With just one SFTP directory or bucket, `root`
-    itself is that destination's content, unless the drill also has `keep` paths and `root` uses those subdirectories.
+    `root` has a subdirectory for each destination of the drill: `sftp/DIRECTORY`, `s3/BUCKET`, and `NODE` for the
+    `keep` paths (paths on the nodes). If the drill has just one SFTP directory or bucket, all of `root` is its content
+    instead. The exception is a drill that also has `keep` paths, if `root` has any of those subdirectories.
     Raises UsageProblem if the drill has no destination, or `root` has files but no part.
     """
     server_parts = [*_server_parts(root, drill)]
@@ -48,8 +48,8 @@ def find_parts(root: Path, drill: Drill, node_names: Mapping[str, str]) -> list[
         text = message("The drill does not say where its backups go. Add keep, servers.sftp or servers.s3.buckets.")
         raise UsageProblem(text)
     existing_parts = [each for each in (*node_parts, *server_parts) if each.source.exists()]
-    is_split_by_destination = drill.keep and existing_parts
-    if len(server_parts) == 1 and not is_split_by_destination:
+    uses_subdirectories = bool(drill.keep and existing_parts)
+    if len(server_parts) == 1 and not uses_subdirectories:
         return [replace(server_parts[0], source=root)]
     if not existing_parts and measure_backup(root).files:
         expected = [str(each.source.relative_to(root)) for each in (*node_parts, *server_parts)]
