@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from fakes.stored_runs import run_id
+from swarmdrill._internal.base import locations
 from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.cli import main
 from swarmdrill._internal.reports.claims import changes, summary
@@ -97,6 +98,14 @@ def test_docs_use_only_committed_runs(tmp_path: Path, docs: Path) -> None:
     assert "28.5.2, containers" not in page
     assert (docs / "track-record.md").exists()
     assert read_json(docs / "seconds.json")["docker"] == {"full-flow": 60}
+
+
+def test_docs_outside_a_checkout_are_refused_before_anything_is_written(
+    tmp_path: Path, docs: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(locations, "CHECKOUT", None)
+    assert run_claims(tmp_path, "--docs") == ExitStatus.BAD_REQUEST
+    assert not (tmp_path / "reports" / "claims").exists()
 
 
 def test_results_option_replaces_the_default_directories(tmp_path: Path, docs: Path) -> None:

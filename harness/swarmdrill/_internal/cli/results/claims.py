@@ -36,15 +36,15 @@ def run(arguments: argparse.Namespace, settings: Settings) -> None:
     """Write the page, the JSON and with `--docs` the documentation; print their paths and any unexpected results."""
     if missing := [directory for directory in arguments.results or () if not directory.is_dir()]:
         raise UsageProblem(message("--results {missing}: there is no such directory", missing=missing[0]))
+    if arguments.docs and settings.claims is not None:
+        raise UsageProblem(message("--docs covers only the built-in claims: remove --claims"))
+    if arguments.docs and locations.CHECKOUT is None:
+        raise UsageProblem(message("--docs works only in a checkout of swarmdrill"))
     matrix = load_matrix(arguments.results or [store.COMMITTED_RUNS, settings.stored_runs], settings.procedure)
     output_dir = arguments.out or settings.reports_dir / "claims"
     owned_files.require_own_claims(output_dir)
     paths = [_write(output_dir / "index.html", html.as_html(matrix))]
     paths.append(_write(output_dir / "claims.json", json.as_json(matrix)))
-    if arguments.docs and settings.claims is not None:
-        raise UsageProblem(message("--docs covers only the built-in claims: remove --claims"))
-    if arguments.docs and locations.CHECKOUT is None:
-        raise UsageProblem(message("--docs works only in a checkout of swarmdrill"))
     if arguments.docs:
         committed = load_matrix([store.COMMITTED_RUNS])
         paths += [
