@@ -39,7 +39,7 @@ class FakeLab:
     def prepare(self, release: EngineRelease) -> str:
         return f"an image with {release.version}"
 
-    def plan_engine_change(self, names: Sequence[str], version: str, made_from: str) -> None:
+    def plan_engine(self, names: Sequence[str], version: str, made_from: str) -> None:
         self._version = version
 
     def exchange(self, names: Sequence[str]) -> None:

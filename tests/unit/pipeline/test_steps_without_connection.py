@@ -35,7 +35,7 @@ class FlakyMachine:
         self._answers = iter(answers)
         self._last_answer = answers[-1]
         self.killed = False
-        self.shell = SimpleNamespace(run_untraced=self._answer, clock=Clock())
+        self.shell = SimpleNamespace(quietly=self._answer, clock=Clock())
         self.remote = SimpleNamespace(ssh_config=Path(__file__))
 
     def _answer(self, line: str, timeout: float = 0) -> str:

@@ -34,7 +34,7 @@ ALLOWED_DOCKER_STRINGS = {
     # The name of a requirement, not a command.
     "host/setup/requirements.py": ["docker client pin"],
 }
-RUN_METHODS = ("run", "run_untraced")
+RUN_METHODS = ("run", "quietly")
 SHELL_CALLS = (*RUN_METHODS, "run_shell_line")
 # A call of the docker client. It excludes the systemd service of that name:
 # `service docker stop`, `systemctl stop docker && ...`.
@@ -239,7 +239,7 @@ def test_machines_are_not_compared_by_identity() -> None:
         ('machine.run(f"test -e x || docker swarm leave {force}")', ["test -e x || docker swarm leave "]),
         ('machine.run("for i in 1; do echo | docker config create c -; done")', None),
         ('machine.run("docker " + command)', ["docker "]),
-        ('self._shell.run_untraced(f"timeout 5 docker {line}")', ["timeout 5 docker "]),
+        ('self._shell.quietly(f"timeout 5 docker {line}")', ["timeout 5 docker "]),
         ('machine.run(command="docker node ls")', ["docker node ls"]),
         ('machine.run("true", stdin="docker node ls")', ["docker node ls"]),
         ('line = f"timeout 5 docker {x}"\nmachine.run(line)', ["timeout 5 docker "]),
@@ -268,7 +268,7 @@ def test_direct_docker_command_is_detected(source: str, expected: list[str] | No
 
 def test_uncalled_run_method_is_detected() -> None:
     assert uncalled_run_methods('run = machine.run\nrun("docker ps")') == ["machine.run"]
-    assert uncalled_run_methods("on_each(machine.shell.run_untraced, lines)") == ["machine.shell.run_untraced"]
+    assert uncalled_run_methods("on_each(machine.shell.quietly, lines)") == ["machine.shell.quietly"]
     assert uncalled_run_methods('machine.run("true")') == []
 
 

@@ -196,7 +196,7 @@ def test_command_methods_are_discovered() -> None:
     """They come from the classes themselves, so that new methods are covered too."""
     assert {
         "run",
-        "run_untraced",
+        "quietly",
         "docker",
         "typed",
         "type_until",
@@ -214,7 +214,7 @@ def test_command_methods_are_discovered() -> None:
         'machine.engine.typed("node ls")',
         'machine.engine.docker("node", "ls")',
         "machine.engine.ask(lambda client: client.node.list())",
-        'machine.shell.run_untraced("true")',
+        'machine.shell.quietly("true")',
         'from swarmdrill._internal.lab.workload.tasks import exec_in_service\nexec_in_service(cluster, "web", "true")',
         'from swarmdrill._internal.lab.workload import tasks\ntasks.exec_in_service(cluster, "web", "true")',
         'services.create(machine, "web", "--replicas 2")',

@@ -150,7 +150,7 @@ class TestChangedEngines:
         """Record in the lab's plan that manager2 went from Docker 26.1.5 to 28.5.2."""
         nodes = (Node("manager1", "manager", "10.213.7.11"), Node("manager2", "manager", "10.213.7.12"))
         log.labs[0].store_plan(create_plan(nodes))
-        log.labs[0].plan_engine_change(["manager2"], "28.5.2", "node:28.5.2")
+        log.labs[0].plan_engine(["manager2"], "28.5.2", "node:28.5.2")
 
     def test_changed_lab_is_replaced_instead_of_reset(self, log: LabCallLog) -> None:
         manager = create_lab_manager()

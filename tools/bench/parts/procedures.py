@@ -86,7 +86,7 @@ def _prober_cpu_share(machine: Machine) -> float:
     start_watcher(machine, "ask-pages", json.dumps(config))
     # Fields 14 and 15 are the ticks of all threads in user and in kernel mode (proc(5)).
     used = "cat /proc/$(systemctl show --value --property=MainPID swarmdrill-watch@ask-pages)/stat"
-    lines = machine.shell.run_untraced(f"sleep 1; {used}; sleep {PROBED_SECONDS}; {used}; getconf CLK_TCK").splitlines()
+    lines = machine.shell.quietly(f"sleep 1; {used}; sleep {PROBED_SECONDS}; {used}; getconf CLK_TCK").splitlines()
     good = sum(line.endswith(" good") for line in read_watcher_log(machine, "ask-pages"))
     machine.run("systemctl stop swarmdrill-watch@ask-pages; docker rm --force page")
     if good < REQUESTS_PER_SECOND * PROBED_SECONDS:

@@ -84,7 +84,7 @@ def change_engine(cluster: Cluster, machines: Sequence[Machine], version: str) -
         cluster.stop_docker(machines)
         logs = cluster.on_each(lambda machine: machine.saved_log(), machines)  # for the new machines
         cluster.disconnect(machines)
-        cluster.lab.plan_engine_change(names, version, image)  # tells Vagrant which image to boot
+        cluster.lab.plan_engine(names, version, image)  # tells Vagrant which image to boot
         vagrant.recreate_machines(cluster.lab, names, cluster.clock)
         cluster.on_each(lambda machine: machine.keep_log(logs[machine.name]), machines)
         for machine in machines:

@@ -81,7 +81,7 @@ def read_user_objects(manager: Machine) -> ClusterState:
 
 def read_node_ids(cluster: Cluster) -> Mapping[str, str]:
     command = f"cat {FIND_DATA_ROOT}/swarm/{identity.CERTIFICATE_FILE} 2>/dev/null || true"
-    node_ids = cluster.on_each(lambda machine: _parse_node_id(machine.shell.run_untraced(command)), cluster.machines)
+    node_ids = cluster.on_each(lambda machine: _parse_node_id(machine.shell.quietly(command)), cluster.machines)
     return {name: id_ for name, id_ in node_ids.items() if id_}
 
 
@@ -106,7 +106,7 @@ def _read_machine(machine: Machine) -> _MachineStatus:
     is_manager = machine.node.role == "manager"
     try:
         call_started_at = time.time()
-        output = machine.shell.run_untraced(_HOST_SCRIPT)
+        output = machine.shell.quietly(_HOST_SCRIPT)
         time_text, dockerd_status, wal_status, nested_state_path, certificate = output.split("\n", 4)
         machine_time = float(time_text)
         nearest_time_during_call = min(max(machine_time, call_started_at), time.time())

@@ -59,8 +59,8 @@ class TaskReader:
     """Tracks task containers throughout a drill. It remembers those that ended, because Docker soon removes them."""
 
     _inspected_containers: dict[tuple[str, str], Container] = field(default_factory=dict)  # by container id and state
-    _failed_task_ids: set[str] = field(default_factory=set)  # ever seen failed
-    _unhealthy_task_ids: set[str] = field(default_factory=set)  # ever seen with a health check not yet passed
+    _failed: set[str] = field(default_factory=set)  # ids of tasks ever seen failed
+    _unhealthy: set[str] = field(default_factory=set)  # ids of tasks ever seen with a health check not yet passed
     _longest_run_seconds: dict[str, float] = field(default_factory=dict)  # by service name
     _running_tasks: dict[str, dict[str, str]] = field(default_factory=dict)  # machine -> task id -> service name
     # By task id: the monotonic time at which its container was first seen without a live task.
@@ -85,7 +85,7 @@ class TaskReader:
         healthy = []
         for each in containers:
             if re.search("unhealthy|health: starting", each["Status"]):
-                self._unhealthy_task_ids.add(each["Labels"][_TASK_ID_LABEL])
+                self._unhealthy.add(each["Labels"][_TASK_ID_LABEL])
             elif each["State"] == "running" and (each["Id"], "running") in self._inspected_containers:
                 healthy.append(self._inspected_containers[each["Id"], "running"])
         return healthy
@@ -128,10 +128,10 @@ class TaskReader:
         runs = tuple(each.as_task_run() for each in running if each.task_id in running_ids)
         longest_so_far = self._longest_run_seconds.get(name, 0.0)
         self._longest_run_seconds[name] = max([longest_so_far, *(each.seconds for each in runs)])
-        self._failed_task_ids |= {each["ID"] for each in tasks if each["Status"]["State"] == "failed"}
+        self._failed |= {each["ID"] for each in tasks if each["Status"]["State"] == "failed"}
         ended = [each for each in self._inspected_containers.values() if each.service == name and each.exit_reason]
         since_action = [each for each in ended if each.started_at >= action_started_at]
-        failed = [each for each in since_action if each.task_id in self._failed_task_ids]
+        failed = [each for each in since_action if each.task_id in self._failed]
         crashed = [each for each in failed if each.exit_reason == "other"]
         unhealthy = [each for each in since_action if each.exit_reason == "unhealthy"]
         always_restarts = policy.get("Condition", "any") == "any" and not policy.get("MaxAttempts")
@@ -158,7 +158,7 @@ class TaskReader:
         if any(each["Status"]["State"] == "new" for each in scheduled):
             return message("its task is in state New, without a network address")
         starting_ids = {each["ID"] for each in scheduled if each["Status"]["State"] == "starting"}
-        if was_stopped_as_unhealthy or starting_ids & self._unhealthy_task_ids:
+        if was_stopped_as_unhealthy or starting_ids & self._unhealthy:
             return message("its health check has not passed")
         newest_first = sorted(tasks, key=lambda task: task["CreatedAt"], reverse=True)
         return next((task["Status"]["Err"] for task in newest_first if task["Status"].get("Err")), "")
@@ -199,7 +199,7 @@ def _parse_container(machine: Machine, inspected: Document, clock_offset: float)
     finished = datetime.fromisoformat(state["FinishedAt"]).timestamp()  # by the machine's clock, as is its log
     # Only config.v2.json, not the API, tells a finished task from a stopped server: both exit with 0.
     grep = f"""grep -qs '"HasBeenManuallyStopped":false' {shlex.quote(container.directory)}/config.v2.json"""
-    output = machine.shell.run_untraced(f"{grep}; echo $?; {_ENGINE_EVENTS_SCRIPT}")
+    output = machine.shell.quietly(f"{grep}; echo $?; {_ENGINE_EVENTS_SCRIPT}")
     grep_status, pid_file_time, *event_lines = output.splitlines()
     stop_requested = grep_status != "0"  # grep succeeds only if the container exited by itself
     container = replace(container, finished_at=finished - clock_offset)
@@ -236,7 +236,7 @@ def hash_mounted_files(
                 for reference in specs.get(container.task_id, {}).get(f"{kind}s") or ():
                     object_id, name = reference[f"{kind}ID"], reference[f"{kind}Name"]
                     name_by_path[f"{container.directory}/mounts/secrets/{object_id}"] = f"{kind.lower()}/{name}"
-        output = machine.shell.run_untraced(f"sha256sum {shlex.join(name_by_path)} || true") if name_by_path else ""
+        output = machine.shell.quietly(f"sha256sum {shlex.join(name_by_path)} || true") if name_by_path else ""
         columns = (line.partition("  ") for line in output.splitlines())
         hmac_by_path = {path: hmac_digest(checksum) for checksum, _, path in columns}
         return [(name, hmac_by_path.get(path, "")) for path, name in name_by_path.items()]

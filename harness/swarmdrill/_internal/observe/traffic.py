@@ -44,7 +44,7 @@ def send_traffic(
             return []
         request = json.dumps([(each.source_pid, each.path.kind, each.address, each.port) for each in plan])
         command = f"python3 -ISc {program} {cluster.clock.seconds(_REPLY_SECONDS)}"
-        results = json.loads(machine.shell.run_untraced(command, stdin=request))
+        results = json.loads(machine.shell.quietly(command, stdin=request))
         if None in results:
             problem = message("A container's network namespace on {machine} could not be entered", machine=machine)
             raise LabBroken(problem)

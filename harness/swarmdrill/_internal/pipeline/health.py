@@ -98,7 +98,7 @@ def read_drill_health(
 
 def _has_firewall(machine: Machine) -> bool:
     try:
-        return bool(machine.shell.run_untraced(_LIST_BLOCKING_RULES).strip())
+        return bool(machine.shell.quietly(_LIST_BLOCKING_RULES).strip())
     except LabBroken:
         return False
 

@@ -51,4 +51,4 @@ class RaftStarts:
 
 
 def _read_logs(cluster: Cluster) -> Mapping[str, str]:
-    return cluster.on_each(lambda machine: machine.engine_log(since=0), cluster.managers)
+    return cluster.on_each(lambda machine: machine.engine_log(0), cluster.managers)

@@ -68,7 +68,7 @@ def _ssh_history_file(lab: Lab, machine: str) -> Path:
 
 def read_history(lab: Lab, machine: "Machine") -> Sequence[TypedCommand]:
     """Return all recorded commands of a machine. Raises LabBroken."""
-    history = machine.shell.run_untraced(f"cat {HISTORY_FILE} 2>/dev/null || true")
+    history = machine.shell.quietly(f"cat {HISTORY_FILE} 2>/dev/null || true")
     return parse_history(machine.name, _ssh_history_file(lab, machine.name).read_text(encoding="utf-8") + history)
 
 

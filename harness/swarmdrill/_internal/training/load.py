@@ -107,13 +107,13 @@ def start_user_traffic(service: str, machine: Machine) -> None:
 
 def read_request_log(machine: Machine) -> str:
     """Return a machine's log, which has a line for each finished request. Raises LabBroken."""
-    return machine.shell.run_untraced(f"cat {REQUEST_LOG} 2>/dev/null || true")
+    return machine.shell.quietly(f"cat {REQUEST_LOG} 2>/dev/null || true")
 
 
 def read_recent_requests(machine: Machine, seconds: int) -> Sequence[UserRequest]:
     """Return the finished requests that a machine sent in the last `seconds`, by its own clock. Raises LabBroken."""
     line_count = 2 * seconds * REQUESTS_PER_SECOND  # twice the expected number, as a margin
-    output = machine.shell.run_untraced(f"date +%s; tail -n {line_count} {REQUEST_LOG} 2>/dev/null || true")
+    output = machine.shell.quietly(f"date +%s; tail -n {line_count} {REQUEST_LOG} 2>/dev/null || true")
     now, _, log = output.partition("\n")
     return [each for each in parse_requests(log) if each.at >= int(now) - seconds]
 

@@ -33,7 +33,7 @@ def make_expired_certificate(manager: Machine, machine: Machine) -> str:
 
     Raises UsageProblem if the swarm is locked, and LabBroken if a file cannot be read.
     """
-    keys = read_keys(manager.shell.run_untraced(f"cat {SWARM_DIR}/{identity.PRIVATE_KEY_FILE}").encode())
+    keys = read_keys(manager.shell.quietly(f"cat {SWARM_DIR}/{identity.PRIVATE_KEY_FILE}").encode())
     why = message("read the cluster's state")
     files = read_file_prefixes(manager, f"{SWARM_DIR}/{SNAPSHOTS}", ".snap", required=False, why=why)
     snapshots, _ = parse_snapshots(files)
@@ -41,7 +41,7 @@ def make_expired_certificate(manager: Machine, machine: Machine) -> str:
         ca_key = Replay(read_raft_log(manager), snapshots, keys).ca_key()
     except DecryptionFailed:
         raise UsageProblem(message("EXPIRED_CERTIFICATE is not available with autolock")) from None
-    certificate = machine.shell.run_untraced(f"cat {SWARM_DIR}/{identity.CERTIFICATE_FILE}").encode()
+    certificate = machine.shell.quietly(f"cat {SWARM_DIR}/{identity.CERTIFICATE_FILE}").encode()
     return backdate_certificate(certificate, ca_key, datetime.now(UTC) - TIME_SINCE_EXPIRY).decode()
 
 

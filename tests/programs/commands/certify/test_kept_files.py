@@ -30,7 +30,7 @@ def test_only_written_files_are_new(tmp_path: Path, second_backup: str, is_new: 
     def run(line: str) -> str:
         return subprocess.run(["bash", "-c", line], cwd=tmp_path, capture_output=True, text=True, check=True).stdout
 
-    machine: Any = SimpleNamespace(shell=SimpleNamespace(run_untraced=run))
+    machine: Any = SimpleNamespace(shell=SimpleNamespace(quietly=run))
     run("mkdir real; ln -s real kept; echo first > source; touch --date=2001-01-01 source; cp -a source kept/a")
     earlier = list_files(machine, ["kept", "not there"])
     resolved_path = f"{tmp_path.resolve()}/real/a"  # `kept` is a link to `real`

@@ -30,7 +30,7 @@ def test_error_that_a_script_ignores_is_found(
     monkeypatch.setattr(background, "_MEMORY_DIR", tmp_path)
     monkeypatch.setattr(steps, "upload_script", lambda *_: None)
     monkeypatch.setattr(steps, "run_script", run_script)
-    machine: Any = SimpleNamespace(name="manager1", shell=SimpleNamespace(run_untraced=bash))
+    machine: Any = SimpleNamespace(name="manager1", shell=SimpleNamespace(quietly=bash))
 
     result = steps.run_shell_line(machine, "./backup.sh", {"KEY": "first-half\nsecond-half"}, timeout=1)
 

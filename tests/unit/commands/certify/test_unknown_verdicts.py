@@ -49,7 +49,7 @@ class OneMachine:
             self._require_reachable()
             return self.engine_events
 
-        return SimpleNamespace(run_untraced=print_engine_events)
+        return SimpleNamespace(quietly=print_engine_events)
 
     def machine(self, name):
         return self

@@ -230,14 +230,14 @@ class TestPlan:
     def test_lab_with_changed_engines_is_not_reused(self, planned_lab: Lab, settings: Settings) -> None:
         # `made_from` is the image of a node whose Docker version was changed, and None for the other nodes.
         assert planned_lab.changed_engines == ()
-        planned_lab.plan_engine_change(["manager2"], "28.5.2", "node:28.5.2")
+        planned_lab.plan_engine(["manager2"], "28.5.2", "node:28.5.2")
         assert planned_lab.changed_engines == ("manager2 28.5.2",)
         assert [node.made_from for node in planned_lab.plan().nodes] == [None, "node:28.5.2", None, None]
         with pytest.raises(
             UsageProblem, match=r"was changed in lab 'run-1' \(manager2 28\.5\.2\): run `swarmdrill down`"
         ):
             make_plan(planned_lab, settings)
-        planned_lab.plan_engine_change(["manager2"], settings.engine, "node:26.1.5")
+        planned_lab.plan_engine(["manager2"], settings.engine, "node:26.1.5")
         assert planned_lab.changed_engines == ("manager2 26.1.5",), "the disk still holds the other engine's data"
 
     def test_missing_plan_error_says_what_to_run(self, lab: Lab) -> None:

@@ -120,7 +120,7 @@ class DockerInstaller:
 
     def _copy_and_simulate_install(self, machine: Machine, engine: str, files: Sequence[Path]) -> Message:
         directory = f"{PACKAGE_DIRECTORY}/{engine}"
-        already_staged = machine.shell.run_untraced(f"mkdir -p {directory}; ls {directory}")
+        already_staged = machine.shell.quietly(f"mkdir -p {directory}; ls {directory}")
         if not already_staged:
             scp = ("scp", "-F", str(machine.remote.ssh_config))
             programs.check_output(*scp, *map(str, files), f"{machine.name}:{directory}", timeout=600)
@@ -196,7 +196,7 @@ class DockerInstaller:
 
     def _wait_for_gossip_port(self, machine: Machine) -> bool:
         def find_problem(each: Machine) -> Message:
-            return NO_MESSAGE if each.shell.run_untraced(_LIST_GOSSIP_PORT) else message("port 7946 is closed")
+            return NO_MESSAGE if each.shell.quietly(_LIST_GOSSIP_PORT) else message("port 7946 is closed")
 
         try:
             what = message("{machine} is listening on the gossip port", machine=machine)
@@ -256,12 +256,12 @@ def _kept_paths(machine: Machine) -> list[str]:
     """Return `KEPT_DIRECTORIES`, minus a data root that is a mount: it survives, and is in use during the upload."""
     root = PurePosixPath(machine.data_root())
     paths = list(KEPT_DIRECTORIES)
-    is_mount_point = machine.shell.run_untraced(f"! mountpoint -q {root} || echo mounted")
+    is_mount_point = machine.shell.quietly(f"! mountpoint -q {root} || echo mounted")
     if not is_mount_point:
         return paths
     # Replace each directory that contains the data root by its entries, down to the data root itself.
     for parent in map(str, reversed(root.parents)):
         if parent in paths:
             paths.remove(parent)
-            paths += machine.shell.run_untraced(f"find {parent} -mindepth 1 -maxdepth 1 -print0").split("\0")[:-1]
+            paths += machine.shell.quietly(f"find {parent} -mindepth 1 -maxdepth 1 -print0").split("\0")[:-1]
     return [each for each in paths if each != str(root)]

@@ -50,7 +50,7 @@ class NodeImages:
 
 def read_images(machine: Machine, since: str = "0") -> NodeImages | None:
     """List a node's images; None if its engine does not answer. `since` is the previous `read_at`."""
-    output = machine.shell.run_untraced(f"since={since}\n{_LIST_IMAGES_SCRIPT}", timeout=_LIST_SECONDS)
+    output = machine.shell.quietly(f"since={since}\n{_LIST_IMAGES_SCRIPT}", timeout=_LIST_SECONDS)
     if not output:
         return None
     images, info, reload_count, now = json.loads(output)

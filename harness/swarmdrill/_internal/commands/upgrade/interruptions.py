@@ -52,7 +52,7 @@ class Interrupter:
     overload_guard: OverloadGuard  # raises LabBroken for failures that an overloaded host explains
     machine: Machine
     target_engine: str
-    _lost_node_labels: Mapping[str, str] = field(default_factory=dict)
+    _labels: Mapping[str, str] = field(default_factory=dict)  # of the node that is lost
 
     @cached_property
     def _why_apt_cannot_upgrade(self) -> Message:
@@ -155,7 +155,7 @@ class Interrupter:
         return self._describe_partial_install()
 
     def _describe_partial_install(self) -> Message:
-        names = self.machine.shell.run_untraced(_LIST_UNCONFIGURED_PACKAGES).split()
+        names = self.machine.shell.quietly(_LIST_UNCONFIGURED_PACKAGES).split()
         docker_status = message("Docker is running") if dockerd_pids(self.machine) else message("Docker is down")
         return message("dpkg has not configured {packages:,}; {docker}", packages=names, docker=docker_status)
 
@@ -176,7 +176,7 @@ class Interrupter:
         self._switch_engine(self.target_engine)
         nodes = read_objects(self.installer.context).objects_with_prefix("node/")
         (node,) = (each for each in nodes if each.name == self.machine.name)
-        self._lost_node_labels = node.fields["Spec"].get("Labels", {})
+        self._labels = node.fields["Spec"].get("Labels", {})
         engines.destroy_managers(self.installer.cluster, [self.machine])
         directory = self.machine.swarm_dir()
         return message("the swarm still lists the dead manager; {directory} is lost", directory=directory)
@@ -193,5 +193,5 @@ class Interrupter:
             self.installer.image_tracker.note_replacement(machine)
         membership.join_with_token(machine, membership.read_join_tokens(manager).manager, manager).or_raise()
         # Add the labels again: they belonged to the removed node object.
-        for name, value in self._lost_node_labels.items():
+        for name, value in self._labels.items():
             manager.engine.docker("node", "update", f"--label-add={name}={value}", machine.name, why=what).or_raise()

@@ -225,8 +225,8 @@ def restoring_managers(
 def replace_state_directory(machine: Machine, member: BackedUpManager) -> None:
     packed = b64encode(repack_state(member.files)).decode()
     root = machine.data_root()
-    machine.shell.run_untraced(f"rm -rf {root}/swarm {root}/network; mkdir -m 700 {root}/swarm")
-    machine.shell.run_untraced(f"base64 --decode | {_EXTRACT_SPARSE}{root}/swarm", packed, timeout=COPY_SECONDS)
+    machine.shell.quietly(f"rm -rf {root}/swarm {root}/network; mkdir -m 700 {root}/swarm")
+    machine.shell.quietly(f"base64 --decode | {_EXTRACT_SPARSE}{root}/swarm", packed, timeout=COPY_SECONDS)
 
 
 def force_new_cluster(machine: Machine, member: BackedUpManager, *options: str) -> Reply:

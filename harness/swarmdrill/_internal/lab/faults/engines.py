@@ -51,7 +51,7 @@ def unmask_docker(machine: Machine) -> None:
 @contextmanager
 def with_daemon_settings(machine: Machine, settings: Mapping[str, object]) -> Iterator[None]:
     """Temporarily add `settings` to `daemon.json`. Docker reads them at its next start."""
-    original = machine.shell.run_untraced(f"[ ! -e {DAEMON_FILE} ] || cat {DAEMON_FILE}")
+    original = machine.shell.quietly(f"[ ! -e {DAEMON_FILE} ] || cat {DAEMON_FILE}")
     why = message("write the daemon configuration")
     original_settings = json.loads(original or "{}")
     machine.run(f"cat > {DAEMON_FILE}", why=why, stdin=json.dumps({**original_settings, **settings}))

@@ -127,7 +127,7 @@ class Lab:
                 )
         return message("there is no lab '{lab}': run `swarmdrill up` first", lab=name)
 
-    def plan_engine_change(self, machines: Sequence[str], version: str, made_from: str) -> None:
+    def plan_engine(self, machines: Sequence[str], version: str, made_from: str) -> None:
         """Change the plan so that `machines`, once recreated, boot Docker `version` from image or box `made_from`."""
         plan = self.plan()
         nodes = tuple(

@@ -37,10 +37,10 @@ def issue_certificate(host: Machine, names: Iterable[str]) -> None:
 def configure_name_and_trust(host: Machine, machine: Machine, addresses: Mapping[str, str]) -> None:
     """Add `addresses` (IP by host name) to /etc/hosts on `machine`, and make it trust the CA created on `host`."""
     hosts_lines = "".join(f"{address} {name}\n" for name, address in addresses.items())
-    machine.shell.run_untraced("cat >> /etc/hosts", stdin=hosts_lines)
+    machine.shell.quietly("cat >> /etc/hosts", stdin=hosts_lines)
     # Also store the CA certificate as a file of its own, so that update-ca-certificates keeps it in the bundle.
     install_ca_command = f"tee /usr/local/share/ca-certificates/swarmdrill.crt >> {CA_BUNDLE}"
-    machine.shell.run_untraced(install_ca_command, stdin=host.shell.run_untraced(f"cat {CA_CERTIFICATE}"))
+    machine.shell.quietly(install_ca_command, stdin=host.shell.quietly(f"cat {CA_CERTIFICATE}"))
 
 
 def start_dns(lab: Lab, host: Machine, addresses: Mapping[str, str]) -> None:
@@ -58,6 +58,6 @@ def start_dns(lab: Lab, host: Machine, addresses: Mapping[str, str]) -> None:
 def use_dns(host: Machine, machine: Machine) -> None:
     """Make `host` the first name server of `machine`."""
     first_line = f"nameserver {host.address}"
-    lines = machine.shell.run_untraced("cat /etc/resolv.conf").splitlines()
+    lines = machine.shell.quietly("cat /etc/resolv.conf").splitlines()
     unique_lines = dict.fromkeys([first_line, *lines])
-    machine.shell.run_untraced("cat > /etc/resolv.conf", stdin="\n".join(unique_lines) + "\n")
+    machine.shell.quietly("cat > /etc/resolv.conf", stdin="\n".join(unique_lines) + "\n")

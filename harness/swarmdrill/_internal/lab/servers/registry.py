@@ -42,7 +42,7 @@ class Registry:
 
     def trust_on_node(self, node: Machine) -> None:
         """Make a node's Docker Engine trust the registry, without restarting the engine."""
-        ca_certificate = self.host.shell.run_untraced(f"cat {names.CA_CERTIFICATE}")
+        ca_certificate = self.host.shell.quietly(f"cat {names.CA_CERTIFICATE}")
         units.write(node, f"/etc/docker/certs.d/{self.name}/ca.crt", ca_certificate)
 
     def push(self, node: Machine) -> None:
@@ -52,7 +52,7 @@ class Registry:
 
     def read_image_ids(self, images: Iterable[str]) -> dict[str, str]:
         """Return each image's id, or an empty string if its manifest or a layer is unavailable. Raises LabBroken."""
-        output = self.host.shell.run_untraced(f"{units.DIRECTORY}/read-registry", stdin=json.dumps(list(images)))
+        output = self.host.shell.quietly(f"{units.DIRECTORY}/read-registry", stdin=json.dumps(list(images)))
         return dict(json.loads(output))
 
     def wipe(self) -> None:

@@ -61,10 +61,10 @@ def rejecting_uploads(host: Machine, endpoint: str, key_and_secret: tuple[str, s
 
     def configure_buckets(*, read_only: bool) -> None:
         rules = json.dumps({"locations": [{"locationPrefix": "/buckets/", "readOnly": True}] if read_only else []})
-        host.shell.run_untraced(f"curl --fail --silent --form file=@- {FILER_URL}/etc/seaweedfs/filer.conf", rules)
+        host.shell.quietly(f"curl --fail --silent --form file=@- {FILER_URL}/etc/seaweedfs/filer.conf", rules)
 
         def poll_until_applied() -> Answer[None]:
-            is_rejected = host.shell.run_untraced(f"{upload} > /dev/null || echo rejected") != ""
+            is_rejected = host.shell.quietly(f"{upload} > /dev/null || echo rejected") != ""
             return Done(None) if is_rejected == read_only else NotYet(message("the change has had no effect yet"))
 
         what = message("the S3 server rejects uploads") if read_only else message("the S3 server accepts uploads")

@@ -38,8 +38,8 @@ def start(host: Machine, address: str, port: int, user: str, directories: Sequen
 def configure_ssh_client(host: Machine, machine: Machine, name: str, port: int, user: str) -> None:
     """Let root on `machine` log in without a prompt to the server on `host`, under its host name `name`."""
     identity = "/root/.ssh/swarmdrill-sftp"
-    host_key = host.shell.run_untraced(f"cat {_HOST_KEY}.pub")
-    units.write(machine, identity, host.shell.run_untraced(f"cat {_USER_KEY}"), mode="600")
+    host_key = host.shell.quietly(f"cat {_HOST_KEY}.pub")
+    units.write(machine, identity, host.shell.quietly(f"cat {_USER_KEY}"), mode="600")
     config = f"Host {name}\n  User {user}\n  Port {port}\n  IdentityFile {identity}\n"
     units.write(machine, "/etc/ssh/ssh_config.d/swarmdrill-sftp.conf", config)
-    machine.shell.run_untraced("cat >> /etc/ssh/ssh_known_hosts", f"{name},[{name}]:{port} {host_key}")
+    machine.shell.quietly("cat >> /etc/ssh/ssh_known_hosts", f"{name},[{name}]:{port} {host_key}")

@@ -30,7 +30,7 @@ ExecStopPost=/bin/sh -c 'echo $$SERVICE_RESULT $$EXIT_STATUS >> {name}.exits'
 
 def write(machine: Machine, path: str, text: str, mode: str = "644") -> None:
     """Write a file, keeping its content out of the event log. A relative path is below `DIRECTORY`."""
-    machine.shell.run_untraced(f"cat | install -D -m {mode} /dev/stdin {shlex.quote(str(Path(DIRECTORY, path)))}", text)
+    machine.shell.quietly(f"cat | install -D -m {mode} /dev/stdin {shlex.quote(str(Path(DIRECTORY, path)))}", text)
 
 
 def upload(machine: Machine, file: Path, path: str) -> None:
@@ -44,7 +44,7 @@ def upload(machine: Machine, file: Path, path: str) -> None:
 
 def install(lab: Lab, machine: Machine, package: str) -> None:
     """Install a Debian package that the host downloads, without starting the package's own service."""
-    dpkg_status = machine.shell.run_untraced(f"systemctl mask --now {package} >&2; cat /var/lib/dpkg/status")
+    dpkg_status = machine.shell.quietly(f"systemctl mask --now {package} >&2; cat /var/lib/dpkg/status")
     release = releases.find_release(lab.plan().engine)
     if files := packages.download_tool_packages(release, [package], dpkg_status):
         for file in files:
@@ -76,7 +76,7 @@ def start(machine: Machine, name: str, command: Sequence[str], probe: str) -> No
 @contextmanager
 def refusing_connections(machine: Machine, name: str, port: int) -> Iterator[None]:
     """Refuse connections to the server `name` on this machine within the block. Raises LabBroken if one succeeds."""
-    address = machine.shell.run_untraced(f"getent ahostsv4 {name}").split()[0]
+    address = machine.shell.quietly(f"getent ahostsv4 {name}").split()[0]
     # The SFTP server's port is redirected, so match the port that the client asked for.
     match = f"-p tcp -d {address} -m conntrack --ctdir ORIGINAL --ctorigdstport {port}"
     rule = f"INPUT {match} -j REJECT --reject-with tcp-reset"
@@ -92,7 +92,7 @@ def refusing_connections(machine: Machine, name: str, port: int) -> Iterator[Non
 def find_server_failures(machine: Machine) -> Iterator[Message]:
     """Yield each crash or hang, and a full disk. A server that was stopped in an orderly way has not failed."""
     try:
-        output = machine.shell.run_untraced(f"df -m --output=avail /var/lib | tail -n 1; ls {DIRECTORY}")
+        output = machine.shell.quietly(f"df -m --output=avail /var/lib | tail -n 1; ls {DIRECTORY}")
         free_mb, *files = output.split()
         if int(free_mb) < MIN_FREE_MB:
             yield message("{machine} has {free} MB left on its disk", machine=machine.name, free=int(free_mb))
@@ -108,7 +108,7 @@ def find_server_failures(machine: Machine) -> Iterator[Message]:
 
 
 def _describe_crash(machine: Machine, name: str) -> Message | None:
-    result = machine.shell.run_untraced(f"grep -s -m 1 -v ^success {DIRECTORY}/{name}.exits || true").strip()
+    result = machine.shell.quietly(f"grep -s -m 1 -v ^success {DIRECTORY}/{name}.exits || true").strip()
     return message("The lab's {name} server crashed ({result})", name=name, result=result) if result else None
 
 

@@ -296,7 +296,7 @@ def apply_daemon_json_once(machine: Machine, daemon_json: str) -> None:
 
     Raises UsageProblem if the engine rejects it, and LabBroken if the machine fails.
     """
-    is_configured = machine.shell.run_untraced("[ ! -e /var/lib/swarmdrill-engine/daemon.json ] || echo configured")
+    is_configured = machine.shell.quietly("[ ! -e /var/lib/swarmdrill-engine/daemon.json ] || echo configured")
     if is_configured:
         return
     machine.run(_RECONFIGURE_SCRIPT, why=message("configure the engine"), stdin=daemon_json, timeout=START_SECONDS)
@@ -311,7 +311,7 @@ def apply_daemon_json_once(machine: Machine, daemon_json: str) -> None:
 def read_start_error(machine: Machine) -> str:
     """Return the last line of the engine's log if its unit has failed, or an empty string."""
     command = f"! systemctl is-failed --quiet docker || grep . {ENGINE_LOG} | tail -n 1"
-    return machine.shell.run_untraced(command).strip()
+    return machine.shell.quietly(command).strip()
 
 
 def _poll_new_leader(others: Sequence[Machine], former_leader: Machine) -> Answer[str]:

@@ -111,7 +111,7 @@ def _read_prefixes(
         f'echo "$file $whole $(head --bytes={size_bytes} "$file" | gzip --fast | base64 --wrap=0)"; done'
     )
     started = time.monotonic()
-    output = machine.shell.run_untraced(command)
+    output = machine.shell.quietly(command)
     summary = f"{len(output)} characters, not shown"
     duration = time.monotonic() - started
     with trace.polling():  # trace the command without its output, as routine polling

@@ -96,7 +96,7 @@ class Machine:
 
         The path needs no shell quoting. Raises LabBroken if it would, or if the machine cannot be reached.
         """
-        path = self.shell.run_untraced(f"echo {FIND_DATA_ROOT}").strip()
+        path = self.shell.quietly(f"echo {FIND_DATA_ROOT}").strip()
         if not path.startswith("/") or shlex.quote(path) != path:
             raise LabBroken(message("{machine}: unsupported data root {path!r}", machine=self.name, path=path))
         return path
@@ -150,9 +150,9 @@ class Machine:
         The content does not pass through the trace: a state directory holds keys.
         """
         started = time.monotonic()
-        archive = self.shell.run_untraced(f"tar --create --sparse --gzip --file=- {path} | base64")
+        archive = self.shell.quietly(f"tar --create --sparse --gzip --file=- {path} | base64")
         unpack = f"rm -rf {path} && base64 --decode | tar --extract --gzip --file=- --directory=/"
-        to.shell.run_untraced(unpack, archive)
+        to.shell.quietly(unpack, archive)
         trace.emit_command_finished(
             self.name,
             f"send {path} to {to.name}",
@@ -179,8 +179,8 @@ class Machine:
 
     def saved_log(self) -> str:
         """Return the engine's whole log. See `keep_log` for moving it to a new machine."""
-        return self.shell.run_untraced(CAT_ENGINE_LOGS + " || true")
+        return self.shell.quietly(CAT_ENGINE_LOGS + " || true")
 
     def keep_log(self, text: str) -> None:
         """Store `text` on the machine as the log of its previous engine."""
-        self.shell.run_untraced(f"cat > {PREVIOUS_ENGINE_LOG}", text)
+        self.shell.quietly(f"cat > {PREVIOUS_ENGINE_LOG}", text)

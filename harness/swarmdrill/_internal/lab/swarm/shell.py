@@ -63,7 +63,7 @@ class Shell:
         """Wrap `command` in timeout(1), so that exceeding `seconds` (scaled) is an exit status and not an error."""
         return f"timeout {self.clock.seconds(seconds):g} {command}"
 
-    def run_untraced(self, command: str, stdin: str = "", *, timeout: float = COMMAND_SECONDS) -> str:
+    def quietly(self, command: str, stdin: str = "", *, timeout: float = COMMAND_SECONDS) -> str:
         """Run a command line without recording it, and return its output. Raises the same errors as `run`."""
         result = self.remote.run(command, timeout=self.clock.seconds(timeout), stdin=stdin)
         return self._stdout_or_raise(command, result)

@@ -83,7 +83,7 @@ class ProbeService:
     name: str
     network: str
     port: int | None = None
-    _tasks_by_container: dict[str, ServingTask] = field(default_factory=dict, repr=False, compare=False)
+    _tasks: dict[str, ServingTask] = field(default_factory=dict, repr=False, compare=False)
 
     @classmethod
     def create(cls, cluster: Cluster, name: str, network: str, *, published: bool = True) -> "ProbeService":
@@ -160,7 +160,7 @@ class ProbeService:
 
     def _inspect_task(self, machine: Machine, container: str) -> ServingTask | None:
         """Inspect a container and cache the result. Return None if it has no address yet or is gone."""
-        if container not in self._tasks_by_container:
+        if container not in self._tasks:
             network = f'index .NetworkSettings.Networks "{self.network}"'
             template = "{{.State.Pid}} {{with " + network + "}}{{.IPAddress}}{{end}}"
             why = message("read the process ID and address of {name}'s task", name=self)
@@ -168,8 +168,8 @@ class ProbeService:
             pid, _, ip_address = reply.text.partition(" ")
             if not reply.succeeded or not ip_address:
                 return None
-            self._tasks_by_container[container] = ServingTask(machine.name, int(pid), ip_address)
-        return self._tasks_by_container[container]
+            self._tasks[container] = ServingTask(machine.name, int(pid), ip_address)
+        return self._tasks[container]
 
     def _resolve_tasks(
         self, machine: Machine, task: ServingTask, _tasks: Sequence[ServingTask], timeout_seconds: float = 0

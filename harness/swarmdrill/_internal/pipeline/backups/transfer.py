@@ -65,7 +65,7 @@ def list_files(machine: Machine, paths: Sequence[str]) -> tuple[BackupFile, ...]
     # Inodes are reused at once and `cp -a` keeps the mtime, so only the birth time identifies a new copy.
     stat = r'stat --dereference --printf="%s %.3Z %i-%.9W-%.9Y-%s %n\0"'
     find = f'find "$(readlink -f "$path")" -type f -exec {stat} {{}} +'
-    output = machine.shell.run_untraced(f'for path in {shlex.join(paths)}; do [ ! -e "$path" ] || {find}; done')
+    output = machine.shell.quietly(f'for path in {shlex.join(paths)}; do [ ! -e "$path" ] || {find}; done')
     rows = (each.split(" ", 3) for each in output.split("\0") if each)
     return tuple(BackupFile(path, int(size), float(ctime), identity) for size, ctime, identity, path in rows)
 
@@ -123,7 +123,7 @@ def upload(machine: Machine, backup: MachineBackup, paths: Sequence[str], exclud
     for path in paths:
         if not any(PurePosixPath(each).is_relative_to(path) for each in excluded_paths):
             quoted = shlex.quote(path)
-            machine.shell.run_untraced(f"rm -rf -- {quoted} 2>/dev/null || find {quoted} -mindepth 1 -delete")
+            machine.shell.quietly(f"rm -rf -- {quoted} 2>/dev/null || find {quoted} -mindepth 1 -delete")
     if backup.archive:
         unpack = "tar --extract --gzip --preserve-permissions --same-owner --file=- --directory=/"
         unpack += "".join(f" --anchored --no-wildcards --exclude={shlex.quote(f'.{each}')}" for each in excluded_paths)

@@ -195,7 +195,7 @@ def _exec_in_container(cluster: Cluster, task: RunningContainer, command: str) -
     with trace.hiding_command_output():
         reply = machine.engine.typed(line, why=message("read the data"), timeout=_QUERY_SECONDS, stdin=command)
         checksum, _file_name, status = reply.stdout.split()
-        error = machine.shell.run_untraced(f"head --bytes=300 {_STDERR_FILE}").strip() if int(status) else ""
+        error = machine.shell.quietly(f"head --bytes=300 {_STDERR_FILE}").strip() if int(status) else ""
     return int(status), "" if checksum in _BLANK_CHECKSUMS else hmac_digest(checksum), error
 
 

@@ -81,14 +81,14 @@ def _parse_mount(mount: Document) -> ContainerMount:
 def data_directory_in_layer(machine: Machine, container: str, pid: int) -> str:
     """Return the directory in a container's writable layer with the most new, non-empty files, or an empty string."""
     changes = machine.engine.docker("diff", container, why=message("read the data")).stdout.splitlines()
-    mount_points = machine.shell.run_untraced(f"cut -d' ' -f5 /proc/{pid}/mountinfo 2>/dev/null || true").splitlines()
+    mount_points = machine.shell.quietly(f"cut -d' ' -f5 /proc/{pid}/mountinfo 2>/dev/null || true").splitlines()
     added_paths = (line.removeprefix("A ") for line in changes if line.startswith("A "))
     candidates = [each for each in added_paths if not _TEMPORARY_FILE.fullmatch(each) and each not in mount_points]
     paths = candidates[:_MAX_PATHS]
     if not paths:
         return ""
     echo_if_nonempty = f'[ ! -f "/proc/{pid}/root$path" ] || [ ! -s "/proc/{pid}/root$path" ] || echo "$path"'
-    files = machine.shell.run_untraced(f"for path in {shlex.join(paths)}; do {echo_if_nonempty}; done").splitlines()
+    files = machine.shell.quietly(f"for path in {shlex.join(paths)}; do {echo_if_nonempty}; done").splitlines()
     # Keep only three path components, because deeper names may reveal the user's data.
     file_counts = Counter("/".join(os.path.dirname(each).split("/")[:4]) for each in files)  # noqa: PTH120
     return max(file_counts, key=file_counts.__getitem__, default="")

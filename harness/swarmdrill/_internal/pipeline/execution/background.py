@@ -35,8 +35,8 @@ _step_numbers = count(1)
 
 def install_units(machine: Machine) -> None:
     for name in _UNITS:
-        machine.shell.run_untraced(f"cat > /etc/systemd/system/{name}", (_SCRIPTS / name).read_text(encoding="utf-8"))
-    machine.shell.run_untraced(f"mkdir -p {_WANTS_DIR}; install -d -m 0700 {_DISK_DIR}; systemctl daemon-reload")
+        machine.shell.quietly(f"cat > /etc/systemd/system/{name}", (_SCRIPTS / name).read_text(encoding="utf-8"))
+    machine.shell.quietly(f"mkdir -p {_WANTS_DIR}; install -d -m 0700 {_DISK_DIR}; systemctl daemon-reload")
 
 
 def next_step_name() -> str:
@@ -47,8 +47,8 @@ def upload_script(machine: Machine, name: str, script: str, stdin: str) -> None:
     """Upload a script and its input for `run_script`. Raises MachineUnreachable."""
     status_files = f"{_MEMORY_DIR}/{name}.status {_DISK_DIR}/{name}.status"
     wrapper = f"touch {_MEMORY_DIR}/{name}.started\n{script}\necho $? | tee {status_files} > /dev/null 2>&1 || true\n"
-    machine.shell.run_untraced(f"install -d -m 0700 {_MEMORY_DIR}; cat > {_MEMORY_DIR}/{name}.sh", wrapper)
-    machine.shell.run_untraced(f"cat > {_MEMORY_DIR}/{name}.input", stdin)
+    machine.shell.quietly(f"install -d -m 0700 {_MEMORY_DIR}; cat > {_MEMORY_DIR}/{name}.sh", wrapper)
+    machine.shell.quietly(f"cat > {_MEMORY_DIR}/{name}.input", stdin)
 
 
 def run_script(machine: Machine, name: str, timeout: float) -> tuple[int | None, Message, str]:
@@ -66,7 +66,7 @@ def run_script(machine: Machine, name: str, timeout: float) -> tuple[int | None,
         machine.run(f"systemctl kill --kill-who=all --signal=KILL {unit}; systemctl stop {unit}", check=False)
     read_tail = f"tail --bytes={OUTPUT_TAIL_BYTES} {_MEMORY_DIR}/{name}.output || true"
     try:
-        return status, interruption, machine.shell.run_untraced(read_tail)
+        return status, interruption, machine.shell.quietly(read_tail)
     except MachineUnreachable:
         if status is None:
             raise
@@ -76,7 +76,7 @@ def run_script(machine: Machine, name: str, timeout: float) -> tuple[int | None,
 def search_output(machine: Machine, name: str, pattern: str) -> str:
     """Return the first lines of a script's whole output that match `pattern` in any case. Raises MachineUnreachable."""
     grep = f"grep --text --ignore-case --extended-regexp {shlex.quote(pattern)} {_MEMORY_DIR}/{name}.output"
-    matches = machine.shell.run_untraced(f"{grep} | head --bytes={_MAX_MATCH_BYTES} || true")
+    matches = machine.shell.quietly(f"{grep} | head --bytes={_MAX_MATCH_BYTES} || true")
     # Drop a line that was cut off: half of a secret could not be redacted.
     return matches.rpartition("\n")[0]
 
@@ -86,7 +86,7 @@ def _wait_for_step(machine: Machine, unit: str, name: str, timeout: float) -> tu
     start_and_report = f"systemctl start {unit} 2>/dev/null; {_state_words_command(unit, name)}"  # blocks until it ends
     connection_error = None
     try:
-        state_words = machine.shell.run_untraced(start_and_report, timeout=timeout).split()
+        state_words = machine.shell.quietly(start_and_report, timeout=timeout).split()
         has_exit_status = bool(state_words) and state_words[-1].isdigit()
         if has_exit_status and _STOPPING not in state_words:  # the usual case: it ended and began no reboot
             return _status_and_interruption(state_words)
@@ -116,7 +116,7 @@ def _state_words_command(unit: str, name: str) -> str:
 def _poll_step_end(machine: Machine, unit: str, name: str) -> Answer[list[str]]:
     """Return Done with the state words once the step and any reboot have ended."""
     try:
-        state_words = machine.shell.run_untraced(_state_words_command(unit, name)).split()
+        state_words = machine.shell.quietly(_state_words_command(unit, name)).split()
     except MachineUnreachable as error:
         # Ctrl-C removes the lab's directory. This thread must then stop, not poll for the rest of the step's timeout.
         if not machine.remote.ssh_config.parent.exists():
@@ -138,8 +138,8 @@ def _status_and_interruption(state_words: Sequence[str]) -> tuple[int, Message]:
 def start_watcher(machine: Machine, name: str, stdin: str = "") -> None:
     """Start or restart a watcher: a script in `on_machines` that also starts at boot. Its output is logged."""
     path, unit = f"{_DISK_DIR}/{name}", f"swarmdrill-watch@{name}"
-    machine.shell.run_untraced(f"cat > {path}.py", (_SCRIPTS / name).read_text(encoding="utf-8"))
-    machine.shell.run_untraced(
+    machine.shell.quietly(f"cat > {path}.py", (_SCRIPTS / name).read_text(encoding="utf-8"))
+    machine.shell.quietly(
         f"set -e; cat > {path}.input; rm -f {path}.output; touch {path}.output; "
         f"fallocate --keep-size --length={_RESERVED_LOG_SIZE} {path}.output || true; "
         f"ln -sf ../swarmdrill-watch@.service {_WANTS_DIR}/{unit}.service; systemctl restart {unit}",
@@ -150,15 +150,15 @@ def start_watcher(machine: Machine, name: str, stdin: str = "") -> None:
 def stop_watcher(machine: Machine, name: str) -> None:
     """Stop a watcher, and no longer start it at boot."""
     unit = f"swarmdrill-watch@{name}"
-    machine.shell.run_untraced(f"rm -f {_WANTS_DIR}/{unit}.service; systemctl stop {unit}")
+    machine.shell.quietly(f"rm -f {_WANTS_DIR}/{unit}.service; systemctl stop {unit}")
 
 
 def run_watcher_once(machine: Machine, name: str, stdin: str) -> str:
     """Run the program of a started watcher with another input, and return its output."""
-    return machine.shell.run_untraced(f"python3 -I {_DISK_DIR}/{name}.py", stdin)
+    return machine.shell.quietly(f"python3 -I {_DISK_DIR}/{name}.py", stdin)
 
 
 def read_watcher_log(machine: Machine, name: str, skip_lines: int = 0) -> list[str]:
     """Return a watcher's complete output lines after the first `skip_lines`; none if it never ran."""
-    text = machine.shell.run_untraced(f"tail --lines=+{skip_lines + 1} {_DISK_DIR}/{name}.output 2>/dev/null || true")
+    text = machine.shell.quietly(f"tail --lines=+{skip_lines + 1} {_DISK_DIR}/{name}.output 2>/dev/null || true")
     return text.split("\n")[:-1]  # the last part is empty or an unfinished line

@@ -63,7 +63,7 @@ def configure_name_resolution(lab: Lab, machine: Machine) -> None:
         names = json.loads(file.read_text(encoding="utf-8"))
         hosts = "".join(f"{address} {name}\n" for name, addresses in names.items() for address in addresses)
         gateway = gateway_address(lab.plan())
-        machine.shell.run_untraced(f"cat >> /etc/hosts; echo nameserver {gateway} > /etc/resolv.conf", hosts)
+        machine.shell.quietly(f"cat >> /etc/hosts; echo nameserver {gateway} > /etc/resolv.conf", hosts)
 
 
 def describe_blocked_connections(lab: Lab, stacks: Mapping[str, ComposeFile]) -> list[Message]:

@@ -45,7 +45,7 @@ def pack_files(files: Iterable[tuple[Path, str]], *, follow_links: bool = True) 
 def unpack_files(machine: Machine, encoded_archive: str, directory: str) -> None:
     """Extract the result of `pack_files` on a machine. Modes and times are kept, and root owns the files."""
     line = f"mkdir -p {directory}; base64 --decode | tar --extract --no-same-owner --directory={directory}"
-    machine.shell.run_untraced(line, encoded_archive, timeout=LOAD_SECONDS)
+    machine.shell.quietly(line, encoded_archive, timeout=LOAD_SECONDS)
 
 
 def install_packages(names: Sequence[str], cluster: Cluster, nodes: Sequence[Machine]) -> None:
@@ -61,7 +61,7 @@ def install_packages(names: Sequence[str], cluster: Cluster, nodes: Sequence[Mac
             node.run(line, timeout=LOAD_SECONDS)
 
     with trace.phase("install the packages {names:,}", names=names):
-        dpkg_statuses = cluster.on_each(lambda node: node.shell.run_untraced("cat /var/lib/dpkg/status"), nodes)
+        dpkg_statuses = cluster.on_each(lambda node: node.shell.quietly("cat /var/lib/dpkg/status"), nodes)
         for name, dpkg_status in dpkg_statuses.items():
             debs_by_node[name] = packages.download_tool_packages(engines[name], names, dpkg_status)
         cluster.on_each(install, nodes)

@@ -68,7 +68,7 @@ def provision(
         roles.cluster.on_each(prepare, machines)
         # The suffix `# lab` marks these entries, so that the next call replaces them.
         write_hosts = f"sed -i '/ # lab$/d' /etc/hosts; printf '{hosts_entries}' | sed 's/$/ # lab/' >> /etc/hosts"
-        roles.cluster.on_each(lambda machine: machine.shell.run_untraced(write_hosts), roles.all_machines)
+        roles.cluster.on_each(lambda machine: machine.shell.quietly(write_hosts), roles.all_machines)
         _configure_client(roles)
         spec = drill.drill  # the contents of drill.yaml
         is_first_call = roles.client in machines
@@ -111,7 +111,7 @@ def _configure_client(roles: MachineRoles) -> None:
         ("/root/.ssh/config", _SSH_CONFIG, "600"),
         ("/etc/ansible/hosts", "\n".join(inventory), "644"),
     ):
-        roles.client.shell.run_untraced(f"mkdir -p $(dirname {path}); cat > {path}; chmod {mode} {path}", text)
+        roles.client.shell.quietly(f"mkdir -p $(dirname {path}); cat > {path}; chmod {mode} {path}", text)
 
 
 def _absolute(path: Path) -> str:
@@ -160,5 +160,5 @@ def _copy_stack(drill: Drill, compose: ComposeFile, client: Machine, *, host_mod
         texts_to_write[files[0]] = compose.to_host_mode_yaml()
     for name, text in texts_to_write.items():
         directory = shlex.quote(str(PurePosixPath(name).parent))
-        client.shell.run_untraced(f"mkdir -p {directory}; cat > {shlex.quote(name)}", text)
+        client.shell.quietly(f"mkdir -p {directory}; cat > {shlex.quote(name)}", text)
     return files

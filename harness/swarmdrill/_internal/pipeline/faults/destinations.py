@@ -66,7 +66,7 @@ def _resolve_paths(machine: Machine, paths: Sequence[str]) -> list[str]:
     """Return the paths without symbolic links, and without those that lie inside another."""
     if not paths:
         return []
-    output = machine.shell.run_untraced(f"readlink -mz -- {shlex.join(paths)}")
+    output = machine.shell.quietly(f"readlink -mz -- {shlex.join(paths)}")
     resolved = set(output.split("\0")[:-1])  # each path ends with a NUL
     return sorted(path for path in resolved if resolved.isdisjoint(map(str, PurePosixPath(path).parents)))
 
@@ -84,7 +84,7 @@ class Destinations:
         if drill.keep:
             paths["keep"] = drill.keep
         if drill.servers.sftp:
-            home = context.roles.client.shell.run_untraced(f"echo ~{drill.servers.sftp.user}").strip()
+            home = context.roles.client.shell.quietly(f"echo ~{drill.servers.sftp.user}").strip()
             directories = [str(PurePosixPath(home, each)) for each in drill.servers.sftp.directories]
             # Leave out root's home if possible: it also holds the keys and caches of the steps that run on the client.
             paths["sftp"] = directories if directories and drill.servers.sftp.user == "root" else [home, *directories]
@@ -134,7 +134,7 @@ class Destinations:
         def put_back_on(machine: Machine) -> None:
             # Delete a file, but only empty a directory (-mindepth 1), which a container may have mounted.
             clear = '[ ! -e "$path" ] || find "$path" -mindepth "$([ -d "$path" ] && echo 1 || echo 0)" -delete'
-            machine.shell.run_untraced(f"for path in {shlex.join(self.paths_on(machine))}; do {clear}; done")
+            machine.shell.quietly(f"for path in {shlex.join(self.paths_on(machine))}; do {clear}; done")
             for copies in (saved.keep, saved.servers):
                 if copy := copies.get(self._name_before_disaster(machine)):
                     transfer.upload(machine, copy, paths=())  # no paths are left to clear first
@@ -180,4 +180,4 @@ def _why_files_are_unknown(context: DrillContext) -> Message:
 def _run_files_script(machine: Machine, *arguments: str) -> str:
     script = (files("swarmdrill._internal.pipeline") / "on_machines" / "backup-files").read_text(encoding="utf-8")
     command = f"cat > {_FILES_SCRIPT_PATH} && python3 -IS {_FILES_SCRIPT_PATH} {shlex.join(arguments)}"
-    return machine.shell.run_untraced(command, script, timeout=transfer.COPY_TIMEOUT_SECONDS)
+    return machine.shell.quietly(command, script, timeout=transfer.COPY_TIMEOUT_SECONDS)

@@ -150,12 +150,12 @@ def _service_down(deployment: Deployment, operator: Operator, service: str) -> I
         return [each.id for each in running_containers(machine) if each.service == service]
 
     def keep_down(machine: Machine) -> None:
-        runc = machine.shell.run_untraced("command -v runc").strip()
+        runc = machine.shell.quietly("command -v runc").strip()
         if runc == _RUNC_WRAPPER:
             raise LabBroken(message("{path} exists already on {machine}", path=runc, machine=machine))
         label = shlex.quote(f'"com.docker.swarm.service.name":"{service}"')
         script = _RUNC_SCRIPT.format(label=label, data_root=machine.data_root(), runc=shlex.quote(runc))
-        machine.shell.run_untraced(f"cat | install /dev/stdin {_RUNC_WRAPPER}", script)
+        machine.shell.quietly(f"cat | install /dev/stdin {_RUNC_WRAPPER}", script)
         if containers := containers_on(machine):
             # Kill, not stop: a task that exits 0 would count as finished work, and no longer be checked.
             machine.engine.docker("kill", *containers, why=message("take the service down"))
@@ -170,7 +170,7 @@ def _service_down(deployment: Deployment, operator: Operator, service: str) -> I
     effect = message("{service} had no running task before and after the backup", service=service)
     yield Injection(effect, stopped_services=[service])  # the backup runs here
     still_running = [text for text in cluster.on_each(describe_if_running, cluster.machines).values() if text]
-    cluster.on_each(lambda machine: machine.shell.run_untraced(f"rm {_RUNC_WRAPPER}"), cluster.machines)
+    cluster.on_each(lambda machine: machine.shell.quietly(f"rm {_RUNC_WRAPPER}"), cluster.machines)
     operator.restart_stopped_services([service])
     if still_running:
         raise LabBroken(still_running[0])

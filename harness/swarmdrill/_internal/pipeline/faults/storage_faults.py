@@ -108,7 +108,7 @@ def _find_mount_targets(context: DrillContext, destinations: Destinations, kind:
     for machine in context.roles.all_machines:
         paths = shlex.join(destinations.paths_on(machine, kind))
         test = 'if [ -d "$path" ]; then printf "%s\\0" "$path"; elif [ -e "$path" ]; then dirname -z "$path"; fi'
-        output = machine.shell.run_untraced(f"for path in {paths}; do {test}; done")
+        output = machine.shell.quietly(f"for path in {paths}; do {test}; done")
         for path in sorted(set(output.split("\0")[:-1])):  # each directory ends with NUL
             if reason := _reason_not_to_mount(machine, PurePosixPath(path), has_engine=machine != context.roles.client):
                 skip_reasons.append(reason)
@@ -150,7 +150,7 @@ def _mount_over(directories: _Directories, mount: str, expected_error: str) -> I
     """Run the `mount` script on each directory, and confirm that writes fail. Yield a description of each place."""
     with ExitStack() as mounts:
         for machine, paths in directories.items():
-            mounts.callback(machine.shell.run_untraced, _CLEAN_UP)
+            mounts.callback(machine.shell.quietly, _CLEAN_UP)
             for path in paths:
                 _run_on_path(machine, path, mount)
                 mounts.callback(_run_on_path, machine, path, _UNMOUNT)

@@ -109,7 +109,7 @@ def watching(deployment: Deployment, destinations: Destinations, trigger: Trigge
 
     def describe_if_busy(machine: Machine) -> Message:
         text = message("the backup's processes still run on {machine}", machine=machine)
-        is_docker_changing_state = machine.shell.run_untraced("systemctl list-jobs --no-legend docker.service").strip()
+        is_docker_changing_state = machine.shell.quietly("systemctl list-jobs --no-legend docker.service").strip()
         if is_docker_changing_state:
             return text
         *_, summary = _events_with_summary(machine)
@@ -133,7 +133,7 @@ def _read_events(machine: Machine) -> list[Mapping[str, Any]]:
 def _events_with_summary(machine: Machine) -> Sequence[Mapping[str, Any]]:
     """Ask a watcher for a summary, and return its events, ending in that summary and without earlier ones."""
     earlier_summaries = [each for each in _read_events(machine) if each["event"] == "summary"]
-    machine.shell.run_untraced(f"systemctl kill --kill-who=main --signal=USR1 swarmdrill-watch@{_WATCHER}")
+    machine.shell.quietly(f"systemctl kill --kill-who=main --signal=USR1 swarmdrill-watch@{_WATCHER}")
     events = _wait_for_event(machine, "summary", count=len(earlier_summaries) + 1)
     summaries = [each for each in events if each["event"] == "summary"]
     return [*(each for each in events if each["event"] != "summary"), summaries[-1]]

@@ -46,7 +46,7 @@ class CanaryObjects:
             for kind, path in _PATHS.items():
                 # " lives" follows the content if the task still exists after the read.
                 command = f"cat {root}{path} 2>/dev/null; [ ! -d {root}/etc ] || echo ' lives'"
-                output = machine.shell.run_untraced(command)
+                output = machine.shell.quietly(command)
                 if output.endswith(" lives\n") and output != f"{self.contents[kind]} lives\n":
                     kinds.append(kind)
         return kinds

@@ -163,7 +163,7 @@ class NodePoller:
         """Poll the machine now. If it does not answer, its status is UNREACHABLE and nothing is raised."""
         try:
             script = _STATUS_SCRIPT % (self._dockerd_log_offset or 0)
-            output = self.machine.shell.run_untraced(script, timeout=POLL_TIMEOUT_SECONDS)
+            output = self.machine.shell.quietly(script, timeout=POLL_TIMEOUT_SECONDS)
             engine_state, container_line, wal_digests, size_and_time, *dockerd_lines = output.splitlines()
             directories = self._read_state_directories(wal_digests)
         except LabBroken:

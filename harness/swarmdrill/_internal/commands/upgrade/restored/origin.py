@@ -77,8 +77,8 @@ def use_lab_data_path_address(machine: Machine) -> None:
     """Make a restored, stopped manager use its lab address for overlay traffic."""
     # The kernel drops VXLAN packets that do not come from the address that their sender advertises.
     file = shlex.quote(f"{machine.swarm_dir()}/docker-state.json")
-    settings = json.loads(machine.shell.run_untraced(f"cat {file}"))
-    machine.shell.run_untraced(f"cat > {file}", json.dumps({**settings, "DataPathAddr": machine.address}))
+    settings = json.loads(machine.shell.quietly(f"cat {file}"))
+    machine.shell.quietly(f"cat > {file}", json.dumps({**settings, "DataPathAddr": machine.address}))
 
 
 def route_backup_addresses(machine: Machine, backup_addresses: Mapping[Machine, str]) -> None:
@@ -94,9 +94,9 @@ def route_backup_addresses(machine: Machine, backup_addresses: Mapping[Machine, 
     for other, backup_address in backup_addresses.items():
         if other != machine:
             lines.append(f"ip route replace {backup_address}/32 via {other.address}")
-    machine.shell.run_untraced(f"cat > {_ROUTE_SCRIPT_PATH} && sh -e {_ROUTE_SCRIPT_PATH}", "\n".join(lines))
+    machine.shell.quietly(f"cat > {_ROUTE_SCRIPT_PATH} && sh -e {_ROUTE_SCRIPT_PATH}", "\n".join(lines))
     unit = f"[Service]\nExecStartPre=/bin/sh -e {_ROUTE_SCRIPT_PATH}\n"
-    machine.shell.run_untraced(f"cat > {_SYSTEMD_DROP_IN} && systemctl daemon-reload", unit)
+    machine.shell.quietly(f"cat > {_SYSTEMD_DROP_IN} && systemctl daemon-reload", unit)
 
 
 def require_overlay_traffic(baseline: Observation) -> None:

@@ -103,7 +103,7 @@ def _read_lab_resources(cluster: Cluster, swarm_copy: SwarmCopy, services: Seque
     return specs.LabResources(
         nodes=swarm_copy.nodes,
         images=[name for name in image_names if inspect_image(name).succeeded],
-        bind_paths=manager.shell.run_untraced(list_existing).splitlines(),
+        bind_paths=manager.shell.quietly(list_existing).splitlines(),
         network_ids={each.id for each in swarm_copy.restore_plan.objects if each.details.get("driver") in _LAB_DRIVERS},
     )
 

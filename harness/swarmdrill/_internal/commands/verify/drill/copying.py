@@ -51,7 +51,7 @@ def copy_backup(request: RealBackupRequest, roles: MachineRoles) -> None:
 def _copy_files(lab: Lab, part: BackupPart, machine: Machine, owner: str) -> None:
     """Copy a part through the node's /proc/1/root, which is as fast as `cp` on the host, unlike SSH."""
     resolve_command = f"cd ~{owner} && realpath --canonicalize-missing -- {shlex.quote(part.target)}"
-    target = PurePosixPath(machine.shell.run_untraced(resolve_command).removesuffix("\n"))
+    target = PurePosixPath(machine.shell.quietly(resolve_command).removesuffix("\n"))
     machine.run(f"mkdir -p {shlex.quote(str(target.parent))}")
     copy_command = ("cp", "--archive", "--no-target-directory", _MOUNT_POINT, f"/proc/1/root{target}")
     _run_helper(lab, part, copy_command, network="none")

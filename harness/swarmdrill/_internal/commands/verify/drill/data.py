@@ -136,7 +136,7 @@ class DataReader:
         total = 0
         for machine, path in self._content_by_machine_and_path:
             command = f"du --summarize --bytes --dereference-args {shlex.quote(path)} 2>/dev/null | cut -f1"
-            total += int(self._cluster.machine(machine).shell.run_untraced(command, timeout=READ_SECONDS) or 0)
+            total += int(self._cluster.machine(machine).shell.quietly(command, timeout=READ_SECONDS) or 0)
         return total
 
     def _read_volume(
@@ -165,7 +165,7 @@ class DataReader:
 
     def _has_restored_volume(self, machine_name: str, volume: str) -> bool:
         machine = self._cluster.machine(machine_name)
-        path = machine.shell.run_untraced(f"echo {FIND_DATA_ROOT}").strip() + f"/volumes/{volume}/_data"
+        path = machine.shell.quietly(f"echo {FIND_DATA_ROOT}").strip() + f"/volumes/{volume}/_data"
         return self._classify(machine, path, _inspect_all_containers(machine)) is VolumeContent.RESTORED_FILES
 
     def _classify(self, machine: Machine, path: str, containers: Sequence[Document]) -> VolumeContent:
@@ -176,7 +176,7 @@ class DataReader:
             # Files from before the backup entered the lab were not restored either, so add that period as a lifetime.
             lifetimes += [(0.0, self._copy_began), *_removed_task_lifetimes(machine, path)]
             command = classify_files_command(path, lifetimes, self._declared.data.ignore)
-            code = int(machine.shell.run_untraced(command, timeout=READ_SECONDS))
+            code = int(machine.shell.quietly(command, timeout=READ_SECONDS))
             self._content_by_machine_and_path[machine.name, path] = _CONTENT_BY_CODE[code]
         return self._content_by_machine_and_path[machine.name, path]
 
@@ -213,8 +213,8 @@ class DataReader:
         line = f'exec {task.id} sh -c "$(cat)" 2>{_QUERY_FILE}.err | {save_first_bytes}; echo "${{PIPESTATUS[0]}}"'
         why = message("read the data")
         reply = machine.engine.typed(line, why=why, timeout=_QUERY_TIMEOUT_SECONDS, stdin=query.exec)
-        output = machine.shell.run_untraced(f"cat {_QUERY_FILE}.out")
-        error = machine.shell.run_untraced(f"head --bytes={_MAX_OUTPUT_BYTES} {_QUERY_FILE}.err")
+        output = machine.shell.quietly(f"cat {_QUERY_FILE}.out")
+        error = machine.shell.quietly(f"head --bytes={_MAX_OUTPUT_BYTES} {_QUERY_FILE}.err")
         self._log.write(f"{name} on {task.machine} (exit {reply.stdout.strip()})", output + error)
         return int(reply.stdout), output, error
 
