@@ -71,7 +71,7 @@ def test_offline_upgrade_check_has_json_and_a_summary(capfd):
 
 
 def test_drill_file_holds_the_options_and_the_command_line_wins(sessions):
-    lab = "{registry: true, stand_in: true, as_host: true, managers: 2, even_managers: true, timeout_scale: 2}"
+    lab = "{registry: true, stand_in: true, publish_as_host: true, managers: 2, even_managers: true, timeout_scale: 2}"
     Path("drill.yaml").write_text(f"{Path('drill.yaml').read_text()}trials: 3\nlab: {lab}\n")
     main(["certify"])
     main(["certify", "--trials=1", "--timeout-scale=5"])

@@ -170,7 +170,7 @@ def _run_preflight(
     """Return the offline checks' result and the Python procedure's files. Raises UsageProblem with all errors."""
     stand_in = getattr(arguments, "stand_in", False)  # a stand-in replaces a service whose image is not available
     checks = check_drill(
-        drill, settings, process_environment(), host_mode_ports=arguments.as_host, use_stand_ins=stand_in
+        drill, settings, process_environment(), host_mode_ports=arguments.publish_as_host, use_stand_ins=stand_in
     )
     checks.problems += find_unknown_step_nodes(drill, settings)
     checks.problems += accept_rules.find_accept_errors(drill, checks.stacks)
@@ -204,7 +204,7 @@ def _certify(drill: LoadedDrill, arguments: argparse.Namespace) -> ExitStatus:
     output.print_warnings([] if arguments.key else default_key.warn_of_key_change(settings))
     key = files.ensure_signing_key(arguments.key, default_key.find_key_directory(settings))
     previous_digest = files.latest_certificate_digest(settings.reports_dir)
-    job = _CertifyJob(DrillRequest(drill, checks.stacks, arguments.as_host, disasters=disasters, faults=faults))
+    job = _CertifyJob(DrillRequest(drill, checks.stacks, arguments.publish_as_host, disasters=disasters, faults=faults))
     status = _run_labs(job, settings, arguments)
     # Reject the request only if every lab did: a single lab may just have been too slow for the stack.
     if job.results and all(each.bad_request for each in job.results):
@@ -217,7 +217,7 @@ def _certify(drill: LoadedDrill, arguments: argparse.Namespace) -> ExitStatus:
         inputs.signed_digests,
         disasters,
         [each for each in job.results if isinstance(each, DrillOutcome)],
-        _describe_lab(settings, drill.drill.lab, as_host=arguments.as_host),
+        _describe_lab(settings, drill.drill.lab, publish_as_host=arguments.publish_as_host),
         trial_count=arguments.trials,
         repeat_command=batches.format_command_line(arguments.command_line),
         previous_digest=previous_digest,
@@ -296,12 +296,12 @@ def _explain_impossible_disasters(
         yield message("the disaster secrets-removed needs a stack with secrets")
 
 
-def _describe_lab(settings: Settings, lab: LabSection, *, as_host: bool) -> dict[str, str]:
+def _describe_lab(settings: Settings, lab: LabSection, *, publish_as_host: bool) -> dict[str, str]:
     always_shown = {name: str(getattr(settings, name)) for name in ("provider", "engine", "managers", "workers")}
     shown_if_set = {
         "daemon.json": daemon_json.load_daemon_config(settings).text,
         "network": lab.network,
         "allow": " ".join(lab.allow),
-        "ports": "rewritten to mode: host (--publish-as-host)" if as_host else "",
+        "ports": "rewritten to mode: host (--publish-as-host)" if publish_as_host else "",
     }
     return always_shown | {key: value for key, value in shown_if_set.items() if value}

@@ -55,15 +55,20 @@ def with_drill_options(drill: LoadedDrill, arguments: argparse.Namespace) -> arg
     command_line = vars(arguments)
     has_engine = command_line.get("engine") or command_line.get("engine_from")
     engine_files = str(drill.resolve_path(lab.engine_from).absolute()) if lab.engine_from and not has_engine else None
-    from_drill = {"as_host": lab.as_host, "stand_in": lab.stand_in, "engine_from": engine_files, "base": lab.base}
+    from_drill = {
+        "publish_as_host": lab.publish_as_host,
+        "stand_in": lab.stand_in,
+        "engine_from": engine_files,
+        "base": lab.base,
+    }
     merged = {name: command_line.get(name) or value for name, value in from_drill.items()}
     trials = drill.drill.trials if command_line.get("trials") is None else command_line["trials"]
     return argparse.Namespace(**{**command_line, **merged, "trials": trials})
 
 
-def prepare_stacks(drill: LoadedDrill, settings: Settings, *, as_host: bool) -> Mapping[str, ComposeFile]:
+def prepare_stacks(drill: LoadedDrill, settings: Settings, *, publish_as_host: bool) -> Mapping[str, ComposeFile]:
     """Return the stacks as the lab deploys them, and print warnings. Raises UsageProblem with every problem."""
-    preflight = check_drill(drill, settings, process_environment(), host_mode_ports=as_host)
+    preflight = check_drill(drill, settings, process_environment(), host_mode_ports=publish_as_host)
     output.print_warnings(preflight.warnings)
     preflight.raise_if_problems()
     return preflight.stacks

@@ -57,7 +57,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     versions = options.resolve_engines(arguments, settings)
     start_version, target_versions = versions[0], versions[1:]  # the targets are --via and --to
     drill = options.load_upgrade_drill(arguments, settings)
-    arguments.as_host |= drill.drill.lab.as_host  # the drill file can also turn --as-host on
+    arguments.publish_as_host |= drill.drill.lab.publish_as_host  # the drill file can also turn --as-host on
     drill_settings = derive_settings(drill, arguments, engine=start_version)
     lab_settings = dataclasses.replace(drill_settings, engine=start_version, reuse=False, keep="never", repeat=1)
     lab_settings = from_backup.lab_settings(swarm_copy, lab_settings) if swarm_copy else lab_settings
@@ -70,7 +70,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         for requested, engine in zip((arguments.before, *arguments.via, arguments.after), versions, strict=True)
         for each in describe_substitute_build(requested, engine)
     ]
-    stacks = prepare_stacks(drill, lab_settings, as_host=arguments.as_host)
+    stacks = prepare_stacks(drill, lab_settings, publish_as_host=arguments.publish_as_host)
     probe_urls = [probe.http for probe in drill.drill.probes if probe.http]
     if not probe_urls:
         raise drill.file.error_at((), message("an upgrade drill needs at least one http probe"))
@@ -92,7 +92,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     checks = preflight.run_checks(arguments, lab_settings, target_versions, start_version, workloads_to_check)
     results.checks = checks if arguments.backup or swarm_copy else [*checks, missing_backup_check()]
     signing_key = files.ensure_signing_key(arguments.key, find_key_directory(lab_settings))
-    upgrade_job = UpgradeJob(drill, stacks, results, as_host=arguments.as_host)
+    upgrade_job = UpgradeJob(drill, stacks, results, as_host=arguments.publish_as_host)
     return _rehearse(arguments, upgrade_job, lab_settings, signing_key, previous_digest)
 
 

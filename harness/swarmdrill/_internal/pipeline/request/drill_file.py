@@ -170,7 +170,7 @@ class LabSection(_Section):
     """Pull the stacks' images from their registries, as `--registry` does."""
     stand_in: bool = False
     """Replace every image that is not in `images` with a stand-in, as `certify --stand-in` does."""
-    as_host: bool = False
+    publish_as_host: bool = False
     """Publish all ports in host mode, as `--publish-as-host` does."""
     even_managers: bool | None = None
     """Allow an even number of managers."""
