@@ -128,28 +128,31 @@ def _alias_members(owner: type, renamed: Mapping[str, str]) -> None:
 
 
 def _adapt_override(override: Any, overridden: object) -> Any:
-    """Let current code call an override that still has the old parameter names."""
-    renamed = getattr(overridden, "_released_keywords", ())
-    if not renamed or not isfunction(override):
+    """Wrap a user's override, which has the old parameter names, so that current code can call it with the new ones."""
+    old_to_new = getattr(overridden, "_released_keywords", ())
+    if not old_to_new or not isfunction(override):
         return override
-    new_to_old = tuple((new_name, old_name) for old_name, new_name in renamed)
-    return with_released_keywords(override, new_to_old)  # with swapped pairs, the wrapper accepts the new names
+    # `with_released_keywords` translates each pair's first name to its second. Here that must be from new to old.
+    new_to_old = tuple((new_name, old_name) for old_name, new_name in old_to_new)
+    return with_released_keywords(override, new_to_old)
 
 
 class _Alias:
-    """A descriptor, stored on `owner` under `old_name`, that forwards every access to `new_name`."""
+    """A descriptor, stored on `aliased_class` under `old_name`, that forwards every access to `new_name`."""
 
-    def __init__(self, owner: type, old_name: str, new_name: str) -> None:
-        self._owner, self._old_name, self._new_name = owner, old_name, new_name
+    def __init__(self, aliased_class: type, old_name: str, new_name: str) -> None:
+        self._aliased_class, self._old_name, self._new_name = aliased_class, old_name, new_name
 
-    def __get__(self, instance: object, owner: type) -> Any:
-        is_overridden = not isinstance(getattr_static(owner, self._old_name), _Alias)
-        if is_overridden:  # the override is calling the original, as with super(); the new name would loop back to it
-            original = getattr_static(self._owner, self._new_name, None)
+    def __get__(self, instance: object, accessed_class: type) -> Any:
+        # If a subclass overrides the old name, this access is the override's `super().old_name`. The subclass's new
+        # name leads to that same override (see `forward_overrides`), so use the original to avoid endless recursion.
+        is_overridden = not isinstance(getattr_static(accessed_class, self._old_name), _Alias)
+        if is_overridden:
+            original = getattr_static(self._aliased_class, self._new_name, None)
             if hasattr(original, "__get__"):
-                return original.__get__(instance, owner)
+                return original.__get__(instance, accessed_class)
         if instance is None:  # accessed on the class, which lacks any field that has no default
-            return getattr(owner, self._new_name, self)
+            return getattr(accessed_class, self._new_name, self)
         return getattr(instance, self._new_name)
 
     def __set__(self, instance: object, value: object) -> None:
@@ -162,14 +165,14 @@ class _Alias:
 class _PatchableMethod:
     """Wraps a renamed method, so that patching its old name on the class (`mock.patch`) also replaces the new one."""
 
-    def __init__(self, owner: type, old_names: Sequence[str], method: Callable[..., Any]) -> None:
-        self._owner, self._old_names, self.__wrapped__ = owner, old_names, method
+    def __init__(self, aliased_class: type, old_names: Sequence[str], method: Callable[..., Any]) -> None:
+        self._aliased_class, self._old_names, self.__wrapped__ = aliased_class, old_names, method
 
-    def __get__(self, instance: object, owner: type | None = None) -> Any:
+    def __get__(self, instance: object, accessed_class: type | None = None) -> Any:
         method = self.__wrapped__
-        for name in self._old_names:
-            under_old_name = vars(self._owner).get(name, method)
-            if not isinstance(under_old_name, _Alias):  # a patch has replaced the alias
-                method = _adapt_override(under_old_name, self.__wrapped__)
+        members = vars(self._aliased_class)
+        for old_name in self._old_names:
+            if old_name in members and not isinstance(members[old_name], _Alias):  # a patch has replaced the alias
+                method = _adapt_override(members[old_name], self.__wrapped__)
         # A mock is not a descriptor, so it does not receive the instance.
-        return method.__get__(instance, owner) if hasattr(method, "__get__") else method
+        return method.__get__(instance, accessed_class) if hasattr(method, "__get__") else method

@@ -130,12 +130,14 @@ class TaskReader:
         self._longest_run_seconds[name] = max([longest_so_far, *(each.seconds for each in runs)])
         self._failed |= {each["ID"] for each in tasks if each["Status"]["State"] == "failed"}
         ended = [each for each in self._inspected_containers.values() if each.service == name and each.exit_reason]
+        # Only a task that started during or after the action can have crashed because of it.
         since_action = [each for each in ended if each.started_at >= action_started_at]
-        failed = [each for each in since_action if each.task_id in self._failed]
-        crashed = [each for each in failed if each.exit_reason == "other"]
+        crashed = [each for each in since_action if each.task_id in self._failed and each.exit_reason == "other"]
         unhealthy = [each for each in since_action if each.exit_reason == "unhealthy"]
-        always_restarts = policy.get("Condition", "any") == "any" and not policy.get("MaxAttempts")
+        # A one-off task may have done its work before the action. A periodic one must show that it works afterwards.
         completed = [each for each in ended if each.exit_reason == "completed"]
+        completed_after_action = [each for each in completed if each.started_at >= action_ended_at]
+        always_restarts = policy.get("Condition", "any") == "any" and not policy.get("MaxAttempts")
         return Service(
             mode="replicated" if "Replicated" in mode else "global" if "Global" in mode else "job",
             wanted=mode["Replicated"].get("Replicas", 0) if "Replicated" in mode else len(scheduled),
@@ -147,8 +149,8 @@ class TaskReader:
             crashed=tuple(each.as_task_run() for each in (*crashed, *unhealthy)),
             longest_run=self._longest_run_seconds[name],
             error=self._most_relevant_error(tasks, scheduled, was_stopped_as_unhealthy=bool(unhealthy)),
-            rerun=tuple(each.as_task_run() for each in completed if each.started_at >= action_ended_at),
-            may_finish=not always_restarts and _may_be_one_off(spec),
+            rerun=tuple(each.as_task_run() for each in completed_after_action),
+            may_finish=not always_restarts and _may_be_one_off(spec),  # its task may be meant to exit for good
         )
 
     def _most_relevant_error(
@@ -201,14 +203,14 @@ def _parse_container(machine: Machine, inspected: Document, clock_offset: float)
     grep = f"""grep -qs '"HasBeenManuallyStopped":false' {shlex.quote(container.directory)}/config.v2.json"""
     output = machine.shell.quietly(f"{grep}; echo $?; {_ENGINE_EVENTS_SCRIPT}")
     grep_status, pid_file_time, *event_lines = output.splitlines()
-    stop_requested = grep_status != "0"  # grep succeeds only if the container exited by itself
+    exited_by_itself = grep_status == "0"  # otherwise Docker stopped it
     container = replace(container, finished_at=finished - clock_offset)
     if not _was_engine_up_at(finished, event_lines, pid_file_time):
         return replace(container, exit_reason="interrupted")
     # Read the health state: Swarm reports an unhealthy task as complete if its container exits with 0 on SIGTERM.
-    if stop_requested and (state.get("Health") or {}).get("FailingStreak"):
+    if not exited_by_itself and (state.get("Health") or {}).get("FailingStreak"):
         return replace(container, exit_reason="unhealthy")
-    return replace(container, exit_reason="completed" if state["ExitCode"] == 0 and not stop_requested else "other")
+    return replace(container, exit_reason="completed" if state["ExitCode"] == 0 and exited_by_itself else "other")
 
 
 def _was_engine_up_at(machine_time: float, event_lines: Sequence[str], pid_file_time: str) -> bool:

@@ -25,6 +25,7 @@ DATA_PATH = "/var/lib/postgresql/data"
 # Mounts `rows` one level above DATA_PATH. The database then ends up in the image's anonymous volume, not in `rows`.
 PARENT_MOUNT = "rows:/var/lib/postgresql"
 AMBIGUOUS_QUERY_WARNING = "warning: app_db has several mounts. Name the one that it reads in volume."
+ANONYMOUS_CACHE_WARNING = "These anonymous volumes start empty in every new task: app_db:/cache. "
 VOLUMES = {
     "rows": {},
     "slots": {"name": "slot-{{.Task.Slot}}"},
@@ -79,10 +80,10 @@ def run_check(capsys, mounts, data, *, image="other", extra_drill_lines=""):
 
 def test_check_prints_one_warning_per_kind_of_uncovered_mount(capsys):
     anonymous, volumes, binds = run_check(capsys, ALL_MOUNT_KINDS, data="")
-    assert ": app_db:/cache. " in anonymous
+    assert ANONYMOUS_CACHE_WARNING in anonymous
     # With --stand-in, the lab replaces the images, and uses local volumes in place of remote ones.
-    assert ": app_nas, app_plugin, app_rows, slot-{{.Task.Slot}}. " in volumes
-    assert ": ./conf, /mnt/up. " in binds
+    assert "The drill does not check these volumes: app_nas, app_plugin, app_rows, slot-{{.Task.Slot}}. " in volumes
+    assert "The drill does not check these bind mounts: ./conf, /mnt/up. " in binds
 
 
 def test_remote_volumes_need_a_query(capsys):
@@ -155,14 +156,17 @@ def test_an_archived_image_is_read(capsys, config, mode):
     assert f"Mount app_rows at {DATA_PATH}" in line
 
 
-def test_init_names_everything_that_its_steps_leave_out(capsys):
+def test_init_warns_of_every_mount_that_the_generated_backup_misses(capsys):
+    """`init` writes a drill and a backup script. It succeeds, and prints four warnings about the stack's mounts."""
     save_stack([PARENT_MOUNT, *ALL_MOUNT_KINDS], "pg:1")
     assert main(["init"]) == 0
-    misplaced_mount, anonymous, refusal, skipped_volumes = capsys.readouterr().err.splitlines()
+    misplaced_mount, anonymous, disposable_hint, skipped_volumes = capsys.readouterr().err.splitlines()
     assert f"Mount app_rows at {DATA_PATH}" in misplaced_mount
-    assert ": app_db:/cache. " in anonymous
-    assert "DISPOSABLE_VOLUMES in swarm-backup/backup.conf" in refusal
+    assert ANONYMOUS_CACHE_WARNING in anonymous
+    # DISPOSABLE_VOLUMES is a setting of the backup script. It lists the anonymous volumes whose files may be lost.
+    assert "The backup refuses to stop Docker while an anonymous volume holds files. " in disposable_hint
+    assert "add the volume to DISPOSABLE_VOLUMES in swarm-backup/backup.conf" in disposable_hint
     assert "The backup skips these mounts" in skipped_volumes
-    assert ": app_logs, app_nas, app_plugin. " in skipped_volumes
+    assert "a plugin, a file server, memory or a system path: app_logs, app_nas, app_plugin. " in skipped_volumes
     _, _, data_section = Path("drill.yaml").read_text().partition("\ndata:")
     assert "binds: [./conf, /mnt/up]" in data_section

@@ -9,6 +9,10 @@ whether discovery took at most 10 s; it is None if the tasks never all ran, or i
 
 `NO_NETWORK` is the task error that a stale overlay interface causes (libnetwork#1765). Its workaround removes the
 interface and restarts Docker. `OTHER_NETWORK` is a similar error with another cause.
+
+"tasks run" has two waits. The first lasts 60 s, but ends after 25 s on `NO_NETWORK`: task errors are first read after
+5 s, and this one must then persist for 20 s. The workaround follows if it applies, and takes no simulated time. The
+second wait lasts 180 s.
 """
 
 from collections.abc import Callable
@@ -203,7 +207,7 @@ def test_phase_timeout_reports_a_lower_bound_and_earlier_phases(
     why: str,
     finished_phases: list[str],
 ) -> None:
-    """Each phase has its own timeout. "tasks run" waits twice: 60 s for a stuck engine, and then 180 s."""
+    """Each phase has its own timeout. That of "tasks run" is the sum of its two waits, 60 s and 180 s."""
     inject_problem(swarm)
     recovery = time_simulated_recovery(swarm, fake_clock)
     assert not recovery.is_served
@@ -233,7 +237,7 @@ def test_stale_interfaces_are_removed_and_reported(
     recovery = time_simulated_recovery(swarm, fake_clock)
     assert recovery.is_served
     assert not recovery.is_discovery_prompt
-    # The 16 s restart, plus 25 s to notice and remove the stale interfaces.
+    # The 16 s restart, plus the 25 s after which `NO_NETWORK` ends the first wait for the tasks.
     assert recovery.describe().startswith("after the restore: served after 41.0 s, ")
     assert "; stale overlay interfaces had to be removed on worker1 (libnetwork#1765)" in recovery.describe()
     # A separate title, because the total includes the workaround.
@@ -261,7 +265,8 @@ def test_failed_cleanup_reports_the_task_error(swarm: DiscoverySwarm, fake_clock
     recovery = time_simulated_recovery(swarm, fake_clock)
     assert not recovery.is_served
     assert f"; worker1: {NO_NETWORK}; stale overlay interfaces had to be removed on worker1" in recovery.describe()
-    # The failed workaround, plus the 180 s timeout, rounded down to 10 s.
+    # Discovery has "not begun", because the phase before it, "tasks run", timed out. That phase waited 25 s before the
+    # workaround and 180 s after it. The 205 s are rounded down to a multiple of 10.
     assert recovery.discovery_time_text == "not begun, tasks run: more than 200 s"
 
 
@@ -312,10 +317,16 @@ def test_election_end_comes_from_the_logs_unless_the_clock_was_moved(
     is_clock_moved: bool,
     expected_seconds: dict[str, int],
 ) -> None:
-    """The logs show Raft starting 2 s after the engines' start, and the election 3 s later. Without usable log times,
-    "start" lasts until systemctl returns (12 s), and "elect" until the first poll, after the worker's restart (20 s).
+    """A worker restarts after the managers, so polling begins long after the election. The timeline:
 
-    Either way, these two phases and "nodes ready" add up to the same 32 s.
+         4 s  the managers' engines begin to start
+         6 s  Raft starts (seen only in the logs)
+         9 s  a leader is elected (seen only in the logs)
+        16 s  systemctl returns on the managers
+        36 s  the worker has restarted, and the first poll finds a leader and all nodes ready
+
+    With log times, "start" is 4-6 s, "elect" 6-9 s and "nodes ready" 9-36 s.
+    Without them, "start" is 4-16 s and "elect" 16-36 s, which leaves nothing for "nodes ready".
     """
     fake_clock.now = RESTART_TIME
     elected = line(f"raft.node: {A} elected leader {A} at term 3", second=5.5)

@@ -2,6 +2,16 @@
 any shard's, and results left by an earlier run never count as current.
 
 "a" and "b" are the reports directories of two shards. A merge writes to "reports" unless told otherwise.
+
+A merge is REFUSED outright if there is nothing to merge (no shard has a usable run or a failure), or if the shards are
+from different runs. Otherwise it exits with the first of these that applies:
+
+- FAILED: a shard has a failure.
+- NO_VERDICT: a shard's results are missing, too old or incomplete, or its lab broke.
+- REFUSED: a shard stored a run, but its own command exited with that status.
+- PASSED.
+
+So an unusable shard gives REFUSED when it is merged alone, and NO_VERDICT next to a shard that passed.
 """
 
 from contextlib import suppress
@@ -18,8 +28,7 @@ from swarmdrill._internal.reports import attempts
 from swarmdrill._internal.reports.results.records import CHECKPOINTS_DIR, write_run
 
 JUNIT = "junit/scenarios.xml"
-# Exit statuses. REFUSED: the request or its input is invalid. NO_VERDICT: results are missing, or the lab broke.
-PASSED, FAILED, REFUSED, NO_VERDICT, INTERRUPTED = 0, 1, 2, 3, 130
+PASSED, FAILED, REFUSED, NO_VERDICT, INTERRUPTED = 0, 1, 2, 3, 130  # exit statuses
 
 
 @pytest.fixture(autouse=True)
@@ -133,7 +142,10 @@ def test_merging_already_merged_results_gives_the_same_status(
 
 
 def write_checkpoint(name: str, status: str, minutes_ago: int = 1, run_number: int = 9, commit: str = "0") -> None:
-    """Write a checkpoint, the partial results that a killed drill leaves, into the directory `name`."""
+    """Write a checkpoint, the partial results that a killed drill leaves, into the directory `name`.
+
+    Runs are ordered by their ids, so a greater `run_number` is newer. `minutes_ago` has no effect on that order.
+    """
     started = f"{datetime.now(UTC) - timedelta(minutes=minutes_ago):%Y-%m-%dT%H:%M:%SZ}"
     run = make_run(record(name=name, status=status), id=run_id(run_number), started=started, commit=commit)
     write_run(run, Path(name, "results", CHECKPOINTS_DIR))
@@ -167,7 +179,7 @@ def test_failure_saved_by_a_killed_drill_counts_until_a_new_drill_reuses_the_rep
 
 def test_only_the_newest_results_of_a_shard_count() -> None:
     run_fake_drill("b")
-    # Of two checkpoints, the newer one counts.
+    # Of two checkpoints, the newer one (with the greater run number) counts.
     write_checkpoint("a", "passed", run_number=5)
     write_checkpoint("a", "failed", run_number=6)
     assert main(["merge", "a", "b"]) == FAILED

@@ -1,13 +1,13 @@
-"""Run the steps and queries under `data:` in drill.yaml. Their text and output hold data, so neither is recorded.
+"""Run a drill's data steps, custom disaster steps and queries. They may reveal data, so no text or output is recorded.
 
 A query is a command in a service's container whose output must survive a restore. A store is a volume or bind mount.
-`declared` is the drill's `data:` section, with the services and stores that it names.
+`declared` is the `data:` section of drill.yaml, with the services and stores that it names.
 A stand-in service runs a stub in place of its own image, so its steps and queries are skipped.
 """
 
 import hashlib
 import shlex
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -51,7 +51,7 @@ def run_steps(declared_data: DeclaredData, key: str, roles: MachineRoles, backup
 def run_private_steps(
     declared: DeclaredData, steps: Sequence[DataStep], key_path: KeyPath, roles: MachineRoles, backup_number: int
 ) -> None:
-    """Run the steps at `key_path` in drill.yaml without recording their text. Raises UsageProblem if one fails."""
+    """Run the data or disaster steps at `key_path` in drill.yaml, unrecorded. Raises UsageProblem if one fails."""
     variables = {**servers.step_variables(declared.drill.drill), "BACKUP": str(backup_number)}
     for number, step in enumerate(steps):
         command, machines = step.run, step.on
@@ -145,46 +145,51 @@ def _runnable_query_indexes(declared: DeclaredData) -> list[int]:
 
 
 def _run_query(
-    declared: DeclaredData,
-    query_index: int,
-    cluster: Cluster,
-    stores: Collection[Store],
-    containers: Sequence[RunningContainer],
+    declared: DeclaredData, index: int, cluster: Cluster, stores: Collection[Store], running: Sequence[RunningContainer]
 ) -> Iterator[_QueryRun]:
-    """Yield a query's result for each task of its service. Tasks that see the same data share one execution."""
-    query = declared.data.queries[query_index]
-    query_key = f"data.queries.{query_index}"
+    """Yield a query's result for each task of its service, or a single result if no task runs or any one will do."""
+    query = declared.data.queries[index]
     service = min(declared.resolve_services(query.service))  # the preflight check allows only one match
-    declared_names = declared.stores_for_query(query)  # the stores that the query's `volume` option names
-    matching_names = [each.name for each in stores if matches_any_name(each, declared_names)]
-    default_store = min(matching_names or declared_names, default="")  # reported if no task mounts a store
-    empty_result = QueryResult(default_store, service, query=query_key)
-    oldest_first = sorted((each for each in containers if each.service == service), key=lambda each: each.created_at)
+    # In the two single-result cases no task mounts the store, so take its name from the query's `volume` option.
+    volume_names = declared.stores_for_query(query)
+    existing_names = [each.name for each in stores if matches_any_name(each, volume_names)]
+    default_store = min(existing_names or volume_names, default="")
+    blank_result = QueryResult(store=default_store, service=service, query=f"data.queries.{index}")
+    oldest_first = sorted((each for each in running if each.service == service), key=lambda each: each.created_at)
     # Keep the newest container of each place: a slot (replica number) or, for a global service, a machine.
     task_by_place = {each.slot or each.machine: each for each in oldest_first}
     stores_by_place = {place: queried_stores(query, task, stores, declared) for place, task in task_by_place.items()}
     if not task_by_place:
-        yield _QueryRun(query_key, empty_result, stderr="")
-        return
-    if query.volume is not None and not any(stores_by_place.values()):
-        # No task mounts the query's volume, so the query reads over the network and any task (`ANY_SLOT`) will do.
+        yield _QueryRun(blank_result.query, blank_result, stderr="")
+    elif query.volume is not None and not any(stores_by_place.values()):
+        # No task mounts the query's volume, so the query must ask another service for the data. Any task can do that.
         task = next(iter(task_by_place.values()))
         status, digest, stderr = _exec_in_container(cluster, task, query.exec)
-        result = replace(empty_result, machine=task.machine, status=status, digest=digest, slot=ANY_SLOT)
-        yield _QueryRun(query_key, result, stderr)
-        return
+        result = replace(blank_result, machine=task.machine, slot=ANY_SLOT, status=status, digest=digest)
+        yield _QueryRun(result.query, result, stderr)
+    else:
+        yield from _run_in_each_task(cluster, query.exec, blank_result, task_by_place, stores_by_place)
+
+
+def _run_in_each_task(
+    cluster: Cluster,
+    command: str,
+    blank_result: QueryResult,
+    task_by_place: Mapping[str, RunningContainer],
+    stores_by_place: Mapping[str, Sequence[Store]],
+) -> Iterator[_QueryRun]:
+    """Fill in `blank_result` for each task. Tasks with the same stores on one machine share one execution."""
     output_by_location: dict[object, tuple[int, str, str]] = {}
     for place, task in sorted(task_by_place.items()):
         store_names = tuple(each.name for each in stores_by_place[place])
-        location = (task.machine, store_names or task.id)  # the same stores on one machine hold the same data
+        location = (task.machine, store_names or task.id)  # without a store, the data is in the container itself
         if location not in output_by_location:
-            output_by_location[location] = _exec_in_container(cluster, task, query.exec)
+            output_by_location[location] = _exec_in_container(cluster, task, command)
         status, digest, stderr = output_by_location[location]
-        # With several stores, it is unknown which of these candidates holds the queried data.
-        store = store_names[0] if len(store_names) == 1 else ""
-        candidates = () if store else store_names
-        result = QueryResult(store, service, task.machine, status, digest, query_key, task.slot, candidates)
-        yield _QueryRun(query_key if len(task_by_place) == 1 else f"{query_key}@{place}", result, stderr)
+        result = replace(blank_result, machine=task.machine, slot=task.slot, status=status, digest=digest)
+        store = store_names[0] if len(store_names) == 1 else ""  # of several, any one may hold the queried data
+        result = replace(result, store=store, candidates=() if store else store_names)
+        yield _QueryRun(result.query if len(task_by_place) == 1 else f"{result.query}@{place}", result, stderr)
 
 
 def _exec_in_container(cluster: Cluster, task: RunningContainer, command: str) -> tuple[int, str, str]:

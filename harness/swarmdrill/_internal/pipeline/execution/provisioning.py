@@ -50,8 +50,9 @@ def provision(
     Pass `load_images=False` for machines that kept Docker's data root. Bind mounts get no files at or below
     `excluded_paths`. Raises UsageProblem if the drill is at fault, and LabBroken otherwise.
     """
+    spec = drill.drill  # the parsed contents of drill.yaml; the LoadedDrill adds the file's location
     with trace.phase("prepare {machines:,} for the procedure", machines=machines):
-        carried_files = pack_files([(drill.resolve_path(each), carried_path(each)) for each in drill.drill.carry])
+        carried_files = pack_files([(drill.resolve_path(each), carried_path(each)) for each in spec.carry])
         hosts_entries = "".join(f"{machine.address} {machine.name}\\n" for machine in roles.all_machines)
 
         def prepare(machine: Machine) -> None:
@@ -70,7 +71,6 @@ def provision(
         write_hosts = f"sed -i '/ # lab$/d' /etc/hosts; printf '{hosts_entries}' | sed 's/$/ # lab/' >> /etc/hosts"
         roles.cluster.on_each(lambda machine: machine.shell.quietly(write_hosts), roles.all_machines)
         _configure_client(roles)
-        spec = drill.drill  # the contents of drill.yaml
         is_first_call = roles.client in machines
         nodes = [each for each in machines if each != roles.client]
         registry = servers.registry_of(spec, roles.client)
@@ -120,7 +120,7 @@ def _absolute(path: Path) -> str:
 
 
 def deploy(drill: Drill, stacks: Mapping[str, ComposeFile], roles: MachineRoles, *, host_mode_ports: bool) -> None:
-    """Deploy the stacks; with `host_mode_ports`, bypass the ingress mesh. Raises UsageProblem with Docker's error."""
+    """Deploy the stacks of a parsed drill.yaml. `host_mode_ports` bypasses the ingress mesh. Raises UsageProblem."""
     for name, compose in stacks.items():
         with trace.phase("deploy stack {name} from the client", name=name):
             files = _copy_stack(drill, compose, roles.client, host_mode_ports=host_mode_ports)
@@ -135,30 +135,29 @@ def deploy(drill: Drill, stacks: Mapping[str, ComposeFile], roles: MachineRoles,
                 raise error_class(message("stack {name} cannot be deployed: {why}", name=name, why=why))
 
 
-def _copy_stack(drill: Drill, compose: ComposeFile, client: Machine, *, host_mode_ports: bool) -> list[str]:
-    """Copy a stack's files to the client, and return the Compose files to deploy there."""
-    absolute_paths = {path: _absolute(path) for path in compose.referenced_files()}
-    existing = ((path, name) for path, name in absolute_paths.items() if path.is_file())
-    unpack_files(client, pack_files(existing), STACKS_DIRECTORY)
+def _copy_stack(spec: Drill, compose: ComposeFile, client: Machine, *, host_mode_ports: bool) -> list[str]:
+    """Copy a stack's files to the client, and return the paths there of the Compose files to deploy."""
+    referenced_files = list(dict.fromkeys(compose.referenced_files()))  # without duplicates
+    existing_files = ((path, _absolute(path)) for path in referenced_files if path.is_file())
+    unpack_files(client, pack_files(existing_files), STACKS_DIRECTORY)
     # Files named by an absolute path must also exist at that path.
     named_absolutely = ((path, _absolute(path)) for path in compose.absolute_files() if path.is_file())
     unpack_files(client, pack_files(named_absolutely), "/")
     # A missing file gets a placeholder that starts with `#`: secrets must not be empty, and env files ignore it.
-    missing = {name: path for path, name in absolute_paths.items() if not path.is_file()}
-    texts_to_write = {
-        STACKS_DIRECTORY + name: f"#{prerequisites.PLACEHOLDER_CONTENT}-{path.name}" for name, path in missing.items()
-    }
-    files = [STACKS_DIRECTORY + _absolute(each.path) for each in compose.sources]
-    model = compose.adaptation.model  # the output of `docker stack config` with the lab's changes; may be unset
-    # Deploy the resolved model if the original files would give other settings, bind paths or variables here.
-    uses_shell_variables = _SHELL_VARIABLES & {*compose.variables}
-    if model and (model != compose.file.data or drill.external.binds or missing or uses_shell_variables):
-        # The model includes the override files, so it overwrites the first file and is deployed alone.
-        texts_to_write[files[0]] = render(model, STACKS_DIRECTORY)
-        files = files[:1]
-    elif host_mode_ports and not model:
-        texts_to_write[files[0]] = compose.to_host_mode_yaml()
-    for name, text in texts_to_write.items():
-        directory = shlex.quote(str(PurePosixPath(name).parent))
-        client.shell.quietly(f"mkdir -p {directory}; cat > {shlex.quote(name)}", text)
-    return files
+    missing_files = [path for path in referenced_files if not path.is_file()]
+    placeholder = f"#{prerequisites.PLACEHOLDER_CONTENT}"
+    text_by_client_path = {STACKS_DIRECTORY + _absolute(path): f"{placeholder}-{path.name}" for path in missing_files}
+    compose_paths = [STACKS_DIRECTORY + _absolute(each.path) for each in compose.sources]  # main file, then overrides
+    # The preflight check builds the model: `docker stack config` plus the lab's changes, such as host-mode ports.
+    if model := compose.adaptation.model:
+        # Deploy the model only if the original files would give other settings, bind paths or variables here.
+        uses_shell_variables = _SHELL_VARIABLES & {*compose.variables}
+        if model != compose.file.data or spec.external.binds or missing_files or uses_shell_variables:
+            text_by_client_path[compose_paths[0]] = render(model, STACKS_DIRECTORY)
+            compose_paths = compose_paths[:1]  # the model already includes the overrides
+    elif host_mode_ports:  # no preflight check has adapted this stack, so change its ports here
+        text_by_client_path[compose_paths[0]] = compose.to_host_mode_yaml()
+    for client_path, text in text_by_client_path.items():
+        directory = shlex.quote(str(PurePosixPath(client_path).parent))
+        client.shell.quietly(f"mkdir -p {directory}; cat > {shlex.quote(client_path)}", text)
+    return compose_paths

@@ -37,11 +37,11 @@ def is_version_range(pattern: str) -> bool:
 
 
 def is_empty_range(pattern: str) -> bool:
-    """Whether the bounds contradict each other, as in `>=29, <28`."""
+    """Whether no version fits. `>28, <29` is empty, because a bound stands for its whole series: 28 is every 28.x."""
     bounds = [*map(parse_version, range_bounds(pattern))]
-    # If the range has any version, its lowest is zero, a bound, or the next version after a bound. Try those.
-    successors = [(*bound[:-1], bound[-1] + 1) for bound in bounds]
-    candidates = [".".join(map(str, parts)) + ".0.0" for parts in ((0,), *bounds, *successors)]  # 28 -> 28.0.0
+    successors = [(*bound[:-1], bound[-1] + 1) for bound in bounds]  # the next series: 28 -> 29, 28.1 -> 28.2
+    # A range can only begin at zero, at a bound (`>=28` at 28.0.0) or at a successor (`>28` at 29.0.0). Try those.
+    candidates = [".".join(map(str, parts)) + ".0.0" for parts in ((0,), *bounds, *successors)]
     return all(_in_range(version, pattern) is False for version in candidates)
 
 
@@ -134,9 +134,10 @@ def _matches_repository(repository: str, pattern: str) -> bool:
     short_name = _DOCKER_HUB_PREFIX.sub("", repository).removeprefix("library/")  # docker.io/library/nginx -> nginx
     if fnmatchcase(repository, pattern) or fnmatchcase(short_name, pattern):
         return True
-    # `nginx` also matches `docker.io/library/*`. That needs a prefix in the pattern, or `*docker*` would match it too.
+    # `nginx` implies `docker.io/library/`. Only a pattern that starts with either part sees them; `*docker*` does not.
     has_hub_prefix = bool(_DOCKER_HUB_PREFIX.match(pattern)) or pattern.startswith("library/")
     if not has_hub_prefix or image_registry(short_name) != DOCKER_HUB:
         return False
-    hub_names = (short_name,) if "/" in short_name else (short_name, f"library/{short_name}")
-    return any(fnmatchcase(name, _DOCKER_HUB_PREFIX.sub("", pattern)) for name in hub_names)
+    path_pattern = _DOCKER_HUB_PREFIX.sub("", pattern)  # docker.io/library/* -> library/*
+    full_path = short_name if "/" in short_name else f"library/{short_name}"  # official images are under library/
+    return fnmatchcase(short_name, path_pattern) or fnmatchcase(full_path, path_pattern)

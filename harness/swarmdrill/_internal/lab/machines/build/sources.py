@@ -98,20 +98,19 @@ def locate_sources(release: EngineRelease, scratch: Path) -> EngineRelease:
 
     Raises UsageProblem if no source has the version, and LabBroken if Debian's mirror is unreachable.
     """
-    # Opening an apt checks its source, and the apt's `release` has the mirror or key that worked.
-    if release.repository:  # the sources.list line of a repository other than Debian's
+    # If this host has apt, opening one checks its source. The apt's `release` then has the mirror or key that worked.
+    if release.repository:  # the engine comes from a repository other than Debian's, such as Docker's
         release = open_repository_apt(release, scratch).release if has_apt() else _with_readable_key(release)
-    if not release.base:  # the node image is built from scratch, not on a base image
+    if not release.base:  # with any engine, a node image that is built from scratch needs a Debian mirror
         return open_debian_apt(release, scratch).release if has_apt() else release
-    if not _uses_debian_engine(release):
-        return release
-    # A base image has its own sources. With a pinned version, its apt refuses any other.
-    pin = f"{_DEBIAN_PACKAGE}={release.version}*"
-    return replace(release, packages=tuple(pin if name == _DEBIAN_PACKAGE else name for name in release.packages))
+    if _uses_debian_engine(release):  # the base image's own apt installs it: pin the version, so it refuses any other
+        pin = f"{_DEBIAN_PACKAGE}={release.version}*"
+        return replace(release, packages=tuple(pin if name == _DEBIAN_PACKAGE else name for name in release.packages))
+    return release  # a base image whose engine is not Debian's needs neither a mirror nor a pin
 
 
 def open_debian_apt(release: EngineRelease, scratch: Path) -> Apt:
-    """Return an apt for the release's suite, on the mirror or else its dated archive. Raises like `locate_sources`."""
+    """Return an apt for the release's suite, on Debian's mirror or `release.archive`. Raises like `locate_sources`."""
     host_mirrors = configured_debian_mirror()
     mirror = host_mirrors[0] if host_mirrors else default_mirror()
     if apt := _open_suite(replace(release, mirror=mirror), scratch):
@@ -125,7 +124,7 @@ def open_debian_apt(release: EngineRelease, scratch: Path) -> Apt:
             version=release.version,
         )
     ]
-    if release.archive:
+    if release.archive:  # the URL of a snapshot of Debian from a past date, which keeps what the mirror has dropped
         try:
             with trace.phase("look for Docker {version} in {url}", version=release.version, url=release.archive):
                 if apt := _open_suite(replace(release, mirror=release.archive, expired_release_ok=True), scratch):
