@@ -63,19 +63,16 @@ def check_nodes(baseline: Baseline, now: Observation) -> Findings:
         yield now.report_unread(message("Nodes"), "members")
         return
     old_availability = {each.hostname: each.availability for each in baseline.seen.members or ()}
-    real_names = _find_misnamed_nodes(baseline, now)
+    real_name_by_id = _find_misnamed_nodes(baseline, now)  # only the nodes that Docker lists under a wrong name
     for name, host in now.hosts.items():
         if host.running is False:  # `check_engines` reports it
             continue
         old_name = baseline.old_name(name)  # differs from `name` if this machine replaced another
-        entries = [each for each in now.members if real_names.get(each.id, each.hostname) == name]
-        if host.node_id in real_names:
-            text = message(
-                "Docker lists {machine} under the name {other} ({bug})",
-                machine=name,
-                other=entries[0].hostname,
-                bug=MISNAMED_NODE_BUG,
-            )
+        entries = [each for each in now.members if real_name_by_id.get(each.id, each.hostname) == name]
+        if host.node_id in real_name_by_id:
+            listed = entries[0].hostname
+            bug = MISNAMED_NODE_BUG
+            text = message("Docker lists {machine} under the name {other} ({bug})", machine=name, other=listed, bug=bug)
         elif not entries:
             text = message("{machine} is not a member of the swarm", machine=name)
         elif len(entries) > 1:
@@ -122,7 +119,7 @@ def check_services(baseline: Baseline, now: Observation) -> Findings:
 def check_containers(_: Baseline, now: Observation) -> Findings:
     """Every running container of a service belongs to a task. A container without one has its grace period to stop."""
     by_machine_and_service = defaultdict[tuple[str, str], list[observation.UnmanagedContainer]](list)
-    for each in now.unmanaged:
+    for each in now.unmanaged:  # the containers without a task
         by_machine_and_service[each.machine, each.service].append(each)
     for (machine, service), containers in by_machine_and_service.items():
         if overdue := [each for each in containers if each.seconds >= each.grace]:
@@ -153,8 +150,8 @@ def check_probes(baseline: Baseline, now: Observation) -> Findings:
     for name, probe in now.probes.items():
         if probe.good >= probe.wanted:  # counts of good answers; `problems` has the bad ones, by machine
             continue
-        recoverable_machines = probe.problems.keys() - lost_machines
-        needs_lost_machine = bool(lost_machines) and probe.good + len(recoverable_machines) < probe.wanted
+        max_good_answers = probe.good + len(probe.problems.keys() - lost_machines)  # if all but the lost machines heal
+        needs_lost_machine = bool(lost_machines) and max_good_answers < probe.wanted
         cannot_recover = needs_lost_machine or are_causes_final
         details = [
             message("{machine}: {line}", machine=machine, line=problem) if machine else problem
@@ -199,8 +196,8 @@ def check_traffic(baseline: Baseline, now: Observation) -> Findings:
 def _worked_in_baseline(path: NetworkPath, baseline: Baseline) -> bool:
     """Return whether the path worked in the baseline.
 
-    Tasks move, so the path may be new. It then counts as working if, among the old paths of its network and kind, all
-    of the same locality (within a node or between nodes) and all to the same service worked.
+    Tasks move, so the path may be new. It is then judged by the old paths of its network and kind. Two groups of them
+    must have worked: those of the same locality (within a node, or between nodes), and those to the same service.
     """
     similar = [old for old in baseline.seen.paths or () if old.network == path.network and old.kind == path.kind]
     to_same_service = [old for old in similar if old.service == path.service]
@@ -282,6 +279,7 @@ def check_secrets(baseline: Baseline, now: Observation) -> Findings:
 def check_identities(baseline: Baseline, now: Observation) -> Findings:
     """No manager has another manager's state. Skipped if only one manager was restored (--force-new-cluster)."""
     names_by_id = {host.node_id: name for name, host in baseline.seen.hosts.items() if host.node_id}
+    # A node id is stored in the state directory, so it shows whose state each machine has now.
     state_owners = {name: names_by_id[host.node_id] for name, host in now.hosts.items() if host.node_id in names_by_id}
     restored_managers = [name for name in state_owners if now.hosts[name].manager]
     if len(restored_managers) > 1:  # a single manager may be restored from any manager's backup
@@ -294,10 +292,10 @@ def check_identities(baseline: Baseline, now: Observation) -> Findings:
 def check_restored(baseline: Baseline, now: Observation) -> Findings:
     """Explain other checks' failures by naming the managers whose state directory was not replaced properly."""
     failures = assess(baseline, now, (check_leader, check_engines, check_nodes, check_objects)).failures
-    final_causes = {each.cause for each in failures if each.final_after}
+    final_causes = {each.cause for each in failures if each.final_after}  # of the failures that cannot heal
     for name, host in now.hosts.items():
         # A failure that may still heal is put down to a nested copy only if that machine is outside the swarm.
-        has_related_failure = final_causes or (failures and host.is_outside_swarm)
+        has_related_failure = bool(final_causes) or (bool(failures) and host.is_outside_swarm)
         if host.nested and has_related_failure:  # `nested`: the path of a backup copied into the live directory
             text = message("The backup is nested inside the state directory: {path}", path=host.nested)
             yield Reason(Cause.NESTED_COPY, text, name, final_after=SETTLE_SECONDS if final_causes else None)

@@ -55,7 +55,7 @@ def run_backup(
     context = deployment.context
     cluster, journal = context.cluster, context.journal
     first_finding_index = len(journal.findings)
-    context.refresh_roles()
+    context.refresh_roles()  # the leader may have changed
     passed_last_check = not journal.checkpoints or not journal.checkpoints[-1].assess().failures
     is_damaged = any(each.cause is Cause.CHANGED_THE_SWARM for each in earlier_findings)
     context.data_tracker.before_backup(context.roles, backup_number, is_healthy=passed_last_check)

@@ -46,7 +46,7 @@ def find_overloaded_machines(cluster: Cluster) -> Sequence[str]:
 def find_crashed_machines(cluster: Cluster, earlier_logs: Mapping[str, Sequence[tuple[float, str]]]) -> Sequence[str]:
     """Return the machines that stopped without a shutdown, according to the log of their `watch-engine` script.
 
-    `earlier_logs` are the logs as read before the disaster, and the only source for a machine that is now unreachable.
+    `earlier_logs` has each machine's (time, event) pairs from before the disaster, which covers unreachable machines.
     """
 
     def has_crashed(machine: Machine) -> bool:
@@ -77,15 +77,17 @@ def read_drill_health(
         logs = docker_failures.read_engine_logs(reachable)
         crashed_names = find_crashed_machines(reachable, earlier_watcher_logs or {})
         overloaded_names = find_overloaded_machines(reachable)
-        is_firewalled = any(each.cut_off_from for each in machines) and any(map(_has_firewall, reachable.machines))
-        # A network fault that a step's own firewall rules explain is not the lab's failure.
+        is_partitioned = any(each.cut_off_from for each in machines)
+        # A partition that a step's own firewall rules explain is intended, and not the lab's failure.
+        is_firewalled = is_partitioned and any(map(_has_firewall, reachable.machines))
         firewall_faults = {attribution.MachineFault.NETWORK} if is_firewalled else set()
 
     def with_details(health: attribution.MachineHealth) -> attribution.MachineHealth:
         name = health.name
-        exits = health.exits or (engine_exits(logs[name].text, running=True) if name in logs else ())
-        health = replace(health, exits=exits, intended=health.intended | firewall_faults)
-        return replace(health, lost_power=name in crashed_names, overloaded=name in overloaded_names)
+        if not health.exits and name in logs:  # `exits` is how its earlier dockerd processes ended
+            health = replace(health, exits=engine_exits(logs[name].text, running=True))
+        intended = health.intended | firewall_faults
+        return replace(health, intended=intended, lost_power=name in crashed_names, overloaded=name in overloaded_names)
 
     docker_bugs = (
         *docker_failures.find_bugs_in_logs(logs, step_runs),
@@ -120,7 +122,7 @@ def require_healthy_lab(
     if not all(map(attribution.is_timeout, reasons)):  # overload can explain only timeouts
         health = replace(health, machines=tuple(replace(each, overloaded=False) for each in health.machines))
     blame = attribution.find_culprit(causes, health)
-    is_known_bug = attribution.is_explained_by_docker(causes, health.docker)
-    is_docker_bug = blame.culprit is attribution.Culprit.DOCKER and is_known_bug
-    if blame.culprit is attribution.Culprit.LAB or is_docker_bug:
+    is_docker_blamed = blame.culprit is attribution.Culprit.DOCKER  # for a known bug, or for an engine crash
+    is_known_bug = is_docker_blamed and attribution.is_explained_by_docker(causes, health.docker)
+    if blame.culprit is attribution.Culprit.LAB or is_known_bug:
         raise LabBroken(join_messages([*blame.explanation, *findings]))

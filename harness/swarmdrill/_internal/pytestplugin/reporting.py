@@ -54,10 +54,10 @@ class Reporting:
         self._config = config
         self._settings = settings
         self._worker_id = worker_id(config)
-        self._controls_workers = is_xdist_controller(config)
+        self._is_controller = is_xdist_controller(config)
         self._profile = read_profile(settings.profile) if settings.profile else None
         self._run_file = RunFile(config, settings, self._profile)
-        self._has_summary = self._has_started = False
+        self._has_summary = self._has_started = False  # whether the final results were saved, and a scenario has begun
         self.result_collector = ResultCollector()  # collects each scenario's results from its events
         # The reports of running scenarios, by phase. The key includes the worker, since two may run the same node id.
         self._pending_reports: dict[tuple[Any, str], dict[str, Any]] = defaultdict(dict)
@@ -83,7 +83,7 @@ class Reporting:
     def subscribe(self) -> None:
         """Start the terminal output, and buffer events until `open_files` is called."""
         self._subscribe(self.result_collector)
-        if not self._controls_workers:
+        if not self._is_controller:
             self._stop_buffering = self._subscribe(self._buffered_events.append)
         reporter: Any = self._config.pluginmanager.getplugin("terminalreporter")
         if reporter is not None:
@@ -116,7 +116,7 @@ class Reporting:
             if self._own_results_dir is not None:
                 session.mark_results_dir(self._own_results_dir)
             self._earlier_results = owned_files.existing_results(Path(self._config.option.allure_report_dir))
-        if self._controls_workers:
+        if self._is_controller:
             return  # the workers start afterwards and write their own files
         enable_allure(self._config)
         self._stop_buffering()
@@ -144,8 +144,8 @@ class Reporting:
     def pytest_runtest_makereport(self, item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Any, Any]:
         """Attach what the controller needs to the report: title, verdicts, and whether it failed or broke."""
         report = yield
-        is_verdict = call.excinfo and isinstance(call.excinfo.value, (ClaimRefuted, ClaimUnexpectedlyHeld))
-        if is_verdict and hasattr(report, "wasxfail"):
+        is_claim_verdict = call.excinfo and isinstance(call.excinfo.value, (ClaimRefuted, ClaimUnexpectedlyHeld))
+        if is_claim_verdict and hasattr(report, "wasxfail"):
             # Only the claims registry decides what is expected, so xfail cannot suppress a verdict.
             del report.wasxfail
             report.outcome = "failed"
@@ -211,7 +211,7 @@ class Reporting:
         reporter: Any = self._config.pluginmanager.getplugin("terminalreporter")
         if reporter is None or self._worker_id or is_quiet_job(self._config):
             return
-        if not self._controls_workers:
+        if not self._is_controller:
             reporter.write_line(f"\n{nodeid}")
         else:
             # With -v pytest leaves the node id on an open line, into which a worker would write.
@@ -312,11 +312,10 @@ class Reporting:
             texts = [(localized(question), localized(answer)) for question, answer in self.conclusions(self.records)]
             own_files = {*results.iterdir()} - self._earlier_results
             allure_conclusions.add_to_results(own_files, dict(zip(self.concluding_scenarios, texts, strict=True)))
-        settings = self._settings
-        redact_session_files(results, settings.reports_dir, self._config.option.xmlpath, self._earlier_results)
+        redact_session_files(results, self._settings.reports_dir, self._config.option.xmlpath, self._earlier_results)
         try:
-            html_dir = settings.reports_dir / "html"
-            return allure_page.generate(results, html_dir, settings.report_trends, preloaded=self._allure_generator)
+            html = self._settings.reports_dir / "html"
+            return allure_page.generate(results, html, self._settings.report_trends, preloaded=self._allure_generator)
         except allure_page.ReportError as problem:
             return message_from_error(problem)
 

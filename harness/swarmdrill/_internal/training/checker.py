@@ -53,10 +53,10 @@ class SwarmCheck:
         self._cluster = with_short_timeouts(cluster)
         self._healthy_state, self._service, self._expected_version = healthy_state, service, expected_version
         with ThreadPoolExecutor(1) as pool:  # query Docker while the nodes' files and processes are read
-            answers = submit_traced(pool, lambda: cluster.on_each(query_engine, self._cluster.machines))
+            engines_future = submit_traced(pool, lambda: cluster.on_each(query_engine, self._cluster.machines))
             read_facts = partial(read_node_facts, cluster.machines)
             self._facts: Mapping[str, NodeFacts] = cluster.on_each(read_facts, cluster.machines)
-        self._engines = {name: each for name, each in answers.result().items() if self._facts[name].is_running}
+        self._engines = {name: each for name, each in engines_future.result().items() if self._facts[name].is_running}
         self._manager_views = {name: each.manager_view for name, each in self._engines.items()}
         self._unresponsive_machines = tuple(name for name, each in self._engines.items() if not each.version)
 
@@ -71,7 +71,7 @@ class SwarmCheck:
             machine_findings = list(filter(None, map(self._most_urgent_problem, self._cluster.machines)))
             # Traffic cannot recover while a machine or an object is missing, so report those first.
             traffic_findings = [] if machine_findings or self._leader is None else list(self._check_traffic())
-        swarm_findings = swarm_future.result() or traffic_findings
+        swarm_findings = swarm_future.result() or traffic_findings  # traffic counts only if the swarm is intact
         findings = (*machine_findings, *swarm_findings)
         return RepairCheckResult(findings, min_uptime_seconds, self._unresponsive_machines)
 

@@ -170,8 +170,7 @@ def format_backup_set(
             "✗ there are several backups of {twice:,}: specify one per manager, or use --latest", twice=backups.twice
         )
         return
-    is_consistent = backups.of_one_moment  # otherwise the restored state depends on which manager is elected
-    if not is_consistent:
+    if not backups.of_one_moment:  # they are inconsistent: the restored state depends on which manager is elected
         yield from _format_inconsistency(backups)
     elif good_count > 1:
         if backups.compared:  # their contents could be decrypted

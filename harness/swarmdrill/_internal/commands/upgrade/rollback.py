@@ -106,14 +106,14 @@ class RollbackTester:
         return self.installer.change_engine(upgraded, self.original_engine).problem
 
     def _test_downgrade(self, before: ClusterState) -> Problems:
-        """Downgrade and compare with `before`. Fields that the upgraded engine's API omitted must be back."""
+        """Downgrade, compare the swarm with its state `before` the upgrade, and set `_old_engine_read_state`."""
         if problem := self._downgrade():
             # The old engine has provably rejected the state only if all nodes have it and it exited on a manager.
-            is_downgraded = {*self.installer.engine_by_node.values()} == {self.original_engine}
-            has_exited = is_downgraded and any(not dockerd_pids(each) for each in self.installer.cluster.managers)
-            self._old_engine_read_state = False if has_exited else None
+            all_downgraded = {*self.installer.engine_by_node.values()} == {self.original_engine}
+            has_rejected = all_downgraded and any(not dockerd_pids(each) for each in self.installer.cluster.managers)
+            self._old_engine_read_state = False if has_rejected else None
             return [timeout_finding(problem)]
-        differences = list(find_changes(self._deployment, before))
+        differences = list(find_changes(self._deployment, before))  # even fields that the newer API omitted must match
         # Timeouts only show that something did not recover. Any other difference means lost or altered state.
         self._old_engine_read_state = all(map(is_timeout, differences))
         return differences
@@ -130,20 +130,20 @@ class RollbackTester:
         earlier_run_count = len(context.step_runner.runs)
         # The monitor keeps creating configs (`timed_writes`). A restore must undo those made after the backup ended.
         must_be_undone = {each.name for each in monitor.timed_writes if backup.ended_at < each.requested_at}
-        if current_leader(context.cluster):  # without one, keep the machines' roles: a restore stops all managers
+        if current_leader(context.cluster):  # without a leader, the old roles will do: a restore stops all managers
             context.refresh_roles()
-            # A procedure that keeps no ids recreates the objects. Remove them, or an empty restore would pass.
+            # This kind of procedure redeploys the stacks. Remove them first, or a restore that does nothing would pass.
             if not context.requires_same_ids:
                 target = DisasterTarget(context.roles, tuple(context.request.stacks), restore_point.state)
                 context.assign_roles(cause_disaster(Disaster.STACK_REMOVED, target))
         restored = run_restore(self._deployment, restore_point, managers_run_newer_state=True)
-        # Writes during the backup may be missing from it too. Stop expecting those that the restore has undone.
+        # The backup may also lack writes made while it ran. Tell the monitor that the undone writes are not data loss.
         may_be_undone = {each.name for each in monitor.timed_writes if each.acknowledged_at >= backup.started_at}
         monitor.discard_writes(may_be_undone - restored.surviving_writes)
         # An upgrade leaves the user's objects unchanged, so only the loss of the later writes can prove a restore.
-        remaining = must_be_undone & restored.surviving_writes
-        if context.requires_same_ids and remaining:
-            text = message("the restore had no effect: {n} changes made after the backup still exist", n=len(remaining))
+        leftovers = must_be_undone & restored.surviving_writes
+        if context.requires_same_ids and leftovers:
+            text = message("the restore had no effect: {n} changes made after the backup still exist", n=len(leftovers))
             return [*rollback_failures(restored.findings), difference_finding(text)]
         require_restore_at_fault(context.cluster, restored.findings, context.step_runner.runs[earlier_run_count:])
         return rollback_failures(restored.findings)
@@ -154,8 +154,8 @@ class RollbackTester:
             try:
                 problems = action()
             except (ConditionNotMet, UsageProblem) as problem:
-                as_reason = timeout_finding if isinstance(problem, ConditionNotMet) else difference_finding
-                problems = [as_reason(summarize_error(problem))]
+                make_finding = timeout_finding if isinstance(problem, ConditionNotMet) else difference_finding
+                problems = [make_finding(summarize_error(problem))]
             failure = self.overload_guard.confirm_failures(problems, began)
         seconds = round(time.time() - began, 1)
         self.results.append(RollbackResult(method, step_number, works=not problems, found=failure, seconds=seconds))

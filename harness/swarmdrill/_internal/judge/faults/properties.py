@@ -55,10 +55,8 @@ _HOLDS = PropertyResult(CheckStatus.HOLDS)
 
 @dataclass(frozen=True)
 class JudgedTrial:
-    """A trial with the result for each property. It has no results if it was skipped."""
-
     trial: FaultTrial
-    results: dict[Property, PropertyResult]
+    results: dict[Property, PropertyResult]  # empty if the trial was skipped or has doubts
     unknown_causes: tuple[str, ...] = ()
 
     @property
@@ -84,7 +82,7 @@ class FaultJudgement:
         return derive_verdict(reasons, doubts, failure_confirmed=True)
 
 
-def _property_result(assessment: Assessment, cause: Cause, describe: Callable[[Message], Message]) -> PropertyResult:
+def _judge_assessment(assessment: Assessment, cause: Cause, describe: Callable[[Message], Message]) -> PropertyResult:
     """Return VIOLATED if a check failed, with its text from `describe`; else UNKNOWN for missing data; else HOLDS."""
     if not assessment.problems:
         return _HOLDS
@@ -95,12 +93,12 @@ def _property_result(assessment: Assessment, cause: Cause, describe: Callable[[M
     return PropertyResult(CheckStatus.VIOLATED, text, Reason(cause, text, evidence=tuple(dict.fromkeys(lines))))
 
 
-def _restore_result(
+def _judge_restore(
     restore: RestoreObservation, assessment: Assessment, cause: Cause, describe: Callable[[Message], Message]
 ) -> PropertyResult:
     if restore.doubts:
         return PropertyResult(CheckStatus.UNKNOWN, join_messages(map(quoted, restore.doubts)))
-    return _property_result(assessment, cause, describe)
+    return _judge_assessment(assessment, cause, describe)
 
 
 def check_honest_exit(trial: FaultTrial, *, restore_works: bool) -> PropertyResult:
@@ -110,7 +108,7 @@ def check_honest_exit(trial: FaultTrial, *, restore_works: bool) -> PropertyResu
         return _NOT_APPLICABLE
     if backup.steps.failures:  # the backup reported its failure
         return _HOLDS
-    if backup.new_files is None:
+    if backup.new_files is None:  # the files at the destination could not be counted
         return PropertyResult(CheckStatus.NOT_CHECKED, _NO_DESTINATION)
     if backup.new_files == 0:
         text = message("The backup exited 0, but wrote no new data")
@@ -120,7 +118,7 @@ def check_honest_exit(trial: FaultTrial, *, restore_works: bool) -> PropertyResu
         return PropertyResult(CheckStatus.NOT_CHECKED, _NOTHING_RESTORES)
     if trial.restore is None:
         return PropertyResult(CheckStatus.NOT_CHECKED, _NOT_REACHED)
-    return _restore_result(
+    return _judge_restore(
         trial.restore,
         assess_restore(trial.restore, NEW_BACKUP_GENERATIONS),
         Cause.FALSE_SUCCESS,
@@ -140,9 +138,9 @@ def check_swarm_runs(trial: FaultTrial) -> PropertyResult:
 
     # A backup cannot trap SIGKILL, so for that fault the services only have to run after the next backup.
     backup = trial.next_backup if trial.fault is Fault.KILLED else trial.backup
-    if backup is None or backup.swarm is None:
+    if backup is None or backup.swarm is None:  # `swarm` is the check of the swarm after that backup
         return PropertyResult(CheckStatus.NOT_CHECKED, _NOT_REACHED)
-    result = _property_result(backup.swarm.assess(), Cause.LEFT_DOWN, describe)
+    result = _judge_assessment(backup.swarm.assess(), Cause.LEFT_DOWN, describe)
     if result.reason is None:
         return result
     evidence = (*result.reason.evidence, *backup.steps.failures, *backup.steps.output)
@@ -162,7 +160,7 @@ def check_last_backup_safe(trial: FaultTrial, *, restore_works: bool) -> Propert
         return _HOLDS
     if trial.restore is None:
         return PropertyResult(CheckStatus.NOT_CHECKED, _NOT_REACHED)
-    return _restore_result(
+    return _judge_restore(
         trial.restore,
         assess_restore(trial.restore, ANY_BACKUP_GENERATIONS),
         Cause.LAST_BACKUP_LOST,
@@ -179,7 +177,7 @@ def check_next_backup_works(trial: FaultTrial) -> PropertyResult:
     # A swarm that was down already violates SWARM_RUNS, so it is not counted again here.
     was_running = trial.backup.swarm is not None and not trial.backup.swarm.assess().failures
     assessment = assess_backup(trial.next_backup if was_running else replace(trial.next_backup, swarm=None))
-    result = _property_result(
+    result = _judge_assessment(
         assessment, Cause.NEXT_BACKUP_FAILED, lambda why: message("The next backup did not work: {why}", why=why)
     )
     if result.status is not CheckStatus.HOLDS or not trial.had_idle_backup:
@@ -188,7 +186,7 @@ def check_next_backup_works(trial: FaultTrial) -> PropertyResult:
     # Writing nothing is correct only if the fault left a complete backup, so the files that it left must restore.
     if trial.restore is None:
         return PropertyResult(CheckStatus.NOT_CHECKED, _NOT_REACHED)
-    return _restore_result(
+    return _judge_restore(
         trial.restore,
         assess_restore(trial.restore, NEW_BACKUP_GENERATIONS),
         Cause.NEXT_BACKUP_FAILED,
@@ -207,8 +205,9 @@ def check_safe_restore(trial: FaultTrial) -> PropertyResult:
         ignoring_exit_status = replace(live_restore, steps=replace(live_restore.steps, failures=()))
         live_swarm = assess_restore(ignoring_exit_status, LIVE_GENERATION_ONLY)
         evidence = (*live_restore.steps.failures, *live_restore.steps.output)
+        # `stopped` describes the engines and services that the restore was seen to stop.
         outages = (Reason(Cause.NOT_SERVING, quoted(each), evidence=evidence) for each in live_restore.stopped)
-        return _restore_result(
+        return _judge_restore(
             live_restore,
             replace(live_swarm, failures=(*outages, *live_swarm.failures)),
             Cause.UNSAFE_RESTORE,
@@ -219,7 +218,7 @@ def check_safe_restore(trial: FaultTrial) -> PropertyResult:
     for restore in (live_restore, trial.restore):
         if restore is None:
             return PropertyResult(CheckStatus.NOT_CHECKED, _NOT_REACHED)
-        result = _restore_result(
+        result = _judge_restore(
             restore,
             assess_restore(restore, ANY_BACKUP_GENERATIONS),
             Cause.UNSAFE_RESTORE,
@@ -261,14 +260,15 @@ def judge_faults(recording: FaultRecording) -> FaultJudgement:
     doubts += [each.detail for each in (after_faults, before_faults) if each.status is CheckStatus.UNKNOWN]
     restore_works = _HOLDS in (after_faults, before_faults)
     trials = [judge_trial(each, restore_works=restore_works) for each in recording.trials]
-    # A suspect is a trial whose next backup had seemed to work: it may have spoiled the later backups unnoticed.
-    suspect_indexes = [i for i, each in enumerate(trials) if each.results.get(Property.NEXT_BACKUP_WORKS) == _HOLDS]
     if after_faults.status is CheckStatus.VIOLATED:
-        if before_faults == _HOLDS and suspect_indexes:  # a fault did the damage, so blame the last suspect
-            trials[suspect_indexes[-1]].results[Property.NEXT_BACKUP_WORKS] = after_faults
+        # If the backup before the faults restores, a fault spoiled the later ones unnoticed. Blame the last suspect.
+        suspects = [each for each in trials if each.results.get(Property.NEXT_BACKUP_WORKS) == _HOLDS]  # seemed to work
+        if before_faults == _HOLDS and suspects:
+            suspects[-1].results[Property.NEXT_BACKUP_WORKS] = after_faults
         elif before_faults.status is not CheckStatus.UNKNOWN:  # no trial can be blamed, so the whole drill fails
             earliest_failed = recording.first_restore if before_faults.reason else recording.final_restore
             failures += assess_restore(earliest_failed, NEW_BACKUP_GENERATIONS).failures if earliest_failed else ()
+    # The checkpoint that compares the data after the final restore with the data at its backup.
     final_data = recording.final_restore.contents.get("attempt") if recording.final_restore else None
     unproven = tuple(each.subject for each in find_unproven_data([final_data] if final_data else []))
     if unproven and recording.is_strict:
@@ -285,7 +285,7 @@ def _check_faultless_restore(restore: RestoreObservation | None) -> PropertyResu
     """Check the restore of a backup that had no fault. A violation is worded for the backup made after the faults."""
     if restore is None:
         return _NOT_APPLICABLE
-    return _restore_result(
+    return _judge_restore(
         restore,
         assess_restore(restore, NEW_BACKUP_GENERATIONS),
         Cause.NEXT_BACKUP_FAILED,

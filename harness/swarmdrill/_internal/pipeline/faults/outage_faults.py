@@ -55,7 +55,7 @@ def plan_node_outage(deployment: Deployment, operator: Operator) -> list[Injecto
     candidates = [node for node in dispensable if all(_is_pinned(deployment, each) for each in services_on[node])]
     if not candidates:
         raise NotApplicable(message("Swarm would move a service away from its data. Pin the service to its node."))
-    # In a tie, a manager is the better test: it has a swarm state to back up.
+    # Choose the node with the most data services. In a tie, prefer a manager: it has a swarm state to back up.
     node = max(candidates, key=lambda each: (len(services_on[each]), each in followers))
     return [partial(_node_down, deployment, operator, node)]
 
@@ -75,19 +75,17 @@ def plan_service_outage(deployment: Deployment, operator: Operator) -> list[Inje
     if not candidates:
         raise NotApplicable(message("Stopping the service would lose the data in its anonymous volume"))
     queried = {each.service for each in data.queries.values()}
-    service = max(candidates, key=lambda each: each in queried)
+    service = next((each for each in candidates if each in queried), candidates[0])
     return [partial(_service_down, deployment, operator, service)]
 
 
 def _nodes_by_data_service(deployment: Deployment, *, listed_only: bool) -> dict[str, set[str]]:
     """Return the nodes of each long-running data service. Without `listed_only`, unlisted volumes count too."""
     data = deployment.context.data_tracker.baseline
-    services = deployment.baseline.services or {}
-    stores = {
-        each.name
-        for each in data.stores
-        if each.is_listed or (not listed_only and each.policy == "unlisted" and each.kind == "volume")
-    }
+    services = deployment.baseline.services or {}  # a service's `completed` tasks are those that exited 0
+    stores = {each.name for each in data.stores if each.is_listed}
+    if not listed_only:
+        stores |= {each.name for each in data.stores if each.policy == "unlisted" and each.kind == "volume"}
     nodes: defaultdict[str, set[str]] = defaultdict(set)
     for copy in data.originals:  # each is a store on one node
         if copy.store in stores:
@@ -99,6 +97,7 @@ def _nodes_by_data_service(deployment: Deployment, *, listed_only: bool) -> dict
 
 
 def _is_pinned(deployment: Deployment, service: str) -> bool:
+    """Return whether the service's tasks cannot move: it is global, or its constraints match at most one node."""
     state = deployment.baseline.state
     assert state, "a baseline is complete"
     spec = next(each for each in state.objects_with_prefix("service/") if each.name == service).fields["Spec"]

@@ -31,8 +31,9 @@ _QUERY_FILE = "/run/swarmdrill-query"
 # The errors of PostgreSQL, MySQL and SQLite.
 _MISSING_TABLE = re.compile(r"relation \S+ does not exist|Table \S+ doesn't exist|no such table")
 _NUMBER = re.compile(r"-?\d+(\.\d+)?", re.ASCII)
-# An awk program that reads a line per file: its birth time (0 if unknown) and its change time. It prints 0 if there are
-# no files, 1 if all were created within the `lifetimes` (pairs of start and end times), and 2 at the first other file.
+# An awk program that reads a line per file: its birth time (0 if unknown) and its change time. `lifetimes` is a list of
+# start and end times. It prints an index of `_CONTENT_BY_CODE`: 0 if there are no files, 1 if tasks may have created
+# them all (OWN_FILES), and 2 as soon as one file was created outside all lifetimes, and so was restored.
 _CLASSIFY_FILES = """
 BEGIN { count = split(lifetimes, limits) }
 { found = 2; born = $1 > 0 ? $1 : $2 }
@@ -73,9 +74,11 @@ def judge_error(error_output: str) -> QueryOutcome:
 
 def classify_files_command(path: str, lifetimes: Sequence[tuple[float, float]], ignored: Sequence[str]) -> str:
     """Return a command that runs `_CLASSIFY_FILES` on `path`. `lifetimes` are its tasks' (start, end) Unix times."""
-    # An `ignored` pattern with a leading or inner slash is relative to `path`. Any other matches at every depth.
-    patterns = [f"{path}/{each.strip('/')}" if "/" in each.rstrip("/") else f"*/{each.strip('/')}" for each in ignored]
-    skipped = "".join(f" -path {shlex.quote(each)} -prune -o" for each in patterns)
+    skipped = ""
+    for pattern in ignored:
+        parent = path if "/" in pattern.rstrip("/") else "*"  # as in .gitignore, a bare name matches at every depth
+        glob = f"{parent}/{pattern.strip('/')}"
+        skipped += f" -path {shlex.quote(glob)} -prune -o"
     # A running task ends at infinity. Pass awk a finite time in the far future instead.
     limits = " ".join(f"{began - _CLOCK_LAG_SECONDS:.3f} {min(ended, 2**40):.3f}" for began, ended in lifetimes)
     return (
@@ -100,8 +103,8 @@ class DataReader:
     """Reads the data that a drill lists. Good results are cached, because real data is slow to read.
 
     Mounts are found by their path in the container: production's bind paths differ from those of a checkout.
-    `copy_began` is when the backup entered the lab. A file that is older was not restored from the backup, and
-    neither was a row whose timestamp is newer.
+    `copy_began` is when the backup entered the lab. A restored file was created after that time, whereas a restored
+    row has a timestamp from before it.
     """
 
     def __init__(self, declared: DeclaredData, cluster: Cluster, log: PrivateLog, copy_began: float) -> None:
@@ -147,7 +150,7 @@ class DataReader:
         placeholder_services: Collection[str],
     ) -> Iterator[RestoredVolume]:
         """Yield a volume's content as each task that mounts it sees it, or one result if no such task runs."""
-        name, service = mounts[0].name, mounts[0].service
+        name, service = mounts[0].name, mounts[0].service  # all `mounts` are of this one volume
         mounted_by = [(mount, task) for mount in mounts for task in tasks if task.service == mount.service]
         for mount, task in mounted_by:
             machine = self._cluster.machine(task.machine)
@@ -156,9 +159,9 @@ class DataReader:
             content = self._classify(machine, path, containers) if path else VolumeContent.NOT_MOUNTED
             yield RestoredVolume(name, task.service, task.machine, content, self._is_queried(mount))
         if not mounted_by:
-            # A job has no running task, so any node may hold its volume.
-            can_search = mounts[0].kind == "volume" and service not in placeholder_services
-            candidates = machines if can_search else ()
+            # The service may be a job that has finished, so look for its volume on every node.
+            is_searchable = mounts[0].kind == "volume" and service not in placeholder_services
+            candidates = machines if is_searchable else ()
             machine_with_data = next((each for each in candidates if self._has_restored_volume(each, name)), "")
             content = VolumeContent.RESTORED_FILES if machine_with_data else VolumeContent.NO_TASK
             yield RestoredVolume(name, service, machine_with_data, content)
@@ -170,15 +173,16 @@ class DataReader:
 
     def _classify(self, machine: Machine, path: str, containers: Sequence[Document]) -> VolumeContent:
         """Tell restored files from those that Docker copied from an image, or that an application created."""
-        if self._content_by_machine_and_path.get((machine.name, path)) is not VolumeContent.RESTORED_FILES:
-            tasks = (each for each in containers if "com.docker.swarm.task.id" in (each["Config"]["Labels"] or {}))
-            lifetimes = [_lifetime(each) for each in tasks if any(mount["Source"] == path for mount in each["Mounts"])]
-            # Files from before the backup entered the lab were not restored either, so add that period as a lifetime.
-            lifetimes += [(0.0, self._copy_began), *_removed_task_lifetimes(machine, path)]
-            command = classify_files_command(path, lifetimes, self._declared.data.ignore)
-            code = int(machine.shell.quietly(command, timeout=READ_SECONDS))
-            self._content_by_machine_and_path[machine.name, path] = _CONTENT_BY_CODE[code]
-        return self._content_by_machine_and_path[machine.name, path]
+        if self._content_by_machine_and_path.get((machine.name, path)) is VolumeContent.RESTORED_FILES:
+            return VolumeContent.RESTORED_FILES
+        tasks = (each for each in containers if "com.docker.swarm.task.id" in (each["Config"]["Labels"] or {}))
+        lifetimes = [_lifetime(each) for each in tasks if any(mount["Source"] == path for mount in each["Mounts"])]
+        # Files from before the backup entered the lab were not restored either, so add that period as a lifetime.
+        lifetimes += [(0.0, self._copy_began), *_removed_task_lifetimes(machine, path)]
+        command = classify_files_command(path, lifetimes, self._declared.data.ignore)
+        content = _CONTENT_BY_CODE[int(machine.shell.quietly(command, timeout=READ_SECONDS))]
+        self._content_by_machine_and_path[machine.name, path] = content
+        return content
 
     def _is_queried(self, mount: Mount) -> bool:
         """Return whether a query with a `min` or `max_age` checks this mount and no other mount."""
@@ -209,7 +213,7 @@ class DataReader:
         """Return a query's exit code and the start of its output and errors. The rest is discarded on the node."""
         machine = self._cluster.machine(task.machine)
         save_first_bytes = f"{{ head --bytes={_MAX_OUTPUT_BYTES} > {_QUERY_FILE}.out; cat > /dev/null; }}"
-        # `typed` runs `docker LINE` in the node's shell. `$(cat)` reads the query, and only its exit code is printed.
+        # `typed` runs `docker LINE` in the node's shell. `$(cat)` reads the query from stdin. `echo` prints its status.
         line = f'exec {task.id} sh -c "$(cat)" 2>{_QUERY_FILE}.err | {save_first_bytes}; echo "${{PIPESTATUS[0]}}"'
         why = message("read the data")
         reply = machine.engine.typed(line, why=why, timeout=_QUERY_TIMEOUT_SECONDS, stdin=query.exec)

@@ -40,20 +40,20 @@ def read_backed_up_nodes(parts: Sequence[BackupPart], unlock_keys: Sequence[byte
     node_ids_by_machine: dict[str, set[str]] = {}
     for part in parts:
         for each in _inspect_states(part, unlock_keys):
-            if newest is None or each.written > newest.written:  # compares modification times
+            if newest is None or each.written > newest.written:  # `written` is the modification time
                 newest = each
-            if each.identity and part.machine != CLIENT:
+            if each.identity and part.machine != CLIENT:  # here, `identity` is read from the node's certificate
                 node_ids_by_machine.setdefault(part.machine, set()).add(each.identity.node_id)
     if newest is None or newest.state is None:
         return []
     # A manager's status may have 0.0.0.0 or 127.0.0.1. The Raft member list has its advertised address.
-    advertised = {each.node_id: each.address.rpartition(":")[0] for each in newest.state.members}
+    advertised_ips = {each.node_id: each.address.rpartition(":")[0] for each in newest.state.members}
     # Match a machine to a node only if the machine's part of the backup holds exactly one node's state.
     machine_by_node_id = {ids.pop(): machine for machine, ids in node_ids_by_machine.items() if len(ids) == 1}
     return [
         BackedUpNode(
             role=str(node.details["role"]),
-            identity=Identity(node.name, _usable_address(advertised.get(node.id) or str(node.details["address"]))),
+            identity=Identity(node.name, _usable_address(advertised_ips.get(node.id) or str(node.details["address"]))),
             holding_machine=machine_by_node_id.get(node.id, ""),
             engine=str(node.details["engine"]).partition("+")[0],
         )
@@ -88,7 +88,7 @@ def assign_identities(
     lab_nodes: Sequence[str], declared: Mapping[str, NodeSection], backed_up: Sequence[BackedUpNode]
 ) -> dict[str, Identity]:
     """Return each lab node's identity. Raises UsageProblem if two nodes would share a name or an address."""
-    sections = {name: declared.get(name, NodeSection()) for name in lab_nodes}
+    declarations = {name: declared.get(name, NodeSection()) for name in lab_nodes}
     unassigned = sorted(backed_up, key=lambda each: each.identity.hostname)
     matched: dict[str, Identity] = {}
 
@@ -96,10 +96,10 @@ def assign_identities(
         return node.holding_machine == name
 
     def has_its_hostname(name: str, node: BackedUpNode) -> bool:
-        return node.identity.hostname == (sections[name].hostname or name)
+        return node.identity.hostname == (declarations[name].hostname or name)
 
     def has_its_role(name: str, node: BackedUpNode) -> bool:
-        return not sections[name].hostname and name.startswith(node.role)
+        return not declarations[name].hostname and name.startswith(node.role)  # lab names are like manager1 or worker2
 
     for is_match in (holds_its_state, has_its_hostname, has_its_role):  # the strongest evidence first
         for name in (each for each in lab_nodes if each not in matched):
@@ -107,15 +107,15 @@ def assign_identities(
                 matched[name] = node.identity
                 unassigned.remove(node)
     identities = {}
-    for name, section in sections.items():
-        identity = matched.get(name, Identity(section.hostname or name))
-        identities[name] = Identity(identity.hostname, identity.address or section.address or "")
+    for name, declaration in declarations.items():
+        identity = matched.get(name, Identity(declaration.hostname or name))
+        identities[name] = Identity(identity.hostname, identity.address or declaration.address or "")
     _require_distinct(identities)
     return identities
 
 
 def _require_distinct(identities: Mapping[str, Identity]) -> None:
-    owners = {name: name for name in (*identities, CLIENT)}  # the lab machine that has each host name or address
+    owners = {name: name for name in (*identities, CLIENT)}  # by host name or address; each machine owns its lab name
     for name, identity in identities.items():
         if not _HOSTNAME.fullmatch(identity.hostname):
             raise UsageProblem(message("{machine}: {name!r} is not a host name", machine=name, name=identity.hostname))

@@ -85,7 +85,7 @@ def judge_restore(recording: Recording, step_findings: Sequence[Reason], limitat
     unknown_causes: list[Message] = []
     if not failures and not recording.checkpoints:
         unknown_causes.append(message("The restored swarm was not observed"))
-    # Ask whether the lab's health explains a bad result. A failed lab server, such as S3, casts doubt even on a pass.
+    # The lab's health may explain a bad result. `servers` lists failed lab servers, which cast doubt even on a pass.
     elif recording.health and (failures or missing_evidence or recording.health.servers):
         culprit = find_culprit({each.cause for each in failures}, recording.health)
         unknown_causes += culprit.explanation  # empty unless the lab or Docker is blamed
