@@ -37,26 +37,25 @@ def hold_lock(path: Path, resource: Message, purpose: LockPurpose = LockPurpose.
     path.parent.mkdir(parents=True, exist_ok=True)
     while True:
         with _open_lock_file(path, resource) as file:
-            if not _try_lock(file, purpose):
-                if purpose is LockPurpose.USE and read_lock_purpose(path) is LockPurpose.REMOVAL:
-                    what = message("{what} is removed", what=resource)
-                    wait_for_removal(what, lambda: read_lock_purpose(path) is LockPurpose.REMOVAL)
+            if _try_lock(file, purpose):
+                is_current_file = path.exists() and os.fstat(file.fileno()).st_ino == path.stat().st_ino
+                if not is_current_file:  # the previous holder deleted it after we opened it, so open it again
                     continue
-                file.seek(0)
-                raise UsageProblem(
-                    message(
-                        "{what} is in use by process {process}: wait for that process or stop it",
-                        what=resource,
-                        process=file.read().strip() or "unknown",
-                    )
-                )
-            # The previous holder may have deleted the file after we opened it; if so, open it again.
-            if path.exists() and os.fstat(file.fileno()).st_ino == path.stat().st_ino:
                 file.truncate(0)
                 file.write(str(os.getpid()))
                 file.flush()
                 yield
                 return
+            if purpose is LockPurpose.USE and read_lock_purpose(path) is LockPurpose.REMOVAL:
+                what = message("{what} is removed", what=resource)
+                wait_for_removal(what, lambda: read_lock_purpose(path) is LockPurpose.REMOVAL)
+                continue
+            file.seek(0)
+            pid = file.read().strip() or "unknown"
+            problem = message(
+                "{what} is in use by process {process}: wait for that process or stop it", what=resource, process=pid
+            )
+            raise UsageProblem(problem)
 
 
 def wait_for_removal(what: Message, is_being_removed: Callable[[], bool]) -> None:
@@ -80,7 +79,7 @@ def read_lock_purpose(path: Path) -> LockPurpose | None:
     """
     try:
         with path.open("rb") as file:
-            lock = fcntl.fcntl(file, fcntl.F_OFD_GETLK, _pack_flock(fcntl.F_WRLCK, max(LockPurpose)))
+            lock = fcntl.fcntl(file, fcntl.F_OFD_GETLK, _pack_flock(fcntl.F_WRLCK, length=max(LockPurpose)))
     except FileNotFoundError:
         return None
     except PermissionError:

@@ -68,10 +68,11 @@ def _is_batch(expected: ExpectedService, service: Service) -> bool:
         return False
     if service.completed:  # the tasks that exited 0 in the lab
         return True
-    # A task may also have exited 0 before the backup. The service is then idle if it runs periodically (a task is
-    # scheduled, with a long restart delay) or only once (no task is scheduled, and it may finish).
-    may_be_idle = service.restart_delay >= BATCH_DELAY_SECONDS if service.scheduled else service.may_finish
-    return expected.has_completed and not service.running and may_be_idle
+    if service.running or not expected.has_completed:  # `has_completed`: a task exited 0, perhaps before the backup
+        return False
+    if service.scheduled:  # another run is planned: a long restart delay means that the service is periodic
+        return service.restart_delay >= BATCH_DELAY_SECONDS
+    return service.may_finish  # no run is planned, which is normal for a service that runs only once
 
 
 def check_expected_data(_: Baseline, now: Observation) -> Iterator[Reason | NotChecked]:
@@ -148,9 +149,9 @@ def find_unchecked_expectations(now: Observation) -> Iterator[NotChecked]:
         elif query.outcome is QueryOutcome.AFTER_RESTORE:
             why = message("Its time is later than the start of the restore. Print it with its zone, or in seconds.")
             yield NotChecked(_describe_query(query), why, required=True)
-    with_restored_files = {each.service for each in volumes if each.content is VolumeContent.RESTORED_FILES}
-    with_query_limits = {each.service for each in queries if each.outcome is not QueryOutcome.NO_EXPECTATION}
-    for service in sorted({each.service for each in queries} - with_restored_files - with_query_limits):
+    services_with_files = {each.service for each in volumes if each.content is VolumeContent.RESTORED_FILES}
+    services_with_limits = {each.service for each in queries if each.outcome is not QueryOutcome.NO_EXPECTATION}
+    for service in sorted({each.service for each in queries} - services_with_files - services_with_limits):
         why = message("An empty database could pass its queries. Give one of them a min or a max_age.")
         yield NotChecked(message("service {service}", service=service), why, required=True)
     for name, reason in expectations.skipped_probes.items():

@@ -1,7 +1,7 @@
 """Change swarm membership (join, leave, promote, demote, remove), and wait for the changes to take effect.
 
-`via_manager` and `through` are the manager that is asked. The `wait_` functions raise ConditionNotMet after 90 s
-(scaled), unless they state another timeout. A "scaled" timeout is longer on a slow host.
+`via_manager` and `through` are the manager that is asked. `engine.typed(LINE)` runs `docker LINE`, and returns even a
+refusal. By default, the `wait_` functions raise ConditionNotMet after 90 s ("scaled": longer on a slow host).
 """
 
 from dataclasses import dataclass, field
@@ -58,7 +58,6 @@ def leave(machine: Machine, *, force: bool = True) -> Reply:
 
 
 def demote(member: Machine, *, through: Machine) -> Reply:
-    """Run `docker node demote` for `member` on the manager `through`, and return the reply, which may be a refusal."""
     return through.engine.typed(f"node demote {member.name}")
 
 
@@ -108,8 +107,7 @@ def wait_knows_manager(cluster: Cluster, member: Machine, endpoint: str) -> Mess
 
 
 def remove(member: str, *, through: Machine, force: bool = False) -> Reply:
-    """Run `docker node rm` for a node name or id on the manager `through`."""
-    return through.engine.typed(f"node rm{' --force' if force else ''} {member}")
+    return through.engine.typed(f"node rm{' --force' if force else ''} {member}")  # `member` is a node's name or id
 
 
 def wait_members(

@@ -35,7 +35,8 @@ _IS_EXHAUSTION = _awk_contains_any(*engine_log.EXHAUSTION_MARKERS)
 _IS_EXTERNAL_SIGNAL = _awk_contains_any(engine_log.EXTERNAL_SIGNAL_LINE)
 _IS_KILL_BY_DRILL = _awk_contains_any(engine_log.KILLED_BY_DRILL_LINE)
 # An awk program that counts unexpected engine restarts: after a silent exit, a foreign signal or resource exhaustion.
-# A start counts unless the previous run logged its own shutdown or fatal error, or the drill killed it on purpose.
+# A start counts unless the previous run logged its own shutdown or fatal error (`logged_exit`). A kill by the drill
+# resets the count and excuses the next start. Each rule is an `_IS_` condition, then an action in doubled braces.
 COUNT_RESTARTS_AWK = f"""
 {_IS_START} {{
     if (started && !logged_exit && !deliberate) restarts++; started = 1; logged_exit = deliberate = 0
@@ -82,12 +83,12 @@ echo
 
 
 def read_health(cluster: Cluster, deliberate_faults: Collection[MachineFault] = ()) -> LabHealth:
-    """Read each powered-on machine's health. Mark its injected faults and the `deliberate_faults` as intended."""
+    """Read each powered-on machine's health. Its injected faults (`taken`) and `deliberate_faults` are intended."""
     powered_on = [each for each in cluster.machines if InjectedFault.POWER not in each.taken]
 
     def read(machine: Machine) -> MachineHealth:
-        injected = [_AS_MACHINE_FAULT[each] for each in machine.taken]  # `taken` has the faults injected on purpose
-        intended_faults = frozenset({*deliberate_faults, *injected})
+        injected_faults = [_AS_MACHINE_FAULT[each] for each in machine.taken]
+        intended_faults = frozenset({*deliberate_faults, *injected_faults})
         try:
             health = _read_machine_health(machine, [each.address for each in powered_on if each != machine])
         except LabBroken as problem:
@@ -107,12 +108,12 @@ def _read_machine_health(machine: Machine, peer_addresses: Sequence[str]) -> Mac
     load_state, _, active_state = state.partition(" ")
     is_stopped_on_purpose = load_state == "masked" or InjectedFault.ENGINE in machine.taken
     is_down = not is_stopped_on_purpose and active_state not in ("active", "activating", "reloading", "deactivating")
-    is_silent = state == "loaded active" and ping_reply != "OK"
+    ignores_pings = state == "loaded active" and ping_reply != "OK"
     is_clock_right = before - COMMAND_SECONDS < int(machine_time) < after + COMMAND_SECONDS
     has_exited = is_down or int(restarts) > 0  # the engine's log is large, so it is fetched only in this case
     return MachineHealth(
         machine.name,
-        silent=(ping_reply or message("nothing")) if is_silent else "",
+        silent=(ping_reply or message("nothing")) if ignores_pings else "",
         exits=engine_log.engine_exits(machine.engine_log(0), running=not is_down) if has_exited else (),
         cut_off_from=tuple(unreachable_peers.split()),
         free_mb=int(free_mb),

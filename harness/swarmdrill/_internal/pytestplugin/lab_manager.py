@@ -58,10 +58,9 @@ class LabManager:
     def take_back(self, *, failed: bool, last: bool, since: LogMark, following: Settings | None = None) -> None:
         """Reset the cluster to an empty swarm after a scenario, or remove the lab so that a new one is booted.
 
-        If the reset or check fails, the lab is removed and LabBroken is raised, to report the scenario that broke it.
-
-        `last` is true after this process's last scenario. Diagnostics are collected from the log position
-        `since`. `following` has the lab settings that the next scenario needs, if they are known.
+        The scenario may have `failed`, or be this process's `last`. `following` has the next one's settings, if known.
+        If the reset or check fails, collect the logs after position `since`, remove the lab and raise LabBroken, so
+        that the scenario that broke the lab is reported.
         """
         current_lease = self._lease
         if current_lease is None:
@@ -70,17 +69,17 @@ class LabManager:
             self._lease = None
             current_lease.leave_running()
             return
-        if current_lease.lab.is_not_reusable:
+        if current_lease.lab.is_not_reusable:  # the scenario changed the machines beyond what a reset can undo
             self.close(force_removal=self._settings.keep != "always")
             return
-        if not last and current_lease.lab.changed_engines:
+        if not last and current_lease.lab.changed_engines:  # the machines whose Docker version was changed
             machines = message("{machines:,}", machines=current_lease.lab.changed_engines)
             trace.observe(message("replacing the lab because its Docker version was changed"), machines)
             self.close(force_removal=True)
             return
         needs_other_settings = following is not None and following != current_lease.lab_settings
         try:
-            if last or needs_other_settings:  # no scenario will use this lab again, so a check replaces the reset
+            if last or needs_other_settings:  # the lab is not used again: only check that the scenario left it intact
                 current_lease.cluster.on_each(_check_reachable, current_lease.cluster.machines)
             else:
                 current_lease.reset()

@@ -36,7 +36,7 @@ WEB_SERVICE = ProbeService("web", "mesh")
 def start_challenge(cluster: Cluster, challenge: Challenge) -> ClusterState:
     """Set up a healthy swarm and inject the fault; return the healthy state. Raises LabBroken if either fails."""
     state = set_up(cluster, challenge)
-    if challenge.breaks:
+    if challenge.breaks:  # the scripts that inject the fault
         with trace.phase("break the swarm (finding the fault is up to you)"):
             run_scripts(cluster, challenge.breaks)
     return state
@@ -121,13 +121,13 @@ def check_step(cluster: Cluster, step: TrainingStep) -> StepCheck:
     """Run a step's read-only check. A silent or leaderless Docker counts as a timeout. Raises LabBroken."""
     # Use the harness's own socket: a request at Docker's socket would start a stopped engine.
     results = _run_script(cluster, step, message("check the step"), {"DOCKER_HOST": f"unix://{SOCKET}"})
-    failed = {name: result for name, result in results.items() if result is None or result.exit_status}
-    timed_out = tuple(
-        name
-        for name, result in failed.items()
-        if result is None or is_no_answer_error(result.stderr) or is_leaderless_error(result.stderr)
-    )
-    return StepCheck(tuple(name for name in failed if name not in timed_out), timed_out)
+    unsuccessful = {name: result for name, result in results.items() if result is None or result.exit_status}
+    timed_out = tuple(name for name, result in unsuccessful.items() if result is None or _is_unanswered(result))
+    return StepCheck(tuple(name for name in unsuccessful if name not in timed_out), timed_out)
+
+
+def _is_unanswered(result: CommandResult) -> bool:
+    return is_no_answer_error(result.stderr) or is_leaderless_error(result.stderr)
 
 
 def resolve_target(cluster: Cluster, target: str) -> tuple[Machine, ...]:

@@ -35,7 +35,7 @@ from swarmdrill._internal.commands.upgrade.risks.rules import load_rules
 from swarmdrill._internal.lab.machines import daemon_json
 from swarmdrill._internal.lab.machines.build import releases
 
-_API_CLIENT = re.compile(r"(?:.+=)?1\.\d+")
+_API_CLIENT = re.compile(r"(?:.+=)?1\.\d+")  # [NAME=]API_VERSION, such as traefik=1.24
 # A version, also as a tag or a package version: docker-v29.0.0, 5:29.0.0-1~debian.13~trixie.
 _VERSION = re.compile(r"(?:(?:docker-)?v|\d:)?([0-9]{1,4}(?:\.[0-9]{1,4}){0,2})(?:[-+~][\w.+~-]+)?")
 # The options of a rehearsal, which is a trial upgrade in a lab.
@@ -49,7 +49,8 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     if arguments.after:
         arguments.daemon_json = settings.daemon_json
     has_rehearsal_option = any(vars(arguments).get(name) for name in _REHEARSAL_OPTIONS)
-    if arguments.depth != Depth.QUICK or has_rehearsal_option or arguments.max_failed == 0:  # `any` misses a 0
+    allows_no_failures = arguments.max_failed == 0  # also a rehearsal option, but `any` takes the 0 for unset
+    if arguments.depth != Depth.QUICK or has_rehearsal_option or allows_no_failures:
         error = message("rehearsal options require --from=VERSION; without it only the preflight checks run")
         raise UsageProblem(error)
     target_version = "" if arguments.after is None else _resolve_target(arguments, settings)
@@ -92,9 +93,9 @@ def run_checks(
     if not target_versions:
         finding = message("not checked: add --to=VERSION")
         results.append(Check(KNOWN_RISKS_CHECK_ID, CheckResult.UNKNOWN, finding, source="Docker"))
-    # Check each hop of the upgrade. An empty start version makes the risk rules use the versions of the user's nodes.
-    start_version = "" if any(each.nodes for each in swarms) else current_version
-    for previous, target in pairwise([start_version, *target_versions]):
+    has_node_versions = any(each.nodes for each in swarms)
+    start_version = "" if has_node_versions else current_version  # with "", the risk rules use the nodes' versions
+    for previous, target in pairwise([start_version, *target_versions]):  # each hop of the upgrade
         results += check_risks(rules, target, swarms, daemon_config, previous)
         if (daemon_text or api_clients) and target in releases.known_releases():
             results += _check_with_engine(target, daemon_text, api_clients, settings)
@@ -105,7 +106,7 @@ def run_checks(
 
 
 def _resolve_target(arguments: argparse.Namespace, settings: Settings) -> str:
-    """Return the version that --to names. If a check must run that Docker, return the name of its lab engine."""
+    """Return the version number that --to names, or the name of a lab engine if a check has to run that Docker."""
     requested = arguments.after
     name = releases.resolve_version(requested)
     if name in releases.known_releases():

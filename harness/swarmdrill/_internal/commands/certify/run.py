@@ -58,7 +58,7 @@ def run_drill(request: DrillRequest, disaster: DisasterName, cluster: Cluster, c
     deployment = Deployment(context)
     measurements = Costs()
     disaster_began = 0.0  # Unix time; 0 until then
-    engine_activity: backup_checks.EngineActivity = {}
+    engine_activity: backup_checks.EngineActivity = {}  # read after the backups, to attribute failures later
     try:
         deployment = deploy_workload(context, probe_restarts_last=True)
         with servers.attribute_errors_to_failed_servers(cluster):
@@ -72,8 +72,8 @@ def run_drill(request: DrillRequest, disaster: DisasterName, cluster: Cluster, c
                 restored = _restore(deployment, disaster, restore_point)
                 measurements = _measure_and_check_targets(deployment, restored, disaster_began)
     except (ConditionNotMet, LabBroken) as problem:
-        restore_began = bool(context.journal.recovery_times)
-        _record_abort(context, problem, during_disaster=bool(disaster_began) and not restore_began)
+        has_restore_begun = bool(context.journal.recovery_times)  # each restore adds an entry
+        _record_abort(context, problem, during_disaster=disaster_began > 0 and not has_restore_begun)
     finally:
         context.monitor.stop()
     return _build_outcome(deployment, disaster, measurements, engine_activity, time.time() - began)
@@ -117,8 +117,8 @@ def _measure_and_check_targets(
     deployment: Deployment, restore_result: restore.RestoreResult, disaster_began: float
 ) -> Costs:
     monitor, journal = deployment.context.monitor, deployment.context.journal
-    required_responses = deployment.required_responses
-    times = journal.recovery_times[-1]
+    required_responses = deployment.required_responses  # how many nodes must answer each probe
+    times = journal.recovery_times[-1]  # the restore's start (`began`) and its phases (`spans`)
     monitor.sample_tasks()
     times.spans = measure.time_recovery_phases(monitor, times.spans, times.began, required_responses)
     measurements = measure.measure_costs(
@@ -144,7 +144,7 @@ def _record_abort(context: DrillContext, problem: ConditionNotMet | LabBroken, *
         journal.findings.append(Reason(Cause.NODES_LOST, text, name))
     reachable = cluster.of_machines([machine for machine in cluster.machines if machine.name not in lost_machines])
     wait_failed_after_steps = isinstance(problem, ConditionNotMet) and bool(step_runs)
-    if wait_failed_after_steps and not lost_machines and not current_leader(reachable):
+    if wait_failed_after_steps and not lost_machines and not current_leader(reachable):  # the steps left no leader
         journal.findings.append(Reason(Cause.NO_LEADER, summarize_error(problem)))
     else:
         journal.unknown_causes.append(doubt)
@@ -212,11 +212,8 @@ def _build_outcome(
     context = deployment.context
     journal, checkpoints = context.journal, context.journal.checkpoints
     unproven = [*find_unproven_data(checkpoints)]  # warnings on destroyed data whose restore could not be confirmed
-    findings = [
-        *downgrade_disproved_findings(journal.findings, checkpoints),
-        *find_unlisted_losses(checkpoints),
-        *unproven,
-    ]
+    findings = [*downgrade_disproved_findings(journal.findings, checkpoints), *find_unlisted_losses(checkpoints)]
+    findings += unproven
     health = _read_health(context, findings, engine_activity)
     doubts = [*journal.unknown_causes, *find_unknown_causes(context, findings, measurements, health)]
     if context.drill.strict and unproven and derive_verdict(findings) is DrillVerdict.RESTORES:

@@ -92,7 +92,7 @@ class UpgradeResults:
         stopped_manager_count = len([name for name in step.machines if name.startswith("manager")])
         is_minority = stopped_manager_count < self.plan.swarm_size.managers / 2
         allowed_seconds = self.speed.election_seconds  # LEADERLESS_SECONDS, scaled to the lab's speed
-        if not step.led:  # the leader was not upgraded, so no election is needed: scale QUORUM_LOSS_SECONDS instead
+        if not step.led:  # the leader kept running, so allow only QUORUM_LOSS_SECONDS, scaled by the same factor
             allowed_seconds *= QUORUM_LOSS_SECONDS / LEADERLESS_SECONDS
         return is_minority and step.unmanaged > allowed_seconds  # `unmanaged`: the management outage, in seconds
 

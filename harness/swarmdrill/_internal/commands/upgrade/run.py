@@ -201,9 +201,9 @@ def _run_steps(
             engine = plan.request.versions[version_index]
             step = _run_step(installer, deployment, move, machines, engine, results=results)
             if step.problem:  # a node did not recover
-                with suppress(ConditionNotMet):  # the step already reports the outage
+                with suppress(ConditionNotMet):  # the node list may be unreadable: the step reports that outage
                     step = replace(step, members=membership.describe_misnamed_nodes())
-            else:
+            else:  # record any changes to the swarm's members and to the ingress network's
                 step = replace(step, members=membership.describe_misnamed_nodes())
                 step = replace(step, ingress=membership.describe_missing_ingress(machines))
             require_upgrade_at_fault(cluster, step, results)  # raises LabBroken if the lab explains a failure
@@ -310,7 +310,8 @@ def _compare_with_baseline(
     except ConditionNotMet as problem:
         text = message("the swarm's objects cannot be read: {why}", why=summarize_error(problem))
         results.changes += [timeout_finding(text)]
-    return ComparisonResult(is_complete, unbalanced, checkpoint=next(reversed(results.notes.checkpoints), None))
+    checkpoints = results.notes.checkpoints
+    return ComparisonResult(is_complete, unbalanced, checkpoint=checkpoints[-1] if checkpoints else None)
 
 
 def _require_changes_caused_by_upgrade(cluster: Cluster, results: UpgradeResults) -> None:
@@ -327,7 +328,7 @@ def _require_changes_caused_by_upgrade(cluster: Cluster, results: UpgradeResults
 def _test_full_depth(rollback_tester: RollbackTester, engine_history: _EngineHistory, results: UpgradeResults) -> None:
     """Test interruptions and each step's rollbacks, and stop at the first failure. The outcomes go into `results`."""
     # Test each mix of engine versions once, at the last step that had it. Skip the mix with no upgraded node.
-    last_step_by_engines = {}
+    last_step_by_engines = {}  # the key is the tuple of all nodes' versions
     for number, engine_by_node in engine_history.items():
         if set(engine_by_node.values()) != {rollback_tester.original_engine}:
             last_step_by_engines[tuple(engine_by_node.values())] = number

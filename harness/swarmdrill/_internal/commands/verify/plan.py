@@ -168,10 +168,9 @@ def nearest_engine(version: str, default: str) -> str:
     catalogued = releases.user_releases()
     # An engine that was registered with --base runs only in containers, so it is used only on request.
     listed = (name for name, each in releases.known_releases().items() if not each.base or name in catalogued)
-    # Of several builds of one version, the one with the plain name comes first.
-    names = sorted(listed, key=lambda name: (parse_version(name), "+" in name))
-    newest = names[-1]
-    wanted = min(parse_version(version), parse_version(newest))
+    names = sorted(listed, key=lambda name: (parse_version(name), "+" in name))  # `28.5.2` before `28.5.2+BUILD`
+    newest_version = parse_version(names[-1])
+    wanted = min(parse_version(version), newest_version)
     return next(name for name in names if parse_version(name) >= wanted)
 
 

@@ -39,17 +39,13 @@ _OK_STATUSES = ("ok", "absent", "unmounted")
 
 @dataclass(frozen=True)
 class Scan:
-    """The result of reading a store on one node. Its file list, `manifest`, is stored on this host.
-
-    `owner_ids` has the container ids of the copy's owners, and `started_at` is the Unix time of their earliest start.
-    `tasks_created_at` is when the oldest task that mounts the copy was created.
-    """
+    """The result of reading a store on one node. Times are Unix times, and infinite if no task mounts the copy."""
 
     copy: NodeCopy
-    manifest: Path | None = None
-    tasks_created_at: float = math.inf
-    owner_ids: frozenset[str] = frozenset()
-    started_at: float = math.inf
+    manifest: Path | None = None  # a file on this host; None after an error, or if the files are not compared
+    tasks_created_at: float = math.inf  # when the oldest of the copy's users was created
+    owner_ids: frozenset[str] = frozenset()  # the container ids of the copy's owners
+    started_at: float = math.inf  # when the first of the owners started
 
 
 class _ContainerDetails(NamedTuple):
@@ -69,7 +65,7 @@ class Scanner:
     _details_by_container: dict[str, _ContainerDetails] = field(default_factory=dict)
 
     def scan(self, machine: Machine, stores_to_mark: Collection[str] | None = None) -> list[Scan]:
-        """Read the stores on a machine, an anonymous volume only where its task runs. Errors are returned in the scans.
+        """Read the stores on a machine (an anonymous volume only where its task runs). Errors go into the scans.
 
         If `stores_to_mark` is given, even empty, first write a new marker to each "files" store that it names or that a
         task mounts.
@@ -86,10 +82,8 @@ class Scanner:
         paths = _store_paths(machine, self.stores, tasks)
         users = {store: [each for each in tasks if each.mount_of(store)] for store in paths}
         owner_ids = {store: _find_owner_ids(store, store_users) for store, store_users in users.items()}
-        markers: dict[str, str] = {}  # the content of each new marker, by the store's path
-        if stores_to_mark is not None:
-            markable = (each for each in paths if each.policy == "files" and not each.inside)
-            markers = {paths[each]: f"{uuid4()}\n" for each in markable if each.name in stores_to_mark or users[each]}
+        marked_stores = () if stores_to_mark is None else _select_stores_to_mark(users, stores_to_mark)
+        markers = {paths[store]: f"{uuid4()}\n" for store in marked_stores}
         pids = {paths[store]: [self._details_of(id_).pid for id_ in owner_ids[store]] for store in paths}
         compared_paths = sorted({path for store, path in paths.items() if store.compares_files})
         run_script = partial(run_volume_files_script, ignore_patterns=self.ignore_patterns, markers=markers, pids=pids)
@@ -160,7 +154,7 @@ def run_volume_files_script(
     # For each path, the output has a `# STATUS` line followed by the manifest's lines.
     with output.open(encoding="utf-8") as lines:
         for is_status, group in groupby(lines, key=lambda line: line.startswith("#")):
-            if is_status:
+            if is_status:  # several in a row if a manifest is empty; each manifest gets a random file name
                 results += [(line[1:].strip(), directory / uuid4().hex) for line in group]
             else:
                 _, manifest_path = results[-1]
@@ -196,6 +190,11 @@ def _describe_copy(machine: Machine, store: Store, users: Sequence[RunningContai
         volume=anonymous_mount.source if anonymous_mount else "",
         late=status == "unmounted",  # a task started before the files were in place
     )
+
+
+def _select_stores_to_mark(users: Mapping[Store, Sequence[RunningContainer]], names: Collection[str]) -> list[Store]:
+    markable = (store for store in users if store.policy == "files" and not store.inside)
+    return [store for store in markable if store.name in names or users[store]]
 
 
 def _find_owner_ids(store: Store, users: Sequence[RunningContainer]) -> list[str]:
@@ -252,11 +251,12 @@ def describe_originals(scans: Sequence[tuple[Store, Scan]], scanner: Scanner, cl
             yield message("{path} in its container", path=directory)
 
     def describe(store: Store, scan: Scan) -> NodeCopy:
-        if not scan.manifest:
+        if not scan.manifest:  # its files were not read
             return scan.copy
-        if store.is_anonymous and (store.inside or store.policy != "files"):
+        gets_marker = store.policy == "files" and not store.inside
+        if store.is_anonymous and not gets_marker:
             return replace(scan.copy, written=is_written_since_start(scan))
-        if store.policy == "files" and not summaries[scan.manifest].file_count:
+        if store.policy == "files" and not summaries[scan.manifest].file_count:  # the service may write elsewhere
             return replace(scan.copy, elsewhere=tuple(find_other_data_locations(scan)))
         return scan.copy
 

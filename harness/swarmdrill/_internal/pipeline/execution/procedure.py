@@ -17,7 +17,7 @@ from swarmdrill._internal.pipeline.execution.steps import CommandExit, StepRun, 
 from swarmdrill._internal.pipeline.request.drill_file import Drill, Step
 from swarmdrill._internal.pipeline.request.python_procedure import ProcedureClass
 
-_CAUSED_BY_PROCEDURES = (CommandFailed, CommandTimeout, errors.UnfaithfulCopy)  # LabBroken, but not by the lab
+_CAUSED_BY_PROCEDURES = (CommandFailed, CommandTimeout, errors.UnfaithfulCopy)  # LabBroken, but not lab faults
 _HOST_EXHAUSTION_ERRNOS = (errno.ENOSPC, errno.EDQUOT, errno.ENOMEM, errno.EMFILE)  # a Python class runs on this host
 
 
@@ -50,7 +50,7 @@ class PythonProcedure:
 
     def __init__(self, name: str, procedure: ProcedureClass, runner: StepRunner) -> None:
         self._name, self._procedure, self._runner = name, procedure, runner
-        self._backups: list[object] = []
+        self._backups: list[object] = []  # the return values of the class's `backup`, which its `restore` receives
 
     def backup(self, roles: MachineRoles) -> tuple[StepRun, ...]:
         def back_up() -> None:
@@ -101,9 +101,9 @@ def _failures_by_machine(problem: BaseException) -> Mapping[str, CommandExit]:
     for error in causes.values():
         if isinstance(error, OSError) and error.errno in _HOST_EXHAUSTION_ERRNOS:
             raise errors.LabBroken(message("operating system error: {problem}", problem=error)) from problem
-    lab_errors = (each for each in causes.values() if isinstance(each, (errors.LabBroken, errors.HarnessError)))
-    if any(not isinstance(each, _CAUSED_BY_PROCEDURES) for each in lab_errors):
-        raise problem
+    for error in causes.values():
+        if isinstance(error, (errors.LabBroken, errors.HarnessError)) and not isinstance(error, _CAUSED_BY_PROCEDURES):
+            raise problem
     return {name: _as_command_exit(cause) for name, cause in causes.items()}
 
 

@@ -53,7 +53,7 @@ from swarmdrill._internal.pipeline.settle_wait import wait_until_settled
 
 _SWARM_CHECKS = (*RUNNING_CHECKS, check_registry, checks.check_secrets, checks.check_identities)
 _CONTENT_CHECKS = tuple(map(checks.check_id, (checks.check_objects, check_data)))
-# Each group begins with the disaster that leaves the most to restore. None stands for a custom disaster.
+# Each group is sorted by how much the disaster destroys, the most first. None stands for a custom disaster.
 _DATA_LOSSES = (Disaster.VOLUMES_LOST, Disaster.WORKER_LOST, None)
 _STATE_LOSSES = (
     *(Disaster.STACK_REMOVED, Disaster.ALL_MANAGERS_LOST, Disaster.SWARM_LEFT),
@@ -73,13 +73,13 @@ _Expectations = Mapping[Generation, _Expectation]
 
 
 def choose_disaster(request: DrillRequest) -> DisasterName:
-    """Choose the requested disaster that leaves the most to restore. It precedes each restore."""
+    """Choose the disaster that precedes each restore: of those requested, the one that destroys the most."""
     drill = request.drill.drill
     has_data = drill.data.volumes or drill.data.binds or drill.data.queries
     partial_losses = (*_DATA_LOSSES, *_STATE_LOSSES) if has_data else (*_STATE_LOSSES, *_DATA_LOSSES)
     most_severe_first = (Disaster.EVERYTHING_LOST, *partial_losses, *_MINOR_LOSSES)
-    disasters = request.disasters or drill.disaster_names
-    return min(disasters, key=lambda each: most_severe_first.index(each if isinstance(each, Disaster) else None))
+    requested = request.disasters or drill.disaster_names  # a custom disaster's name is not a `Disaster`
+    return min(requested, key=lambda each: most_severe_first.index(each if isinstance(each, Disaster) else None))
 
 
 class RestoreRunner:
@@ -127,14 +127,13 @@ class RestoreRunner:
         return self._add_lab_failures(restore, accepted, first_step_index)
 
     def restore_in_place(self, generations: _Generations) -> RestoreObservation:
-        """Restore on the running swarm, whose contents are the `live` generation, and watch what is stopped."""
+        """Restore over the running swarm, with no disaster first, and record what the restore steps stop."""
         expected = self._build_expectations(generations, generations["live"].data)
         first_step_index = len(self._context.step_runner.runs)
         started_at = time.time()
         with watching(self._deployment, self._destinations) as activity:
             steps = self._run_restore_steps()
-        # A failed restore must change nothing.
-        accepted = LIVE_GENERATION_ONLY if steps.failures else ANY_BACKUP_GENERATIONS
+        accepted = LIVE_GENERATION_ONLY if steps.failures else ANY_BACKUP_GENERATIONS  # a failure must change nothing
         restore = self._observe_restored_swarm(steps, started_at, expected, accepted)
         restore = replace(restore, stopped=activity.describe_stops())
         return self._add_lab_failures(restore, accepted, first_step_index)
@@ -172,7 +171,7 @@ class RestoreRunner:
     def _build_expectations(self, generations: _Generations, damaged_tracker: DataTracker) -> _Expectations:
         """Return each generation's baseline and data tracker. Generations with the same restore point share both."""
         context = self._context
-        by_point_id: dict[int, _Expectation] = {}
+        by_point_id: dict[int, _Expectation] = {}  # by the `id()` of the restore point
         for contents in generations.values():
             point = contents.restore_point
             if id(point) not in by_point_id:
@@ -184,6 +183,7 @@ class RestoreRunner:
         return {name: by_point_id[id(contents.restore_point)] for name, contents in generations.items()}
 
     def _create_observer_without_data(self, since: float) -> Observer:
+        """Return an observer that skips the data, which `_compare_contents` reads once for each generation."""
         return replace(create_quick_observer(self._deployment, since), read_data=lambda _: DataState())
 
     def _run_restore_steps(self) -> StepResults:
@@ -217,7 +217,7 @@ class RestoreRunner:
         def poll() -> Answer[None]:
             observation = next(unused_observations, None) or observer.add_details(observer.observe_basics())
             contents.clear()
-            for name in names_accepted_first:
+            for name in names_accepted_first:  # the others show what was restored instead, if none of those matches
                 read_data = expected[name].tracker.create_reader(cluster)
                 with_data = replace(observation, data=read_data(observation))
                 contents[name] = Checkpoint(message("restore"), expected[name].baseline, with_data, _CONTENT_CHECKS)

@@ -48,7 +48,7 @@ def find_probe_errors(
     drill: LoadedDrill, stacks: Mapping[str, ComposeFile], *, no_mesh_reason: str
 ) -> Iterator[Message]:
     """Yield an error for each probe that can never pass. `no_mesh_reason` is empty if the lab has an ingress mesh."""
-    services = {key for stack in stacks.values() for key in stack.services}
+    services = {key for stack in stacks.values() for key in stack.services}  # a probe may omit the stack's prefix
     services |= {f"{name}_{key}" for name, stack in stacks.items() for key in stack.services}
     # Setup steps and packages can start services that the stacks do not list.
     knows_all_services = not drill.drill.has_setup_steps and not drill.drill.lab.packages
@@ -155,11 +155,11 @@ def poll_probes(samples: Samples, required_responses: Mapping[str, int]) -> Answ
 
 def combine_samples(samples: Samples, required_responses: Mapping[str, int]) -> list[Sample]:
     """Merge all samples into one series, which passes whenever every probe has its expected number of responses."""
-    latest: dict[str, Sample] = {}
+    latest: dict[str, Sample] = {}  # the newest sample so far from each probe and node
     series = []
     in_time_order = sorted((each.at, name, each) for name, answers in samples.items() for each in answers)
     for _time, name, sample in in_time_order:
         latest[name] = sample
-        error = sample.error or "the probe fails on other nodes"
+        error = sample.error or "the probe fails on other nodes"  # used only if too few responses pass
         series.append(replace(sample, error="" if _has_required_responses(latest, required_responses) else error))
     return series

@@ -4,10 +4,11 @@ import json
 import os
 import re
 import zipfile
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import partial
 from io import BytesIO, StringIO
+from itertools import takewhile
 from pathlib import Path
 
 from swarmdrill._internal.base.errors import UsageProblem
@@ -65,28 +66,27 @@ def read_scenario_events(reports: Path, run_id: str, scenarios: Collection[Scena
     for stream in owned_files.list_streams(reports):
         if stream.suffix != ".jsonl" or owned_files.stream_run_id(stream) not in ("", run_id):
             continue
-        lines: list[str] = []
-        scenario: ScenarioKey | None = None  # None while the lines are of a scenario that was not asked for
         with stream.open(encoding="utf-8", errors="replace") as file:
-            for line in file:
-                if not line.endswith("\n"):
-                    break
-                if line.startswith(_SCENARIO_STARTED_PREFIX):
-                    if scenario:
-                        yield _parse_scenario_events(scenario, lines)
-                    record = json.loads(line)
-                    name_and_trial = record["name"], record["trial"]
-                    scenario = name_and_trial if name_and_trial in scenarios else None
-                    lines = []
-                if scenario:
-                    lines.append(line)
-        if scenario:
-            yield _parse_scenario_events(scenario, lines)
+            for lines in _split_by_scenario(file):
+                start_event = json.loads(lines[0])
+                scenario = start_event["name"], start_event["trial"]
+                if scenario in scenarios:
+                    events = (parse_event(json.loads(line)) for line in lines)
+                    yield ScenarioEvents(scenario, tuple(event for event in events if event))
 
 
-def _parse_scenario_events(scenario: ScenarioKey, lines: list[str]) -> ScenarioEvents:
-    events = (parse_event(json.loads(line)) for line in lines)
-    return ScenarioEvents(scenario, tuple(event for event in events if event))
+def _split_by_scenario(stream: Iterable[str]) -> Iterator[list[str]]:
+    """Yield each scenario's complete lines, beginning with its `ScenarioStarted` event."""
+    lines: list[str] = []  # empty until the first scenario starts
+    for line in takewhile(lambda line: line.endswith("\n"), stream):
+        if line.startswith(_SCENARIO_STARTED_PREFIX):
+            if lines:
+                yield lines
+            lines = [line]
+        elif lines:
+            lines.append(line)
+    if lines:
+        yield lines
 
 
 def archive_directory(out: Path, stored: records.StoredRun) -> Path:
@@ -122,13 +122,14 @@ def export(
     all_events = read_scenario_events(reports, stored.run.id, selected.keys())
     events_by_scenario = {each.scenario: each for each in all_events if earliest <= each.started_at <= latest}
     out.mkdir(parents=True, exist_ok=True)
-    return [
-        _write(record, stored.run, events_by_scenario.get(scenario), out / _archive_name(number, scenario), max_bytes)
-        for number, (scenario, record) in enumerate(selected.items(), start=1)
-    ]
+    archives = []
+    for number, (scenario, record) in enumerate(selected.items(), start=1):
+        target = out / _archive_name(number, scenario)
+        archives.append(_write_archive(record, stored.run, events_by_scenario.get(scenario), target, max_bytes))
+    return archives
 
 
-def _write(
+def _write_archive(
     record: records.ScenarioRecord, run: records.RunRecord, capture: ScenarioEvents | None, target: Path, max_bytes: int
 ) -> Archive:
     """Build the archive in memory, so that a kill leaves no partial files. `capture` is None if the events are gone."""
@@ -152,7 +153,7 @@ def _write(
 
 
 def _shrink_stepwise(texts: dict[str, str], render_page: Callable[[int], str]) -> Iterator[str]:
-    """Add the page to `texts` (by file name), then shrink them in place step by step, yielding what is omitted."""
+    """Add the page to the archive's `texts` (by file name), and shrink them in place. Yield each step's omissions."""
     max_text_length = page.MAX_TEXT_LENGTH  # the page truncates each longer text
     texts[PAGE] = redact(render_page(max_text_length))
     yield ""  # first, try with everything

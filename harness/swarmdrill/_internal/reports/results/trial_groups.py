@@ -118,7 +118,7 @@ class ScenarioTrials:
 def group_by_scenario(records: Sequence[ScenarioRecord]) -> list[ScenarioTrials]:
     groups: dict[tuple[str, bool], list[ScenarioRecord]] = {}
     for record in records:
-        is_single_run = record.trial is None
+        is_single_run = record.trial is None  # without `--repeat`; kept apart from the scenario's numbered trials
         groups.setdefault((record.name, is_single_run), []).append(record)
     return [ScenarioTrials(tuple(sorted(each, key=lambda record: record.trial or 0))) for each in groups.values()]
 
@@ -153,7 +153,6 @@ def _describe_timing(timing: Timing) -> str:
 
 
 def _describe_timing_range(title: str, seconds: Sequence[float]) -> str:
-    """Return e.g. `recovery after the restore: median 58.3 s, 41.0 to 66.9 s (n=6)`."""
     return message(
         "{title}: median {median:.1f} s, {min:.1f} to {max:.1f} s (n={number})",
         title=title,

@@ -169,7 +169,7 @@ EXPLANATIONS: Mapping[str, Message] = {
 
 
 def find_narration(title: Message) -> Narration | None:
-    """Find the commentary for a step's title. A cold-backup step (one with a `who`) is matched by its `what`."""
+    """Find the commentary for a step's title. A cold backup's title, "NUMBER WHO: WHAT", is matched by its WHAT."""
     what = title.args.get("what") if "who" in title.args else None
     return find_narration_by_key(what.key if isinstance(what, Message) else title.key)
 

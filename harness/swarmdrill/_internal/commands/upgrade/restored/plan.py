@@ -69,17 +69,18 @@ def assign_nodes(
     has labels that no other included worker has, or is needed as a second node.
     Raises UsageProblem if no lab can represent the swarm.
     """
-    by_id = {each["ID"]: each for each in sorted(facts.nodes, key=hostname)}
-    if any(each not in by_id for each in restored_manager_ids):
+    unassigned = {each["ID"]: each for each in sorted(facts.nodes, key=hostname)}
+    if any(node_id not in unassigned for node_id in restored_manager_ids):
         raise UsageProblem(message("A backed-up manager is no longer in the swarm. Leave its backup out."))
-    managers = [by_id.pop(each) for each in restored_manager_ids]
-    managers += [each for each in by_id.values() if each["Spec"]["Role"] == "manager"]
-    managers = managers[: max(MAX_MANAGERS, len(restored_manager_ids))]
-    all_workers = [each for each in by_id.values() if each["Spec"]["Role"] == "worker"]
-    chosen = _choose_workers(facts, managers, all_workers, workers)
-    if not any(map(is_active, (*managers, *chosen))):
+    restored_managers = [unassigned.pop(node_id) for node_id in restored_manager_ids]
+    other_managers = [each for each in unassigned.values() if each["Spec"]["Role"] == "manager"]
+    room_for_stand_ins = max(MAX_MANAGERS - len(restored_managers), 0)
+    managers = restored_managers + other_managers[:room_for_stand_ins]
+    all_workers = [each for each in unassigned.values() if each["Spec"]["Role"] == "worker"]
+    chosen_workers = _choose_workers(facts, managers, all_workers, count=workers)
+    if not any(map(is_active, (*managers, *chosen_workers))):
         raise UsageProblem(message("No lab node would accept tasks: all are drained or paused. Check --workers."))
-    by_role = {"manager": managers, "worker": chosen}
+    by_role = {"manager": managers, "worker": chosen_workers}
     return {f"{role}{number}": node for role, nodes in by_role.items() for number, node in enumerate(nodes, 1)}
 
 
@@ -87,11 +88,11 @@ def _choose_workers(
     facts: SwarmFacts, managers: Sequence[Document], workers: Sequence[Document], count: int | None
 ) -> list[Document]:
     """Choose workers one at a time, by the benefit that each adds. With `count=None`, stop when none adds any."""
-    services_by_node = {
+    services_by_node = {  # the services whose placement constraints each node satisfies
         node["ID"]: {each["Spec"]["Name"] for each in facts.services if satisfies_constraints(node, constraints(each))}
         for node in (*managers, *workers)
     }
-    # Include workers that are listed as down: a cold backup can record that while the managers stop.
+    # A worker whose status is down is a candidate too: a cold backup can record that status while the managers stop.
     candidates = [*filter(is_active, workers)]
     chosen: list[Document] = []
 
@@ -105,6 +106,7 @@ def _choose_workers(
         return len(new_services), has_new_labels, is_needed_for_overlay
 
     while candidates and len(chosen) < (MAX_WORKERS if count is None else count):
+        # Of workers with equal benefits, prefer one that is not down.
         best = max(candidates, key=lambda node: (benefits(node), node["Status"]["State"] != "down"))
         if count is None and not any(benefits(best)):
             break

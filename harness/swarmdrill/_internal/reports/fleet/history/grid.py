@@ -1,4 +1,4 @@
-"""Build the history grid: a column per run, and a row per claim about Docker, scenario, procedure or upgrade."""
+"""Build the history grid: a column per run, and a row per scenario, procedure, upgrade or claim about Docker."""
 
 import re
 from collections import Counter
@@ -138,11 +138,11 @@ class Grid:
         return [change for change in changes if change is not None]
 
     def _find_change(self, row: GridRow) -> RowChange | None:
-        after = row.cells[0] if self.columns else None
+        after = row.cells[0] if self.columns else None  # the newest run's result
         if after is None:
             return None
         newest, *older = self.columns
-        # Compare with the latest earlier run that has this row, the same lab setup and no misleading gaps.
+        # Compare with the latest earlier run that has this row, has the same lab setup, and hides no failures.
         for column, before in zip(older, row.cells[1:], strict=True):
             is_same_setup = column.first.lab_setup == newest.first.lab_setup
             if before is None or not is_same_setup or _may_hide_failures(column, before, other=after):
@@ -174,9 +174,8 @@ def _group_shards(runs: Iterable[IndexedRun]) -> Iterator[GridColumn]:
     groups: list[list[IndexedRun]] = []
     for run in runs:
         plan = (run.partition, run.commit, run.lab_setup)  # `partition` is a digest of the split into shards, if any
-        group = last_group_by_plan.get(plan, []) if run.partition else []
-        is_new_shard = run.shard_number not in {shard.shard_number for shard in group}
-        if group and is_new_shard and is_same_run(_start_time(group[0]) - _start_time(run)):
+        group = last_group_by_plan.get(plan)
+        if run.partition and group and _is_another_shard(run, group):
             group.append(run)
         else:
             groups.append([run])
@@ -184,8 +183,10 @@ def _group_shards(runs: Iterable[IndexedRun]) -> Iterator[GridColumn]:
     return (GridColumn(tuple(group)) for group in groups)
 
 
-def _start_time(run: IndexedRun) -> datetime:
-    return datetime.fromisoformat(run.started)
+def _is_another_shard(run: IndexedRun, shards: Sequence[IndexedRun]) -> bool:
+    if any(shard.shard_number == run.shard_number for shard in shards):
+        return False  # a repeated number belongs to an earlier run
+    return is_same_run(datetime.fromisoformat(shards[0].started) - datetime.fromisoformat(run.started))
 
 
 def _build_row(name: str, results: Sequence[IndexedResult], columns: Sequence[GridColumn]) -> GridRow:
@@ -208,7 +209,7 @@ def _natural_sort_key(name: str) -> list[tuple[int, str]]:
 
 def _group_lab_failures(results: Sequence[IndexedResult]) -> list[FailureGroup]:
     """Group the reasons of broken trials, most frequent first."""
-    by_pattern: dict[str, list[IndexedResult]] = {}
+    by_pattern: dict[str, list[IndexedResult]] = {}  # by the reason, with `#` for each variable part
     for each in results:
         if each.kind == "scenario" and each.outcome == "broken":
             by_pattern.setdefault(_VARIABLE_PARTS.sub("#", each.reason), []).append(each)

@@ -52,7 +52,7 @@ def read_ports(port: Setting) -> list[dict[str, Any]]:
     match = None if isinstance(port.value, list) else _SHORT_PORT.fullmatch(port.as_text())
     if not match:  # malformed
         return [{"PublishMode": "ingress"}]
-    published = int(match["published"] or 0)
+    published = int(match["published"] or 0)  # with 0, Docker chooses the port
     first, last = int(match["first_target"]), int(match["last_target"] or match["first_target"])
     common = {"Protocol": (match["protocol"] or "tcp").lower(), "PublishMode": "ingress"}
     return [
@@ -87,7 +87,8 @@ def _read_command(setting: Setting) -> list[str]:
 
 
 def _read_duration(setting: Setting) -> int:
-    return round(sum(float(number) * _NANOSECONDS[unit] for number, unit in _DURATION_PART.findall(setting.as_text())))
+    parts = _DURATION_PART.findall(setting.as_text())  # two in "1m30s"
+    return round(sum(float(number) * _NANOSECONDS[unit] for number, unit in parts))
 
 
 def _read_byte_size(setting: Setting) -> int:
@@ -127,7 +128,7 @@ def _read_file_mode(mode: Setting) -> int:
 
 
 def _read_file_reference(name_field: str, reference: Setting) -> dict[str, Any]:
-    if not isinstance(reference.value, dict):
+    if not isinstance(reference.value, dict):  # the short syntax: only the name of the secret or config
         return {name_field: reference.as_text(), "File": {"Name": reference.as_text()}}
     name = reference["source"].as_text()
     return {name_field: name, "File": {"Name": name, **read_fields(_FILE, reference)}}
