@@ -131,8 +131,7 @@ class _LogBuilder:
                 kind = _ENTRY_KINDS.get(entry.Type)
                 if kind is None:
                     raise ValueError(f"entry {entry.Index} is of the unknown kind {entry.Type}")
-                ciphertext = entry.Data
-                self._add_entry(LogEntry(entry.Index, entry.Term, kind, len(ciphertext), ciphertext))
+                self._add_entry(LogEntry(entry.Index, entry.Term, kind, size=len(entry.Data), ciphertext=entry.Data))
             case RecordKind.HARD_STATE:
                 state = parse("raftpb.HardState", record.data)
                 self.state = HardState(state.term, state.vote, state.commit)

@@ -110,7 +110,7 @@ def _read_machine(machine: Machine) -> _MachineStatus:
         time_text, dockerd_status, wal_status, nested_state_path, certificate = output.split("\n", 4)
         machine_time = float(time_text)
         nearest_time_during_call = min(max(machine_time, call_started_at), time.time())
-        clock_offset = machine_time - nearest_time_during_call  # 0 unless the clocks provably differ
+        clock_offset = machine_time - nearest_time_during_call  # 0 if the machine's time falls within the call
         node_id = _parse_node_id(certificate)
         host = MachineReport(is_manager, running=dockerd_status == "0", node_id=node_id, nested=nested_state_path)
         view = read_manager_view(machine.engine) if is_manager and host.running else ManagerView(machine.name)
@@ -121,10 +121,10 @@ def _read_machine(machine: Machine) -> _MachineStatus:
 
 
 def _find_leader(hosts: Mapping[str, MachineReport]) -> str:
-    """Return the machine to ask as the leader, or "". If several claim to lead, the one that most managers name."""
+    """Return the machine to ask as the leader, or "". If several claim to lead, choose the one most managers name."""
     times_named_leader = Counter(host.leader for host in hosts.values() if host.leader)
     self_declared = [name for name, host in hosts.items() if host.leader and host.leader == host.node_id]
-    # If a promoted worker leads, use any manager that knows it: managers forward every request to the leader.
+    # Only planned managers report a leader. If a promoted worker leads, ask one of them: it forwards every request.
     candidates = self_declared or [name for name, host in hosts.items() if host.leader]
     return max(candidates, key=lambda name: times_named_leader[hosts[name].leader], default="")
 
@@ -133,8 +133,8 @@ def _find_leader(hosts: Mapping[str, MachineReport]) -> str:
 class SchedulingTest:
     """Tests that every eligible node runs a new task, with a temporary global service whose task exits at once."""
 
-    _passed_nodes: set[str] = field(default_factory=set)
-    _name: str = ""
+    _passed_nodes: set[str] = field(default_factory=set)  # the ids of the nodes on which the task has completed
+    _name: str = ""  # of the service; set before the request to create it
     _is_created: bool = False
 
     def poll(self, manager: Machine, nodes: Mapping[str, str]) -> str:
@@ -148,13 +148,13 @@ class SchedulingTest:
         except DaemonError as problem:
             return short_error(problem.stderr)
         self._passed_nodes |= {each["NodeID"] for each in tasks if each["Status"]["State"] == "complete"}
-        pending = [each for each in nodes if each not in self._passed_nodes]
-        if not pending:
+        pending_id = next((node_id for node_id in nodes if node_id not in self._passed_nodes), None)
+        if pending_id is None:
             self.remove(manager)
             return ""
-        errors = (each["Status"].get("Err") for each in tasks if each.get("NodeID") == pending[0])
+        errors = (each["Status"].get("Err") for each in tasks if each.get("NodeID") == pending_id)
         error = next(filter(None, errors), message("the task has not started"))
-        return message("{machine}: {line}", machine=nodes[pending[0]], line=error)
+        return message("{machine}: {line}", machine=nodes[pending_id], line=error)
 
     def _ensure_service_and_list_tasks(self, manager: Machine) -> Sequence[Document]:
         why = message("test that a new task can be scheduled")
@@ -204,7 +204,7 @@ class Observer:
     read_data: Callable[[Observation], DataState] = lambda _: DataState()
     read_registry: Callable[[], Mapping[str, str]] | None = None
     tests_network: bool = field(default=True, kw_only=True)  # test service discovery and traffic
-    _created_at: float = field(default_factory=time.time)  # taken as the time at which the action ended
+    _created_at: float = field(default_factory=time.time)  # an observer is created when the action ends
     # The latest readings of `observe_basics`, which `add_details` reuses.
     _machines: Mapping[str, _MachineStatus] = field(default_factory=dict)
     _running_containers: Sequence[Container] = ()
@@ -216,8 +216,8 @@ class Observer:
         """Read machines, nodes, services and probes, and advance the scheduling test."""
         self._read_errors = {}
         with trace.hiding_command_output(), trace.polling():
-            # None marks the registry as not read yet; `add_details` reads it.
-            observation = replace(self._read_membership(), registry=None if self.read_registry else {})
+            unread_registry: dict[str, str] | None = None if self.read_registry else {}  # `add_details` reads it
+            observation = replace(self._read_membership(), registry=unread_registry)
             if observation.leader:
                 summaries = self._read_section("services", partial(self._read_services, observation))
                 observation = replace(observation, services=summaries)
@@ -232,7 +232,7 @@ class Observer:
                 scheduling = self._read_section("scheduling", partial(self.scheduling_test.poll, leader, nodes))
                 observation = replace(observation, scheduling=scheduling)
             probes = self._read_section("probes", self.read_probes)
-            return replace(observation, probes=probes, unread=dict(self._read_errors))
+            return replace(observation, probes=probes, unread=dict(self._read_errors))  # errors, by section
 
     def _responsive_machines(self, observation: Observation) -> list[Machine]:
         hosts = observation.hosts
@@ -272,12 +272,12 @@ class Observer:
         nodes = self._machines[leader].nodes if leader else ()
         members = tuple(Member(n.id, n.hostname, n.state, n.availability, n.reachability) for n in nodes)
         ready_ids = {each.id for each in members if each.is_ready}
-        for name, host in hosts.items():
+        for name, host in hosts.items():  # ask each unhealthy engine for its own swarm state, such as `locked`
             if not host.running or is_leaderless_error(host.error):  # without a leader, asking blocks for seconds
                 continue
             is_failing_manager = host.manager and bool(host.error)  # it cannot list the nodes
             is_unready_worker = not host.manager and bool(leader) and host.node_id not in ready_ids
-            if is_failing_manager or is_unready_worker:  # ask for its own swarm state, such as `locked`
+            if is_failing_manager or is_unready_worker:
                 swarm = self._read_section(name, partial(swarm_state, self.cluster.machine(name).engine))
                 if swarm:
                     hosts[name] = replace(host, swarm=swarm.state, error=swarm.error or host.error)
@@ -317,19 +317,18 @@ class Observer:
         if observation.services is None:
             return observation
         eligible = self.cluster.of_machines([*map(self.cluster.machine, observation.eligible_machines)])
-        # A short-lived task can exit in the middle of a test.
+        # Skip the services that have `completed` tasks: such a short-lived task can exit in the middle of a test.
         long_running = (each for each in observation.services.values() if not each.completed)
         stable_task_ids = {task.id for service in long_running for task in stable_tasks(service, min_seconds=0)}
         stable_containers = (each for each in self._running_containers if each.task_id in stable_task_ids)
         running = [each for each in stable_containers if each.machine in observation.eligible_machines]
-        can_test = self.tests_network and probe.name in observation.services
-        discovery = self._read_section("discovery", partial(probe.find_dns_problems, eligible)) if can_test else None
-        contents = self._read_section("contents", partial(hash_mounted_files, eligible, running, self._tasks))
-        paths = None
-        # Routes spread by the same gossip as names, so traffic cannot work before discovery does.
-        if discovery == "":  # tested, and no problem found
+        dns_problems = paths = None  # None means not tested
+        if self.tests_network and probe.name in observation.services:
+            dns_problems = self._read_section("discovery", partial(probe.find_dns_problems, eligible))
+        secret_hashes = self._read_section("contents", partial(hash_mounted_files, eligible, running, self._tasks))
+        if dns_problems == "":  # routes spread by the same gossip as names, so traffic cannot work before DNS does
             paths = self._read_section("paths", partial(self._test_traffic, observation, eligible, running))
-        return replace(observation, contents=contents, discovery=discovery, paths=paths)
+        return replace(observation, contents=secret_hashes, discovery=dns_problems, paths=paths)
 
     def _test_traffic(
         self, observation: Observation, eligible: Cluster, running: Sequence[Container]

@@ -59,7 +59,7 @@ def prepare_game_day(cluster: Cluster, lab: Lab, plan: FaultPlan) -> ChallengeSt
         _wait_for_requests(cluster, since=0, predicate=lambda request: request.succeeded)
     except ConditionNotMet as problem:
         raise LabBroken(message("the challenge cannot be set up: {problem}", problem=problem)) from problem
-    return replace(ChallengeState.create(plan.challenge, time.time(), swarm_state), hidden=True)
+    return replace(ChallengeState.create(plan.challenge, time.time(), swarm_state), hidden=True)  # a secret fault
 
 
 def run_game_day(
@@ -101,7 +101,7 @@ def _collect_requests_and_commands(cluster: Cluster, lab: Lab, ended_at: float) 
             for each in command_history.read_history(lab, machine):
                 GameDayEvent.TYPED.emit(each.line, machine=each.machine, at=each.typed_at)
         except LabBroken as problem:
-            GameDayEvent.UNREAD.emit(summarize_error(problem), machine=machine.name)
+            GameDayEvent.UNREAD.emit(summarize_error(problem), machine=machine.name)  # its logs could not be read
         GameDayEvent.REQUESTS.emit(requests, machine=machine.name)
 
 
@@ -167,7 +167,7 @@ class _GameDayOver:
             scores.record_score(self.lab, self.state, "solved")
         elif self._seconds_left() > 0:
             return False
-        elif verdict.status is RepairStatus.WRONG:
+        elif verdict.status is RepairStatus.WRONG:  # time is up, so record what is still broken
             for each in verdict.findings:
                 GameDayEvent.NOT_REPAIRED.emit(each.describe(), machine=each.machine)
         return True

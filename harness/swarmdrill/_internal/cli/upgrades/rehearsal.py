@@ -47,10 +47,11 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         previous_digest = page.remove_previous_report(settings.reports_dir)
         batch.remove_last_batch(settings.reports_dir)
     preflight.validate_inputs(arguments)
-    is_matrix = arguments.pair or settings.shard or settings.profile
+    is_matrix = arguments.pair or settings.shard or settings.profile  # a batch of several pairs of versions
     if not arguments.plan and (arguments.trials or is_matrix):
         preflight.reject_piped_backups(arguments)
-    if swarm_copy := from_backup.plan_swarm_copy(arguments, settings):  # the user's swarm, from --from-backup
+    # With --from-backup, the lab upgrades a restored copy of the user's swarm instead of newly deployed stacks.
+    if swarm_copy := from_backup.plan_swarm_copy(arguments, settings):
         arguments.before = from_backup.starting_engine(swarm_copy, arguments, settings)
     elif is_matrix:
         return matrix.run(arguments, settings)
@@ -64,7 +65,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     arguments.daemon_json = lab_settings.daemon_json  # the drill file or the environment may name it
     swarm_size = SwarmSize(lab_settings.managers, lab_settings.workers, upgrade_count=len(target_versions))
     request = options.build_request(arguments, versions, swarm_size)
-    results = UpgradeResults(UpgradePlan(request, swarm_size, swarm_copy))
+    results = UpgradeResults(UpgradePlan(request, swarm_size, swarm_copy))  # filled in from here on
     results.notes.not_covered += [  # the engines for which the lab uses another build than the requested one
         message("substituted: {what}", what=each)
         for requested, engine in zip((arguments.before, *arguments.via, arguments.after), versions, strict=True)
@@ -86,7 +87,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         command_result.publish(summarize_plan(plan_lines, {"versions": versions, "moves": format_moves(request.moves)}))
         return ExitStatus.GOOD
     engine_choice.require_upgradable(versions)
-    # The risks of the default stack are of no interest, and `run_checks` reads the file of --stack itself.
+    # Pass only the stacks of a drill file: `run_checks` reads --stack itself, and the default stack is not the user's.
     drill_stacks = stacks.values() if arguments.drill else ()
     workloads_to_check = [swarm_copy.facts] if swarm_copy else [describe_stack(stack) for stack in drill_stacks]
     checks = preflight.run_checks(arguments, lab_settings, target_versions, start_version, workloads_to_check)
@@ -109,7 +110,7 @@ def _rehearse(
     status = launcher.run_job(job, SCENARIO, settings, arguments)  # in a pytest session
     # If no lab booted, only the results of the preflight checks are known.
     results = job.results[0] if job.results else upgrade.results
-    ending = results.ending
+    ending = results.ending  # whether the rehearsal ran to its end, and if not, why
     failed_checks = [check for check in results.checks if check.result is CheckResult.ERROR]
     refusal = ending.refusal  # why the upgrade could not start; empty if it started
     config_errors = [check.finding for check in failed_checks if check.id == "daemon-json"]
@@ -120,15 +121,15 @@ def _rehearse(
         raise UsageProblem(refusal)
     if status in (ExitStatus.BAD_REQUEST, ExitStatus.INTERRUPTED) and not refusal:
         return status  # there is no decision to report
-    inputs.require_unchanged()
+    inputs.require_unchanged()  # the report signs the input files' digests from before the run
     digests = {each.name: each.sha256 for each in inputs.signed_digests}
     # The pytest session's exit status matches the decision, unless something other than the upgrade failed.
     ended_normally = ending.is_complete and status == EXIT_STATUS_BY_DECISION[decide(results).verdict]
-    lab_failure = refusal or NO_MESSAGE
+    unknown_cause = refusal or NO_MESSAGE  # if set, it turns a GO into "unknown"
     if ending.lab_failure:
-        lab_failure = message("the lab broke: {problem}", problem=ending.lab_failure)
+        unknown_cause = message("the lab broke: {problem}", problem=ending.lab_failure)
     elif not refusal and not ended_normally:
-        lab_failure = launcher.explain_missing_result(job, settings)
+        unknown_cause = launcher.explain_missing_result(job, settings)
     engines = {name: releases.find_release(name).source for name in results.plan.request.versions}
     command_line = batches.format_command_line(arguments.command_line)
     lab_facts = _describe_lab(settings)
@@ -137,7 +138,7 @@ def _rehearse(
     observations_digest = write_recordings(settings.reports_dir, [Recording(tuple(results.notes.checkpoints)).dump()])
     seconds = time.monotonic() - started
     metadata = RunMetadata(lab_facts, command_line, seconds, engines, digests, previous_digest, observations_digest)
-    report = build_outcome(results, decide(results, lab_failure), metadata)
+    report = build_outcome(results, decide(results, unknown_cause), metadata)
     page.write_report(report, settings.reports_dir, signing_key)
     _print_decision(report, settings.reports_dir)
     return EXIT_STATUS_BY_DECISION[report.verdict]

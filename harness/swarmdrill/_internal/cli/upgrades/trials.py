@@ -27,7 +27,7 @@ _PER_TRIAL_OPTIONS = ("--order", "--seed", "--trials", "--reports-dir")
 
 
 def run(argv: Sequence[str], swarm_size: SwarmSize, seeds: range, settings: Settings) -> ExitStatus:
-    """Run the command line `argv` once per seed, each with its own reports subdirectory."""
+    """Rehearse the upgrade in `argv` once per seed, each in its own reports subdirectory, until the first NO-GO."""
     option_remover = argparse.ArgumentParser(allow_abbrev=False, add_help=False)
     for option in _PER_TRIAL_OPTIONS:
         option_remover.add_argument(option)

@@ -84,7 +84,7 @@ def read_oom_score(machine: Machine, name: str) -> int:
 
 
 def remove(machine: Machine, name: str) -> None:
-    """Remove a service. Raises EngineRefused."""
+    """Run `docker service rm`. Raises EngineRefused."""
     machine.engine.typed(f"service rm {name}", why=message("remove service {name}", name=name)).or_raise()
 
 
@@ -169,7 +169,7 @@ def read_running_containers(cluster: Cluster, via_manager: Machine) -> Answer[Ru
 
     Returns `NotYet` if one cannot answer. Engines that the scenario stopped are skipped: a request would start them.
     """
-    outage_faults = {InjectedFault.ENGINE, InjectedFault.POWER}
+    outage_faults = {InjectedFault.ENGINE, InjectedFault.POWER}  # `machine.taken` has a machine's injected faults
     online = [machine for machine in cluster.machines if machine.taken.isdisjoint(outage_faults)]
     # Read the containers first, so that a task that starts between the two reads does not look orphaned.
     answers = cluster.on_each(_containers_or_error, online).values()

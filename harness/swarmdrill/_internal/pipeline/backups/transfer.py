@@ -62,8 +62,8 @@ class TakenBackup:
 
 def list_files(machine: Machine, paths: Sequence[str]) -> tuple[BackupFile, ...]:
     """List the files at or below these paths. Links in the paths are resolved, as they are in the archive."""
-    # Inodes are reused at once and `cp -a` keeps the mtime, so only the birth time identifies a new copy.
-    stat = r'stat --dereference --printf="%s %.3Z %i-%.9W-%.9Y-%s %n\0"'
+    # Inodes are reused at once and `cp -a` keeps the mtime, so only the birth time (%W) identifies a new copy.
+    stat = r'stat --dereference --printf="%s %.3Z %i-%.9W-%.9Y-%s %n\0"'  # size, ctime, identity, path
     find = f'find "$(readlink -f "$path")" -type f -exec {stat} {{}} +'
     output = machine.shell.quietly(f'for path in {shlex.join(paths)}; do [ ! -e "$path" ] || {find}; done')
     rows = (each.split(" ", 3) for each in output.split("\0") if each)
@@ -85,7 +85,7 @@ def download(
 def _download_one(machine: Machine, paths: Sequence[str], archive: Path) -> MachineBackup:
     files = list_files(machine, paths)
     # Pack each existing path and its link target, with empty directories, because scripts test for them.
-    # tar exits with 1 if a file changed while it was read, which is tolerated.
+    # If no path exists, print nothing. Tolerate tar's status 1, which means that a file changed while it was read.
     pack = (
         f"cd / && found=(); for path in {shlex.join(paths)}; do "
         '[ ! -e "$path" ] || found+=(".$path" ".$(readlink -f "$path")"); done; [ ${#found[@]} = 0 ] || '
@@ -105,16 +105,17 @@ def changed_paths(
         return {each for each in files if any(PurePosixPath(each.path).is_relative_to(root) for root in roots)}
 
     all_files = (*backup.files, *current_files)
-    in_backup = {(each.path, each.identity) for each in backup.files}
-    unchanged = in_backup & {(each.path, each.identity) for each in current_files}
-    changed = {each for each in all_files if (each.path, each.identity) not in unchanged}
+    backup_versions = {(each.path, each.identity) for each in backup.files}
+    current_versions = {(each.path, each.identity) for each in current_files}
+    differing_versions = backup_versions ^ current_versions  # files that were added, removed or rewritten
+    changed = {each for each in all_files if (each.path, each.identity) in differing_versions}
     changed -= files_below(excluded_paths, changed)
     paths_with_changes = [path for path in paths if files_below([path], changed)]
-    # Files have resolved paths, so a changed file outside all `paths` was reached through a symbolic link. Any path
-    # that seems to have no files may be that link.
-    changed_behind_links = changed - files_below(paths, changed)
-    possible_links = [path for path in paths if not files_below([path], all_files)]
-    return paths_with_changes + possible_links if changed_behind_links else paths_with_changes
+    # A path that is a symbolic link seems to have no files, because they are listed under its target. So a change
+    # outside all `paths` may belong to any path without files.
+    changed_outside_paths = changed - files_below(paths, changed)
+    paths_without_files = [path for path in paths if not files_below([path], all_files)]
+    return paths_with_changes + (paths_without_files if changed_outside_paths else [])
 
 
 def upload(machine: Machine, backup: MachineBackup, paths: Sequence[str], excluded_paths: Sequence[str] = ()) -> None:
@@ -150,11 +151,11 @@ def inspect_copy(backup: MachineBackup) -> BackupContents:
         # Unpack in the lab's directory: the archives hold keys, and that directory is cleaned up even after a kill.
         TemporaryDirectory(dir=backup.archive.parent) as scratch,
     ):
-        with suppress(UsageProblem):  # it holds no plain state directory
+        with suppress(UsageProblem):  # raised if the backup has no state directory outside an archive
             states += [inspect(each, datetime.now(UTC)) for each in read_backup(backup.archive, unread=[])]
         with tarfile.open(backup.archive) as tar:  # look inside each new archive that the user's backup wrote
             for member in tar:
-                # Replace invalid UTF-8, as `Shell` does.
+                # Spell the name as in `new_files`, which came through a shell that replaces invalid UTF-8.
                 name = member.name.encode(errors="surrogateescape").decode(errors="replace").removeprefix("./")
                 unpacked = Path(scratch) / Path(name).name
                 if not member.isreg() or name not in new_files or not archives.has_archive_name(unpacked):

@@ -122,8 +122,8 @@ class DataTracker:
         self.baseline = replace(self.baseline, originals=originals)
 
     def _mark_originals(self, cluster: Cluster) -> dict[_Place, Store]:
-        """Add the markers, and return each original's store. Only a first scan shows which copies are originals."""
-        self._scan(cluster, also_mark=())  # marks only the copies that a task mounts
+        """Add the markers, and return each original's store. One scan finds the originals; a second marks the rest."""
+        self._scan(cluster, also_mark=())  # unlike None, () adds markers, but only to the copies that a task mounts
         store_by_place = {place: store for store in self._scanner.stores for place in self._find_originals(store)}
         unmounted = [place for place in store_by_place if not self._latest_scans[place].copy.services]
         if any(store_by_place[each].policy == "files" for each in unmounted):
@@ -162,7 +162,7 @@ class DataTracker:
         return [each.path for each in self.baseline.stores if each.is_listed and each.path]
 
     def before_restore(self, roles: MachineRoles) -> DataBaseline:
-        """Return the baseline, marking what cannot prove a restore: data that `survived`, and `trivial` queries."""
+        """Assess the damage. Return the baseline, with the copies and queries flagged that cannot prove a restore."""
         results: Mapping[str, QueryResult] = {}
         if self._has_data_to_check:
             with _private_read_step():
@@ -170,12 +170,12 @@ class DataTracker:
                 results = commands.run_queries(self._declared, roles.cluster, self.baseline.stores)
         scans = self._latest_scans.values()
         self._containers_before_restore = frozenset(id_ for scan in scans for id_ in scan.owner_ids)
-        old_name_by_new = {new: old for new, (old, _address) in roles.predecessors.items()}
-        # Find each baseline query's current result. That needs only the data and the renamed machines' old names.
+        old_name_by_new = {new: old for new, (old, _address) in roles.predecessors.items()}  # of replaced machines
+        # Pair each baseline query with its current result, even if its task has moved to another machine.
         baseline = Baseline(Observation({}), former=old_name_by_new, data=self.baseline)
         current = {key: find_counterpart(key, results, baseline) for key in self.baseline.queries}
-        expected = ((key, old) for key, old in self.baseline.queries.items() if not old.problem)  # the valid baselines
-        changed_queries = [old for key, old in expected if current[key] and not matches_baseline(old, current[key])]
+        usable = {key: old for key, old in self.baseline.queries.items() if not old.problem and current[key]}
+        changed_queries = [old for key, old in usable.items() if not matches_baseline(old, current[key])]
         survived: dict[str, tuple[str, ...]] = {}  # by store, the machines whose original is still in place
         for store in self._scanner.stores:
             copies = self.baseline.original_copies(store)
@@ -200,11 +200,11 @@ class DataTracker:
         """
         place = store.name, original.machine
         new_name_by_old = {old: new for new, (old, _address) in roles.predecessors.items()}
-        machine = new_name_by_old.get(original.machine, original.machine)
+        current_machine = new_name_by_old.get(original.machine, original.machine)
         if store.is_anonymous and not self._is_same_volume(original):
             return False
-        if machine in roles.replacement_names or place in self._wiped:
-            return self._is_supplied_by_lab(store, original.machine, machine)
+        if current_machine in roles.replacement_names or place in self._wiped:  # the disaster destroyed the copy
+            return self._is_supplied_by_lab(store, original.machine, current_machine)
         if self._has_run_custom_disaster and self._is_copy_damaged(store, original.machine, changed_queries):
             if place in self._references:
                 manifest = self._latest_scans[place].manifest
@@ -215,27 +215,27 @@ class DataTracker:
 
     def _is_copy_damaged(self, store: Store, machine: str, changed_queries: Collection[QueryResult]) -> bool:
         """Whether a custom disaster changed the copy's files, or the output of a query that may read it."""
-        # Writes after `tasks_created_at` count as the application's. Infinity limits that to files already changing.
+        # Writes after `tasks_created_at` count as the application's. Infinity excuses only files already changing.
         scan = replace(self._latest_scans[store.name, machine], tasks_created_at=math.inf)
-        file_groups = self._compare_copy(scan).files.get(machine, ())
+        file_groups = self._compare_copy(scan).files.get(machine, ())  # the files by condition, such as absent
         has_changed_query = any(_may_read_copy(query, store, machine) for query in changed_queries)
         return has_changed_query or any(map(damage_kind, file_groups))
 
     def create_reader(self, cluster: Cluster) -> Callable[[Observation], DataState]:
-        """Return the function that reads the data during one recovery wait."""
+        """Return the function that reads the data while the drill waits for the swarm to recover."""
         # A cache of the last result, if it showed no damage. The key is the ids of the tasks that were running then.
         undamaged_cache: dict[frozenset[str], DataState] = {}
 
         def read(observation: Observation) -> DataState:
             task_ids = frozenset(task.id for each in (observation.services or {}).values() for task in each.running)
-            # While service discovery fails (for up to a minute), no observation can pass, so skip the slow read.
+            # While service discovery fails (for up to a minute), the wait goes on anyway, so skip the slow read.
             if observation.discovery and task_ids in undamaged_cache:  # `discovery` is the error, if any
                 return undamaged_cache[task_ids]
             state = self._read(cluster)
             baseline = Baseline(observation, data=replace(self.baseline, survived={}))  # check every copy
-            now = replace(observation, data=state)
-            results = [each for store in self._scanner.stores for each in compare_store(store, baseline, now)]
-            results += compare_queries(None, baseline, now)
+            current = replace(observation, data=state)
+            results = [each for store in self._scanner.stores for each in compare_store(store, baseline, current)]
+            results += compare_queries(None, baseline, current)
             undamaged_cache.clear()
             # The checks yield only failures and `NotChecked` notes. Optional notes alone mean that there is no damage.
             if all(isinstance(each, NotChecked) and not each.required for each in results):
@@ -280,7 +280,8 @@ class DataTracker:
             for (store, node), reference in self._references.items()
             if store == scan.copy.store and scan.manifest
         }
-        has_unrestarted_task = bool(scan.owner_ids & self._containers_before_restore)  # owners are containers
+        # Either a container that uses the copy predates the restore, or it started before the marker was restored.
+        has_unrestarted_task = bool(scan.owner_ids & self._containers_before_restore)
         is_late = has_unrestarted_task or summarize_manifest(scan.manifest).marker_created_at >= scan.started_at
         return replace(scan.copy, files=files, late=scan.copy.late or is_late)
 

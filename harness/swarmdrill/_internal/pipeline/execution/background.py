@@ -2,6 +2,8 @@
 
 A step is one of the user's shell commands. A watcher is a long-running program from the `on_machines` directory.
 A step leaves the files NAME.sh (its script), NAME.started, NAME.output and NAME.status, from which its state is read.
+That state is a list of "state words": the system's state, the unit's state, `uploaded` if NAME.sh exists, `started` if
+NAME.started does, and last the exit status, if there is one. An example is `running inactive uploaded started 0`.
 """
 
 import shlex
@@ -92,6 +94,7 @@ def _wait_for_step(machine: Machine, unit: str, name: str, timeout: float) -> tu
             return _status_and_interruption(state_words)
     except MachineUnreachable as error:
         connection_error = error
+    # The connection was lost, the machine is rebooting, or the step left no status. Poll until the outcome is known.
     what = message("the step finishes in the background")
     poll = partial(_poll_step_end, machine, unit, name)
     final_state_words = wait_until(what, poll, timeout=timeout, clock=machine.shell.clock)
@@ -101,10 +104,6 @@ def _wait_for_step(machine: Machine, unit: str, name: str, timeout: float) -> tu
 
 
 def _state_words_command(unit: str, name: str) -> str:
-    """Return a command that prints a step's "state words", such as `running inactive uploaded started 0`.
-
-    They are the system's state, the unit's state, and then a word for each of the step's files that exists.
-    """
     path = f"{_MEMORY_DIR}/{name}"
     return (
         f"systemctl is-system-running; systemctl show {unit} --property=ActiveState --value; "
@@ -128,6 +127,7 @@ def _poll_step_end(machine: Machine, unit: str, name: str) -> Answer[list[str]]:
 
 
 def _status_and_interruption(state_words: Sequence[str]) -> tuple[int, Message]:
+    """Return an ended step's exit status. If it recorded none, return 1 and the reason."""
     if state_words[-1].isdigit():
         return int(state_words[-1]), NO_MESSAGE
     if "uploaded" in state_words:  # the script is in memory, so a reboot would have removed it

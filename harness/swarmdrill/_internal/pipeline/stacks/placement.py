@@ -56,7 +56,7 @@ def required_node_count(service: Model) -> int:
 
 def never_runs(service: Model, nodes: Nodes) -> bool:
     """Return whether a service gets no task: it has no replicas, or it is global and no node is eligible."""
-    uses_ip = any(each.key == "node.ip" for each in constraints_of(service))  # addresses are not known yet
+    uses_ip = any(each.key == "node.ip" for each in constraints_of(service))  # may match once the nodes have addresses
     has_no_replicas = not required_node_count(service)
     return has_no_replicas or (is_global(service) and not uses_ip and not eligible_nodes(service, nodes))
 
@@ -68,16 +68,17 @@ def design_lab(services: Iterable[Model], managers: int, workers: int) -> Nodes:
     placed_by_key: dict[str, list[tuple[Model, int]]] = {}
     # Place the most constrained first: a service that names a host and its role decides which node that host is.
     for service in sorted(services, key=lambda each: len(constraints_of(each)), reverse=True):
-        for name in _names_by_preference(nodes):
+        for name in _names_by_preference(nodes):  # adapt or add one node at a time, until enough are eligible
             eligible_count = len(eligible_nodes(service, nodes))
             if eligible_count >= required_node_count(service):
                 break
             proposed = {**nodes, name: _with_required_attributes(name, nodes, service)}
-            gains_node = len(eligible_nodes(service, proposed)) > eligible_count
+            adds_eligible_node = len(eligible_nodes(service, proposed)) > eligible_count
             # A new attribute can shut out a service that was placed earlier, through a `!=` constraint on that key.
             added_keys = proposed[name].keys() - nodes.get(name, {}).keys()
             at_risk = [placed for key in added_keys for placed in placed_by_key.get(key, ())]
-            if gains_node and all(len(eligible_nodes(other, proposed)) >= minimum for other, minimum in at_risk):
+            others_still_fit = (len(eligible_nodes(other, proposed)) >= minimum for other, minimum in at_risk)
+            if adds_eligible_node and all(others_still_fit):
                 nodes = proposed
         count_to_keep = min(len(eligible_nodes(service, nodes)), required_node_count(service))
         for key in {each.key for each in constraints_of(service)}:
@@ -97,7 +98,7 @@ def _with_required_attributes(name: str, nodes: Nodes, service: Model) -> dict[s
     node = dict(nodes.get(name, {}))
     for each in constraints_of(service):
         if each.operator == "==" and SETTABLE_KEYS.fullmatch(each.key) and not each.is_satisfied_by(name, node):
-            is_unique = each.key in (HOSTNAME, "node.id")
+            is_unique = each.key in (HOSTNAME, "node.id")  # no two nodes can have the same value
             is_taken_by_other_node = is_unique and any(each.is_satisfied_by(other, nodes[other]) for other in nodes)
             if not is_taken_by_other_node:
                 node.setdefault(each.key, each.value)
@@ -109,7 +110,7 @@ def rewrite_constraint(text: str, nodes: Nodes) -> str:
     constraint = Constraint.parse(text)
     value = constraint.value.casefold()
     matching = [name for name, node in nodes.items() if value and node.get(constraint.key, "").casefold() == value]
-    if not matching or constraint.key.startswith(LABEL_PREFIX):
+    if not matching or constraint.key.startswith(LABEL_PREFIX):  # lab nodes really get their labels
         return text
     if constraint.key == HOSTNAME:
         return f"{HOSTNAME} {constraint.operator} {matching[0]}"

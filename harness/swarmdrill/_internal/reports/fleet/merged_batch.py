@@ -50,7 +50,7 @@ def is_batch_shard(directory: Path) -> bool:
 
 
 def _died_before_writing_record(directory: Path) -> bool:
-    run_ids = attempts.stored_run_ids(directory)
+    run_ids = attempts.stored_run_ids(directory)  # oldest first
     if (directory / batch.RECORD_FILE).exists():
         return False
     try:
@@ -120,18 +120,18 @@ def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> Me
     _, plan = shards[0]  # every shard's record has the plan of the whole batch
     jobs = {path / batch.JOBS_DIR / name: job for path, record in shards for name, job in record.ended.items()}
     altered = [path for path, job in jobs.items() if batch.document_digests(path) != job.documents]
-    missing = [message("{directory}: its documents are missing or were changed", directory=path) for path in altered]
-    missing += [*shard_problems, *find_damaged_junit(jobs)]
-    missing += _describe_missing_jobs(plan, finished_jobs={path.name for path in jobs})
-    missing += [message("{directory}: no shard is recorded there", directory=path) for path in dead_shards]
+    problems = [message("{directory}: its documents are missing or were changed", directory=path) for path in altered]
+    problems += [*shard_problems, *find_damaged_junit(jobs)]
+    problems += _describe_missing_jobs(plan, finished_jobs={path.name for path in jobs})
+    problems += [message("{directory}: no shard is recorded there", directory=path) for path in dead_shards]
     # A job with damaged runs or altered documents cannot pass. Its runs are dropped, and so are altered documents.
     for path, job in jobs.items():
         if damage := _describe_damage(path, job):
-            missing.append(damage)
+            problems.append(damage)
         if damage or path in altered:
             status = batch.worst_exit_status([job.status, ExitStatus.LAB_BROKE])
             jobs[path] = batch.JobRecord(status, documents={} if path in altered else job.documents, runs=())
-    return MergedBatch(jobs, missing, plan.unmet_requirements, plan)
+    return MergedBatch(jobs, problems, plan.unmet_requirements, plan)
 
 
 def _require_one_batch(shards: Sequence[tuple[Path, batch.BatchRecord]]) -> None:

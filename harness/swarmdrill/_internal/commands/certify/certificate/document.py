@@ -212,7 +212,7 @@ def add_faults(certificate: Certificate, drill: LoadedDrill, report: FaultReport
     if report is None:
         return replace(certificate, does_not_prove=(*certificate.does_not_prove, NO_FAULTS_CAVEAT))
     verdict = worst_verdict([report.verdict, *(each.verdict for each in certificate.disasters)])
-    disaster_statements = certificate.proves if certificate.disasters else ()
+    disaster_statements = certificate.proves if certificate.disasters else ()  # a run may test only faults
     return replace(
         certificate,
         verdict=verdict,
@@ -277,9 +277,8 @@ def digest_input_files(
     paths += [path for compose in stacks.values() for path in compose.referenced_files()]
     files = [file for path in paths for file in (sorted(path.rglob("*")) if path.is_dir() else [path])]
     private = {path.resolve() for compose in stacks.values() for path in compose.private_files()}
-    for file in dict.fromkeys(file.resolve() for file in files if file.is_file()):
-        if file not in private:
-            yield _describe_file(file, drill)
+    distinct_files = dict.fromkeys(file.resolve() for file in files if file.is_file())
+    yield from (_describe_file(file, drill) for file in distinct_files if file not in private)
     for name, file in procedure_modules.items():
         yield DrilledFile(name, _digest(file))
 

@@ -34,11 +34,9 @@ def trial_summary(result: DisasterResult) -> Iterator[Message]:
         high=high,
     )
     measured = result.measured  # one set of measurements per trial
-    has_probes = any(each.services for each in measured)  # `services` is the degraded service that probes measured
-    if has_probes:
+    rto_label = message("time until services ran again (RTO)")
+    if any(each.services for each in measured):  # `services`, the time of degraded service, is set only with probes
         rto_label = message("time until users were served again (RTO)")
-    else:
-        rto_label = message("time until services ran again (RTO)")
     for name, figures in (
         (rto_label, [rto(each) for each in measured]),
         (message("age of the last restored change (RPO)"), [rpo(each) for each in measured]),

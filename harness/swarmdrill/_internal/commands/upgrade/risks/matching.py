@@ -3,6 +3,7 @@
 A subject is what a rule is tested on: a service, network, volume, daemon or the whole swarm. A source is where the
 subjects were read, such as a backup. Each test gives True, False or None (undetermined). A rule's `when`
 selects subjects, its `unless` exempts some, and its `certain` says that a match is an error instead of a warning.
+Each of these conditions is a list of alternatives, and an alternative holds if all its tests do.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -51,7 +52,8 @@ def check_risks(
     `previous_version` is the version before this step of the upgrade; by default, what the nodes run.
     """
     min_api = effective_min_api(rule_set.default_min_api(target_version), target_version, daemon_config or {})
-    config_values = {"config": list(daemon_config or ()), **config_attributes(daemon_config or {})}  # keys and values
+    # Rules see daemon.json as the attribute `config`, which lists its keys, and one `config.KEY` for each value.
+    config_values = {"config": list(daemon_config or ()), **config_attributes(daemon_config or {})}
     readable_sources = [each for each in swarms if not each.is_unreadable]
     # A Compose file and daemon.json have no nodes, so they borrow those of another source.
     known_nodes = next((each.nodes for each in readable_sources if each.nodes), ())
@@ -65,11 +67,10 @@ def check_risks(
 
     for facts in readable_sources:
         subjects = [*swarm_subjects(facts, min_api)]
-        # Skip swarm-wide rules here if another source has the nodes, because that one reports them.
-        if known_nodes and not facts.nodes:
+        if known_nodes and not facts.nodes:  # leave the swarm-wide rules to the source that has the nodes
             subjects = [each for each in subjects if each.kind != "swarm"]
         yield from match_rules(subjects, facts.source, facts.nodes or known_nodes, config_values)
-        if facts.docker_info:  # the source is a Docker context
+        if facts.docker_info:  # the source is a live daemon, so its storage driver is known
             daemon = Subject("daemon", facts.docker_info["Name"], {"storage_driver": facts.docker_info.get("Driver")})
             source = message("storage driver of {node}", node=daemon.name)
             yield from match_rules([daemon], source, facts.nodes, config={})  # daemon.json is reported once, below
@@ -119,7 +120,7 @@ def _check_coverage(rule_set: RuleSet, target_version: str) -> Iterator[Check]:
             ranges=rule_set.covered_versions,
         )
     advice = message("Update swarmdrill, or read the release notes of the other versions and add your own --rules.")
-    if is_covered is None:
+    if is_covered is None:  # the version is incomplete, such as 28
         advice = message("Give the full version, with all three numbers.")
     yield Check(COVERAGE_CHECK_ID, CheckResult.UNKNOWN, text, advice, source=f"Docker {target_version}")
 
@@ -146,10 +147,11 @@ def _check_rule(rule: Rule, target: str, subjects: Sequence[Subject], source: st
     certain_names: list[str] = []
     names_by_unknowns: dict[tuple[str, ...], list[str]] = {}  # possible matches, by their undetermined attributes
     for subject in sorted((each for each in subjects if each.kind == rule.kind), key=lambda each: each.name):
-        applies, exempt = _condition_holds(rule.when, subject), _condition_holds(rule.unless, subject)
-        if applies is False or exempt:
+        is_selected = _condition_holds(rule.when, subject)
+        is_exempt = _condition_holds(rule.unless, subject)
+        if is_selected is False or is_exempt:
             continue
-        is_determined = in_range and applies and exempt is False  # none of them is None
+        is_determined = None not in (in_range, is_selected, is_exempt)
         if is_determined and _condition_holds(rule.certain, subject):
             certain_names.append(subject.name)
         else:
@@ -174,7 +176,6 @@ def _check_rule(rule: Rule, target: str, subjects: Sequence[Subject], source: st
 
 
 def _condition_holds(condition: Condition, subject: Subject) -> bool | None:
-    """Return whether any alternative of the condition holds."""
     return any_of(_alternative_holds(each, subject) for each in condition)
 
 

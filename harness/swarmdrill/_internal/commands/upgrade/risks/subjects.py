@@ -125,7 +125,7 @@ def _network_ids(spec: Document) -> list[str]:
 
 
 def _attached_network(network_id: str, facts: SwarmFacts) -> Document:
-    # The API does not list the ids under which services use the predefined networks. That is nearly always `host`.
+    # An id that the API does not list belongs to a predefined network, which is nearly always `host`.
     network = next((each for each in facts.networks if each.get("Id") == network_id), {"Name": "host"})
     # A Compose file has only the name of an external network. Most are overlays.
     return {"Driver": network["Name"] if network["Name"] in ("host", "bridge") else "overlay", **network}

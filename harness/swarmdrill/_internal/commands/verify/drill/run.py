@@ -1,7 +1,7 @@
 """Restore a real backup on empty machines with the drill's own steps, and judge the result.
 
 Nothing that `restore_real_backup` returns or raises contains data from the backup (see `privacy`). Such text goes
-to the private log. Its `concealer` hides all foreign text in a result, except names passed to `declare_public`.
+to the private log. Its `concealer` hides all text that is not swarmdrill's own, except for `declare_public` names.
 """
 
 import time
@@ -67,7 +67,7 @@ def restore_real_backup(request: RealBackupRequest, cluster: Cluster, client: Ma
     try:
         with watching_disk_space(request.storage, partial(_kill_machines, cluster)):
             roles = machines.create_empty_machines(request, cluster, client)
-            log.start_diverting()
+            log.start_diverting()  # from here on, text that may come from the backup goes to the private log
             _restore_and_judge(request, roles, outcome)
     except KeyboardInterrupt:
         is_interrupted = True
@@ -105,7 +105,7 @@ def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome:
     copy_backup(request, roles)
     outcome.copy_seconds = time.time() - copy_began
     restore_began = time.time()
-    images = ImageSupplier(cluster, declared.images, drill.servers.hosts_image)
+    images = ImageSupplier(cluster, declared.images, drill.servers.hosts_image)  # gives the nodes their images
     with images.running(), trace.phase("restore"):
         step_runs = _run_restore_steps(request, roles, outcome.notes)
         outcome.restore_seconds = time.time() - restore_began
@@ -125,7 +125,7 @@ def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome:
         limitations += _find_service_limitations(checkpoint.observation, observer)
         _log_failed_tasks(request, cluster, checkpoint)
 
-    # Both map a service to its image: one that the lab replaced, or one that runs without its pinned digest.
+    # Both map services to image names. A stand-in is a stub for a missing image; an unpinned image has lost its digest.
     concealer.declare_public(*images.stand_ins.values(), *images.unpinned.values())
     limitations += (
         message("{service} has a stand-in for {name}", service=service, name=name)
@@ -203,10 +203,10 @@ def _log_failed_tasks(request: RealBackupRequest, cluster: Cluster, checkpoint: 
 def _list_not_checked(declared: DeclaredData, observation: Observation) -> Iterator[NotChecked]:
     yield NotChecked(message("Overlay traffic"), message("A backup does not record which network paths worked"))
     data = declared.data
-    listed = declared.resolve_stores(*data.volumes, *data.binds, *data.exclude)  # a store is a volume or a bind mount
-    covered = listed.union(*map(declared.stores_for_query, data.queries))
-    stores = {each.name for each in declared.mounts if not each.read_only and not each.unsupported_reason}
-    if unlisted := sorted(stores - covered):
+    listed_stores = declared.resolve_stores(*data.volumes, *data.binds, *data.exclude)  # volumes and bind mounts
+    listed_or_queried = listed_stores.union(*map(declared.stores_for_query, data.queries))
+    writable_stores = {each.name for each in declared.mounts if not each.read_only and not each.unsupported_reason}
+    if unlisted := sorted(writable_stores - listed_or_queried):
         yield NotChecked(message("{names:,}", names=unlisted), message("The drill does not list it under data"))
     if not any(each.max_age is not None for each in data.queries):
         yield NotChecked(message("The age of the data"), message("No query has a max_age"))
