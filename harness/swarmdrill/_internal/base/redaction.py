@@ -1,6 +1,7 @@
 """Redact a swarm's secrets from all output: join tokens, unlock keys, private keys and network keys."""
 
 import base64
+import math
 import re
 from collections.abc import Iterable
 from pathlib import Path
@@ -25,38 +26,34 @@ def _wrappable_run(character: str, times: int) -> str:
 _JOIN_TOKEN_PREFIX = rf"SWMTKN{_DASH}\d+(?:{_DASH}[01])?{_DASH}"
 _UNLOCK_KEY_PREFIX = rf"SWMKEY{_DASH}\d+{_DASH}"
 # Tokens and unlock keys have two patterns each: for the full length, even if wrapped, and for any length on one line.
-_PATTERNS: tuple[tuple[re.Pattern[str], str], ...] = (
-    (
-        re.compile(
-            rf"{_JOIN_TOKEN_PREFIX}{_wrappable_run(_BASE36, 50)}"
-            rf"{_LINE_BREAK}?{_DASH}{_LINE_BREAK}?{_wrappable_run(_BASE36, 25)}"
-        ),
-        "SWMTKN-[redacted]",
-    ),
-    (re.compile(rf"{_JOIN_TOKEN_PREFIX}{_BASE36}+{_DASH}{_BASE36}+"), "SWMTKN-[redacted]"),
-    (re.compile(rf"{_UNLOCK_KEY_PREFIX}{_wrappable_run(_KEY_CHAR, 43)}(?:=|%3[dD]|&#61;)*"), "SWMKEY-[redacted]"),
-    (re.compile(rf"{_UNLOCK_KEY_PREFIX}{_KEY_CHAR}+=*"), "SWMKEY-[redacted]"),
-    (
-        re.compile(
-            rf"{_DASH}{{5}}BEGIN{_BLANK}((?:[A-Z]+{_BLANK})*PRIVATE{_BLANK}KEY){_DASH}{{5}}"
-            rf"(?:.*?{_DASH}{{5}}END{_BLANK}\1{_DASH}{{5}}|.*\Z)",
-            re.DOTALL,
-        ),
-        r"\1 [redacted]",  # omit the BEGIN line: a second redaction would take it for a truncated key
-    ),
+_WRAPPED_JOIN_TOKEN = re.compile(
+    rf"{_JOIN_TOKEN_PREFIX}{_wrappable_run(_BASE36, 50)}"
+    rf"{_LINE_BREAK}?{_DASH}{_LINE_BREAK}?{_wrappable_run(_BASE36, 25)}"
+)
+_JOIN_TOKEN = re.compile(rf"{_JOIN_TOKEN_PREFIX}{_BASE36}+{_DASH}{_BASE36}+")
+_WRAPPED_UNLOCK_KEY = re.compile(rf"{_UNLOCK_KEY_PREFIX}{_wrappable_run(_KEY_CHAR, 43)}(?:=|%3[dD]|&#61;)*")
+_UNLOCK_KEY = re.compile(rf"{_UNLOCK_KEY_PREFIX}{_KEY_CHAR}+=*")
+_PRIVATE_KEY = re.compile(
+    rf"{_DASH}{{5}}BEGIN{_BLANK}((?:[A-Z]+{_BLANK})*PRIVATE{_BLANK}KEY){_DASH}{{5}}"  # group 1 is the kind of key
+    rf"(?:.*?{_DASH}{{5}}END{_BLANK}\1{_DASH}{{5}}|.*\Z)",  # up to its END line, or all the rest if it is truncated
+    re.DOTALL,
 )
 # An engine logs its swarm's network keys: the gossip keys at each start, as byte lists (moby libnetwork/networkdb, "New
 # memberlist node"), and an encrypted overlay's key if the kernel rejects it (libnetwork/drivers/overlay, "Failed ...
 # rSA"). After a user's backup is restored, these are the keys of the user's own swarm.
 _GOSSIP_KEYS = re.compile(r"Keys:\[\[(?:(?!\]\])(?:[\d\[\]\s]|\\+[rn]))*(?:\]\])?")
 _OVERLAY_KEY = re.compile(r"Key: 0x[0-9a-f]+")
-# Base64 encodes three bytes at a time, so a secret's prefix has three encodings: after 0, 1 or 2 `skipped` bytes. The
-# slice drops the 6-bit characters that depend on neighbouring bytes: the first ceil(8 * skipped / 6), and the last.
-_BASE64_PREFIXES = tuple(
-    base64.b64encode(bytes(skipped) + secret).decode().rstrip("=")[(8 * skipped + 5) // 6 : -1]
-    for secret in (b"-----BEGIN ", b"SWMTKN-1-", b"SWMKEY-1-")
-    for skipped in range(3)
-)
+
+
+def _base64_fragment(text: bytes, offset: int) -> str:
+    """Return the base64 characters that appear whenever `text` starts `offset` bytes into a group of three bytes."""
+    encoded = base64.b64encode(bytes(offset) + text).decode().rstrip("=")
+    first = math.ceil(8 * offset / 6)  # a character holds 6 bits, and the earlier ones depend on the preceding bytes
+    return encoded[first:-1]  # the last character may depend on the following byte
+
+
+_SECRET_PREFIXES = (b"-----BEGIN ", b"SWMTKN-1-", b"SWMKEY-1-")
+_BASE64_PREFIXES = [_base64_fragment(prefix, offset) for prefix in _SECRET_PREFIXES for offset in range(3)]
 _BASE64 = re.compile(rf"[A-Za-z0-9+/]{{16,}}(?:{_LINE_BREAK}[A-Za-z0-9+/]+)*={{0,2}}")
 _DECODED_SECRET = re.compile(rb"SWMTKN-\d|SWMKEY-\d|PRIVATE KEY-----")
 _JSON_STRING = re.compile(r'"([^"\\]*(?:\\.[^"\\]*)*)"')
@@ -68,8 +65,11 @@ def redact(text: str) -> str:
     text = _GOSSIP_KEYS.sub("Keys:[redacted]", text)
     text = _OVERLAY_KEY.sub("Key: [redacted]", text)
     if "SWM" in text or "PRIVATE" in text:  # a quick test, before the slow patterns
-        for pattern, marker in _PATTERNS:
-            text = pattern.sub(marker, text)
+        for pattern in (_WRAPPED_JOIN_TOKEN, _JOIN_TOKEN):
+            text = pattern.sub("SWMTKN-[redacted]", text)
+        for pattern in (_WRAPPED_UNLOCK_KEY, _UNLOCK_KEY):
+            text = pattern.sub("SWMKEY-[redacted]", text)
+        text = _PRIVATE_KEY.sub(r"\1 [redacted]", text)  # drop BEGIN: a second redaction would see a truncated key
     if any(prefix in text for prefix in _BASE64_PREFIXES):
         text = _BASE64.sub(_redact_base64_match, text)
     return text

@@ -25,11 +25,10 @@ class Store:
     """A volume or bind mount, and how drill.yaml asks for it to be checked.
 
     Args:
-        policy: how the `data:` section of drill.yaml lists it: for its `files`, only for a `query`, as `excluded`, or
-            not at all.
-        unsupported: why the drill neither reads nor changes its files.
-        service, slot, target: where an anonymous volume is mounted. Docker names it differently for every task.
-        inside: the listed store that an anonymous volume lies inside, and whose policy it shares.
+        policy: how drill.yaml lists it under `data:`: for its `files`, only for a `query`, as `excluded` or not at all.
+        unsupported: why the drill neither reads nor changes the store's files; empty if it can.
+        service, slot, target: the service, replica and mount path that identify an anonymous volume, whose name varies.
+        inside: for an anonymous volume, the name of the listed store that encloses it and whose policy it shares.
     """
 
     kind: Literal["volume", "bind"]
@@ -47,8 +46,7 @@ class Store:
 
     @property
     def is_anonymous(self) -> bool:
-        """Whether it is an anonymous volume, which lasts only as long as its task."""
-        return bool(self.target)
+        return bool(self.target)  # only an anonymous volume has one; such a volume lasts only as long as its task
 
     @property
     def is_listed(self) -> bool:
@@ -72,8 +70,8 @@ class FileGroup:
         rewritten: they were modified after those tasks were created, even if their content stayed the same.
         access: owner and mode in the baseline and now, if they differ.
         size: the baseline size of one of them, by which the user can find it.
-        replaced: they are `rewritten` files whose content is neither the baseline's nor the previous backup's. Also
-            set for absent files that the application rotated to a name with another number.
+        replaced: the application replaced them: they are `rewritten` with content that is in neither backup, or are
+            absent because it rotated them to a name with another number.
     """
 
     kind: str
@@ -92,10 +90,10 @@ class NodeCopy:
     """One node's copy of a store: the services that mount it there, and how its files compare with the baseline.
 
     Args:
-        files: its comparison with each original (baseline) copy, by the original's node. Empty after a read `error`.
+        files: the result of comparing it with each node's baseline copy, by that node. Empty after a read `error`.
         volume: Docker's name for an anonymous volume.
         written: whether the application has written to an anonymous volume since its task started.
-        late: whether a task that mounts it started before its files were in place.
+        late: whether the files arrived late: a task that mounts this copy had already started without them.
         elsewhere: where its service keeps data, if this copy holds only the marker.
     """
 
@@ -152,13 +150,13 @@ class DataBaseline:
     """The stores, query results and images at the start of the last backup, and what the disaster left of them.
 
     Args:
-        originals: the copies that must survive: those in use, or all if no task mounts the store.
+        originals: the baseline's copies, which must survive: those in use, or all if no task mounts the store.
         earlier: the query results at the previous backup.
-        survived: the nodes whose original was in place when the restore began, by store. None without a restore.
+        survived: by store, the nodes that still had their copy when the restore began. None without a restore.
         images: the services that use each image.
         excluded_images: the images that `data.exclude` lists.
         lost_images: the images that the disaster destroyed.
-        probes: the service behind each content probe that did not pass when the restore began.
+        probes: the content probes that were not passing when the restore began, each with its service's name.
     """
 
     stores: tuple[Store, ...] = ()

@@ -69,11 +69,11 @@ class Checkpoint:
     def assess(self) -> Assessment:
         checks = [each for id_, each in CHECKS_BY_ID.items() if id_ in self.checks]
         assessment = assess(self.baseline, self.observation, checks)
-        return assessment.only_conclusive() if self.stopped_early else assessment
+        return assessment.only_conclusive() if self.stopped_early else assessment  # the rest might have recovered
 
     def service_task_counts(self) -> list[BeforeAfter]:
         """Return a report row for each of the user's services, with its task count before and after."""
-        services = self.observation.services
+        services = self.observation.services  # None if they could not be read
         rows = []
         failed_services = {each.subject for each in self.assess().failures}
         for name, old_service in sorted((self.baseline.seen.services or {}).items()):

@@ -55,7 +55,7 @@ def pytest_load_initial_conftests(
     """Add the options after those of the initial conftest files, just before the command line is parsed."""
     _exclude_option_values_from_paths(early_config, args)
     try:
-        return (yield)
+        return (yield)  # pytest loads the initial conftest files here
     finally:
         _add_options(parser, unused_names=_unused_unprefixed_names(args))
 
@@ -70,7 +70,7 @@ def _unused_unprefixed_names(args: Sequence[str]) -> set[str]:
 def _add_options(parser: pytest.Parser, *, unused_names: set[str]) -> None:
     """Add all options in one group, leaving out names that are already registered or are listed in `unused_names`."""
     group = parser.getgroup("swarmdrill", localized(message("the lab that scenarios run on")))
-    unavailable = _registered_names(parser).keys() | unused_names
+    unavailable = _registered_names(parser).keys() | unused_names  # a deeper conftest.py may want an unused name
     for option in OPTIONS:
         names = [name for name in (option.flag, option.prefixed_flag) if name not in unavailable]
         if option.is_flag:
@@ -106,7 +106,7 @@ class _Append(_RecordsSpelling, argparse._AppendAction): ...
 
 
 def _spelling_attribute(dest: str) -> str:
-    return f"{dest}_spelling_attribute"
+    return f"{dest}_spelling_attribute"  # where the parsed options hold the name that the user typed
 
 
 def option_origins(config: pytest.Config) -> dict[str, str]:
@@ -142,13 +142,13 @@ def _exclude_option_values_from_paths(config: pytest.Config, args: Sequence[str]
     if not values:
         return
     guessed_paths = config.known_args_namespace.file_or_dir  # pytest's own list, which is changed in place below
-    test_paths = list(guessed_paths)
+    test_paths = list(guessed_paths)  # becomes the arguments that are certainly paths
     for value in values:
         if value in test_paths:
             test_paths.remove(value)
     directory = config.invocation_params.dir
-    values_on_disk = [value for value in values if value in guessed_paths and Path(directory, value).exists()]
-    if values_on_disk and not test_paths:
+    ambiguous_values = [value for value in values if value in guessed_paths and Path(directory, value).exists()]
+    if ambiguous_values and not test_paths:
         # The user may have named no path at all, so also search where pytest does by default.
         test_paths = config.getini("testpaths") or [str(directory)]
-    guessed_paths[:] = [*test_paths, *values_on_disk]
+    guessed_paths[:] = [*test_paths, *ambiguous_values]

@@ -121,10 +121,9 @@ class RunFile:
         )
 
     def _provider(self) -> Provider:
-        settings = self._settings
-        if settings.reuse:
-            return registry.provider_for_run(default_lab(), settings)
-        return registry.selected_provider(settings)
+        if self._settings.reuse:
+            return registry.provider_for_run(default_lab(), self._settings)
+        return registry.selected_provider(self._settings)
 
 
 def _any_failed(records: Iterable[ScenarioRecord]) -> bool:

@@ -8,7 +8,7 @@ import re
 from collections import Counter
 from collections.abc import Callable, Sequence
 from datetime import UTC, datetime
-from typing import BinaryIO
+from typing import BinaryIO, NamedTuple
 
 from swarmdrill._internal.backup.inspector import archives, bolt
 from swarmdrill._internal.backup.inspector.state_files import PartlyKeptFile, StateFiles
@@ -16,16 +16,15 @@ from swarmdrill._internal.backup.wal import LENGTH_BYTES, end_of_records
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import Message, message
 
-# Matches a file of a state directory (`path`) and the directory itself (`root`). Each lookbehind ties a
-# subpath to its own folder: `certificates/swarm-node.crt`, `worker/tasks.db`, and `raft/FOLDER/HEX-HEX.wal` (or
-# `.snap`, or any `.tmp` file). A bare name, such as `state.json` or `raft`, matches too.
+# Matches a file of a state directory (`subpath`) after any `prefix`. A bare name, such as `raft`, matches too.
 _STATE_FILE = re.compile(
-    r"(?P<root>(?:.*/)?)(?P<path>(?:docker-state\.json|state\.json|certificates|worker|raft)"
-    r"(?:(?<=certificates)/swarm-[^/]+|(?<=worker)/tasks\.db"
-    r"|(?<=raft)/[^/]+/(?:[0-9a-f]{16}-[0-9a-f]{16}\.(?:wal|snap)|[^/]+\.tmp))?)",
+    r"(?P<prefix>(?:.*/)?)(?P<subpath>docker-state\.json|state\.json"
+    r"|certificates(?:/swarm-[^/]+)?"
+    r"|worker(?:/tasks\.db)?"
+    r"|raft(?:/[^/]+/(?:[0-9a-f]{16}-[0-9a-f]{16}\.(?:wal|snap)|[^/]+\.tmp))?)",  # raft/FOLDER/HEX-HEX.wal
     re.DOTALL,
 )
-# One such file identifies a state directory. The other names can occur by chance, so two of them are required.
+# One file that matches this identifies a state directory. Other names can occur by chance, so two are required.
 _DISTINCTIVE_STATE_FILE = re.compile(r"raft/.*(?<!\.tmp)|certificates/.*", re.DOTALL)
 _MIN_TOP_LEVEL_NAMES = 2
 # Memory limits: for one state directory of a large swarm, and for a whole backup.
@@ -49,6 +48,17 @@ def _printable(path: str) -> str:
     return path.encode(errors="backslashreplace").decode()
 
 
+class _StatePath(NamedTuple):
+    prefix: str  # the root with its trailing slash; empty at the top of the backup
+    root: str
+    subpath: str  # below the root, such as `worker/tasks.db`
+
+
+def _parse_state_path(path: str) -> _StatePath | None:
+    match = _STATE_FILE.fullmatch(_printable(path))
+    return _StatePath(match["prefix"], match["prefix"].rstrip("/"), match["subpath"]) if match else None
+
+
 class StateFileCollector:
     """Collects the state files of one archive or directory tree by state directory, within a memory budget."""
 
@@ -58,7 +68,7 @@ class StateFileCollector:
         self._budget = budget
         self._states_by_root: dict[str, StateFiles] = {}
         self._special_files: dict[str, dict[str, Message]] = {}  # errors for links and devices, by root and path
-        self._bytes_by_root = Counter[str]()  # held in memory
+        self._bytes_by_prefix = Counter[str]()  # held in memory
 
     def with_shared_budget(self, archive: archives.Archive) -> "StateFileCollector":
         return StateFileCollector(archive, self._budget)
@@ -78,54 +88,49 @@ class StateFileCollector:
         self._states_by_root = {root: state for root, state in states if not root.startswith(prefixes)}
 
     def is_state_file(self, path: str) -> bool:
-        return self._match_state_file(path) is not None
+        return _parse_state_path(path) is not None
 
     def add_file(self, path: str, modified_at: float, open_file: Callable[[], BinaryIO]) -> None:
         """Read a file if it belongs to a state directory. `modified_at` is in Unix time."""
-        if match := self._match_state_file(path):
-            state = self._register_directory(match, modified_at)
-            state.contents[match["path"]] = b""
+        if file := _parse_state_path(path):
+            state = self._register_directory(file, modified_at)
+            state.contents[file.subpath] = b""
             if not path.endswith(".tmp"):  # of a temporary file, only the existence matters
                 with open_file() as stream:
-                    self._read(state, match, stream)
+                    self._read(state, file, stream)
 
     def add_hard_link(self, path: str, modified_at: float, target_path: str) -> None:
         """Add a hard link to the file `target_path`, which was read earlier. `rsync --link-dest` creates such links."""
-        if not (match := self._match_state_file(path)):
+        if not (file := _parse_state_path(path)):
             return
-        target = self._match_state_file(target_path)
-        target_state = self._states_by_root.get(target["root"].rstrip("/")) if target else None
-        if target is None or target_state is None or target["path"] not in target_state.contents:
+        target = _parse_state_path(target_path)
+        target_state = self._states_by_root.get(target.root) if target else None
+        if target is None or target_state is None or target.subpath not in target_state.contents:
             self.add_special_file(path, message("a broken link"))
             return
-        state = self._register_directory(match, modified_at)
-        state.contents[match["path"]] = target_state.contents[target["path"]]
-        if target["path"] in target_state.partly_kept_files:
-            state.partly_kept_files[match["path"]] = target_state.partly_kept_files[target["path"]]
+        state = self._register_directory(file, modified_at)
+        state.contents[file.subpath] = target_state.contents[target.subpath]
+        if target.subpath in target_state.partly_kept_files:
+            state.partly_kept_files[file.subpath] = target_state.partly_kept_files[target.subpath]
 
     def add_special_file(self, path: str, description: Message) -> None:
         """Record a link or device that is in the place of a state file, so that `state_directories` reports it."""
-        if match := self._match_state_file(path):
-            self._register_directory(match, modified_at=0)
+        if file := _parse_state_path(path):
+            self._register_directory(file, modified_at=0)
             problem = message("{path} is {what}", path=_printable(path), what=description)
-            self._special_files.setdefault(match["root"].rstrip("/"), {})[match["path"]] = problem
+            self._special_files.setdefault(file.root, {})[file.subpath] = problem
 
-    @staticmethod
-    def _match_state_file(path: str) -> re.Match[str] | None:
-        return _STATE_FILE.fullmatch(_printable(path))  # has the groups `root` and `path`, which is below the root
-
-    def _register_directory(self, match: re.Match[str], modified_at: float) -> StateFiles:
-        """Return the state directory of a matched file, after adding it if new and updating its modification time."""
-        root = match["root"].rstrip("/")
-        state = self._states_by_root.setdefault(root, StateFiles(name=""))
+    def _register_directory(self, file: _StatePath, modified_at: float) -> StateFiles:
+        """Return the state directory of a file, after adding it if new and updating its modification time."""
+        state = self._states_by_root.setdefault(file.root, StateFiles(name=""))
         if 0 <= modified_at < _MAX_UNIX_TIME:
             state.modified_at = max(state.modified_at, datetime.fromtimestamp(modified_at, UTC))
         return state
 
-    def _read(self, state: StateFiles, match: re.Match[str], stream: BinaryIO) -> None:
-        path = match["path"]
+    def _read(self, state: StateFiles, file: _StatePath, stream: BinaryIO) -> None:
+        path = file.subpath
         if path.endswith(".wal"):
-            state.contents[path] = self._read_segment(match, stream)
+            state.contents[path] = self._read_segment(file, stream)
         elif path.endswith(".db"):
             # Keep only the meta pages of the task database. The rest only counts towards its size and digest.
             state.contents[path] = stream.read(bolt.META_PAGES_BYTES)
@@ -137,17 +142,17 @@ class StateFileCollector:
         else:
             content = bytearray()
             while chunk := stream.read(_CHUNK_BYTES):
-                self._charge_budget(match, len(chunk))
+                self._charge_budget(file, len(chunk))
                 content += chunk
             state.contents[path] = bytes(content)
 
-    def _read_segment(self, match: re.Match[str], stream: BinaryIO) -> bytes:
+    def _read_segment(self, file: _StatePath, stream: BinaryIO) -> bytes:
         """Read a file of the Raft log (WAL): length-prefixed records, then preallocated zeros, which are dropped."""
         content = bytearray()
-        records_end = 0  # the end of the last known record
+        records_end = 0  # the offset at which the last record ends; beyond `content` while that record is incomplete
         skipped_zeros = 0  # zero bytes after the records; they are stored only if other data follows them
         while len(content) + skipped_zeros < _MAX_SEGMENT_BYTES:
-            # The records end within `content` if it extends past the length field that follows the last one.
+            # All records have been read once `content` includes the length field after the last one, which is zero.
             is_past_records = bool(content) and records_end + LENGTH_BYTES <= len(content)
             growing_size = min(max(_CHUNK_BYTES, len(content)), _MAX_READ_BYTES)  # doubles `content` with each read
             chunk = stream.read(_CHUNK_BYTES if is_past_records else growing_size)
@@ -156,21 +161,21 @@ class StateFileCollector:
             if is_past_records and chunk == bytes(len(chunk)):  # only zeros
                 skipped_zeros += len(chunk)
                 continue
-            self._charge_budget(match, skipped_zeros + len(chunk))
+            self._charge_budget(file, skipped_zeros + len(chunk))
             content += bytes(skipped_zeros) + chunk
             skipped_zeros = 0
             records_end = end_of_records(content, records_end)
         # Keep only the eight zero bytes that mark the end of the records, and refund the rest to the budget.
         if not content[records_end:].strip(b"\0"):  # only zeros follow the records
-            self._charge_budget(match, -len(content[records_end + LENGTH_BYTES :]))
+            self._charge_budget(file, -len(content[records_end + LENGTH_BYTES :]))
             del content[records_end + LENGTH_BYTES :]
         return bytes(content)
 
-    def _charge_budget(self, match: re.Match[str], size: int) -> None:
+    def _charge_budget(self, file: _StatePath, size: int) -> None:
         """Charge `size` bytes to the memory limits, or refund them if negative. Raises BackupTooLarge."""
-        self._bytes_by_root[match["root"]] += size
+        self._bytes_by_prefix[file.prefix] += size
         self._budget.remaining_bytes -= size
-        if self._bytes_by_root[match["root"]] > _MAX_DIRECTORY_BYTES:
+        if self._bytes_by_prefix[file.prefix] > _MAX_DIRECTORY_BYTES:
             raise BackupTooLarge(f"a state directory of more than {_MAX_DIRECTORY_BYTES >> 20} MB")
         if self._budget.remaining_bytes < 0:
             raise BackupTooLarge(f"more than {_MAX_TOTAL_BYTES >> 20} MB of state in total")

@@ -148,7 +148,7 @@ def predict(logs: Mapping[str, LogPosition]) -> Prediction:
     candidates = electable_managers(logs)
     if not candidates:
         outcome = frozenset({StartOutcome("", ReplicaFate.LEADERLESS)})
-        reasoning = _join_lines([*_describe_logs(logs), message("None of them can win a majority.")])
+        reasoning = _format_reasoning(logs, [message("None of them can win a majority.")])
         return Prediction(outcome, outcome, reasoning)
     usual: set[StartOutcome] = set()
     possible: set[StartOutcome] = set()
@@ -160,7 +160,7 @@ def predict(logs: Mapping[str, LogPosition]) -> Prediction:
         same_log = [other for other in candidates if logs[other] == logs[name]]
         reasons[message("{managers} can be elected. {reason}", managers=same_log, reason=reason)] = None
         possible_fates = _fates_with_unusual_timing(name, logs) if can_old_log_win else set()
-        if usual_fate:
+        if usual_fate:  # None if this candidate does not usually stay the leader
             usual.add(StartOutcome(state_name, usual_fate))
             possible_fates.add(usual_fate)
         possible |= {StartOutcome(state_name, each) for each in possible_fates}
@@ -168,7 +168,7 @@ def predict(logs: Mapping[str, LogPosition]) -> Prediction:
     if unelectable:
         text = message("{managers} cannot be elected: too many other managers have newer logs.", managers=unelectable)
         reasons[text] = None
-    return Prediction(frozenset(usual), frozenset(possible), _join_lines([*_describe_logs(logs), *reasons]))
+    return Prediction(frozenset(usual), frozenset(possible), _format_reasoning(logs, reasons))
 
 
 def _fates_with_unusual_timing(leader: str, logs: Mapping[str, LogPosition]) -> set[ReplicaFate]:
@@ -181,47 +181,47 @@ def _fates_with_unusual_timing(leader: str, logs: Mapping[str, LogPosition]) -> 
 
 def _outcome_if_first_candidate(name: str, logs: Mapping[str, LogPosition]) -> tuple[ReplicaFate | None, Message]:
     """Predict and explain the fate if `name` campaigns first. It is None if a newer log then replaces that leader."""
-    ahead = _managers_with_newer_log(name, logs)
+    newer = _managers_with_newer_log(name, logs)  # the managers whose state is lost if `name` stays the leader
     non_members = [other for other in logs if other not in _members(name, logs)]
     if non_members:
         return ReplicaFate.LEFT_OUT, message("Its log does not list {managers} as a member.", managers=non_members)
-    if not ahead:
+    if not newer:
         return ReplicaFate.ALIKE, message("No log is newer, so the others catch up.")
     # Each message below extends `reason` (placeholder {leads}), which says in which term the old log leads.
     term = logs[name].term + 1  # the term in which it leads
-    highest = max(other.term for other in logs.values())
-    if term < highest:  # rule 2 of `predict`
+    highest = max(other.term for other in logs.values())  # the highest term that any manager starts with
+    if term < highest:  # rule 2 of `predict`: the higher term deposes it
         reason = message(
             "It leads in term {term} and steps down as soon as it learns of term {highest}.", term=term, highest=highest
         )
-        fewest_votes = min(_count_certain_votes(other, ahead, term, logs) for other in ahead)
+        fewest_votes = min(_count_certain_votes(other, newer, term, logs) for other in newer)
         if fewest_votes >= _quorum(name, logs):  # whichever newer manager campaigns next, it wins
             return None, message(
                 "{leads} With its vote, {newer} can be elected before another election starts.",
                 leads=reason,
-                newer=ahead,
+                newer=newer,
             )
         term = highest + 1  # it is re-elected
         reason = message(
             "{leads} Its vote is not enough to elect {newer}, so it can be re-elected in a higher term.",
             leads=reason,
-            newer=ahead,
+            newer=newer,
         )
     else:
         reason = message("It leads in term {term}, and no manager has a higher term.", term=term)
-    if same_last_term := [other for other in ahead if logs[other].last_term == term]:  # rule 4
+    if conflicting := [other for other in newer if logs[other].last_term == term]:  # rule 4: two leaders in one term
         return ReplicaFate.DIVERGED, message(
             "{leads} The log of {same} has different entries in that term, but Raft cannot detect the conflict. All "
             "managers show the leader's state, which can change after the next election.",
             leads=reason,
-            same=same_last_term,
+            same=conflicting,
         )
     committed_more = _managers_committed_beyond(name, logs)
-    if not committed_more:  # rule 5
+    if not committed_more:  # rule 5: only uncommitted entries are lost
         return ReplicaFate.ALIKE, message(
-            "{leads} The extra entries on {newer} are uncommitted, so they are overwritten.", leads=reason, newer=ahead
+            "{leads} The extra entries on {newer} are uncommitted, so they are overwritten.", leads=reason, newer=newer
         )
-    return ReplicaFate.FROZEN, message(  # rule 3
+    return ReplicaFate.FROZEN, message(  # rule 3: committed entries cannot be overwritten
         "{leads} {keep} has committed entries that the leader lacks, so it is considered up to date and receives no "
         "more. All managers show the leader's state.",
         leads=reason,
@@ -229,14 +229,14 @@ def _outcome_if_first_candidate(name: str, logs: Mapping[str, LogPosition]) -> t
     )
 
 
-def _count_certain_votes(name: str, ahead: Iterable[str], term: int, logs: Mapping[str, LogPosition]) -> int:
+def _count_certain_votes(name: str, newer: Iterable[str], term: int, logs: Mapping[str, LogPosition]) -> int:
     """Count the votes that `name` is sure to get after the first candidate has led in `term` and stepped down.
 
-    The voters are the managers in `ahead` and that ex-leader, whose log now ends with an entry of `term`.
+    The voters are the managers in `newer` and that ex-leader, whose log now ends with an entry of `term`.
     """
-    votes_from_ahead = len([other for other in ahead if logs[other].recency_key <= logs[name].recency_key])
+    votes_from_newer = len([other for other in newer if logs[other].recency_key <= logs[name].recency_key])
     has_ex_leaders_vote = term <= logs[name].last_term
-    return votes_from_ahead + 1 if has_ex_leaders_vote else votes_from_ahead
+    return votes_from_newer + 1 if has_ex_leaders_vote else votes_from_newer
 
 
 def _members(name: str, logs: Mapping[str, LogPosition]) -> Iterable[str]:
@@ -259,15 +259,12 @@ def _managers_committed_beyond(name: str, logs: Mapping[str, LogPosition]) -> li
 
 def _could_be_only_empty_entries(old: LogPosition, newer: LogPosition) -> bool:
     """Whether all entries that `newer` has committed beyond `old` could be the empty entries that start each term."""
-    return newer.commit - old.last_index <= newer.last_term - old.last_term
+    return newer.commit - old.last_index <= newer.last_term - old.last_term  # at most one extra entry per extra term
 
 
-def _describe_logs(logs: Mapping[str, LogPosition]) -> list[Message]:
-    return [
+def _format_reasoning(logs: Mapping[str, LogPosition], reasons: Iterable[Message]) -> Message:
+    log_lines = [
         message("{manager}: {log}, term {term}", manager=name, log=log.describe(), term=log.term)
         for name, log in logs.items()
     ]
-
-
-def _join_lines(lines: Iterable[Message]) -> Message:
-    return message("{lines:lines}", lines=lines)
+    return message("{lines:lines}", lines=[*log_lines, *reasons])

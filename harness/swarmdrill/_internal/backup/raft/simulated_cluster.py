@@ -78,10 +78,10 @@ class SimulatedCluster:
 
     def leader(self) -> str:
         """Return the leader that all running managers agree on, or an empty string."""
-        views = {(each.leader, each.term) for name, each in self.replicas.items() if self._is_up(name)}
-        if len(views) != 1:
+        leaders_and_terms = {(each.leader, each.term) for name, each in self.replicas.items() if self._is_up(name)}
+        if len(leaders_and_terms) != 1:
             return ""
-        leader, _ = views.pop()
+        leader, _ = leaders_and_terms.pop()
         return leader
 
     def _is_up(self, name: str) -> bool:

@@ -57,7 +57,7 @@ def run_worker(channel: Any) -> None:
     locations.set_state_directory(settings.state_dir)
     settings.reports_dir.mkdir(parents=True, exist_ok=True)
     worker_input[COLLECTED_FILE_KEY] = str(settings.reports_dir / COLLECTED_FILE)
-    user_argv, selection = options["given"], options["wanted"]
+    user_argv, selection = options["given"], options["wanted"]  # see `WorkerOptions.to_plain_data`
     argv = arguments.pytest_arguments(user_argv, selection, settings, locations.scenarios_directory())
     load_this_plugin = ("-p", __name__)
     _start_cleaner(settings)

@@ -98,7 +98,7 @@ def _rewrite_stanza(text: str, release: str, suite: str) -> str:
     without_comments = re.sub(r"(?m)^#.*\n?", "", text)
     for stanza in re.split(r"\n\s*\n", without_comments):
         suites = re.search(_FIELD_PATTERN.format(name="Suites"), stanza)
-        if suites and release in suites.group().split()[1:]:
+        if suites and release in suites.group().split()[1:]:  # the words after `Suites:`
             rewritten = re.sub(_FIELD_PATTERN.format(name="Suites"), f"Suites: {suite}", stanza)
             return re.sub(_FIELD_PATTERN.format(name="Types"), "Types: deb", rewritten).strip() + "\n"
     return ""

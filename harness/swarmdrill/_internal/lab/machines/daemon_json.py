@@ -37,7 +37,7 @@ _PORTABLE_VALUES = {
     "log-driver": "json-file|local|journald|none|",
     "metrics-addr": r"(0\.0\.0\.0|127\.0\.0\.1|localhost|):\d+|",
     "seccomp-profile": "builtin|unconfined|",
-    "storage-driver": "(?!(aufs|btrfs|devicemapper|fuse-overlayfs|nydus|overlay|soci|stargz|zfs)$).*",
+    "storage-driver": "(?!(aufs|btrfs|devicemapper|fuse-overlayfs|nydus|overlay|soci|stargz|zfs)$).*",  # any but these
 }
 # Dependent key -> main key. The dependent key is dropped whenever its main key is.
 _DROPPED_WITH = {"log-opts": "log-driver", "storage-opts": "storage-driver", "fixed-cidr": "bridge"}
@@ -95,8 +95,8 @@ def _is_host_specific(key: str, value: object, version: str) -> bool:
     if key == "storage-opts":
         return "size=" in str(value)  # quotas need XFS
     if key in _PORTABLE_VALUES and isinstance(value, str):
-        is_removed = value in _REMOVED_DRIVERS and parse_version(version) >= (_REMOVED_DRIVERS[value],)
-        return not is_removed and not re.fullmatch(_PORTABLE_VALUES[key], value)
+        is_removed_driver = value in _REMOVED_DRIVERS and parse_version(version) >= (_REMOVED_DRIVERS[value],)
+        return not is_removed_driver and not re.fullmatch(_PORTABLE_VALUES[key], value)
     return key in _ALWAYS_DROPPED
 
 

@@ -1,4 +1,4 @@
-"""List, read, copy, move and remove files on a lab machine."""
+"""List, read, copy, move and remove files on a lab machine. A command that fails raises CommandFailed."""
 
 import gzip
 import shlex
@@ -29,7 +29,7 @@ def read_manifest(machine: Machine, directory: str) -> Manifest:
         ).stdout.splitlines()
     # The output has a line of metadata per file, an empty line, and a line "DIGEST  ./PATH" per file.
     separator = lines.index("")
-    digests = {}
+    digests = {}  # by relative path
     for line in lines[separator + 1 :]:
         digest, _, path = line.partition("  ./")
         digests[path] = digest
@@ -62,7 +62,6 @@ def copy(machine: Machine, source: str, target: str) -> None:
 
 
 def move(machine: Machine, source: str, target: str) -> None:
-    """Move a file or directory. Raises CommandFailed."""
     machine.run(f"mv {shlex.quote(source)} {shlex.quote(target)}")
 
 

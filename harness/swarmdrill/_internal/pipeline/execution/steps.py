@@ -78,14 +78,14 @@ class StepRunner:
                 continue
             with trace.phase("{machines:,}: {line}", machines=machines, line=title_of(step)):
                 runs = self._run_step(phase, step, machines, roles)
-                failed = [each for each in runs if not each.succeeded and not step.allow_failure]
-                for each in failed:
+                failed_runs = [each for each in runs if not each.succeeded and not step.allow_failure]
+                for each in failed_runs:
                     why = each.result.interruption or message("exit {status}", status=str(each.result.exit_code))
                     trace.fail_step(message("{machine}: {line}", machine=each.machine, line=why))
             self.runs += runs
             if any(each.machine in roles.replacement_names and _lacks_a_tool(each.result) for each in runs):
                 self.add_remark(_MISSING_TOOL)
-            failed_machines |= {each.machine for each in failed}
+            failed_machines |= {each.machine for each in failed_runs}
         return tuple(self.runs[first_new_index:])
 
     def add_remark(self, remark: Message) -> None:
@@ -125,7 +125,7 @@ class CommandExit:
     """The result of a command. `error_lines` are the first error messages in its whole output, ready for a report."""
 
     exit_code: int | None
-    interruption: Message
+    interruption: Message  # why there is no exit code, such as a timeout; otherwise empty
     output_tail: str
     connection_lost: bool = False
     error_lines: tuple[str, ...] = ()
@@ -151,7 +151,7 @@ def run_shell_line(
     except MachineUnreachable as error:  # nothing is known of the step after its start
         status, interruption, output = None, summarize_error(error), ""
         lost_connection = True
-    error_output = output
+    error_output = output  # the text in which to look for error messages
     if len(output.encode(errors="replace")) >= OUTPUT_TAIL_BYTES:  # the first errors may lie before this tail
         error_output = ""
         with suppress(LabBroken):  # the step's result is valid without its error lines

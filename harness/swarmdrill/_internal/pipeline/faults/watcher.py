@@ -55,9 +55,8 @@ class Activity:
         """Return a trigger for each point that was reached. "write" targets the largest file, not a lock or a log."""
         points: tuple[TriggerPoint, ...] = ("service", "engine", "delete")
         triggers = {each: Trigger(each) for each in points if self.of_kind(each)}
-        # A machine's summary has the size and ordinal of its largest file, if it wrote any.
-        summaries_with_file = [each for each in self.of_kind("summary") if each["ordinal"]]
-        if summaries_with_file:
+        # A machine's summary has the size and `Trigger.ordinal` of its largest file, if it wrote any.
+        if summaries_with_file := [each for each in self.of_kind("summary") if each["ordinal"]]:
             largest = max(summaries_with_file, key=lambda each: each["size"])
             triggers["write"] = Trigger("write", machine=largest["address"], ordinal=largest["ordinal"])
         return triggers
@@ -80,12 +79,12 @@ def _describe_event(point: TriggerPoint, event: Mapping[str, Any]) -> Message:
 
 @contextmanager
 def watching(deployment: Deployment, destinations: Destinations, trigger: Trigger | None = None) -> Iterator[Activity]:
-    """Watch every machine within the block. The activity is filled in at its end. Raises ConditionNotMet."""
+    """Run a watcher on every machine. The yielded activity is empty until the block ends. Raises ConditionNotMet."""
     roles = deployment.context.roles
     services = deployment.baseline.services or {}
     long_running = {name for name, each in services.items() if each.mode != "job" and not each.completed}
 
-    def start(machine: Machine) -> None:
+    def start_watching(machine: Machine) -> None:
         is_client = machine == roles.client  # the machine outside the swarm, which hosts the S3 server
         containers = []
         with suppress(DaemonError):  # an earlier backup may have left the engine stopping
@@ -102,27 +101,26 @@ def watching(deployment: Deployment, destinations: Destinations, trigger: Trigge
         start_watcher(machine, _WATCHER, json.dumps(config))
         _wait_for_event(machine, "ready", count=1)
 
-    def finish(machine: Machine) -> list[Mapping[str, Any]]:
+    def stop_and_collect(machine: Machine) -> list[Mapping[str, Any]]:
         events = _events_with_summary(machine)
         stop_watcher(machine, _WATCHER)
         return [{**each, "machine": machine.name, "address": machine.address} for each in events]
 
     def describe_if_busy(machine: Machine) -> Message:
-        text = message("the backup's processes still run on {machine}", machine=machine)
-        is_docker_changing_state = machine.shell.quietly("systemctl list-jobs --no-legend docker.service").strip()
-        if is_docker_changing_state:
-            return text
+        busy = message("the backup's processes still run on {machine}", machine=machine)
+        if machine.shell.quietly("systemctl list-jobs --no-legend docker.service").strip():  # Docker starts or stops
+            return busy
         *_, summary = _events_with_summary(machine)
-        return text if summary.get("survivors") else NO_MESSAGE  # the number of the backup's remaining processes
+        return busy if summary.get("survivors") else NO_MESSAGE  # the number of the backup's remaining processes
 
-    roles.cluster.on_each(start, roles.all_machines)
+    roles.cluster.on_each(start_watching, roles.all_machines)
     activity = Activity()
     yield activity
     if trigger:  # give the backup's traps and remote commands time to end
         with suppress(ConditionNotMet):
             what = message("the signalled backup has ended")
             roles.cluster.wait_for_each(what, describe_if_busy, seconds=_SURVIVOR_SECONDS, machines=roles.all_machines)
-    for events in roles.cluster.on_each(finish, roles.all_machines).values():
+    for events in roles.cluster.on_each(stop_and_collect, roles.all_machines).values():
         activity.events += events
 
 
@@ -131,7 +129,7 @@ def _read_events(machine: Machine) -> list[Mapping[str, Any]]:
 
 
 def _events_with_summary(machine: Machine) -> Sequence[Mapping[str, Any]]:
-    """Ask a watcher for a summary, and return its events, ending in that summary and without earlier ones."""
+    """Request a summary with SIGUSR1. Return the watcher's events other than summaries, then the new summary."""
     earlier_summaries = [each for each in _read_events(machine) if each["event"] == "summary"]
     machine.shell.quietly(f"systemctl kill --kill-who=main --signal=USR1 swarmdrill-watch@{_WATCHER}")
     events = _wait_for_event(machine, "summary", count=len(earlier_summaries) + 1)
@@ -142,8 +140,8 @@ def _events_with_summary(machine: Machine) -> Sequence[Mapping[str, Any]]:
 def _wait_for_event(machine: Machine, kind: str, count: int) -> Sequence[Mapping[str, Any]]:
     def poll() -> Answer[Sequence[Mapping[str, Any]]]:
         events = _read_events(machine)
-        has_answered = sum(each["event"] == kind for each in events) >= count
-        return Done(events) if has_answered else NotYet(message("it is still running"))
+        logged_kinds = [each["event"] for each in events]
+        return Done(events) if logged_kinds.count(kind) >= count else NotYet(message("it is still running"))
 
     what = message("the backup watcher answers on {machine}", machine=machine)
     return wait_until(what, poll, timeout=_ANSWER_SECONDS, clock=machine.shell.clock)
@@ -181,7 +179,7 @@ def _signal_at_point(
             delay=max(signalled[0]["at"] - triggered[0]["at"], 0) * 1000,
             event=_describe_event(point, triggered[0]),
         )
-    elif triggered:
+    elif triggered:  # the point was reached, but no process was left to signal
         event = _describe_event(point, triggered[0])
         injection.miss_reason = message("The backup ended too soon after {event} to be signalled", event=event)
         # A file that appeared whole (`is_complete`), as by a rename, was not missed: no retry could interrupt it.

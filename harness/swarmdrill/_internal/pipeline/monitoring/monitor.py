@@ -92,21 +92,21 @@ def find_outages(samples: Sequence[Sample], since: float, until: float) -> list[
     If unobserved samples come just before that end, the outage ends at the first of them: it may have been over then.
     """
     periods: list[tuple[float, float]] = []
-    outage_began = None
+    outage_began_at = None
     unobserved_since = None  # the start of the current run of unobserved samples
     for sample in (each for each in samples if since <= each.at <= until):
         if not sample.was_observed:
             if unobserved_since is None:
                 unobserved_since = sample.at
             continue
-        if sample.passed and outage_began is not None:
-            periods.append((outage_began, sample.at if unobserved_since is None else unobserved_since))
-            outage_began = None
-        elif not sample.passed and outage_began is None:
-            outage_began = sample.at
+        if sample.passed and outage_began_at is not None:
+            periods.append((outage_began_at, sample.at if unobserved_since is None else unobserved_since))
+            outage_began_at = None
+        elif not sample.passed and outage_began_at is None:
+            outage_began_at = sample.at
         unobserved_since = None
-    if outage_began is not None:
-        periods.append((outage_began, until if unobserved_since is None else unobserved_since))
+    if outage_began_at is not None:
+        periods.append((outage_began_at, until if unobserved_since is None else unobserved_since))
     return periods
 
 
@@ -127,7 +127,7 @@ class Monitor:
     _stop_event: threading.Event = field(default_factory=threading.Event)
     _write_lock: threading.Lock = field(default_factory=threading.Lock)  # held while a mark is written
     _threads: list[threading.Thread] = field(default_factory=list)
-    _network_probe_names: list[str] = field(default_factory=list)  # the series names, in the order of the targets
+    _network_probe_names: list[str] = field(default_factory=list)  # series names; `ask-pages` logs an index into them
     _network_samples: dict[str, list[Sample]] = field(default_factory=dict)
     _network_probes_started_at: float = 0.0
     _write_manager: Machine | None = None  # writes the marks; the manager that last named a leader
@@ -147,8 +147,7 @@ class Monitor:
         self.start_network_probes()
         self._start_thread(message("in the background: check that the swarm can be managed"), self._poll_leader)
         self._start_thread(message("in the background: make timestamped writes"), self._run_timed_writes)
-        exec_probes = [probe for probe in self.probes if probe.exec]
-        if exec_probes:
+        if exec_probes := [probe for probe in self.probes if probe.exec]:
             title = message("in the background: run the probes in containers")
             self._start_thread(title, lambda: self._run_exec_probes(exec_probes))
 
@@ -208,20 +207,19 @@ class Monitor:
     def start_network_probes(self) -> None:
         """Start the client's network probes against the machines' current addresses."""
         self._previous_samples = self.samples()
-        targets = []  # (series name, probe, URL)
+        series_names = []
+        checks = []  # for each series, the URL and the expected response, in the format of `ask-pages`
         for probe in (each for each in self.probes if each.url):
+            status = self.baseline_statuses.get(probe, probe.status)
             machines = self.cluster.machines if "{node}" in probe.url else self.cluster.machines[:1]
             for machine in machines:
-                series = f"{self.probe_names[probe]}{NODE_SEPARATOR}{machine.name}"
-                targets.append((series, probe, probe.url.replace("{node}", machine.address)))
-        self._network_probe_names = [name for name, _, _ in targets]
-        self._network_samples = {name: [] for name in self._network_probe_names}
-        if targets:
-            interval = min(len(targets) / self.requests_per_second, MAX_INTERVAL_SECONDS) * self.interval_factor
-            checks = [
-                [url, probe.contains, probe.equals, self.baseline_statuses.get(probe, probe.status), probe.headers]
-                for _, probe, url in targets
-            ]
+                series_names.append(f"{self.probe_names[probe]}{NODE_SEPARATOR}{machine.name}")
+                url = probe.url.replace("{node}", machine.address)
+                checks.append([url, probe.contains, probe.equals, status, probe.headers])
+        self._network_probe_names = series_names
+        self._network_samples = {name: [] for name in series_names}
+        if checks:
+            interval = min(len(checks) / self.requests_per_second, MAX_INTERVAL_SECONDS) * self.interval_factor
             self._network_probes_started_at = time.time()
             request = {"interval": interval, "timeout": self.timeout_seconds, "pages": checks}
             start_watcher(self.client, "ask-pages", json.dumps(request))
@@ -282,15 +280,15 @@ class Monitor:
         lines_read = sum(map(len, self._network_samples.values()))
         new_lines = read_watcher_log(self.client, "ask-pages", lines_read) if self._network_probe_names else ()
         for line in new_lines:
-            due_at, target_index, delay, duration, result = line.split(" ", 4)
+            due_at, series_index, delay, duration, result = line.split(" ", 4)
             sample = Sample(float(due_at), "" if result == "good" else result, float(delay), float(duration))
-            series = self._network_samples[self._network_probe_names[int(target_index)]]
+            series = self._network_samples[self._network_probe_names[int(series_index)]]
             insort(series, sample, key=attrgetter("at"))  # responses arrive out of order
         return {name: [*series] for name, series in {**self._network_samples, **self.exec_samples}.items()}
 
     def _poll_leader(self) -> None:
         while not self._stop_event.wait(LEADER_POLL_SECONDS * self.interval_factor):
-            self._write_manager, problem, sent_at = self._find_manager()
+            self._write_manager, problem, sent_at = self._find_manager()  # `problem` is empty if there is a leader
             # A starting engine holds requests until its swarm is up. Record that as a failure, followed by a success.
             if not problem and time.time() - sent_at > LATE_SECONDS * self.interval_factor:
                 self.management_samples.append(Sample(sent_at, error="no answer yet"))
@@ -312,11 +310,12 @@ class Monitor:
                     self._write_lock.release()
 
     def _find_manager(self) -> tuple[Machine | None, str, float]:
-        """Return (the first manager that reports a leader, "", when it was asked), or (None, the error, when the search
-        began). On success, also record in `readiness_samples` whether all nodes are ready.
+        """Ask each manager for the leader, and record in `readiness_samples` whether all nodes are ready.
+
+        Returns (manager, "", time of the request) for the first that names one, else (None, error, time of the call).
         """
         problem = "no manager is available"
-        began = time.time()
+        began_at = time.time()
         unreachable_count = 0
         for machine in self.cluster.managers:
             sent_at = time.time()
@@ -336,19 +335,19 @@ class Monitor:
             problem = f"{machine.name} has no leader"
         if unreachable_count > len(self.cluster.managers) // 2:
             problem = NOT_OBSERVED  # the unreachable managers may have a quorum among themselves
-        return None, problem, began
+        return None, problem, began_at
 
     def _write_mark(self, machine: Machine) -> None:
         # A failed write may still have created the config, so names are never reused.
         name = f"{MARK_PREFIX}{next(self._mark_numbers)}"
-        began = time.time()
+        began_at = time.time()
         why = message("make a timestamped write")
         if machine.engine.create_config(name, _MARK_CONTENT, labels={DRILL_LABEL: "mark"}, why=why).succeeded:
-            self.timed_writes.append(TimedWrite(name, requested_at=began, acknowledged_at=time.time()))
+            self.timed_writes.append(TimedWrite(name, requested_at=began_at, acknowledged_at=time.time()))
 
     def _run_exec_probes(self, probes: Sequence[Probe]) -> None:
-        """Run the exec probes. Retry sooner if a service has no container: that is cheap, and times its recovery."""
-        due_at = dict.fromkeys(probes, 0.0)
+        """Run each exec probe when due. Without a container, retry at the next poll, to time the recovery cheaply."""
+        due_at = dict.fromkeys(probes, 0.0)  # monotonic times
         slowdown = max(self.cluster.clock.seconds(1), self.interval_factor)  # longer pauses spare emulated machines
         while not self._stop_event.wait(EXEC_POLL_SECONDS * slowdown):
             for probe in (each for each in probes if due_at[each] <= time.monotonic()):

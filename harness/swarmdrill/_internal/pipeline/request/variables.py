@@ -52,7 +52,7 @@ def interpolate(text: str, values: Mapping[str, str]) -> str:
             return "$"
         name = match["braced"] or match["bare"]
         operator, default = match["operator"], match["default"]
-        if operator == ":-":
+        if operator == ":-":  # unlike `-`, this also replaces an empty value
             return values.get(name) or default
         return values.get(name, default if operator == "-" else "")
 
@@ -67,27 +67,32 @@ def find_uses(files: Iterable[YamlFile]) -> Iterator[VariableUse]:
                 if name := match["braced"] or match["bare"]:
                     prefix, suffix = text[: match.start()], text[match.end() :]
                     yield VariableUse(name, match["operator"] or "", file, key_path, prefix, suffix)
-            # A list entry `- NAME`, or a key `NAME:` without a value, takes the variable of that name.
-            if key_path[2:-1] == ("environment",):  # the path is services.SERVICE.environment.KEY
-                key = key_path[-1]
-                name = text if isinstance(key, int) else key
-                is_inherited = isinstance(key, int) or text in ("", "~", "null")
-                if is_inherited and name.isidentifier() and name.isascii():
-                    yield VariableUse(name, "", file, key_path)
+            if inherited_name := _inherited_variable(key_path, text):
+                yield VariableUse(inherited_name, operator="", file=file, key_path=key_path)
+
+
+def _inherited_variable(key_path: tuple[str | int, ...], text: str) -> str:
+    """Return NAME for an `environment` entry without a value (`- NAME` or `NAME:`), which inherits it, if any."""
+    if key_path[2:-1] != ("environment",):  # the path must be services.SERVICE.environment.KEY
+        return ""
+    key = key_path[-1]
+    name = text if isinstance(key, int) else key  # an int is the index of a list entry
+    may_inherit = isinstance(key, int) or text in ("", "~", "null")
+    return name if may_inherit and name.isidentifier() and name.isascii() else ""
 
 
 def choose_placeholders(files: Iterable[YamlFile], values: Mapping[str, str]) -> dict[str, str]:
     """Return a value of the right kind for each unset variable that the files cannot be deployed without."""
     needed = [each for each in _collect_variables(list(files)) if each.needs_placeholder(values)]
     unused_ports = count(_FIRST_PORT)
-    candidates: dict[str, list[str]] = {}
-    chosen: dict[str, str] = {}
+    candidates: dict[str, list[str]] = {}  # the possible placeholders, by variable name
+    chosen: dict[str, str] = {}  # the current choice, by variable name
     # Start with a guess for each. The names of Docker objects have a length limit, so they start as short as possible.
     for each in needed:
         candidates[each.name] = each.candidates(values, port=next(unused_ports) if each.is_port else _FIRST_PORT)
         chosen[each.name] = SHORTEST_PLACEHOLDER if each.is_object_name else candidates[each.name][0]
     # Revise each guess, in two passes: variables can form one value together, so each choice depends on the others.
-    for variable in needed * 2:
+    for variable in [*needed, *needed]:
         chosen.pop(variable.name, None)
         other_values = {**values, **chosen}
         if variable.needs_placeholder(other_values):  # the other placeholders may have made it unnecessary
@@ -99,7 +104,7 @@ def choose_placeholders(files: Iterable[YamlFile], values: Mapping[str, str]) ->
 class _Variable:
     name: str
     uses: Sequence[VariableUse]
-    restricted_uses: Sequence[tuple[VariableUse, Slot]]  # each `Slot` knows which values Docker accepts there
+    restricted_uses: Sequence[tuple[VariableUse, Slot]]  # where Docker accepts only some values; `Slot` knows which
 
     @property
     def is_port(self) -> bool:
@@ -113,12 +118,12 @@ class _Variable:
         """Whether a use requires a value, or the unset variable becomes an empty text that Docker rejects."""
         if any(use.lacks_required_value(values) for use in self.uses):
             return True
-        becomes_empty = self.name not in values and any(not use.operator for use, _ in self.restricted_uses)
-        return becomes_empty and self.count_invalid_uses(values) > 0
+        has_use_without_default = any(not use.operator for use, _ in self.restricted_uses)
+        return self.name not in values and has_use_without_default and self.count_invalid_uses(values) > 0
 
     def count_invalid_uses(self, values: Mapping[str, str]) -> int:
-        texts = ((use.file.texts[use.key_path], slot) for use, slot in self.restricted_uses)
-        return sum(1 for text, slot in texts if not slot.accepts(interpolate(text, values)))
+        texts_and_slots = ((use.file.texts[use.key_path], slot) for use, slot in self.restricted_uses)
+        return sum(1 for text, slot in texts_and_slots if not slot.accepts(interpolate(text, values)))
 
     def choose_best(self, candidates: Sequence[str], values: Mapping[str, str]) -> str:
         """Return the first of the candidates that leave the fewest uses invalid."""

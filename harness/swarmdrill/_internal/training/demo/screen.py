@@ -47,7 +47,7 @@ class DemoScreen(App[None]):
         self._first_step = first_step
         self._seconds_per_page = PAGE_SECONDS if seconds_per_page is None else seconds_per_page
         self._is_playing = seconds_per_page is not None
-        self._shows_explanation = self._wants_shell = False
+        self._shows_explanation = self._wants_shell = False  # the latter is true just after the key `s`
         self._pending_move: Future[bool] | None = None
         self._page_shown_at = monotonic()
         self._shell_notice = NO_MESSAGE
@@ -114,7 +114,7 @@ class DemoScreen(App[None]):
 
     def _tick(self) -> None:
         if self._pending_move and self._pending_move.done():
-            has_page = self._pending_move.result()
+            has_page = self._pending_move.result()  # false after the last page
             self._is_playing = self._is_playing and has_page
             self._pending_move = None
             self._page_shown_at = monotonic()
@@ -138,15 +138,15 @@ class DemoScreen(App[None]):
 
     def _draw(self) -> None:
         cursor = self.cursor
-        story = Text()  # the latest pages, with the current one highlighted
+        pages_text = Text()  # the latest pages, with the current one highlighted
         for index in range(max(cursor.position - SHOWN_PAGES, 0), cursor.position + 1):
             highlight = "bold #f0e442" if cursor.pages[index].kind is PageKind.QUESTION else "bold"
             # The machine table has its own widget.
             lines = [line for line in cursor.render_page(index, self.size.width) if not line.startswith(TABLE_PREFIX)]
-            story.append("".join(f"{line}\n" for line in lines), highlight if index == cursor.position else "")
-        story.append(localized(self._shell_notice), _ALERT_STYLE)
+            pages_text.append("".join(f"{line}\n" for line in lines), highlight if index == cursor.position else "")
+        pages_text.append(localized(self._shell_notice), _ALERT_STYLE)
         explanation = Text("\n".join(map(localized, self._explanation())))
-        self.query_one("#story", Static).update(explanation if self._shows_explanation else story)
+        self.query_one("#story", Static).update(explanation if self._shows_explanation else pages_text)
         self.query_one("#below", VerticalScroll).scroll_end(animate=False)
         keys = [_KEY_HELP, message("s: shell")] if self._lab and self._lab.open_shell else [_KEY_HELP]
         if self._wants_shell:

@@ -117,17 +117,17 @@ def resolve_version(name: str) -> str:
     Any other name is returned unchanged.
     """
     catalogue = {**builtin_releases(), **user_releases()}
-    # Accept a `v` or an epoch before the version, and `+docker` or a package's revision after it.
+    # Extract 28.5.2 from `v28.5.2`, `28.5.2+docker`, or Debian package versions (`5:28.5.2-1`, `28.5.2+dfsg1`).
     match = re.fullmatch(r"(?:v|\d+:)?(\d+(?:\.\d+){0,2})(?:\+docker|(?:\+dfsg|[-~]\d)\S*)?", name)
     if name in catalogue or not match:
         return name
     version = match[1]
-    if docker_repository.is_full_version(version):
-        wants_docker = name.endswith(DOCKER_BUILD_SUFFIX)
-        return f"{version}{DOCKER_BUILD_SUFFIX}" if wants_docker and version in catalogue else version
-    if name.endswith(DOCKER_BUILD_SUFFIX):
+    wants_docker_build = name.endswith(DOCKER_BUILD_SUFFIX)
+    if docker_repository.is_full_version(version):  # the suffix is needed only to bypass a catalogue's entry
+        return f"{version}{DOCKER_BUILD_SUFFIX}" if wants_docker_build and version in catalogue else version
+    if wants_docker_build:  # a prefix cannot select one of Docker's builds
         return name
-    # The catalogues come first, so that using another engine does not make a prefix ambiguous.
+    # Expand a prefix. Try the catalogues alone first, so that engines that were used here cannot make it ambiguous.
     prefix = f"{version}."
     matches = [each for each in catalogue if each == version or each.startswith(prefix)]
     matches = matches or [each for each in known_releases() if each.startswith(prefix)]
