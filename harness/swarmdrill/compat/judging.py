@@ -1,6 +1,12 @@
 """Legacy API: judge a restore, by delegating to the current observations, checks and failure attribution.
 
-A `Course` is one drill's state, and its `cast` the machines. Marks are timed writes of configs, to see which survive.
+The public names are those of an earlier release:
+
+- A `Course` is one drill's state. Its `cast` is the machines with their roles, and `watched` records when each
+  engine stopped and started during the backups.
+- A `WayBack` times the recovery after a restore. Its `pulse` is the monitor, which sends the user's probes.
+- Marks are configs that the monitor keeps creating. Those that survive a restore show how much was lost.
+- Canaries are a secret and a config with known content, which must be the same after the restore.
 """
 
 import time
@@ -20,6 +26,7 @@ from swarmdrill._internal.judge.checks import (
 )
 from swarmdrill._internal.judge.observation import Baseline, MachineReport, Member, Observation
 from swarmdrill._internal.judge.reasons import Cause, Reason
+from swarmdrill._internal.judge.recording import Checkpoint
 from swarmdrill._internal.judge.state import ClusterState
 from swarmdrill._internal.lab.swarm.api.lists import TASKS
 from swarmdrill._internal.lab.swarm.cluster import Cluster
@@ -76,14 +83,43 @@ class Judge:
     def look(self, service: ProbeService) -> None:
         """Wait for recovery; store the failures in `reasons` and the surviving marker writes in `marks`.
 
-        Raises LabBroken if the swarm cannot be read.
+        `service` is swarmdrill's own service for testing service discovery. Raises LabBroken if the swarm cannot be
+        read.
         """
-        before, cluster, recovery = self._restore_point, self._roles.cluster, self._recovery
+        checkpoint = self._wait_for_recovery(service)
+        self.reasons = list(checkpoint.assess().failures)
+        self.marks = frozenset(checkpoint.observation.marks or ())
+        if self.reasons:
+            return
+        # Without a failure, `problems` lists the required checks that could not be made.
+        if unchecked := checkpoint.assess().problems:
+            raise LabBroken(join_messages(unchecked))
+        all_services_run = self._recovery.run()  # waits for them
+        if not all_services_run:
+            self.reasons.append(Reason(Cause.NOT_SERVING, self._recovery.problems["services run"]))
+        if canaries := self._restore_point.canaries:
+            mismatches = canaries.find_mismatches(active(self._roles.cluster), service)
+            self.reasons += [Reason(Cause.OBJECTS_CHANGED, text, name) for name, text in mismatches]
+
+    def _wait_for_recovery(self, probe_service: ProbeService) -> Checkpoint:
+        """Observe the swarm until the checks pass or time runs out, and record the recovery's phases."""
+        before, recovery = self._restore_point, self._recovery
         baseline = build_restore_baseline(before, _healthy_observation(before), self._roles, same_ids=self._same_ids)
+        observer = self._create_observer(probe_service)
+        times = RecoveryTimes(recovery.began, recovery.spans)  # appends each finished phase to `recovery.spans`
+        checkpoint = wait_for_recovery(
+            message("restore"), observer, baseline, on_observation=partial(times.record, baseline)
+        )
+        recovery.problems |= times.problems
+        return checkpoint
+
+    def _create_observer(self, probe_service: ProbeService) -> Observer:
+        """Return an observer that also reads the user's probes, and finds managers that started on unrestored state."""
+        before, recovery = self._restore_point, self._recovery
         observer = Observer(
-            cluster,
+            self._roles.cluster,
             recovery.began,
-            probe_service=service,
+            probe_service=probe_service,
             recreate_probe_service=True,
             ignored_fields=before.ignored_fields,
         )
@@ -94,25 +130,14 @@ class Judge:
             observer.read_unrestored_managers = partial(
                 self._raft_starts.unrestored_managers, before.newest_log_position
             )
-        times = RecoveryTimes(recovery.began, recovery.spans)
-        checkpoint = wait_for_recovery(
-            message("restore"), observer, baseline, on_observation=partial(times.record, baseline)
-        )
-        recovery.problems |= times.problems
-        self.reasons = list(checkpoint.assess().failures)
-        self.marks = frozenset(checkpoint.observation.marks or ())
-        if self.reasons:
-            return
-        if problems := checkpoint.assess().problems:
-            raise LabBroken(join_messages(problems))
-        if not recovery.run():  # waits until every service runs
-            self.reasons.append(Reason(Cause.NOT_SERVING, recovery.problems["services run"]))
-        mismatches = before.canaries.find_mismatches(active(cluster), service) if before.canaries else ()
-        self.reasons += [Reason(Cause.OBJECTS_CHANGED, text, name) for name, text in mismatches]
+        return observer
 
 
 def _healthy_observation(point: RestorePoint) -> Observation:
-    """Build the observation of a healthy swarm with the restore point's nodes and secrets."""
+    """Build the observation of a healthy swarm with the restore point's nodes and secrets.
+
+    The current checks compare two observations, but a legacy caller has only a restore point from before the disaster.
+    """
     members = tuple(
         Member(node.id, node.name, "ready", node.fields["Spec"]["Availability"], reachability="")
         for node in point.state.objects_with_prefix("node/")
@@ -146,7 +171,12 @@ def secret_digests(cluster: Cluster, state: ClusterState) -> Mapping[str, str]:
     ]
     tasks = working_manager(cluster).engine.listed(TASKS.full_documents).documents()
     digests = hash_mounted_files(cluster, containers, tasks)  # the distinct digests of each "secret/NAME"
-    return {each.name: digests[str(each)][0] for each in state.objects_with_prefix("secret/") if str(each) in digests}
+    first_digest_by_name = {}
+    for secret in state.objects_with_prefix("secret/"):
+        key = str(secret)  # "secret/NAME"
+        if key in digests:  # otherwise no running container mounts it
+            first_digest_by_name[secret.name] = digests[key][0]
+    return first_digest_by_name
 
 
 def lost_nodes(
@@ -173,10 +203,17 @@ def lost_nodes(
 def doubts(
     course: Course, measured: Costs, docker: Sequence[DockerFailure], reached: Collection[str]
 ) -> Iterator[Message]:
-    """Return why the verdict is unknown, given Docker's own failures and the machines that still answer (`reached`)."""
+    """Return the reasons why the verdict is unknown.
+
+    Args:
+        measured: the drill's recovery time, recovery point and outages.
+        docker: Docker's own failures, for which the procedure is not to blame.
+        reached: the names of the machines that still answer.
+    """
     health = read_drill_health(course.cast.cluster, earlier_watcher_logs=course.watched)
     machines = {each.name: each for each in health.machines}
-    for name in (each.name for each in course.cast.all_machines if each.name not in reached):
+    unreachable_names = [each.name for each in course.cast.all_machines if each.name not in reached]
+    for name in unreachable_names:
         machines[name] = MachineHealth(name, unreachable=message("{machines:,} cannot be reached", machines=[name]))
     return unknown_causes(course, measured, LabHealth(tuple(machines.values()), tuple(docker)))
 

@@ -1,7 +1,4 @@
-"""Choose the output language, and translate messages with the gettext catalogues in `locale/`.
-
-External text, and messages without a translation, stay in English.
-"""
+"""Choose the output language, and translate messages with the catalogues in `locale/`. Other text stays in English."""
 
 import gettext
 import locale
@@ -88,7 +85,7 @@ def _translate_template(key: str, language: str) -> str:
         return current_wording(key)
     translate = _catalogue(language).gettext
     translation = translate(key)
-    # gettext returns the key if it has no translation. The catalogue may have one for the key's newer wording.
+    # gettext returns the key if it has no translation. Then try the key's newer wording, or fall back on English.
     return translation if translation != key else translate(current_wording(key))
 
 

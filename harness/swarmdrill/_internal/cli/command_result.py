@@ -101,10 +101,7 @@ def publishing_errors() -> Iterator[None]:
 
 @contextmanager
 def printing_only_the_result(arguments: argparse.Namespace, settings: Settings) -> Iterator[None]:
-    """With `--json` or `--quiet`, print only the block's last published result on stdout. Raises UsageProblem.
-
-    The block's other output goes to stderr, or nowhere with `--quiet`.
-    """
+    """With `--json` or `--quiet`, print only the block's last published result on stdout. Raises UsageProblem."""
     as_json, is_quiet = getattr(arguments, "json", False), getattr(arguments, "quiet", False)
     if not as_json and not is_quiet:
         yield
@@ -114,7 +111,7 @@ def printing_only_the_result(arguments: argparse.Namespace, settings: Settings) 
     results: list[CommandResult] = []
     token = _published_results.set(results)
     try:
-        with redirected_stdout(discard=is_quiet):
+        with redirected_stdout(discard=is_quiet):  # the block's other output goes to stderr, or nowhere
             yield
     finally:
         _published_results.reset(token)

@@ -55,10 +55,10 @@ def measure_costs(
     return Costs(
         rto=None if is_unfinished else rto,
         more_than=round(time.time() - recovery.began, 1) if is_unfinished else None,  # a lower bound for the RTO
-        changes=at_risk_count,
+        changes=at_risk_count,  # the marks written since the last backup began
         changes_lost=lost_count,
         rpo=rpo,
-        management=_measure_outage(monitor.management_samples, windows),
+        management=_measure_outage(monitor.management_samples, windows),  # the swarm had no leader
         services=degraded,
         service_outage=service_outage,
         backup_bytes=sum(file.size_bytes for each in node_backups for file in each.new_files) if node_backups else None,
@@ -71,9 +71,10 @@ def _measure_rto(monitor: Monitor, recovery: RecoveryTimes, required_responses: 
     if not required_responses and services_ran_at is None:
         return None
     probe_samples = combine_samples(monitor.samples(), required_responses) if required_responses else []
-    after_restore = [sample for sample in probe_samples if sample.at >= recovery.began]
-    served_at = last_recovery_time(after_restore) if after_restore else (services_ran_at or recovery.began)
-    return round(max(served_at, recovery.data_restored_at, recovery.began) - recovery.began, 1)
+    since_restore = [sample for sample in probe_samples if sample.at >= recovery.began]
+    served_at = last_recovery_time(since_restore) if since_restore else services_ran_at  # no probes: rely on the tasks
+    recovered_at = max(served_at or recovery.began, recovery.data_restored_at, recovery.began)
+    return round(recovered_at - recovery.began, 1)
 
 
 def _measure_data_loss(
@@ -88,7 +89,7 @@ def _measure_data_loss(
     if at_risk and not lost:
         rpo = 0.0
     elif lost and restored_write_times:
-        rpo = round(disaster_started_at - max(restored_write_times), 1)
+        rpo = round(disaster_started_at - max(restored_write_times), 1)  # the age of the newest restored mark
     return len(at_risk), len(lost), rpo
 
 
@@ -105,7 +106,7 @@ def _measure_outage(samples: Sequence[Sample], windows: Sequence[Period]) -> Out
     periods = [period for since, until in windows for period in find_outages(samples, since, until)]
     lengths = [end - began for began, end in periods]
     last_passed_at = max((sample.at for sample in samples if sample.passed), default=-math.inf)
-    has_ended = all(last_passed_at >= end for _, end in periods)
+    has_ended = all(last_passed_at >= end for _, end in periods)  # a sample passed after every outage
     first_start, _ = windows[0]
     _, last_end = windows[-1]
     gaps = availability.find_unobserved_periods(samples, first_start, last_end)
@@ -171,25 +172,29 @@ def time_recovery_phases(
     end_by_phase = {}
     for span in confirmed_phases:
         if span.what == "services run":
-            end_by_phase[span.what] = _tasks_running_since(monitor.task_samples, started_at, span.ended)
-            continue
-        samples = [each for each in samples_by_phase.get(span.what, ()) if each.at >= started_at and each.was_observed]
-        if span.what != "users served":
-            # Ignore samples after the confirmed end: on a busy host, a slow answer would look like another election.
-            samples = [each for each in samples if each.at <= span.ended]
-        shows_recovery = bool(samples) and samples[-1].passed
-        end_by_phase[span.what] = last_recovery_time(samples) if shows_recovery else span.ended
+            end_by_phase[span.what] = _find_tasks_running_time(monitor.task_samples, started_at, span.ended)
+        else:
+            end_by_phase[span.what] = _find_phase_end(span, samples_by_phase.get(span.what, ()), started_at)
     # Nodes cannot be ready before there is a leader, although one response can show both.
     ready_phase = message("nodes ready")
     if ready_phase in end_by_phase:
         end_by_phase[ready_phase] = max(end_by_phase[ready_phase], end_by_phase.get(message("leader"), started_at))
-    phases: list[Span] = []
+    phases: list[Span] = []  # each begins when the previous one ends
     for name in sorted(end_by_phase, key=lambda name: end_by_phase[name]):
         phases.append(Span(name, began=phases[-1].ended if phases else started_at, ended=end_by_phase[name]))
     return phases
 
 
-def _tasks_running_since(
+def _find_phase_end(confirmed: Span, all_samples: Sequence[Sample], started_at: float) -> float:
+    """Return when a phase's samples began to pass for good, or the confirmed end if they do not end with a pass."""
+    samples = [each for each in all_samples if each.at >= started_at and each.was_observed]
+    if confirmed.what != "users served":
+        # Ignore samples after the confirmed end: on a busy host, a slow answer would look like another election.
+        samples = [each for each in samples if each.at <= confirmed.ended]
+    return last_recovery_time(samples) if samples and samples[-1].passed else confirmed.ended
+
+
+def _find_tasks_running_time(
     samples: Sequence[tuple[float, frozenset[str]]], started_at: float, confirmed_at: float
 ) -> float:
     """Return when the tasks that ran at `confirmed_at` first ran together. A sample is (time, task ids)."""

@@ -6,7 +6,7 @@ log. With autolock, the backup is locked: its state needs the unlock key, but it
 """
 
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from itertools import combinations
@@ -81,20 +81,21 @@ def assess_backup_set(
     inspections = [backup.inspection for backup in readable]
     logs = [backup.files.log for backup in readable]
     newest_files, newest = max(readable, key=lambda backup: backup.files.log.recency_key)
+
+    # Find the managers without a good backup. If the state is locked, only the backups' own node ids are known.
     by_node_id = {each.identity.node_id: each for each in inspections if each.identity}
     manager_ids = newest.state.manager_ids if newest.state else set(by_node_id)
     good_node_ids = {node for node, inspection in by_node_id.items() if inspection.is_good}
     without_backup = [_node_name(node, newest.state) for node in manager_ids - good_node_ids]
-    # A locked state hides the managers' node ids, but its snapshot still lists their Raft ids.
-    voter_ids = set() if newest.state else _voter_ids(newest_files)
+    voter_ids = set() if newest.state else _voter_ids(newest_files)  # a locked snapshot still lists the Raft ids
     voters_without_backup = voter_ids - {log.raft_id for log in logs}
     without_backup += [f"the manager with Raft id {raft_id:x}" for raft_id in voters_without_backup]
+
     # Consistent backups restore the same state, whichever manager is elected.
     one_log_per_node = {log.node_id: log for log in logs}.values()
+    is_consistent = _logs_agree(newest_files.log, one_log_per_node) and _states_match(readable, unlock_keys)
     shortest_log_end = min(log.last_index for log in one_log_per_node)
-    all_have_committed_entries = shortest_log_end >= max(log.state.commit for log in one_log_per_node)
-    logs_agree = _logs_are_prefixes(newest_files.log, one_log_per_node) and all_have_committed_entries
-    is_consistent = logs_agree and _states_match(readable, unlock_keys)
+
     # For inconsistent backups, predict which state wins. That requires one backup per node, all from the same swarm.
     duplicated_nodes = [node for node, count in Counter(log.node_id for log in logs).items() if count > 1]
     swarm_ids = {each.identity.cluster_id for each in inspections if each.identity}
@@ -129,9 +130,12 @@ def _voter_ids(files: StateFiles) -> frozenset[int]:
     return frozenset() if has_member_change else newest.voter_ids
 
 
-def _logs_are_prefixes(newest: RaftLog, logs: Iterable[RaftLog]) -> bool:
-    """Return whether each log is a prefix of the newest, judged by the entries that both still have."""
-    return all(one == other for log in logs for one, other in common_entries(log, newest))
+def _logs_agree(newest: RaftLog, logs: Collection[RaftLog]) -> bool:
+    """Return whether each log is a prefix of the newest, and reaches the highest commit index of any of them."""
+    # Compaction drops old entries, so compare only those that both logs still have.
+    are_prefixes = all(one == other for log in logs for one, other in common_entries(log, newest))
+    highest_commit = max(log.state.commit for log in logs)
+    return are_prefixes and all(log.last_index >= highest_commit for log in logs)
 
 
 def _states_match(backups: Sequence[_Backup], unlock_keys: Sequence[bytes]) -> bool:

@@ -37,14 +37,14 @@ def pytest_arguments(
     """
     user_argv = list(user_argv)
     origin_by_option = {**_settings_as_options(settings), **selection}
-    # `settings.named` has the settings that the user set explicitly. One that equals its default gets no option, so
-    # its origin alone tells the plugin to use the default, whatever the environment and ini files say.
-    origins = [_origin_argument(each, settings) for each in OPTIONS if each.name in settings.named]
-    origins += origin_by_option.values()
+    # A setting that the user set to its default gets no option. Its origin is still passed, which tells the plugin to
+    # use the default, whatever the environment and ini files say.
+    explicit_origins = [_origin_argument(each, settings) for each in OPTIONS if each.name in settings.named]
+    origins = [*explicit_origins, *origin_by_option.values()]
     user_paths = paths_in_arguments(user_argv)
     root = _find_rootdir(user_paths) if user_paths else scenarios.parent
     builtin_scenario_options = [
-        *("-c", os.devnull, "-o", "xfail_strict=true", "--strict-markers"),
+        *("-c", os.devnull, "-o", "xfail_strict=true", "--strict-markers"),  # an empty configuration file
         *_conftest_option(locations.project_directory() / "conftest.py", root),
     ]
     base_options = [
@@ -57,7 +57,7 @@ def pytest_arguments(
         *("-W", "ignore:Module already imported so cannot be rewritten:pytest.PytestAssertRewriteWarning"),
     ]
     user_options = {word.partition("=")[0] for word in user_argv}
-    if user_options.isdisjoint({"--collect-only", "--co", "--junitxml", "--junit-xml"}):
+    if user_options.isdisjoint({"--collect-only", "--co", "--junitxml", "--junit-xml"}):  # write our own report
         junit_file = owned_files.junit_file_path(settings.reports_dir)
         base_options += [f"--junitxml={junit_file}", "-o", f"junit_suite_name={owned_files.JUNIT_SUITE_NAME}"]
     default_paths = [] if user_paths else [str(scenarios)]
@@ -133,7 +133,7 @@ def non_default_settings(settings: Settings) -> dict[Option, str]:
     values: dict[Option, str] = {}
     for option in OPTIONS:
         value = getattr(settings, option.name)
-        if isinstance(value, tuple):
+        if isinstance(value, tuple):  # the client's extra packages; `yes` asks for a client without any
             value = ",".join(value) or "yes"
         if option.is_flag and value:
             values[option] = "yes"

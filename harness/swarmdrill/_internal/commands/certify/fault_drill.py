@@ -7,7 +7,7 @@ oldest, each after the same disaster. A damaged backup comes last, because its r
 A "trial" is one backup under a fault, with the restore of what it left.
 A "generation" is a version of the data: at the start of the backup ("attempt"), at the last good backup before that
 ("last-good"), or just before the disaster ("live"). "Doubts" are the reasons for an unknown verdict.
-Each constant such as `NEW_BACKUP_GENERATIONS` lists the generations that a restore may yield.
+A restore may yield `NEW_BACKUP_GENERATIONS` (attempt or live), or sometimes `ANY_BACKUP_GENERATIONS` (all three).
 """
 
 import signal
@@ -84,7 +84,7 @@ def run_fault_drill(request: DrillRequest, disaster: DisasterName, cluster: Clus
     skipped = [FaultTrial(each, skipped=skip_reason) for each in request.faults if each not in tested_faults]
     trials = (*recording.trials, *skipped)
     recording = replace(recording, trials=trials, doubts=tuple(doubts), is_strict=context.drill.strict)
-    assumptions = drill.restores.assumptions if drill and drill.restores.assumptions else ()
+    assumptions = (drill.restores.assumptions or ()) if drill else ()  # what the lab supplied for the restores
     judgement = judge_faults(recording)
     _trace_results(judgement)
     return FaultOutcome(FaultReport.from_judgement(judgement, disaster, assumptions), recording.dump())
@@ -152,7 +152,8 @@ class _FaultDrill:
     def _make_first_backups(self) -> bool:
         """Run the backups without a fault, and return whether they worked."""
         fault_needs_two = any(each in _FAULTS_NEEDING_TWO_BACKUPS for each in self._faults)
-        for _ in range(2 if fault_needs_two or self._is_registry_static else 1):
+        backup_count = 2 if fault_needs_two or self._is_registry_static else 1
+        for _ in range(backup_count):
             backup, doubts = self._backups.run_without_fault()
             self.recording = replace(self.recording, first_backups=(*self.recording.first_backups, backup))
             assessment = assess_backup(backup)
@@ -160,8 +161,8 @@ class _FaultDrill:
             if doubts or is_inconclusive:
                 raise LabBroken(join_messages(doubts or assessment.problems))
             causes = {each.cause for each in assessment.failures}
-            second_backup_wrote_nothing = self._backups.good_backups and causes == {Cause.STALE_BACKUP}
-            if self._is_registry_static and second_backup_wrote_nothing:
+            is_second_backup = bool(self._backups.good_backups)
+            if self._is_registry_static and is_second_backup and causes == {Cause.STALE_BACKUP}:  # it wrote nothing
                 raise LabBroken(_REGISTRY_UNCHANGED)
             if assessment.failures:
                 return False
@@ -192,7 +193,7 @@ class _FaultDrill:
     def _test_backup_under(self, fault: Fault) -> None:
         earlier_trial_count = len(self.recording.trials)
         later_faults = self._faults[self._faults.index(fault) + 1 :]
-        self._backups.needs_triggers = any(each in _SIGNAL_BY_FAULT for each in later_faults)
+        self._backups.needs_triggers = any(each in _SIGNAL_BY_FAULT for each in later_faults)  # to time their signals
         try:
             injectors = self._plan_injectors(fault)
         except NotApplicable as reason:
@@ -227,16 +228,16 @@ class _FaultDrill:
         newest = self._backups.good_backups[-1]
         with trace.phase("restore the last good backup"):
             restore = self._restore_good_backup(newest)
-            self.recording = replace(self.recording, final_restore=restore)
+            self.recording = replace(self.recording, final_restore=restore)  # the newest backup's restore
         if not assess_restore(restore, NEW_BACKUP_GENERATIONS).problems:
-            return newest
+            return newest  # it restored correctly
         # An earlier backup can be put back only if the files at the destinations are known.
         can_fall_back = newest is not pre_fault_backup and not self._destinations.unknown_files_reason
         if not can_fall_back or not self._recover_if_needed(pre_fault_backup):
             return None
         with trace.phase("restore the backup from before the faults"):
             restore = self._restore_good_backup(pre_fault_backup)
-            self.recording = replace(self.recording, first_restore=restore)
+            self.recording = replace(self.recording, first_restore=restore)  # the earlier backup's restore
         return None if assess_restore(restore, NEW_BACKUP_GENERATIONS).problems else pre_fault_backup
 
     def _generations(self, attempt: SwarmContents) -> dict[Generation, SwarmContents]:
@@ -262,8 +263,8 @@ class _FaultDrill:
         trial = self.recording.trials[position]
         # After a failed backup, the restore may fall back on older data. But if the next backup exited 0 without
         # writing (`had_idle_backup`), the procedure took the failed one for complete, so it must restore the new data.
-        may_be_incomplete = trial.backup and trial.backup.steps.failures and not trial.had_idle_backup
-        accepted = ANY_BACKUP_GENERATIONS if may_be_incomplete else NEW_BACKUP_GENERATIONS
+        backup_failed = bool(trial.backup and trial.backup.steps.failures)
+        accepted = ANY_BACKUP_GENERATIONS if backup_failed and not trial.had_idle_backup else NEW_BACKUP_GENERATIONS
         generations = self._generations(pending.expected_contents) | {"last-good": pending.last_good.contents}
         with trace.phase("restore the files that {fault} left", fault=trial.fault.value):
             stopped = pending.stopped_services  # down during the backup

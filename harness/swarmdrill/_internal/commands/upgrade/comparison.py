@@ -81,7 +81,7 @@ def check_workload(
         checkpoints[-1] = checkpoint
     if failures := checkpoint.assess().failures:
         trace.fail_step(failures[0].text)
-    causes = dict.fromkeys(each.cause for each in failures)
+    causes = dict.fromkeys(each.cause for each in failures)  # without duplicates; a cause's value is the reason id
     return {cause.value: join_messages(each.text for each in failures if each.cause is cause) for cause in causes}
 
 

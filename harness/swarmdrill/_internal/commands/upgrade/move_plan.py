@@ -127,7 +127,7 @@ class SwarmSize:
                 roles, back, mixed, pause = match.groups()
                 move = Move(tuple(roles.split("+")), is_downgrade=bool(back), tests_mixed_versions=bool(mixed))
                 moves.append(replace(move, pause_seconds=int(pause or 0)))
-            if not match or not self.is_valid_plan(moves):
+            if not match or not self.is_valid_plan(moves):  # checked after each move, so that the error can name it
                 problem = message(
                     "each step must have the form {form} and stay within the given versions; the roles are {parts:,}",
                     form=_MOVE_SYNTAX,

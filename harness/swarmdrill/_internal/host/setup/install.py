@@ -113,7 +113,7 @@ def _require_root_prefix(missing: Sequence[Requirement]) -> tuple[str, ...]:
         with _explaining_missing_backports(backported[0]):
             command = backports.manual_install_command(backported[0].packages)
         raise apt.root_needed_error(command)
-    return apt.require_root_prefix(ordinary_packages or _list_packages(backported))
+    return apt.require_root_prefix(ordinary_packages or _list_packages(backported))  # its error names these packages
 
 
 def _list_packages(required: Iterable[Requirement]) -> list[str]:
@@ -141,14 +141,13 @@ def _explaining_missing_backports(requirement: Requirement) -> Iterator[None]:
 
 
 def _install_optional(requirement: Requirement, sudo_prefix: Sequence[str], skipped: dict[str, Message]) -> None:
-    reason = _too_old_reason(requirement)
-    if not reason:
-        try:
-            apt.install(requirement.packages, sudo_prefix)
-        except (StepFailed, UserMustAct) as problem:
-            reason = message_from_error(problem)
-    if reason:
+    if reason := _too_old_reason(requirement):
         skipped[requirement.name] = reason
+        return
+    try:
+        apt.install(requirement.packages, sudo_prefix)
+    except (StepFailed, UserMustAct) as problem:
+        skipped[requirement.name] = message_from_error(problem)
 
 
 def _run_custom_installer(requirement: Requirement, skipped: dict[str, Message]) -> None:

@@ -133,13 +133,12 @@ def check_hot_copies(
 
 
 def _min_running_managers(activity: EngineActivity, managers: Sequence[str], started_at: float, ended_at: float) -> int:
-    events = ((at, name, event) for name in managers for at, event in activity.get(name, ()))
-    changes = sorted((at, name, event == "up") for at, name, event in events if event in ("up", "down"))
+    events = sorted((at, name, event) for name in managers for at, event in activity.get(name, ()))
     is_running = {name: _was_running(sorted(activity.get(name, ())), started_at) for name in managers}
     fewest = sum(is_running.values())
-    for at, name, is_up in changes:
-        if started_at <= at <= ended_at:
-            is_running[name] = is_up
+    for at, name, event in events:
+        if event in ("up", "down") and started_at <= at <= ended_at:
+            is_running[name] = event == "up"
             fewest = min(fewest, sum(is_running.values()))
     return fewest
 

@@ -98,12 +98,9 @@ def create_binds(
     stacks: Mapping[str, ComposeFile],
     cluster: Cluster,
     nodes: Sequence[Machine],
-    excluded_paths: Sequence[str] = (),
+    excluded_paths: Sequence[str] = (),  # the project's files at or below these paths are not copied
 ) -> None:
-    """Create the source paths of bind mounts. Empty ones are writable for every user; existing ones are kept.
-
-    The project's files at or below `excluded_paths` are not copied.
-    """
+    """Create the source paths of bind mounts. Empty ones are writable for every user; existing ones are kept."""
     binds = [*_binds_by_entry(drill, stacks, excluded_paths).values()]
     services = (service for stack in stacks.values() for service in stack.services.values())
     mounts = (mount for service in services for mount in service.get("volumes") or ())
@@ -117,7 +114,7 @@ def create_binds(
     lines = ["set -e"]  # a script that creates the paths which the archive lacks; `rm` removes a dangling link
     for bind in sorted(binds, key=lambda each: each.path):
         path = shlex.quote(str(bind.path))
-        options = "-d -m 777" if bind.is_directory else "-D -m 666 /dev/null"
+        options = "-d -m 777" if bind.is_directory else "-D -m 666 /dev/null"  # an empty directory or file
         lines.append(f"[ -e {path} ] || {{ rm -f {path}; install {options} {path}; }}")
 
     def create(node: Machine) -> None:
@@ -135,14 +132,10 @@ def load_images_and_volumes(
     stacks: Mapping[str, ComposeFile],
     cluster: Cluster,
     nodes: Sequence[Machine],
-    publisher: Machine | None = None,
+    publisher: Machine | None = None,  # the only node to load the images that it will push to the lab's registry
 ) -> None:
-    """Load the images and create the external volumes on each node. Raises UsageProblem if Docker refuses one.
-
-    Images that belong in the lab's registry are loaded only on `publisher`, the node that pushes them there.
-    Images pinned by digest are loaded on every node.
-    """
-    images = sorted({image for stack in stacks.values() for image in stack.adaptation.host_images})
+    """Load the images and create the external volumes on each node. Raises UsageProblem if Docker refuses one."""
+    images = sorted({image for stack in stacks.values() for image in stack.adaptation.host_images})  # from this host
     archive_by_image = {image: _export_image(image, cluster.lab, drill.drill) for image in images}
     image_by_archive = {file: image for image, file in archive_by_image.items() if file}
     image_by_archive |= {drill.resolve_path(each): "" for each in drill.drill.images}  # the user's files; names unknown
@@ -157,15 +150,16 @@ def load_images_and_volumes(
         if has_stand_ins:
             node.engine.docker("tag", WORKLOAD_IMAGE, STAND_IN_IMAGE, why=why).or_raise()
         for file, image in image_by_archive.items():
-            is_pinned_by_digest = "@" in image
+            is_pinned_by_digest = "@" in image  # such an image is loaded on every node
             is_pulled_from_lab_registry = drill.drill.servers.hosts_image(image) and not is_pinned_by_digest
             if is_pulled_from_lab_registry and node != publisher:
                 continue
             reply = node.engine.docker("load", "--quiet", "--input", str(file), why=why, timeout=LOAD_SECONDS)
             if not reply.succeeded:
                 raise UsageProblem(message("{file} cannot be loaded: {why}", file=image or file, why=reply.text))
-            if is_pinned_by_digest:  # `docker load` drops digests, so tag the image by the id that ends its output
-                node.engine.docker("tag", reply.stdout.split()[-1], pinned_tag(image), why=why).or_raise()
+            if is_pinned_by_digest:  # `docker load` drops digests, so a tag has to stand for the digest
+                loaded_image_id = reply.stdout.split()[-1]
+                node.engine.docker("tag", loaded_image_id, pinned_tag(image), why=why).or_raise()
         for name in interpolated_externals(drill.drill, stacks).volumes:
             _run_docker(node, "volume", "create", "--", name)
 

@@ -69,7 +69,7 @@ class ExpectedStates:
 
     def __init__(self, manager_names: Sequence[str], leader: str) -> None:
         self.directories = {name: ExpectedDirectory(MarkBounds.exactly(())) for name in manager_names}
-        self.backups: dict[str, ExpectedDirectory] = {}
+        self.backups: dict[str, ExpectedDirectory] = {}  # each manager's latest backup, by its name
         self.last_observation = LeaderState(leader, frozenset())
 
     @property
@@ -109,11 +109,13 @@ class ExpectedStates:
     def check_after_start(self, prediction: Prediction, observation: LeaderState) -> None:
         """Check the observation after a start of all managers against the prediction."""
         # The model names each state by the text of its bounds (see `predict`), so map the names back to bounds.
-        by_name = {str(each.mark_bounds.describe()): each.mark_bounds for each in self.directories.values()}
-        eligible = [by_name[state_name] for state_name in sorted(prediction.possible_states)]
-        # The followers are in sync only if every predicted outcome that fits the observation leaves all logs alike.
-        matching = (each for each in prediction.possible_outcomes if by_name[each.state_name].allows(observation.marks))
-        are_logs_alike = {outcome.fate for outcome in matching} == {ReplicaFate.ALIKE}
+        bounds_by_name = {str(each.mark_bounds.describe()): each.mark_bounds for each in self.directories.values()}
+        eligible = [bounds_by_name[state_name] for state_name in sorted(prediction.possible_states)]
+        # An outcome is the state that wins and the `fate` of the logs. The followers are in sync only if every
+        # outcome whose state fits the observed marks leaves all logs alike.
+        fitting_names = {name for name, bounds in bounds_by_name.items() if bounds.allows(observation.marks)}
+        possible_fates = {each.fate for each in prediction.possible_outcomes if each.state_name in fitting_names}
+        are_logs_alike = possible_fates == {ReplicaFate.ALIKE}
         self._accept_leader_state(observation, eligible, followers_in_sync=self.is_consistent and are_logs_alike)
 
     def _accept_leader_state(

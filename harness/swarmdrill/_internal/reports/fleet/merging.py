@@ -77,32 +77,38 @@ def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> Me
     failed_merges = [each for each in directories if shard_files.is_failed_merge(each, max_age)]
     failures += [describe_exit_status(each, ExitStatus.FAILED) for each in failed_merges]
     if not usable_runs and not failures:
-        raise UsageProblem(missing_results[0])
+        raise UsageProblem(missing_results[0])  # it says why the first directory has no usable run
     if usable_runs or killed_runs:
         _require_same_in_runs([*usable_runs, *killed_runs], "version", _describe_run_version)
+    return _combine_runs(usable_runs, missing_results, failures)
+
+
+def _combine_runs(runs: Sequence[ShardRun], known_missing: Sequence[Message], failures: Sequence[Message]) -> MergedRun:
+    """Check that each lab setup (provider, engine and swarm size) has one complete run, and add the exit statuses."""
     runs_by_setup: defaultdict[tuple[object, ...], list[ShardRun]] = defaultdict(list)
-    for shard in usable_runs:
-        runs_by_setup[shard.lab_setup].append(shard)  # provider, engine and swarm size; each setup is a separate run
+    for shard in runs:
+        runs_by_setup[shard.lab_setup].append(shard)
+    missing_results = list(known_missing)
     unmet_requirements: list[Message] = []
     for shards in runs_by_setup.values():
         _require_parts_of_one_run(shards)
         missing_results += _find_missing_scenarios(shards)
         unmet_requirements += _find_unmet_requirements(shards)
-    merged = MergedRun(tuple(usable_runs), tuple(missing_results), tuple(unmet_requirements), tuple(failures))
-    for shard in usable_runs:
+    merged = MergedRun(tuple(runs), tuple(missing_results), tuple(unmet_requirements), tuple(failures))
+    for shard in runs:
         merged = _apply_exit_status(merged, shard)
     return merged
 
 
 def _apply_exit_status(merged: MergedRun, shard: ShardRun) -> MergedRun:
-    """Add a shard's exit code as a problem, but only if that worsens the merged status."""
+    """Add a shard's exit code as a problem if that worsens the merged status; otherwise it tells nothing new."""
     last_command = attempts.read_last_attempt(shard.directory)  # the swarmdrill command that ran the shard
     if last_command and last_command.status is not None:
         exit_code = status = last_command.status
     else:  # only pytest's own exit code is known, so translate it to an `ExitStatus`
         exit_code = shard.stored.run.pytest_status or 0
         status = ExitStatus.BAD_REQUEST if exit_code in _PYTEST_USAGE_STATUSES else ExitStatus.LAB_BROKE
-    if not exit_code:
+    if exit_code == 0:
         return merged
     problem = describe_exit_status(shard.directory, exit_code)
     if status == ExitStatus.FAILED:

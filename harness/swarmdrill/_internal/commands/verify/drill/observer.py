@@ -113,7 +113,7 @@ class RealBackupObserver(Observer):
                 if name in restored:
                     services[name] = self._expect_service(model, restored[name], observation)
                 else:
-                    services[name] = ExpectedService()
+                    services[name] = ExpectedService()  # missing from the restored swarm, but still expected to run
         skipped = {}
         for probe, name in self._monitor.probe_names.items():
             if reason := self._why_probe_cannot_run(probe, services, observation):
@@ -128,9 +128,8 @@ class RealBackupObserver(Observer):
         errors = [each["Status"].get("Err", "") for each in waiting]
         # A waiting task is excused if the lab has fewer resources or nodes than the swarm that was backed up.
         lacks_nodes = len({each.hostname for each in observation.members or ()}) > len(observation.hosts)
-        placement_errors = [
-            text for text in errors if "insufficient resources" in text or (lacks_nodes and "no suitable node" in text)
-        ]
+        excuses = ("insufficient resources", "no suitable node") if lacks_nodes else ("insufficient resources",)
+        excused_errors = [error for error in errors if any(excuse in error for excuse in excuses)]
         blocker = self._describe_blocker(spec, (observation.services or {})[spec["Name"]])
         container = spec["TaskTemplate"].get("ContainerSpec") or {}
         is_server = bool(container.get("Healthcheck") or (spec.get("EndpointSpec") or {}).get("Ports"))
@@ -138,7 +137,7 @@ class RealBackupObserver(Observer):
             has_replicas=section(model, "deploy").get("replicas") != 0,
             may_exit=not is_server,  # its tasks may be meant to finish
             lacks=blocker,
-            unplaceable=len(placement_errors),
+            unplaceable=len(excused_errors),  # the number of excused tasks
             has_completed=any(each["Status"]["State"] == "complete" for each in tasks),
         )
 
@@ -149,7 +148,7 @@ class RealBackupObserver(Observer):
             image = self._images.stand_ins[name]
             return message("The lab does not have the image {name}. Supply it with --images.", name=image)
         known_blocker = self._blockers.get(name, NO_MESSAGE)
-        if known_blocker or state.running:
+        if known_blocker or state.running:  # a task's error matters only if no task runs
             return known_blocker
         missing_bind = self._describe_missing_bind(spec, state.error)
         if not missing_bind and "failed to initialize logging driver" in state.error:
@@ -168,10 +167,10 @@ class RealBackupObserver(Observer):
 
     def _find_blockers(self, manager: Machine) -> dict[str, Message]:
         """Return each service's blockers as one message, which is empty if it has none."""
-        objects = [*_read_nodes_and_networks(manager)]
+        objects = list(_read_nodes_and_networks(manager))  # in the form that objects from a backup have
         hostnames = {each.hostname for each in self._request.identities.values()}
         lab_node_ids = [each.id for each in objects if each.kind is ObjectKind.NODE and each.name in hostnames]
-        unmet = find_startup_blockers(self.cluster, manager, objects, lab_node_ids)
+        unmet = find_startup_blockers(self.cluster, manager, objects, lab_node_ids)  # requirements, by service id
         blockers = {}
         for service in self._services:
             missing = [each.what for each in unmet.get(service["ID"], ()) if each.kind not in _NOT_LAB_LIMITS]
@@ -194,7 +193,7 @@ class RealBackupObserver(Observer):
 
     def _why_probe_cannot_run(self, probe: Probe, services: Mapping[str, ExpectedService], now: Observation) -> str:
         service, is_ingress_port = self._find_probed_service(probe)
-        if not service:  # an exec probe names its service, perhaps without the stack's prefix
+        if not service:  # an exec probe names its service; of those that match in several stacks, take the first
             service = min(self._declared.resolve_services(probe.service or ""), default="")
         if service in services and services[service].lacks:  # `lacks` is the service's blocker
             return services[service].lacks

@@ -181,10 +181,7 @@ class Containers:
         return firewall.read_blocked_attempts(self.host, plan)
 
     def machine_options(self, lab: str, directory: Path, made_from: str) -> dict[str, object]:
-        """Return the `docker run` arguments, volume and disk size in bytes for machines with the image `made_from`.
-
-        The Vagrantfile adds the volume's name, because an anonymous volume would be removed with the container.
-        """
+        """Return the `docker run` arguments, volume and disk size in bytes for machines with the image `made_from`."""
         privileges = privilege_probe.probe_privileges(made_from, self.host)
         machine_limits = limits.limits_for_lab(directory)
         disk_limit = limits.DISK_BYTES if machine_limits else DISK_BYTES
@@ -197,7 +194,7 @@ class Containers:
                 *(machine_limits.run_arguments() if machine_limits else ()),
                 *("--label", f"{LAB_LABEL}={lab}", "--label", f"{DIRECTORY_LABEL}={directory}"),
             ],
-            "volume": self._volume_mount(lab, directory),
+            "volume": self._volume_mount(lab, directory),  # the Vagrantfile names it, so that it outlives the container
             "disk": min(self._disk_bytes(), disk_limit) if privileges.own_disk else 0,
         }
 
