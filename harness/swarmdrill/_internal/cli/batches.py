@@ -135,15 +135,15 @@ def run(jobs: Sequence[batch.BatchJob], settings: Settings) -> ExitStatus:
 
 
 def _report_results(record: batch.BatchRecord, reports: Path) -> ExitStatus:
-    records_by_directory = {reports / batch.JOBS_DIR / name: job for name, job in record.ended.items()}
+    jobs_by_directory = {reports / batch.JOBS_DIR / name: job for name, job in record.ended.items()}
     merged = merged_batch.MergedBatch(
-        records_by_directory, missing_results=(), unmet_requirements=record.unmet_requirements, plan=record
+        jobs_by_directory, missing_results=(), unmet_requirements=record.unmet_requirements, plan=record
     )
     merged_batch.collect_job_results(merged, reports)
     status_lines = [batch.job_status_line(name, job.status) for name, job in record.ended.items()]
     print("", *map(localized, status_lines), sep="\n")
     print_to_stderr(*record.unmet_requirements)
-    results = {path.name: (job.status, _find_result_file(path, job)) for path, job in records_by_directory.items()}
+    results = {path.name: (job.status, _find_result_file(path, job)) for path, job in jobs_by_directory.items()}
     reasons = [*record.unmet_requirements, *status_lines]
     command_result.publish(command_result.combine_results(merged.status, reasons, results))
     return merged.status
@@ -156,11 +156,11 @@ def _find_result_file(reports_dir: Path, job: batch.JobRecord) -> Path | None:
 def _label_runs(record: batch.BatchRecord, job: str, results: Path) -> None:
     """Label a job's stored runs, so that `swarmdrill history` shows a row per job and a column per batch."""
     all_jobs = sorted(record.requests)  # the names of the jobs of all shards
-    # `history` puts runs with the same partition into one column. So record job N as shard N of the batch's partition.
+    # `history` joins the shards of one partition into one column. So present each job as a shard of its own.
     one_job_per_shard = tuple((name,) for name in all_jobs)
     shard = ShardRecord(number=all_jobs.index(job) + 1, partition=record.shard.partition, planned=one_job_per_shard)
-    for file in record.ended[job].runs:
-        stored = records.read_run(results / file)
+    for file_name in record.ended[job].runs:
+        stored = records.read_run(results / file_name)
         records.write_run(replace(stored, run=replace(stored.run, job=job, shard=shard)), results)
 
 

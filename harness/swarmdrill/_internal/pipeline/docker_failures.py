@@ -48,10 +48,8 @@ def read_engine_logs(cluster: Cluster) -> Mapping[str, EngineLog]:
 
 
 def find_bugs_in_logs(logs: Mapping[str, EngineLog], runs: Sequence[StepRun] = ()) -> Iterator[DockerFailure]:
-    """Find engines that could not create their networks (libnetwork#1765, moby#34864).
-
-    An engine that stays broken also explains failed restore steps in `runs`, which may have waited for a task.
-    """
+    """Find engines that could not create their networks (libnetwork#1765, moby#34864)."""
+    # An engine that stays broken also explains failed restore steps in `runs`, which may have waited for a task.
     failed_phases = {run.phase for run in runs if not run.succeeded and not run.step.allow_failure}
     step_causes = (_ABORTED_RESTORE_CAUSES | {Cause.STEP_TIMED_OUT}) if failed_phases == {"restore"} else frozenset()
     for name, log in logs.items():

@@ -57,25 +57,25 @@ def wait_for_services(
     `pause_after` returns the seconds for which another observation of these services is not needed.
     """
     next_poll_at = 0.0
-    pending: list[Message] = []
+    pending_reasons: list[Message] = []
 
     def poll() -> Answer[None]:
-        nonlocal next_poll_at, pending
+        nonlocal next_poll_at, pending_reasons
         if time.monotonic() < next_poll_at:
-            return NotYet(join_messages(pending))
+            return NotYet(join_messages(pending_reasons))
         observation = observer.observe_basics()
         if observation.services is None:
             return NotYet(join_messages(observation.unread.values(), if_empty=message("no leader")))
         on_poll(observation.services)
         next_poll_at = time.monotonic() + pause_after(observation.services.values())
-        pending = [
+        pending_reasons = [
             message("{service} is not running: {why}", service=name, why=each.error or message("no task is stable yet"))
             for name, each in observation.services.items()
             if not has_started(name, each) and not is_crash_looping(each)
         ]
         if any(map(cannot_start, observation.services.values())):
-            return Never(join_messages(pending))
-        return NotYet(join_messages(pending)) if pending else Done(None)
+            return Never(join_messages(pending_reasons))
+        return NotYet(join_messages(pending_reasons)) if pending_reasons else Done(None)
 
     observer.cluster.wait(message("every service runs"), poll, seconds=seconds)
 
@@ -97,7 +97,7 @@ def wait_until_deployed(
 
     def pause_after(services: Collection[Service]) -> float:
         if any(len(each.running) < each.wanted for each in services):
-            return 0
+            return 0  # tasks are still starting; later they only have to stay up, which needs fewer polls
         return min(seconds_until_stable(services, STABLE_SECONDS), STABILITY_POLL_SECONDS)
 
     seconds = RECOVERY_SECONDS + stable_for
@@ -153,7 +153,7 @@ def check_recovery(
     )
     context.journal.checkpoints.append(checkpoint)
     result = checkpoint.assess()
-    if result.problems and not result.failures:
+    if result.problems and not result.failures:  # `problems` also includes the checks that lack data
         raise LabBroken(join_messages(result.problems))
     return checkpoint
 

@@ -82,11 +82,7 @@ def _error_rate(traffic: NodeTraffic) -> str:
 
 @contextmanager
 def watching_users(machines: Sequence[Machine], view: UserView) -> Iterator[None]:
-    """Keep the view current for the duration of the block.
-
-    The view has its own thread, because a clock that paused while the fault is injected would give it away. Each
-    node is polled in its own thread, because a node that hangs must not hide the others.
-    """
+    """Keep the view current for the duration of the block."""
     readings = {each.name: (time.monotonic(), _read_traffic(each)) for each in machines}  # (time read, traffic)
     stop = Event()
 
@@ -102,7 +98,9 @@ def watching_users(machines: Sequence[Machine], view: UserView) -> Iterator[None
             view.show(current, time.time())
             stop.wait(REFRESH_SECONDS)
 
+    # The view has its own thread, because a clock that paused while the fault is injected would give it away.
     threads = [Thread(target=refresh, daemon=True)]
+    # Each node is polled in its own thread, because a node that hangs must not hide the others.
     threads += [Thread(target=poll, args=(machine,), daemon=True) for machine in machines]
     for thread in threads:
         thread.start()

@@ -4,7 +4,7 @@ A `ScanResult` describes one file or directory at the backup location. For a rea
 """
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence, Set
 from datetime import datetime
 from pathlib import Path
 
@@ -24,10 +24,9 @@ def skip_spare_copies(results: Iterable[ScanResult], location: Path) -> Iterator
     spare if its node has a properly named backup too, or if properly named backups exist only for other swarms.
     """
     results = list(results)
-    backups = [each for each in results if isinstance(each, StateFiles)]
-    named_identities = [each.identity for each in backups if _is_properly_named(each, location)]
-    named_nodes = {identity.node_id for identity in named_identities if identity}
-    named_swarms = {identity.cluster_id for identity in named_identities if identity}
+    named_backups = [each for each in results if isinstance(each, StateFiles) and _is_properly_named(each, location)]
+    named_nodes = {each.identity.node_id for each in named_backups if each.identity}
+    named_swarms = {each.identity.cluster_id for each in named_backups if each.identity}
 
     def is_spare(files: StateFiles) -> bool:
         if not named_swarms or _is_properly_named(files, location) or not files.identity:
@@ -63,21 +62,26 @@ def skip_worker_backups(
         yield from results
         return
     newest_backup = max(manager_backups, key=lambda files: files.modified_at)
-    state = inspect(newest_backup, now, unlock_keys=unlock_keys).state
-    manager_ids = state.manager_ids if state else set()
-    nodes = state.of_kind(ObjectKind.NODE) if state else ()
-    # Collect the host names, without their domains, that belong to a worker and to no manager.
-    worker_hosts = {each.name.partition(".")[0] for each in nodes if each.name and each.id not in manager_ids}
-    worker_hosts -= {each.name.partition(".")[0] for each in nodes if each.id in manager_ids}
+    manager_ids, worker_hosts = _read_node_roles(newest_backup, now, unlock_keys)
     for each in results:
         if isinstance(each, StateFiles) and each.is_worker:
             is_listed_as_manager = each.node_id in manager_ids
-            was_manager = is_listed_as_manager or any(_is_later_run(each, other) for other in manager_backups)
+            was_manager = is_listed_as_manager or any(_seems_demoted(each, other) for other in manager_backups)
             yield each if was_manager else _worker_note(each.name)
         elif isinstance(each, UnreadableBackup) and any(_is_named_after(each, host) for host in worker_hosts):
             yield _worker_note(each.path)
         else:
             yield each
+
+
+def _read_node_roles(backup: StateFiles, now: datetime, unlock_keys: Sequence[bytes]) -> tuple[Set[str], Set[str]]:
+    """Return the managers' node ids, and the short host names that only workers have, from a manager's backup."""
+    state = inspect(backup, now, unlock_keys=unlock_keys).state
+    if not state:
+        return set(), set()
+    short_names = {node.id: node.name.partition(".")[0] for node in state.of_kind(ObjectKind.NODE) if node.name}
+    manager_hosts = {name for node_id, name in short_names.items() if node_id in state.manager_ids}
+    return state.manager_ids, set(short_names.values()) - manager_hosts
 
 
 def _worker_note(path: str) -> SkippedFile:
@@ -87,17 +91,17 @@ def _worker_note(path: str) -> SkippedFile:
 def _may_be_worker(result: ScanResult) -> bool:
     if isinstance(result, StateFiles):
         return result.is_worker
-    return isinstance(result, UnreadableBackup) and bool(result.similar_backup)
+    return isinstance(result, UnreadableBackup) and bool(result.similar_backup)  # named like a readable backup
 
 
 def _is_named_after(backup: UnreadableBackup, host: str) -> bool:
-    """Return whether `host` sets this file's name apart from the backup it resembles: worker1.tar, manager1.tar."""
+    """Return whether `host` is in this file's path (worker1.tar) but not in the similar backup's (manager1.tar)."""
     similar_path = backup.similar_backup  # empty if it resembles none
     return bool(similar_path) and _mentions_host(backup.path, host) and not _mentions_host(similar_path, host)
 
 
-def _is_later_run(worker: StateFiles, manager: StateFiles) -> bool:
-    """Return whether `worker` is a later backup under `manager`'s name, which suggests one node that was demoted."""
+def _seems_demoted(worker: StateFiles, manager: StateFiles) -> bool:
+    """Return whether one backup name held a manager's state, and in a later run of the backup job a worker's."""
     if worker.modified_at - manager.modified_at <= SAME_RUN_WINDOW:
         return False
     return name_words(worker.name, keep_host_numbers=True) == name_words(manager.name, keep_host_numbers=True)

@@ -29,8 +29,7 @@ class RaftMessage:
     """A message from one manager to another. `term` is the sender's at the time of sending.
 
     `index` and `log_term` identify an entry: in a VOTE, the candidate's last one; in an APPEND, the one before
-    `entries`; in an APPEND_ANSWER, the one accepted or rejected. `commit` is the highest index that the leader knows to
-    be committed on both sides. In a rejection, `reject_hint` is the last index at which the logs may match.
+    `entries`; in an APPEND_ANSWER, the one accepted or rejected.
     """
 
     kind: RaftMessageKind
@@ -40,9 +39,9 @@ class RaftMessage:
     index: int = 0
     log_term: int = 0
     entries: tuple[Entry, ...] = ()
-    commit: int = 0
+    commit: int = 0  # the highest index that the leader knows to be committed on both sides
     reject: bool = False
-    reject_hint: int = 0
+    reject_hint: int = 0  # in a rejection, the last index at which the logs may match
 
 
 @dataclass
@@ -50,18 +49,13 @@ class FollowerProgress:
     """The leader's view of a follower: it has every entry up to `match_index`, and `next_index` is the next to send.
 
     Snapshots and flow control by size are left out. Source: etcd raft `tracker/progress.go`, in 3.3 `progress.go`.
-
-    Args:
-        is_replicating: entries are streamed (StateReplicate); otherwise one message is sent per response (StateProbe).
-        probe_sent: a probe is awaiting its response.
-        recently_active: the follower has responded since the last quorum check (RecentActive).
     """
 
     next_index: int
     match_index: int = 0
-    is_replicating: bool = False
-    probe_sent: bool = False
-    recently_active: bool = False
+    is_replicating: bool = False  # entries are streamed (StateReplicate), not sent once per response (StateProbe)
+    probe_sent: bool = False  # a probe is awaiting its response
+    recently_active: bool = False  # the follower has responded since the last quorum check (RecentActive)
 
     @property
     def is_paused(self) -> bool:
@@ -69,11 +63,8 @@ class FollowerProgress:
         return self.probe_sent and not self.is_replicating
 
     def try_advance(self, index: int) -> bool:
-        """Record that the follower has `index`, and return whether `match_index` advanced (MaybeUpdate).
-
-        Like etcd, this does not check that the leader has that index itself.
-        """
-        has_advanced = index > self.match_index
+        """Record that the follower has `index`, and return whether `match_index` advanced (MaybeUpdate)."""
+        has_advanced = index > self.match_index  # like etcd, this does not check that the leader has `index` itself
         if has_advanced:
             self.match_index, self.probe_sent = index, False
         self.next_index = max(self.next_index, index + 1)

@@ -47,8 +47,8 @@ class EvidenceCollector:
         lines: _Lines = ()
         with suppress(LabBroken):  # a procedure can cut a machine off; the reason stands without its evidence
             lines = self._lines_for(reason.cause)
-        relevant = [(name, line) for name, line in lines if name == reason.machine] or lines
-        shown = relevant[-MAX_EVIDENCE_LINES:]
+        lines_of_machine = [(name, line) for name, line in lines if name == reason.machine]
+        shown = (lines_of_machine or lines)[-MAX_EVIDENCE_LINES:]
         return [message("{machine}: {line}", machine=name, line=line) if name else line for name, line in shown]
 
     def _lines_for(self, cause: Cause) -> _Lines:

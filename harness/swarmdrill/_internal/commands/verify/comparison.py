@@ -90,7 +90,7 @@ def _read_listing(machine: Machine) -> ManagerListing:
         rows = engine.listed(endpoint, why=message("list every {kind}", kind=kind.value)).rows()
         objects[kind] = {row["ID"]: row for row in rows}
     # An engine that cannot read the swarm's state silently omits its networks (moby network_routes.go,
-    # getNetworksList). The requests before and after the list of networks confirm that the state is readable.
+    # getNetworksList). So networks are listed between the other kinds and this request, which fail in that case.
     swarm = listing.swarm_info(engine, why=message("read the node's swarm status"))
     cluster = swarm.get("Cluster")
     if swarm.get("Error") or not cluster:
@@ -131,12 +131,12 @@ def compare_objects(
 
 def _describe_changes(stored: StoredObject, row: Row) -> Iterator[Message]:
     backed_up_columns: dict[str, str | int] = {
-        # A node that has never reported has no name, and a machine gives it one.
+        # A node that never reported before the backup has no stored name, so accept the one that it has now.
         "Name": stored.name or row["Name"],
         "Version": stored.version,
         "Image": stored.details.get("image", ""),
         "Replicas": stored.details.get("replicas", ""),
     }
     for column, backed_up in backed_up_columns.items():
-        if column in row and row[column] != str(backed_up):
+        if column in row and row[column] != str(backed_up):  # each kind has only its columns in `LIST_ENDPOINTS`
             yield message("{field} was {was} and is now {now}", field=column.lower(), now=row[column], was=backed_up)

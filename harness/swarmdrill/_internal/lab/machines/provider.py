@@ -1,7 +1,4 @@
-"""Define the interface of a provider: the backend, such as Docker or libvirt, that runs a lab's machines.
-
-A provider also supplies a Vagrant definition of its machines.
-"""
+"""Define the interface of a provider: the backend, such as Docker or libvirt, that runs a lab's machines."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -16,16 +13,12 @@ from swarmdrill._internal.lab.machines.capabilities import ProviderReport
 
 @dataclass(frozen=True)
 class Label:
-    """The lab id and directory recorded on a resource, such as a container, network, volume or machine.
-
-    `resource_name` names the resource. `exclusion_reason` says why it is not part of the lab despite the label, and is
-    otherwise empty.
-    """
+    """The lab id and directory recorded on a resource, such as a container, network, volume or machine."""
 
     lab: str
     directory: str
     resource_name: str
-    exclusion_reason: Message = NO_MESSAGE
+    exclusion_reason: Message = NO_MESSAGE  # why the resource is not part of the lab despite the label; else empty
 
 
 class Hypervisor(Protocol):
@@ -53,8 +46,7 @@ class Hypervisor(Protocol):
 class Provider(Protocol):
     """Creates and removes lab machines on a host. Its resources are labelled with their lab's id and directory."""
 
-    # The value of `--provider`.
-    name: ClassVar[str]
+    name: ClassVar[str]  # the value of `--provider`
     # The Ruby file with `SwarmdrillMachines.define`, which defines a machine for Vagrant, and `.went_away` for cleanup.
     definition: ClassVar[Path]
     host: Host
@@ -122,10 +114,7 @@ class Provider(Protocol):
         """Remove the disks of machines that Vagrant has destroyed, which would otherwise be reused."""
 
     def remove_lab(self, lab: str, directory: str | None) -> None:
-        """Remove everything that belongs to the lab, whatever state it is in. Raises LabBroken.
-
-        Resources labelled with another directory are kept, unless `directory` is None.
-        """
+        """Remove the lab's resources in any state, except those of another `directory`, if given. Raises LabBroken."""
 
     def remove_built(self) -> Sequence[Message]:
         """Remove everything that `prepare` built on the host, and return a message for each item that was kept.

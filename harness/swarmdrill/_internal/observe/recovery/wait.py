@@ -2,7 +2,7 @@
 
 A basic observation is cheap and partial; a full one adds the slow tests (`add_details`). A failure that needs an
 operator has a `final_after`, and is conclusive once it has lasted that many seconds. Any other may still heal.
-An unmanaged container has no task. Its `seconds` say for how long, and `grace` is its service's stop grace period.
+An unmanaged container still runs although its task has ended. Docker may take its stop grace period to stop it.
 """
 
 import time
@@ -15,7 +15,7 @@ from swarmdrill._internal.base.errors import ConditionNotMet
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, join_messages, message
 from swarmdrill._internal.base.waiting import Answer, Done, NotYet
 from swarmdrill._internal.judge.checks import ALL_CHECKS, Assessment, Check, assess, check_containers, check_id
-from swarmdrill._internal.judge.observation import PROBE_SERVICE, Baseline, Observation
+from swarmdrill._internal.judge.observation import PROBE_SERVICE, Baseline, Observation, UnmanagedContainer
 from swarmdrill._internal.judge.reasons import Reason, Severity, derive_verdict
 from swarmdrill._internal.judge.recording import Checkpoint
 from swarmdrill._internal.judge.services import seconds_until_stable
@@ -25,7 +25,7 @@ RECOVERY_SECONDS = 210  # an election and node registration take about 30 s, whi
 _LONGEST_GRACE_SECONDS = 900
 # Seconds between full observations: normally, and while the swarm is still starting up.
 _NORMAL_INTERVAL, _STARTUP_INTERVAL = 3, 15
-_SHORTEST_PAUSE, _LONGEST_PAUSE = 1, 4  # seconds between polls; longest on a busy host or late in a long wait
+_SHORTEST_PAUSE, _LONGEST_PAUSE = 1, 4  # seconds between basic observations
 STABILITY_POLL_SECONDS = 2  # the pause while every task runs, and only has to stay up
 _NEVER = float("-inf")  # the time of something that has not happened yet
 
@@ -52,8 +52,7 @@ def wait_for_recovery(
     except ConditionNotMet:  # the deadline has passed
         stopped_early = False
         observation = observer.add_details(observer.observe_basics())
-        # An unmanaged container may still stop by itself, so it cannot be judged within its grace period.
-        if check_containers in checks and any(each.seconds < each.grace for each in observation.unmanaged):
+        if check_containers in checks and any(map(_is_within_grace_period, observation.unmanaged)):
             observation = _wait_out_grace_period(observer, observation)
     if observation.leader:  # clean up after the full observations' test of whether tasks get scheduled
         observer.scheduling_test.remove(observer.cluster.machine(observation.leader))
@@ -64,13 +63,17 @@ def wait_for_recovery(
     return checkpoint
 
 
+def _is_within_grace_period(container: UnmanagedContainer) -> bool:
+    return container.seconds < container.grace  # if so, it may still stop by itself and cannot be judged yet
+
+
 def _wait_out_grace_period(observer: Observer, observation: Observation) -> Observation:
     """Observe again once the unmanaged containers have stopped or outlived their stop grace period."""
     tasks = {each.task for each in observation.unmanaged}
 
     def poll_stopped_or_expired() -> Answer[None]:
         unmanaged = observer.observe_basics().unmanaged
-        names = [each.service for each in unmanaged if each.task in tasks and each.seconds < each.grace]
+        names = [each.service for each in unmanaged if each.task in tasks and _is_within_grace_period(each)]
         return NotYet(message("still running: {names:,}", names=names)) if names else Done(None)
 
     with suppress(ConditionNotMet):  # they are then reported as not checked
@@ -92,7 +95,7 @@ class _RecoveryPoller:
     pause_seconds: float = 0.0  # from the start of one basic observation to the next
     last_basic_observation_at: float = _NEVER
     last_full_observation_at: float = _NEVER
-    # By key of each failure with a `final_after`, the time since which it has been seen without interruption.
+    # For each failure that needs an operator, by its key: the time since which it has been seen without interruption.
     failing_since: dict[str, float] = field(default_factory=dict)
     pending_reason: Message = NO_MESSAGE  # why the wait continues
     had_basic_failures: bool = False  # whether the basic observation had failures when the last full one began
@@ -112,10 +115,9 @@ class _RecoveryPoller:
         self.on_observation(observation)
         assessment = assess(self.baseline, observation, self.checks)
         self.pending_reason = join_messages(assessment.problems)
-        if not assessment.problems:
+        if not assessment.problems or self._is_verdict_decided(assessment) or self._has_only_known_losses(assessment):
             return Done(observation)
-        is_decided = self._is_verdict_decided(assessment.failures) or self._has_only_reported_losses(assessment)
-        return Done(observation) if is_decided else NotYet(self.pending_reason)
+        return NotYet(self.pending_reason)
 
     def _observe_basics(self) -> tuple[Observation, Sequence[Reason]]:
         """Return a basic observation and its failures, and set the pause before the next one."""
@@ -124,8 +126,8 @@ class _RecoveryPoller:
         observation = self.observer.observe_basics()
         duration = time.monotonic() - self.last_basic_observation_at
         waited = self.last_basic_observation_at - self.started_at
-        # Pause for at least 5 times the observation's duration (a busy host) and 5% of the wait, within the limits.
-        self.pause_seconds = min(max(scaled(_SHORTEST_PAUSE), 5 * duration, waited / 20), scaled(_LONGEST_PAUSE))
+        wanted_pause = max(5 * duration, waited / 20)  # longer on a busy host, and late in a long wait
+        self.pause_seconds = min(max(wanted_pause, scaled(_SHORTEST_PAUSE)), scaled(_LONGEST_PAUSE))
         self.on_observation(observation)
         failures = assess(self.baseline, observation, self.checks).failures
         until_stable = self._remaining_stability_seconds(observation) if failures else 0
@@ -139,12 +141,12 @@ class _RecoveryPoller:
             return True
         scaled = self.observer.cluster.clock.seconds
         needs_operator = bool(self.failing_since) or any(each.final_after for each in basic_failures)
-        is_starting = bool(basic_failures) and not needs_operator  # every failure may still heal
-        if is_starting and self.last_full_observation_at == _NEVER:
-            # Pretend that one was made a normal interval ago, so that the first is due as soon as startup ends.
+        is_swarm_starting = bool(basic_failures) and not needs_operator  # every failure may still heal
+        if is_swarm_starting and self.last_full_observation_at == _NEVER:
+            # Backdate the timer: the first full observation waits during startup, but is due as soon as that ends.
             self.last_full_observation_at = self.last_basic_observation_at - scaled(_NORMAL_INTERVAL)
         waited = self.last_basic_observation_at - self.started_at
-        base_interval = scaled(_STARTUP_INTERVAL if is_starting else _NORMAL_INTERVAL)
+        base_interval = scaled(_STARTUP_INTERVAL if is_swarm_starting else _NORMAL_INTERVAL)
         interval = max(base_interval, waited / 30)  # it grows in a long wait
         return time.monotonic() - self.last_full_observation_at >= interval
 
@@ -155,7 +157,7 @@ class _RecoveryPoller:
         services = (each for name, each in (observation.services or {}).items() if name != PROBE_SERVICE)
         return seconds_until_stable(services, self.baseline.stable_seconds)
 
-    def _has_only_reported_losses(self, assessment: Assessment) -> bool:
+    def _has_only_known_losses(self, assessment: Assessment) -> bool:
         """Whether everything was read, and only losses that were reported earlier are still pending."""
         is_fully_checked = not any(each.required for each in assessment.not_checked)
         return is_fully_checked and all(
@@ -163,11 +165,12 @@ class _RecoveryPoller:
             for each in assessment.failures
         )
 
-    def _is_verdict_decided(self, failures: Sequence[Reason]) -> bool:
+    def _is_verdict_decided(self, assessment: Assessment) -> bool:
         """Update `failing_since`, and return whether the conclusive failures give the same verdict as all failures."""
         scaled = self.observer.cluster.clock.seconds
         now = self.last_basic_observation_at
-        unhealable = [each for each in failures if each.final_after]
+        failures = assessment.failures
+        unhealable = [each for each in failures if each.final_after]  # only an operator can fix these
         self.failing_since = {each.key: self.failing_since.get(each.key, now) for each in unhealable}
         have_lasted = all(now - self.failing_since[each.key] >= scaled(each.final_after or 0) for each in unhealable)
         return bool(unhealable) and have_lasted and derive_verdict(unhealable) is derive_verdict(failures)

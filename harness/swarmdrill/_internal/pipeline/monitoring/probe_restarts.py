@@ -17,7 +17,7 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.engine import NO_FILTERS
 from swarmdrill._internal.lab.swarm.machine import Machine
 
-# The longest wait for the user's tasks, in seconds before scaling. Some never get their networks.
+# The longest wait for the user's tasks, some of which never get their networks. It is stretched on a slow host.
 MAX_JOIN_WAIT_SECONDS = 15
 # While tasks keep failing, the pause between restarts doubles from Swarm's default restart delay up to this limit.
 FIRST_PAUSE_SECONDS, LONGEST_PAUSE_SECONDS = 5, 20
@@ -30,13 +30,13 @@ _WHY = message("restart the tasks of {name}", name=PROBE_SERVICE)
 
 @dataclass
 class ProbeRestarter:
-    """Replaces the missing tasks of a probe service whose restart condition is `none`. Times are monotonic."""
+    """Restarts the tasks of the global probe service, which Swarm does not (condition `none`). Times are monotonic."""
 
-    _join_wait_started_at: float | None = None  # the join wait lets other tasks join their networks first
+    _join_wait_started_at: float | None = None  # join wait: the delay of a restart while user tasks join networks
     _was_quiet_at_last_poll: bool = False  # quiet: all nodes are connected, and no task is joining a network
     _is_rolling_back: bool = False  # tasks are replaced by a service rollback; see `_replace_ended_tasks`
     _next_restart_at: float = 0.0
-    _pause_seconds: float = FIRST_PAUSE_SECONDS
+    _backoff_seconds: float = FIRST_PAUSE_SECONDS
 
     def poll(self, cluster: Cluster, manager: Machine) -> None:
         """Replace the missing tasks, unless another task is joining a network. Raises DaemonError or LabBroken."""
@@ -53,22 +53,19 @@ class ProbeRestarter:
                 _update_without_change(manager)  # ends the rollback, during which Swarm would restart tasks itself
                 self._is_rolling_back = False
             if all(each["Status"]["State"] == "running" for each in active_tasks):
-                self._pause_seconds = FIRST_PAUSE_SECONDS
+                self._backoff_seconds = FIRST_PAUSE_SECONDS
         elif time.monotonic() >= self._next_restart_at and self._poll_join_wait(cluster, manager, nodes):
             self._is_rolling_back = True
             _replace_ended_tasks(manager)
             self._reset_join_wait()
-            self._next_restart_at = time.monotonic() + cluster.clock.seconds(self._pause_seconds)
-            self._pause_seconds = min(2 * self._pause_seconds, LONGEST_PAUSE_SECONDS)
+            self._next_restart_at = time.monotonic() + cluster.clock.seconds(self._backoff_seconds)
+            self._backoff_seconds = min(2 * self._backoff_seconds, LONGEST_PAUSE_SECONDS)
 
     def _reset_join_wait(self) -> None:
         self._join_wait_started_at, self._was_quiet_at_last_poll = None, False
 
     def _poll_join_wait(self, cluster: Cluster, manager: Machine, nodes: Sequence[Row]) -> bool:
-        """Start or continue the join wait. Return True once two polls in a row were quiet, or its time is up.
-
-        One poll is not enough: a node is listed as ready shortly before it reports the tasks that it has lost.
-        """
+        """Start or continue the join wait. Return True once two polls in a row were quiet, or its time is up."""
         if self._join_wait_started_at is None:
             self._join_wait_started_at = time.monotonic()
         if time.monotonic() - self._join_wait_started_at >= cluster.clock.seconds(MAX_JOIN_WAIT_SECONDS):
@@ -76,6 +73,7 @@ class ProbeRestarter:
         # A node is unknown from an election until it reconnects, and only then are its tasks replaced.
         are_connected = all(each["Status"] != "Unknown" for each in nodes)
         is_quiet = are_connected and not any(map(_is_joining, _list_tasks(manager, NO_FILTERS)))
+        # One poll is not enough: a node is listed as ready shortly before it reports the tasks that it has lost.
         is_second_quiet_poll = self._was_quiet_at_last_poll and is_quiet
         self._was_quiet_at_last_poll = is_quiet
         return is_second_quiet_poll

@@ -73,7 +73,8 @@ def resolve(sources: Sequence[YamlFile], variables: Mapping[str, str]) -> Resolv
     for name, use in unset_variables.items():
         text = message("{name} is not set. Export it, or add it to `variables` in the drill file.", name=name)
         errors.append(use.file.error_at(use.key_path, text).message)
-    values = {**variables, **(choose_placeholders(sources, variables) if unset_variables else {})}
+    placeholders = choose_placeholders(sources, variables) if unset_variables else {}  # to find the other errors too
+    values = {**variables, **placeholders}
     try:
         model = _resolve_with_docker(sources, values)
     except UsageProblem as problem:
@@ -86,6 +87,7 @@ def resolve(sources: Sequence[YamlFile], variables: Mapping[str, str]) -> Resolv
 
 
 def section(mapping: Mapping[str, Any], *keys: str) -> Model:
+    """Return the nested mapping at `keys`, or an empty one if it is missing or is not a mapping."""
     value: Any = mapping
     for key in keys:
         value = value.get(key) if isinstance(value, dict) else None
@@ -96,7 +98,7 @@ def _locate(sources: Sequence[YamlFile], key_path: KeyPath, problem: Message) ->
     """Prefix a message with the location of `key_path` in the last file that has it, or else its nearest parent."""
     for length in range(len(key_path), 0, -1):
         for source in reversed(sources):
-            if key_path[:length] in source.positions:
+            if key_path[:length] in source.positions:  # `positions` has the key paths that the file contains
                 return source.error_at(key_path, problem).message
     return sources[0].error_at(key_path, problem).message
 
@@ -114,7 +116,7 @@ def _resolve_with_docker(sources: Sequence[YamlFile], variables: Mapping[str, st
         result = _run_stack_config(texts, variables, directory)
         if result.ok and "services:" in result.stdout:
             return _parse_docker_output(result.stdout, directory, absent_by_source)
-        # Only a client that has `stack config` lists this option, so the failure is the stack's.
+        # Either the stack is invalid or the client lacks `stack config`. Only a client that has it lists this option.
         if "--skip-interpolation" in _run_stack_config(texts, variables, directory, "--help").stdout:
             raise UsageProblem(_describe_rejection(sources, result.stderr))
     if len(sources) > 1:
@@ -151,9 +153,10 @@ def _run_stack_config(
 def _absent_env_files(source: YamlFile, variables: Mapping[str, str], directory: Path) -> dict[KeyPath, str]:
     """Return the paths of the missing files under `services.NAME.env_file`, by key path."""
     paths = {}
-    for key_path, text in source.texts.items():
-        if key_path[:1] == ("services",) and key_path[2:3] == ("env_file",):
-            paths[key_path] = _absolute_path(interpolate(text, variables), directory)
+    for key_path, text in source.texts.items():  # each scalar value, as written
+        match key_path:
+            case ("services", _, "env_file", *_):
+                paths[key_path] = _absolute_path(interpolate(text, variables), directory)
     return {key_path: path for key_path, path in paths.items() if not Path(path).is_file()}
 
 
@@ -169,6 +172,7 @@ def _forbidden_keys(sources: Sequence[YamlFile]) -> Iterator[Message]:
 
 def _deepest_key_in_error(sources: Sequence[YamlFile], error: str) -> KeyPath:
     """Return the longest key path that Docker's error names in dotted form, such as `services.web.ports`."""
+    # Turn "services.web Additional property foo" into "services.web.foo".
     error = error.replace("(root) Additional property ", "").replace(" Additional property ", ".")
     words = {word.strip(":'\"") for word in error.split()}
     named = (key_path for each in sources for key_path in each.positions if ".".join(map(str, key_path)) in words)
@@ -208,9 +212,7 @@ def _resolve_without_docker(file: YamlFile, variables: Mapping[str, str]) -> Mod
             # Docker reads a number with a leading zero, such as the file mode 0440, as octal.
             return int(file.texts[key_path], 8) if re.fullmatch("0[0-7]+", file.texts.get(key_path, "")) else value
         text = interpolate(value, variables)
-        is_free_text = FREE_TEXT_KEYS.intersection(key_path[2:])  # below a key whose values always stay text
-        needs_conversion = text != value and _TYPED_KEYS.fullmatch(str(key_path[-1])) and not is_free_text
-        return json.loads(text) if needs_conversion and _BOOLEAN_OR_NUMBER.fullmatch(text) else text
+        return text if text == value else _convert_interpolated(text, key_path)
 
     model: Model = convert(file.data, ())
     directory = file.path.parent
@@ -223,6 +225,13 @@ def _resolve_without_docker(file: YamlFile, variables: Mapping[str, str]) -> Mod
             if "file" in definition:
                 definition["file"] = _absolute_path(definition["file"], directory)
     return model
+
+
+def _convert_interpolated(text: str, key_path: KeyPath) -> Any:
+    """Convert `text` to a number or a boolean where Docker expects one, as in `replicas: ${COUNT}`."""
+    is_free_text = FREE_TEXT_KEYS.intersection(key_path[2:])  # [2:] skips the section and the object's name
+    is_typed = _TYPED_KEYS.fullmatch(str(key_path[-1])) and not is_free_text
+    return json.loads(text) if is_typed and _BOOLEAN_OR_NUMBER.fullmatch(text) else text
 
 
 def _expand_service(service: Model, directory: Path) -> None:

@@ -57,14 +57,11 @@ class ClusterSubject:
         return tuple(machine.name for machine in self._cluster.managers)
 
     def look(self) -> LeaderState:
-        """Wait until all managers agree, and return the leader and the names of the marker configs.
-
-        After a restore of all managers, also check the swarm's objects against the backups.
-        """
+        """Wait until all managers agree, and return the leader and the names of the marker configs."""
         self._cluster.leader()  # waits for an election
         self._cluster.wait_ready()
         leader = self._cluster.leader()
-        if self._restored_since_stop == set(self.names):
+        if self._restored_since_stop == set(self.names):  # all were restored, so the objects must match the backups
             self._restored_since_stop = set()
             expect_restored_objects(leader, self._backup.inspections.values())
         # Docker names a stack's config `<stack>_<config>`, and the stack has the marker's name.

@@ -37,7 +37,7 @@ _GENERATED_PER_EXAMPLE = 200
 # Shrinking tries shorter variants. Hypothesis stops it after five minutes, and the next round resumes from there.
 _SHRINK_ROUNDS = 10
 _MAX_REPLAYED_CONTRADICTIONS = 2
-_DATABASE_KEY = b"sequences"
+_DATABASE_KEY = b"sequences"  # the main key in Hypothesis's example database
 # Hypothesis treats examples under the main key as fully shrunk, but resumes shrinking those under this secondary key
 # (6.170, engine.py: reuse_existing_test_cases).
 _UNSHRUNK_KEY = _DATABASE_KEY + b".secondary"
@@ -135,13 +135,13 @@ def search(
     if not failing_actions:
         max_generated = _BASE_GENERATED + _GENERATED_PER_EXAMPLE * examples
         failing_actions = find_shortest(Phase.generate, Phase.shrink, max_examples=max_generated)
-    runs_before = 0
     for _ in range(_SHRINK_ROUNDS):
-        is_fully_shrunk = runner.run_count == runs_before  # the last round ran no new sequence
-        if not failing_actions or runner.lab_failure is not None or is_fully_shrunk:
+        if not failing_actions or runner.lab_failure is not None:
             break
         runs_before = runner.run_count
         failing_actions = resume_shrinking() or failing_actions
+        if runner.run_count == runs_before:  # no simpler variant was left to run
+            break
     if runner.lab_failure is not None and not failing_actions:
         raise runner.lab_failure
     contradiction = runner.contradiction_of(failing_actions)
@@ -160,7 +160,10 @@ class _StopSearch(BaseException):
 
 @dataclass(eq=False, repr=False)
 class _SequenceRunner:
-    """Hypothesis's predicate. It replays or explores sequences, and shrinks once `_contradictions` has an entry."""
+    """The predicate that Hypothesis calls for each list of actions. It runs their steps on a cluster, or skips them.
+
+    It has three modes: replaying a stored contradiction, exploring new sequences (examples), and shrinking.
+    """
 
     _cluster_factory: Callable[[], SequenceSubject]
     _manager_names: Sequence[str]
@@ -168,34 +171,41 @@ class _SequenceRunner:
     _max_examples: int
     _required_passes: int
     _max_shrink_runs: int
-    _pass_counts: Counter[tuple[Action, ...]] = field(default_factory=Counter)  # a pass also counts for each prefix
+    _pass_counts: Counter[tuple[Action, ...]] = field(default_factory=Counter)  # a pass counts for its prefixes too
     _contradictions: dict[tuple[Action, ...], Message] = field(default_factory=dict)
     shortest_failing: list[Action] = field(default_factory=list)
-    is_replaying: bool = False  # a replay skips no sequence and repeats passing ones: a contradiction may not recur
+    is_replaying: bool = False
     run_count: int = 0  # all runs, including replays and shrinking
     example_count: int = 0  # newly generated sequences that ran
     early_end_counts: Counter[ActionKind] = field(default_factory=Counter)
     early_end_details: list[str] = field(default_factory=list)
     lab_failure: Exception | None = None
 
+    @property
+    def _is_shrinking(self) -> bool:
+        return bool(self._contradictions)
+
     def __call__(self, actions: Sequence[Action]) -> bool:
         """Return whether the sequence contradicts the model. Raises `_StopSearch` when the search is over."""
-        is_done = not self._contradictions and not self.is_replaying and self.example_count == self._max_examples
-        if is_done or self.lab_failure is not None:
+        is_exploring = not self._is_shrinking and not self.is_replaying
+        if self.lab_failure is not None or (is_exploring and self.example_count == self._max_examples):
             raise _StopSearch
-        steps = plan_steps(actions, self._manager_names)
         if not self.contradiction_of(actions):
-            for _ in range(self._plan_run_count(steps, _complexity(actions))):
-                self._run(steps)
-                if self.lab_failure is not None:
-                    raise _StopSearch
-                if self.contradiction_of(actions):
-                    break
+            self._run_until_contradiction(actions)
         if not self.contradiction_of(actions):
             return False
         if not self.shortest_failing or _complexity(actions) < _complexity(self.shortest_failing):
             self.shortest_failing = list(actions)
         return True
+
+    def _run_until_contradiction(self, actions: Sequence[Action]) -> None:
+        steps = plan_steps(actions, self._manager_names)
+        for _ in range(self._plan_run_count(steps, _complexity(actions))):
+            self._run(steps)
+            if self.lab_failure is not None:
+                raise _StopSearch
+            if self.contradiction_of(actions):
+                return
 
     def contradiction_of(self, actions: Sequence[Action]) -> Message:
         """Return the known contradiction for the sequence or any prefix of it, or an empty message."""
@@ -207,9 +217,9 @@ class _SequenceRunner:
         """Return how many more times to run a sequence, or 0 to skip it. A new example is counted here."""
         if not steps:
             return 0
-        if self._contradictions:
+        if self._is_shrinking:
             return self._shrink_runs_needed(steps, complexity)
-        if self.is_replaying:
+        if self.is_replaying:  # elections are random, so one run may not reproduce the contradiction
             return self._required_passes
         # While exploring, each new sequence with a rollback runs once.
         if not rolls_back_changes(steps) or self.example_count >= self._max_examples or self._pass_counts[steps]:
@@ -224,7 +234,7 @@ class _SequenceRunner:
         may_contradict = rolls_back or not all(map(rolls_back_changes, self._contradictions))
         is_longer = len(steps) > len(plan_steps(self.shortest_failing, self._manager_names))
         is_more_complex = complexity > _complexity(self.shortest_failing)
-        is_over_limit = self.run_count >= self.example_count + self._max_shrink_runs
+        is_over_limit = self.run_count - self.example_count >= self._max_shrink_runs
         if not may_contradict or is_longer or is_more_complex or is_over_limit:
             return 0
         passes_wanted = self._required_passes if rolls_back else 1  # without a rollback, any leader has the same state
@@ -233,7 +243,7 @@ class _SequenceRunner:
     def _run(self, steps: tuple[Action, ...]) -> None:
         self.run_count += 1
         description = describe_steps(steps)
-        if self._contradictions:
+        if self._is_shrinking:
             title = message("shorter sequence {number}: {steps}", number=self.run_count, steps=description)
         else:
             title = message("sequence {number}: {steps}", number=self.run_count, steps=description)
@@ -245,7 +255,7 @@ class _SequenceRunner:
         except Exception as problem:
             self.lab_failure = problem
         else:
-            if early_end_step and not self._contradictions:  # steps are numbered from 1
+            if early_end_step and not self._is_shrinking:  # steps are numbered from 1
                 kind = steps[early_end_step - 1].kind
                 self.early_end_counts[kind] += 1
                 self.early_end_details.append(f"step {early_end_step} of {len(steps)}, {kind.name}: {description}")

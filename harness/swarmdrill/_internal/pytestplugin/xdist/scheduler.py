@@ -21,7 +21,8 @@ from swarmdrill._internal.reports.fleet.grouping import ScenarioEstimate
 # A group is the workers that can run an item without booting a lab. It is either one worker (the owner of the item's
 # unit), or a shape, which stands for all workers with such a lab.
 _WorkerGroup = WorkerController | str
-_Backlogs = dict[_WorkerGroup, float]  # the seconds of waiting work per worker, for each group
+_Backlogs = dict[_WorkerGroup, float]  # for each group, the seconds of work not yet started, per worker
+_ITEMS_PER_WORKER = 2  # the running item and the next one
 
 
 class UnitScheduling(LoadScheduling):
@@ -68,7 +69,7 @@ class UnitScheduling(LoadScheduling):
         self.pending[:] = self._unit_by_item.keys()
         for node in self.nodes:
             self._send_next(node)
-        # The worker with the longest item chooses last: its second item waits the longest.
+        # The first worker got the longest item. It chooses its second one last, because that one waits the longest.
         for node in reversed(self.nodes):
             self.check_schedule(node)  # sends its second item
 
@@ -76,7 +77,7 @@ class UnitScheduling(LoadScheduling):
         """Disable xdist's own batching, which sends each worker the same number of items regardless of cost."""
 
     def check_schedule(self, node: WorkerController, duration: float = 0) -> None:  # noqa: ARG002  (xdist names it)
-        while not node.shutting_down and len(self.node2pending[node]) < 2:
+        while not node.shutting_down and len(self.node2pending[node]) < _ITEMS_PER_WORKER:
             if not self._send_next(node):
                 node.shutdown()
 
@@ -100,7 +101,7 @@ class UnitScheduling(LoadScheduling):
         """Send the worker its next item. Return False if it should get none."""
         regular_workers = (each for each in self.nodes if not self._is_spare(each))
         if self._is_spare(node) and not all(each.shutting_down for each in regular_workers):
-            return False
+            return False  # a spare's host is full, so it works only if no regular worker can
         self._regroup_pending()
         index = self._choose_next_item(node)
         if index is None:
@@ -112,15 +113,12 @@ class UnitScheduling(LoadScheduling):
         return True
 
     def _choose_next_item(self, node: WorkerController) -> int | None:
-        """Return the worker's next item; None if it should get none.
-
-        Spare workers join one by one, and each starts at once with the longest item. Its further items must leave the
-        longest ones to the spares that have yet to join: two for each, because a worker holds two.
-        """
+        """Return the worker's next item; None if it should get none."""
         waiting_spares = self._count_waiting_spares(node) if self._is_spare(node) else 0
         if waiting_spares:
+            # Spares join one by one. Each starts with the longest item, then leaves the longest to the later spares.
             longest_first = sorted(self.pending, key=lambda index: -self._estimates[index].seconds)
-            reserved_count = 2 * waiting_spares if self._has_started(node) else 0
+            reserved_count = _ITEMS_PER_WORKER * waiting_spares if self._has_started(node) else 0
             return longest_first[reserved_count] if reserved_count < len(longest_first) else None
         get_backlogs = cache(self._estimate_backlogs)  # expensive: computed at most once, and only if needed
         candidates = self._items_by_preference(node)
@@ -138,7 +136,7 @@ class UnitScheduling(LoadScheduling):
         return self._remote is not None and self._remote.is_spare(node)
 
     def _regroup_pending(self) -> None:
-        """Regroup `pending` into units if it has grown: xdist adds to it without notice."""
+        """Rebuild `_pending_by_unit` if `pending` has grown, as it does when a dead worker's items are put back."""
         if self._pending_count != len(self.pending):
             waiting = set(self.pending)
             self._pending_by_unit = {}
@@ -168,7 +166,7 @@ class UnitScheduling(LoadScheduling):
             yield from reversed(self._pending_by_unit[unit])
 
     def _should_take_item(self, node: WorkerController, index: int, get_backlogs: Callable[[], _Backlogs]) -> bool:
-        """Whether `node` owns the item, can own it without an extra boot, or would finish it before its group."""
+        """Whether `node` owns the item's unit, can own it with no extra boot, or beats the item's group's backlog."""
         has_same_shape = self._shape_by_worker.get(node) == self._estimates[index].shape
         owner = self._owner_by_unit.get(self._unit_by_item[index])
         needs_extra_boot = self._has_started(node) and not has_same_shape  # a worker's first lab must boot anyway
@@ -184,24 +182,28 @@ class UnitScheduling(LoadScheduling):
     def _group_of(self, index: int) -> _WorkerGroup:
         return self._owner_by_unit.get(self._unit_by_item[index]) or self._estimates[index].shape
 
-    def _estimate_backlogs(self) -> _Backlogs:
-        """Return the backlog of each `_WorkerGroup` that has workers and pending items."""
-        nodes_by_group: defaultdict[_WorkerGroup, list[WorkerController]] = defaultdict(list)
+    def _workers_by_group(self) -> dict[_WorkerGroup, tuple[WorkerController, ...]]:
+        """Return each group's running workers. A worker is in two groups: its own, and that of its lab's shape."""
+        workers: defaultdict[_WorkerGroup, tuple[WorkerController, ...]] = defaultdict(tuple)
         for node in self.nodes:
             if not node.shutting_down and self._has_started(node):
-                nodes_by_group[node].append(node)
-                nodes_by_group[self._shape_by_worker[node]].append(node)
+                workers[node] = (node,)
+                workers[self._shape_by_worker[node]] += (node,)
+        return workers
+
+    def _estimate_backlogs(self) -> _Backlogs:
+        """Return the backlog of each `_WorkerGroup` that has workers and pending items."""
+        workers_by_group = self._workers_by_group()
         # Groups with the same workers share one backlog, such as a shape and the only worker that has such a lab.
-        workers_by_group = {group: frozenset(nodes) for group, nodes in nodes_by_group.items()}
-        pending_by_workers: defaultdict[frozenset[WorkerController], list[int]] = defaultdict(list)
+        pending_by_workers: defaultdict[tuple[WorkerController, ...], list[int]] = defaultdict(list)
         for index in self.pending:
             if workers := workers_by_group.get(self._group_of(index)):
                 pending_by_workers[workers].append(index)
         backlogs = {}
-        for group, nodes in nodes_by_group.items():
-            if indices := pending_by_workers.get(workers_by_group[group]):
-                queued = [each for node in nodes for each in self.node2pending[node][1:]]  # [0] is already running
-                backlogs[group] = self._estimated_seconds(indices + queued) / len(nodes)
+        for group, workers in workers_by_group.items():
+            if unassigned := pending_by_workers.get(workers):
+                queued = [each for node in workers for each in self.node2pending[node][1:]]  # [0] is already running
+                backlogs[group] = self._estimated_seconds(unassigned + queued) / len(workers)
         return backlogs
 
     def _estimated_seconds(self, indices: Iterable[int]) -> float:

@@ -1,6 +1,7 @@
 """Read the results of the last command in the reports directory of a shard (one part of a split run).
 
-An attempt is the record of a command's start and end. A killed run leaves only a checkpoint with its results so far.
+That command is a drill, which stores one run, or a merge, which collects several. An attempt is the record of a
+command's start and end. A killed run leaves only a checkpoint with its results so far.
 """
 
 import time
@@ -18,6 +19,7 @@ from swarmdrill._internal.reports.results.records import CHECKPOINTS_DIR, Stored
 
 # The scenarios of `certify` and `upgrade`. Their verdicts need more than a status, so they cannot be merged as shards.
 _BATCH_SCENARIOS = ("procedure", "upgrade")
+_ROUNDING_SECONDS = 1  # a run's times are stored in whole seconds
 
 
 @dataclass(frozen=True)
@@ -53,9 +55,8 @@ def read_shard_runs(directory: Path) -> Sequence[ShardRun | Message]:
         runs = [ShardRun(directory, read_run(file)) for file in files]
     except UsageProblem as error:
         return [error.message]
-    # Detect a drill that started after these runs ended. Allow 1 s, because a run's times are stored in whole seconds.
-    last_start = max(owned_files.read_start_times(directory, include_merged=False), default=0)
-    if all(last_start > each.stored.run.end_timestamp + 1 for each in runs):
+    last_drill_start = max(owned_files.read_start_times(directory, include_merged=False), default=0)
+    if all(last_drill_start > each.stored.run.end_timestamp + _ROUNDING_SECONDS for each in runs):
         return [message("{directory}: a later run was interrupted before it stored any results", directory=directory)]
     if any(scenario_id_of(record.name) in _BATCH_SCENARIOS for run in runs for record in run.stored.scenarios):
         raise UsageProblem(
@@ -68,7 +69,7 @@ def _last_run_ids(directory: Path) -> Sequence[str]:
     """Return the last command's run ids: several for a merge, one for a drill, none if it failed early."""
     stored_ids = attempts.stored_run_ids(directory)  # oldest first
     attempt = attempts.read_last_attempt(directory)
-    if attempt is None:  # infer the runs: only a merge puts run ids into the names of the event files (streams)
+    if attempt is None:  # only a merge puts run ids into the names of event files (streams); else it was a drill
         merged_ids = {owned_files.stream_run_id(stream) for stream in owned_files.list_streams(directory)} - {""}
         return sorted(merged_ids) or stored_ids[-1:]
     if attempt.command == attempts.MERGE_COMMAND and not owned_files.read_start_times(directory, include_merged=False):
@@ -82,13 +83,13 @@ def find_killed_run(directory: Path) -> ShardRun | None:
     # Checkpoints are named by their run ids, which start with the time. So the greatest is the newest.
     checkpoint = max(directory.glob(f"results/{CHECKPOINTS_DIR}/*Z-*.json"), default=None)
     if checkpoint is None or checkpoint.stem <= max(attempts.stored_run_ids(directory), default=""):
-        return None
+        return None  # no checkpoint is newer than the last complete run
     try:
         stored = read_run(checkpoint)
         attempt = attempts.read_last_attempt(directory)
     except UsageProblem:  # the run is still reported as missing
         return None
-    has_later_command = attempt is not None and attempt.began > stored.run.start_timestamp + 1  # in whole seconds
+    has_later_command = attempt is not None and attempt.began > stored.run.start_timestamp + _ROUNDING_SECONDS
     return None if has_later_command else ShardRun(directory, stored)
 
 

@@ -1,8 +1,8 @@
 """Classify stored trials (runs of a scenario) as current or outdated, never by their outcome.
 
-A trial is current (`TODAY`, whatever its date) while its scenario has the same revision number, and the claims that it
-tests have the same text. A trial without a revision is matched by `record.source`, a digest of the scenario's code.
-The earliest runs have no digest either; theirs is looked up by commit. Outdated trials are kept and counted separately.
+A trial is current (`TODAY`, whatever its date) while its scenario and the texts of its claims are unchanged. Scenarios
+are compared by revision number, or else by `record.source`, a digest of their code. The earliest runs stored neither,
+so their digests are looked up by commit. Outdated trials are kept and counted separately.
 """
 
 import json
