@@ -110,8 +110,7 @@ def _read_state(engine: Engine) -> ClusterState:
     for kind, endpoint in (("secret", SECRETS), ("config", CONFIGS)):
         documents = engine.listed(endpoint.full_documents, why=why).documents()
         objects += [_parse_object(kind, each["Spec"]["Name"], _decode_data(each)) for each in documents]
-    for network in _read_networks(engine, why):
-        objects.append(_parse_object("network", network["Name"], network))
+    objects += [_parse_object("network", each["Name"], each) for each in _read_networks(engine, why)]
     return ClusterState(tuple(sorted(objects, key=lambda each: (each.kind, each.name, each.id))))
 
 
@@ -185,7 +184,7 @@ def compare_states(before: ClusterState, after: ClusterState) -> tuple[Differenc
     for original in before.objects:
         same_name = (each for each in new_objects if str(each) == str(original))
         counterpart = after_by_id.get((original.kind, original.id)) or next(same_name, None)
-        if counterpart in new_objects:
+        if counterpart in new_objects:  # matched by name: it was recreated, and is not new
             new_objects.remove(counterpart)
         if counterpart is None:
             changes.append(Difference(str(original), path="", before=original.id, after=None))

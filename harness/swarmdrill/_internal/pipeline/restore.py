@@ -79,7 +79,7 @@ def run_restore(
 ) -> RestoreResult:
     """Restore the last backup and check the result against the restore point.
 
-    `disaster` is None for a rollback. Failures in `reported_keys` are already known, and are not waited for again.
+    `disaster` is None for a rollback. `reported_keys` identify failures that are known, and not waited for again.
     `managers_run_newer_state` means that managers still have the state from after the backup. That adds two checks:
     the order of their restarts, and that each one started on an older Raft log.
     """
@@ -92,10 +92,10 @@ def run_restore(
     # A Python procedure may check, as the built-in one does, that the managers hold nothing newer than its backup.
     writes_paused = context.monitor.pause_writes() if context.request.python_procedure else nullcontext()
     with writes_paused, trace.phase("restore"):
-        times = RecoveryTimes(time.time())
+        times = RecoveryTimes(time.time())  # `times.began` is the start of the restore
         journal.recovery_times.append(times)
         journal.findings += backup_checks.check_steps(context.procedure.restore(context.roles))
-    log_positions = raft_starts.first_positions_with_log()
+    log_positions = raft_starts.first_positions_with_log()  # by manager, at its first start with a Raft log
     journal.findings += backup_checks.check_log_positions(log_positions)
     observer = create_observer(deployment, times.began)
     if managers_run_newer_state:
@@ -104,9 +104,9 @@ def run_restore(
         journal.findings += backup_checks.check_restart_order(activity, managers, times.began)
         observer.read_unrestored_managers = partial(raft_starts.unrestored_managers, restore_point.newest_log_position)
     with trace.phase("check the restored swarm"):
-        note_time = partial(times.record, baseline)  # notes when each part of the swarm has recovered
-        checkpoint = check_recovery(
-            context, message("restore"), observer, baseline, on_observation=note_time, reported_keys=reported_keys
+        record_times = partial(times.record, baseline)  # records when each part of the swarm has recovered
+        checkpoint = check_recovery(  # waits for the checks; the checkpoint has their last observation
+            context, message("restore"), observer, baseline, on_observation=record_times, reported_keys=reported_keys
         )
     observed = checkpoint.observation
     source = find_state_source(  # whether the swarm's state really came from the backup
@@ -132,7 +132,7 @@ def _prepare_restore(deployment: Deployment, restore_point: RestorePoint, disast
         # A probe that fails while the data is gone depends on that data, so it can show that the data is back.
         failing = probes.failing_content_probes(context.monitor, context.request.stacks, deployment.required_responses)
         data_baseline = replace(data_baseline, probes=failing)
-    same_ids = context.requires_same_ids
+    same_ids = context.requires_same_ids  # the restored objects must keep their ids
     baseline = build_restore_baseline(restore_point, deployment.baseline, context.roles, same_ids=same_ids)
     return replace(baseline, data=data_baseline)
 
@@ -140,7 +140,7 @@ def _prepare_restore(deployment: Deployment, restore_point: RestorePoint, disast
 def failure_keys_blamed_on_backups(journal: Journal) -> set[str]:
     """Return the keys of the failed checks that are already reported as a backup's change to the swarm."""
     blamed = {(each.machine, each.subject) for each in journal.findings if each.cause is Cause.CHANGED_THE_SWARM}
-    failures = (each for point in journal.checkpoints for each in point.assess().failures)
+    failures = (each for checkpoint in journal.checkpoints for each in checkpoint.assess().failures)
     return {each.key for each in failures if (each.machine, each.subject) in blamed}
 
 

@@ -205,7 +205,7 @@ class ScenarioWrapper:
             return result
         except (pytest.skip.Exception, pytest.xfail.Exception):
             with reworded_failures():
-                judgement.require_expected_verdicts()
+                judgement.require_expected_verdicts()  # a skip must not hide an unexpected verdict from before it
             raise
         except Exception:
             item.stash[session.FAILED] = True

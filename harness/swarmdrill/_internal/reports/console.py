@@ -137,8 +137,8 @@ class Console:
             return
         phase = phases[-1]
         # Step ids increase, so an open step with a higher id than the phase is inside it.
-        inner = [step for step in self._open_steps.values() if step.id > phase.id and not step.phase]
-        current_step = inner[-1].title if inner else NO_MESSAGE
+        inner_steps = [step for step in self._open_steps.values() if step.id > phase.id and not step.phase]
+        current_step = inner_steps[-1].title if inner_steps else NO_MESSAGE
         activity = self._render(self._current_wait.message if self._current_wait else current_step)
         indent = "  " * self._count_enclosing_phases(phase.step)
         text = f"{indent}  {self._render(phase.title)} {self._ellipsis} {activity}".rstrip()

@@ -50,7 +50,7 @@ def run(arguments: argparse.Namespace, _: Settings) -> ExitStatus:
     if not directories:
         raise read_errors[0]
     backups = [inspect(directory, now, unlock_keys=keys) for directory in directories]
-    backup_set = assess_backup_set(list(zip(directories, backups, strict=True)), keys)
+    backup_set = assess_backup_set(list(zip(directories, backups, strict=True)), keys)  # how they fit together
     problems = [*find_violations(backups, backup_set, now), *(problem.message for problem in read_errors)]
     are_restorable_together = backup_set is None or backup_set.is_restorable_together
     is_good = all(backup.is_good for backup in backups) and are_restorable_together and not problems

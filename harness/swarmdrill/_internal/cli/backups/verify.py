@@ -126,7 +126,7 @@ def _verify(arguments: argparse.Namespace, settings: Settings, now: datetime) ->
         BackupVerdict.FAILED, offline=True, looked=now, engine="", backups=tuple(map(_describe_backup, backups))
     )
     if read_errors and all(isinstance(problem, UnsupportedFormat) for problem in read_errors):
-        raise _NoVerdict(failed_result, read_errors[0], problems)
+        raise _NoVerdict(failed_result, read_errors[0], problems)  # an unsupported backup may still be intact
     try:
         restore_plan = plan_restore(files, backups, keys) if files else None
     except UnrestorableBackup as problem:
@@ -136,7 +136,7 @@ def _verify(arguments: argparse.Namespace, settings: Settings, now: datetime) ->
         return dataclasses.replace(failed_result, problems=tuple(problems)), ExitStatus.FAILED
     findings = [*_as_reasons(Cause.INCOMPLETE_BACKUP, problems), *_check_files(arguments, backups, restore_plan, now)]
     engine = _choose_engine(arguments, settings, restore_plan)
-    newest_backup = max(backups, key=lambda each: each.state.index if each.state else 0)
+    newest_backup = max(backups, key=lambda each: each.state.index if each.state else 0)  # by Raft log index
     result = dataclasses.replace(
         failed_result,
         verdict=BackupVerdict.from_findings(findings),

@@ -2,7 +2,7 @@
 
 A drill file describes the stacks, the backup and restore steps, and the disasters to recover from. Each disaster runs
 in its own lab (a virtual cluster). A fault, such as a full disk, is injected during a backup instead. The certificate
-is the signed verdict. Several drill files run as a batch (`cli.batches`).
+is the signed verdict. Several drill files run as a batch, with one child process (a batch job) for each file.
 """
 
 import argparse
@@ -45,7 +45,7 @@ from swarmdrill._internal.pipeline.request.fields import MACHINE_NAME, On
 from swarmdrill._internal.pipeline.stacks import placement
 from swarmdrill._internal.reports.fleet import batch, job_durations
 
-_CertifyJob = Job[DrillRequest, DrillOutcome | FaultOutcome]
+_CertifyJob = Job[DrillRequest, DrillOutcome | FaultOutcome]  # a request to a pytest session, and its results
 DEFAULT_DRILL_FILE = "drill.yaml"
 DISASTER_SCENARIO = launcher.JOB_SCENARIOS_DIRECTORY / "certify.py"  # the pytest module that runs each disaster
 FAULT_SCENARIO = launcher.JOB_SCENARIOS_DIRECTORY / "faults.py"
@@ -54,7 +54,7 @@ _DISASTERS_PER_FAULT_LAB = 4  # the lab that injects faults takes about as long 
 EXIT_STATUSES = {
     DrillVerdict.RESTORES: ExitStatus.GOOD,
     DrillVerdict.WITH_LOSSES: ExitStatus.FAILED,
-    DrillVerdict.DOES_NOT: ExitStatus.FAILED,
+    DrillVerdict.DOES_NOT: ExitStatus.FAILED,  # does not restore
     DrillVerdict.UNKNOWN: ExitStatus.LAB_BROKE,
 }
 
@@ -75,7 +75,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add_flag(parser, "--check", message("only validate the drill and its stacks; boot no lab"))
     add_path(parser, "--key", "FILE", message("private signing key (see `keygen`)"))
     command_result.add_output_options(parser)
-    # A batch passes its reports directory to each job, because single runs of the drill kept their history there.
+    # A batch passes its reports directory to each job, which looks there for certificates of runs outside a batch.
     parser.add_argument("--batch-dir", type=Path, action="append", default=[], help=argparse.SUPPRESS)
 
 
@@ -96,14 +96,14 @@ def _run_drills(arguments: argparse.Namespace, settings: Settings) -> ExitStatus
         _require_unique_names(drills)
         jobs = [_batch_job(path, drills[path], with_drill_options(drills[path], arguments), settings) for path in paths]
         return batches.run(jobs, settings)
-    (drill,) = drills.values()
+    drill = drills[paths[0]]
     return _certify(drill, with_drill_options(drill, arguments))
 
 
 def _load_drill(path: str, arguments: argparse.Namespace) -> LoadedDrill:
     drill = read_drill(locations.expand_home(path), check_files=False)
     if getattr(arguments, "strict", False):
-        return LoadedDrill(drill.file, drill.drill.model_copy(update={"strict": True}))
+        return LoadedDrill(drill.file, drill.drill.model_copy(update={"strict": True}))  # `.drill`: the parsed file
     return drill
 
 
@@ -118,7 +118,7 @@ def _require_unique_names(drills: Mapping[str, LoadedDrill]) -> None:
 
 
 def _job_settings(drill: LoadedDrill, arguments: argparse.Namespace) -> Settings:
-    job_arguments = argparse.Namespace(**vars(arguments) | batches.JOB_SETTINGS)
+    job_arguments = argparse.Namespace(**vars(arguments) | batches.JOB_SETTINGS)  # turns off --shard and --profile
     return derive_settings(drill, job_arguments, repeat=arguments.trials)
 
 
@@ -128,12 +128,12 @@ def _batch_job(path: str, drill: LoadedDrill, arguments: argparse.Namespace, set
     job_settings = _job_settings(drill, arguments)
     disasters = _select_disasters(arguments, drill)
     words_after_command = batches.strip_options(arguments.command_line)[1:]
-    options = [word for word in words_after_command if word not in arguments.drills]
+    options = [word for word in words_after_command if word not in arguments.drills]  # without the drill files
     title = os.path.relpath(drill.file.path.with_suffix("")).removesuffix("/drill")
-    # The fingerprint identifies the request. A custom engine enters it by name, which depends on its files' content.
-    engine = with_custom_engine(settings, arguments).engine if arguments.engine_from else arguments.engine_from
+    # The fingerprint identifies the request. It uses a custom engine's name, which changes with its files' content.
+    custom_engine = with_custom_engine(settings, arguments).engine if arguments.engine_from else arguments.engine_from
     fingerprint = batches.fingerprint_request(
-        drill, job_settings, arguments, drills=None, disaster=disasters, engine_from=engine
+        drill, job_settings, arguments, drills=None, disaster=disasters, engine_from=custom_engine
     )
     disaster_count = 0 if has_only_faults(arguments) else len(disasters)
     fault_lab_weight = _DISASTERS_PER_FAULT_LAB if select_faults(arguments, drill.drill) else 0
@@ -153,7 +153,7 @@ def _check_without_running(paths: Sequence[str], arguments: argparse.Namespace) 
             settings = _job_settings(drill, options)
             if drill.drill.lab.engine_from:
                 settings = with_custom_engine(settings, options)
-            checks, _ = _run_preflight(drill, options, settings)
+            checks, _procedure_paths = _run_preflight(drill, options, settings)
             checks_by_file[path] = checks
             heading = message("✓ {file}: no problems found", file=path)
             print(*map(languages.localized, [heading, *output.substitution_lines(checks.substitutions)]), sep="\n  ")
@@ -250,7 +250,7 @@ def _run_labs(job: _CertifyJob, settings: Settings, arguments: argparse.Namespac
 
 def _combine_fault_reports(job: _CertifyJob, trials: int) -> FaultReport | None:
     reports = [each.report for each in job.results if isinstance(each, FaultOutcome)]
-    disaster = choose_disaster(job.request)
+    disaster = choose_disaster(job.request)  # the one after which the faulty backups were restored
     return combine_reports(reports, job.request.faults, disaster, trials, job.errors) if job.request.faults else None
 
 

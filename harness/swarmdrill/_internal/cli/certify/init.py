@@ -57,7 +57,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> None:
     backup, restore = getattr(arguments, "backup", None), getattr(arguments, "restore", None)
     if (backup is None) != (restore is None):
         raise UsageProblem(message("Give both --backup and --restore, or neither."))
-    draft = _build_draft(arguments)
+    draft = _build_draft(arguments)  # the content of the new drill, with notes and problems for the user
     if backup and restore:
         procedure = own_procedure(Path(backup), Path(restore), has_data=draft.has_data)
     else:

@@ -77,7 +77,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     printer = Printer(resolve_language(arguments.lang))
     action, target = arguments.what, arguments.which
     if arguments.brief:
-        if action != "list" or target is not None:
+        if action != "list" or target is not None:  # "list" is the default action
             raise UsageProblem(message("--brief applies to the current challenge and takes no action"))
         print(redact(briefing.current_brief(default_lab(), printer.language)))
         return ExitStatus.GOOD
@@ -91,15 +91,15 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     if target is not None and action != "check":
         raise UsageProblem(message("{what} applies to the current challenge and takes no name", what=action))
     lab = default_lab()
-    earliest_end = time.time() - GAME_DAY_AFTERMATH_SECONDS
+    ended_since = time.time() - GAME_DAY_AFTERMATH_SECONDS
     try:
         return _act_on_challenge(action, target, lab, printer, settings)
     except (SwarmdrillError, OSError):
         # A game day removes its lab as soon as it ends, which can be in the middle of this command.
-        ending = scores.find_game_day_end(lab, earliest_end)
+        ending = scores.find_game_day_end(lab, ended_since)
         if ending is None:
             raise
-    if action != "check" or ending != "repaired":
+    if action != "check" or ending != "repaired":  # reached only if the action failed because a game day has ended
         raise UsageProblem(_GAME_DAY_OVER)
     summary = message("solved: the swarm was repaired, so the game day is over; its terminal shows the debrief")
     printer.print_message(summary)
@@ -242,7 +242,7 @@ def _check_step(cluster: Cluster, lab: Lab, state: ChallengeState, number: int, 
     failed_on, timed_out_on = challenge_setup.check_step(cluster, step)
     title = step.title.in_language(printer.language)
     if failed_on:
-        state.after_check(time.time(), ()).save(lab)  # a check without transient findings
+        state.after_check(time.time(), transient_findings=()).save(lab)
         printer.print_message(
             message("step {number} is not done on {machines}: {title}", number=number, machines=failed_on, title=title)
         )

@@ -36,11 +36,10 @@ def resolve_engines(arguments: argparse.Namespace, settings: Settings) -> tuple[
             versions=releases.known_releases(),
         )
         raise UsageProblem(error)
-    # Skip resolving if there are duplicates, because resolving an engine copies its files.
     names = requested
-    if len(set(requested)) == len(requested):
+    if len(set(requested)) == len(requested):  # duplicates fail below, so spare them the copying of engine files
         names = tuple(engine_choice.resolve_engine(each, arguments.base, settings) for each in requested)
-    if len(set(names)) < len(names):
+    if len(set(names)) < len(names):  # different requests can also resolve to the same engine
         raise UsageProblem(message("{versions:,}: the versions must be different", versions=names))
     return names
 

@@ -1,8 +1,8 @@
 """Derive the GO, NO-GO or UNKNOWN decision from the results of a rehearsal (a trial upgrade in a lab).
 
 A load generator sends requests on a fixed schedule, and its lag is how far it falls behind. `requests.late` is the
-lag's 99th percentile: a high one means an overloaded host. `speed.pace` is the factor by which the lab is slow.
-A stall is the maximum lag. A doubt is a reason for UNKNOWN; a timeout on an overloaded host is only a doubt.
+lag's 99th percentile: a high one means an overloaded host. A stall is the maximum lag. `speed.pace` is the lab's
+slowdown factor. A doubt is a reason for UNKNOWN. An overloaded host can cause timeouts, so there they are only doubts.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -87,17 +87,16 @@ def decide(results: UpgradeResults, lab_failure: Message = NO_MESSAGE) -> Upgrad
     doubts = [lab_failure] if lab_failure else list(_find_doubts(results))
     findings: list[Reason] = []
     causes: set[str] = set()
-    for cause, finding, lag_seconds in _find_no_go_reasons(results):
-        worst_lag_seconds = max(lag_seconds, results.load.requests.late)  # of this finding's step, or of the whole run
-        host_may_be_at_fault = is_timeout(finding) and is_overloaded(worst_lag_seconds, results.speed.pace)
-        if not host_may_be_at_fault:
+    for cause, finding, step_lag_seconds in _find_no_go_reasons(results):
+        worst_lag_seconds = max(step_lag_seconds, results.load.requests.late)
+        if is_timeout(finding) and is_overloaded(worst_lag_seconds, results.speed.pace):
+            # Report each overload once. `_find_doubts` has already reported that of the whole run.
+            if not _was_whole_run_overloaded(results) and _overload_message(step_lag_seconds) not in doubts:
+                doubts.append(_overload_message(step_lag_seconds))
+            doubts.append(finding.text)
+        else:
             findings.append(finding)
             causes.add(cause)
-            continue
-        only_step_was_overloaded = not _was_whole_run_overloaded(results)  # `_find_doubts` covers the whole run
-        if only_step_was_overloaded and _overload_message(lag_seconds) not in doubts:
-            doubts.append(_overload_message(lag_seconds))
-        doubts.append(finding.text)
     decision = _DECISIONS.get(derive_verdict(findings, doubts, failure_confirmed=True), Decision.NO_GO)
     return UpgradeVerdict(decision, [*(each.text for each in findings), *doubts], sorted(causes))
 
@@ -105,7 +104,8 @@ def decide(results: UpgradeResults, lab_failure: Message = NO_MESSAGE) -> Upgrad
 def build_outcome(results: UpgradeResults, decision: UpgradeVerdict, metadata: RunMetadata) -> UpgradeOutcome:
     request, notes = results.plan.request, results.notes
     after_upgrade = results.comparison.checkpoint
-    before_rollback = notes.checkpoints[: notes.checkpoints.index(after_upgrade) + 1] if after_upgrade else []
+    # The checkpoints up to the end of the upgrade. Later ones belong to the rollbacks.
+    upgrade_checkpoints = notes.checkpoints[: notes.checkpoints.index(after_upgrade) + 1] if after_upgrade else []
     return UpgradeOutcome(
         format=FORMAT,
         name=message("Docker {versions:,}", versions=reduce(_format_version_change, request.versions)),
@@ -142,7 +142,7 @@ def build_outcome(results: UpgradeResults, decision: UpgradeVerdict, metadata: R
         services=after_upgrade.service_task_counts() if after_upgrade else [],
         nodes=after_upgrade.node_statuses() if after_upgrade else [],
         advice={cause: ADVICE_BY_CAUSE[cause] for cause in decision.causes},
-        coverage=[each for each in build_coverage_table(before_rollback) if each.kind != "image"],
+        coverage=[each for each in build_coverage_table(upgrade_checkpoints) if each.kind != "image"],
         assumptions=[*describe_image_assumptions(notes.missing_images)],
         missing_images=notes.missing_images,
     )
@@ -170,7 +170,7 @@ def _coverage_gaps(results: UpgradeResults) -> Iterator[Message]:
 
 
 def _find_no_go_reasons(results: UpgradeResults) -> Iterator[tuple[str, Reason, float]]:
-    """Yield each NO-GO reason as its id, the finding, and the load generator's lag in seconds (0 if irrelevant).
+    """Yield each NO-GO reason as (cause id, finding, lag in seconds during its step). The lag is 0 if irrelevant.
 
     An overloaded host can explain a `timeout_finding`, but never a `difference_finding`.
     """
@@ -209,16 +209,15 @@ def _find_no_go_reasons(results: UpgradeResults) -> Iterator[tuple[str, Reason, 
 
 def _exceeded_limits(results: UpgradeResults) -> Iterator[Message]:
     limits, requests = results.plan.request, results.load.requests
-    # Count only the part of the outage during which requests were really sent.
-    measured_outage = requests.longest_outage_seconds - _outage_error_seconds(results)
-    if limits.max_outage is not None and measured_outage > limits.max_outage:
+    proven_outage = requests.longest_outage_seconds - _outage_margin_seconds(results)  # while requests were sent
+    if limits.max_outage is not None and proven_outage > limits.max_outage:
         outage, limit = requests.longest_outage_seconds, limits.max_outage
         yield message("a service outage of {seconds:.1f} s exceeds the limit of {most:g} s", seconds=outage, most=limit)
     if limits.max_failed is not None and requests.failed > limits.max_failed:
         yield message("{number} requests failed; the limit is {most}", number=requests.failed, most=limits.max_failed)
 
 
-def _outage_error_seconds(results: UpgradeResults) -> float:
+def _outage_margin_seconds(results: UpgradeResults) -> float:
     """Return the margin of error of a measured outage: the longest stall plus the longest gap between two requests."""
     longest_gap = results.load.requests.gap
     return _longest_stall_seconds(results) + (longest_gap if longest_gap > RESOLUTION_SECONDS else 0.0)
@@ -233,10 +232,10 @@ def _longest_stall_seconds(results: UpgradeResults) -> float:
 def _is_near_a_limit(results: UpgradeResults) -> bool:
     """Whether a gap in the measurement could change the result of --max-outage or --max-failed."""
     limits, requests = results.plan.request, results.load.requests
-    error_seconds = _outage_error_seconds(results)
-    if not error_seconds:
+    margin_seconds = _outage_margin_seconds(results)
+    if not margin_seconds:
         return False
-    if limits.max_outage is not None and abs(requests.longest_outage_seconds - limits.max_outage) <= error_seconds:
+    if limits.max_outage is not None and abs(requests.longest_outage_seconds - limits.max_outage) <= margin_seconds:
         return True
     # --max-failed may be met now, but be exceeded if the requests that a stall held back had failed.
     requests_per_second = REQUESTS_PER_SECOND / rate_divisor(results.speed.pace)
@@ -276,7 +275,7 @@ def _find_doubts(results: UpgradeResults) -> Iterator[Message]:
     if _was_whole_run_overloaded(results):
         yield _overload_message(results.load.requests.late)
     elif _is_near_a_limit(results):
-        gap = _outage_error_seconds(results)
+        gap = _outage_margin_seconds(results)
         yield message("no request was sent for {seconds:.1f} s, so the limit could not be checked", seconds=gap)
     unanswered = (each for each in results.checks if each.is_requested_but_unchecked)
     yield from (message("{check}: {found}", check=each.id, found=each.finding) for each in unanswered)

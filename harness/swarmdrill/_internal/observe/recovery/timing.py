@@ -84,10 +84,10 @@ def _without_duplicates(*machines: Machine) -> tuple[Machine, ...]:
 
 
 class RestartTimer:
-    """Records when a cluster's engines stop and start after `log_mark`. All times are Unix times."""
+    """Records when a cluster's engines stop and start from now on. All times are Unix times."""
 
     def __init__(self, cluster: Cluster) -> None:
-        self.log_mark = cluster.mark_logs()
+        self.log_mark = cluster.mark_logs()  # the current end of each engine's log
         self._cluster = cluster
         # When each machine's latest stop command and start command began and ended, by machine name.
         self._stop_commands: dict[str, tuple[float, float]] = {}
@@ -111,7 +111,7 @@ class RestartTimer:
         if any(span.what == _STOP for span in machine_spans):
             started_at = min(span.began for span in machine_spans)
         managers = {machine.name for machine in self._cluster.managers}
-        manager_spans = [span for span in machine_spans if span.machine in managers] or machine_spans
+        manager_spans = [span for span in machine_spans if span.machine in managers] or machine_spans  # or the workers'
         # Each phase ends when the slowest manager has finished it, but never before the previous phase ends.
         stop_end = max([started_at, *(span.ended for span in manager_spans if span.what == _STOP)])
         copy_end = max(stop_end, *(span.began for span in manager_spans if span.what == _START))
@@ -299,8 +299,8 @@ class Recovery:
     def _wait_running(self) -> ProbeSuccess:
         """Wait until every machine runs a task. Apply the workaround to engines that cannot create its network."""
         cluster, service = self._cluster, self._service
-        for _ in range(UNLOCK_ATTEMPTS if self.unlock_again else 1):
-            with suppress(ConditionNotMet):
+        for _attempt in range(UNLOCK_ATTEMPTS if self.unlock_again else 1):
+            with suppress(ConditionNotMet):  # raised at the timeout, or earlier if the watch finds a stuck engine
                 return service.wait_running(cluster, STUCK_SECONDS, give_up=StaleInterfaceWatch(cluster, service))
             stuck = self._record_stuck_machines()
             if not stuck:  # neither bug is the cause, so the workaround cannot help
@@ -345,7 +345,7 @@ class Recovery:
         began = self._last_phase_ended_at
         what = as_message(phase)
         if success:
-            self.spans += [Span(what, began, max(ended, began), name) for name, ended in success.passing_since.items()]
+            self.spans += [Span(what, began, max(since, began), name) for name, since in success.passing_since.items()]
         ended = self._restart_timer.elected_at(time.time()) if phase is RecoveryPhase.ELECT else time.time()
         self.spans.append(Span(what, began, max(ended, began)))
 

@@ -1,7 +1,7 @@
 """Compare a volume's manifests: the sorted file lists of its scans, which stay on disk to keep memory use constant.
 
 The marker is a file with random content that the drill adds to a volume before each backup. A file is busy if it
-changed between two scans of the intact volume.
+changed between two scans of the intact volume. A family is a set of rotated files, such as app.log.1 and app.log.2.
 """
 
 import math
@@ -29,7 +29,7 @@ class _Entry(NamedTuple):
     size: int
     modified_at: float
     created_at: float
-    family: str = ""  # a hash of the name without numbers, which rotated files share: app.log.1, app.log.2
+    family: str = ""  # a hash of the name without its numbers
 
 
 @dataclass(frozen=True)
@@ -39,7 +39,7 @@ class ReferenceManifests:
     before_last_backup: Path
     before_previous_backup: Path | None = None
     later_scans: tuple[Path, ...] = ()  # of the intact volume; they show the files that the application changes
-    after_damage: Path | None = None  # after a custom disaster
+    after_damage: Path | None = None  # after a disaster that the user defined, and before the restore
 
     def linked_into(self, directory: Path) -> "ReferenceManifests":
         """Return the same manifests as hard links in `directory`, where they outlive the originals."""
@@ -84,15 +84,15 @@ def compare(reference: ReferenceManifests, manifest: Path, tasks_created_at: flo
     counts = Counter[FileGroup]()
     example_sizes: dict[FileGroup, int] = {}  # the size of each group's first file, which helps the user to find it
     absent_by_family, added_by_family = Counter[str](), Counter[str]()
-    columns = [reference.before_last_backup, manifest, reference.before_previous_backup, reference.after_damage]
-    rows = _join_by_file([*columns, *reference.later_scans])
+    manifests = [reference.before_last_backup, manifest, reference.before_previous_backup, reference.after_damage]
+    rows = _join_by_file([*manifests, *reference.later_scans])
     for backed_up, current, previous_backup, after_damage, *later_scans in rows:
         if backed_up is None:  # the file is new since the backup
             if current and current.modified_at >= tasks_created_at:
                 added_by_family[current.family] += 1
             continue
-        was_deleted_by_application = None in later_scans and backed_up.kind != "marker"
-        if was_deleted_by_application:  # during the backup, which therefore need not contain it
+        # If a later scan lacks the file, the application deleted it during the backup, which need not contain it.
+        if None in later_scans and backed_up.kind != "marker":
             continue
         if current:
             versions = [backed_up, *filter(None, later_scans)]
@@ -126,13 +126,13 @@ def _classify_existing_file(
     # A file that still has the disaster's content was not rewritten by the application.
     is_still_damaged = after_damage is not None and current.checksum == after_damage.checksum
     is_rewritten = current.modified_at >= tasks_created_at and not is_still_damaged
-    has_new_content = content not in ("same", "earlier", "absent")
+    has_new_content = content not in ("same", "earlier", "absent")  # the content is in neither backup
     has_known_access = any(current.access == each.access for each in versions)
     return FileGroup(
         backed_up.kind,
         content,
         busy=_is_busy(versions),
-        inherited=current.created_at < tasks_created_at,
+        inherited=current.created_at < tasks_created_at,  # the file is older than the tasks that use it
         rewritten=is_rewritten,
         access=None if has_known_access else (backed_up.access, current.access),  # old and new owner and mode
         replaced=is_rewritten and backed_up.kind == "file" and has_new_content,
@@ -146,8 +146,9 @@ def _is_busy(versions: Sequence[_Entry]) -> bool:
 def _classify_content(versions: Sequence[_Entry], previous_backup: _Entry | None, current: _Entry) -> Content:
     """Classify how `current` differs from the backed-up file, which is the first of `versions`.
 
-    "earlier": as in the previous backup. "shrunk": it only ever grew, but is now clearly smaller. "shorter": smaller
-    than all `versions`, without that evidence. "absent": another kind of entry, such as a directory, has its name.
+    "absent": another kind of entry, such as a directory, has its name. "earlier": it is as in the previous backup.
+    "shrunk": it is clearly smaller, although no earlier scan saw it shrink. "shorter": it is smaller than all
+    `versions`, but only slightly, or it has shrunk before. "emptied": it has no content left.
     """
     backed_up = versions[0]
     if current.kind != backed_up.kind:
@@ -157,9 +158,9 @@ def _classify_content(versions: Sequence[_Entry], previous_backup: _Entry | None
     sizes = [each.size for each in (previous_backup, *versions) if each]
     never_shrank_before = sizes == sorted(sizes)
     has_shrunk = never_shrank_before and 0 < current.size < backed_up.size - _SHRINK_TOLERANCE_BYTES
-    # Report a busy file that shrank as "shrunk": "earlier" is tolerated in busy files, and would hide the loss.
-    is_busy_and_shrunk = has_shrunk and _is_busy(versions)
-    if previous_backup and current.checksum == previous_backup.checksum and not is_busy_and_shrunk:
+    if has_shrunk and _is_busy(versions):  # before "earlier", which is tolerated in busy files and would hide the loss
+        return "shrunk"
+    if previous_backup and current.checksum == previous_backup.checksum:
         return "earlier"
     if has_shrunk:
         return "shrunk"

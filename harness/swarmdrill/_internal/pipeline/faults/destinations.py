@@ -1,6 +1,7 @@
 """List, save and put back the files in a procedure's destinations, the places where it stores backups.
 
 These are the paths under `keep` in drill.yaml, and the lab's SFTP and S3 servers, which run on the client machine.
+The client is a lab machine outside the swarm. A machine's `shell.quietly` returns a command's output.
 """
 
 import json
@@ -72,7 +73,7 @@ def _resolve_paths(machine: Machine, paths: Sequence[str]) -> list[str]:
 
 
 class Destinations:
-    """The destinations of one drill. If their files are unknown, `paths` is empty: see `unknown_files_reason`."""
+    """A drill's destinations. If backups cannot be identified, `paths` is empty: see `unknown_files_reason`."""
 
     def __init__(self, context: DrillContext) -> None:
         self._context = context
@@ -83,11 +84,11 @@ class Destinations:
         paths: dict[DestinationKind, Sequence[str]] = {}
         if drill.keep:
             paths["keep"] = drill.keep
-        if drill.servers.sftp:
-            home = context.roles.client.shell.quietly(f"echo ~{drill.servers.sftp.user}").strip()
-            directories = [str(PurePosixPath(home, each)) for each in drill.servers.sftp.directories]
+        if sftp := drill.servers.sftp:
+            home = context.roles.client.shell.quietly(f"echo ~{sftp.user}").strip()
+            directories = [str(PurePosixPath(home, each)) for each in sftp.directories]
             # Leave out root's home if possible: it also holds the keys and caches of the steps that run on the client.
-            paths["sftp"] = directories if directories and drill.servers.sftp.user == "root" else [home, *directories]
+            paths["sftp"] = directories if directories and sftp.user == "root" else [home, *directories]
         if drill.servers.s3:
             paths["s3"] = [S3_MIRROR]
         self.paths: Mapping[DestinationKind, Sequence[str]] = {} if self.unknown_files_reason else paths
@@ -96,7 +97,8 @@ class Destinations:
         """Return a machine's resolved destination paths, of one `kind` or of all. They need not exist."""
         is_client = machine == self._context.roles.client
         kinds_on_machine = [each for each in self.paths if is_client or each == "keep"]  # servers run on the client
-        paths = tuple(path for each in kinds_on_machine if kind in (None, each) for path in self.paths[each])
+        selected_kinds = [each for each in kinds_on_machine if kind is None or each == kind]
+        paths = tuple(path for each in selected_kinds for path in self.paths[each])
         if (machine.name, paths) not in self._resolved_paths_cache:
             self._resolved_paths_cache[machine.name, paths] = _resolve_paths(machine, paths)
         return self._resolved_paths_cache[machine.name, paths]
@@ -129,7 +131,7 @@ class Destinations:
     def put_back(self, saved: SavedFiles) -> None:
         """Make the destinations hold exactly the `saved` files."""
         roles = self._context.roles
-        changed_names = {file.machine for file in self.list_files().symmetric_difference(saved.listing)}
+        changed_machine_names = {file.machine for file in self.list_files().symmetric_difference(saved.listing)}
 
         def put_back_on(machine: Machine) -> None:
             # Delete a file, but only empty a directory (-mindepth 1), which a container may have mounted.
@@ -139,9 +141,9 @@ class Destinations:
                 if copy := copies.get(self._name_before_disaster(machine)):
                     transfer.upload(machine, copy, paths=())  # no paths are left to clear first
 
-        changed_machines = [each for each in roles.all_machines if self._name_before_disaster(each) in changed_names]
-        roles.cluster.on_each(put_back_on, changed_machines)
-        if roles.client.name in changed_names:
+        machines = [each for each in roles.all_machines if self._name_before_disaster(each) in changed_machine_names]
+        roles.cluster.on_each(put_back_on, machines)
+        if roles.client.name in changed_machine_names:
             self._push_s3_mirror()
 
     def truncate(self, stored_files: Sequence[StoredFile]) -> list[int]:
@@ -151,11 +153,11 @@ class Destinations:
             for start in range(0, len(paths), _PATHS_PER_COMMAND):
                 _run_files_script(machine, "truncate", *paths[start : start + _PATHS_PER_COMMAND])
         self._push_s3_mirror()
-        sizes = {(each.machine, each.path): each.size for each in self.list_files()}
+        new_sizes = {(each.machine, each.path): each.size for each in self.list_files()}
         for file in stored_files:
-            if sizes.get((file.machine, file.path), file.size) >= file.size:
+            if new_sizes.get((file.machine, file.path), file.size) >= file.size:  # it is not smaller, or is gone
                 raise LabBroken(message("{path} could not be truncated", path=file.path))
-        return [sizes[each.machine, each.path] for each in stored_files]
+        return [new_sizes[each.machine, each.path] for each in stored_files]
 
     def _push_s3_mirror(self) -> None:
         if "s3" in self.paths:

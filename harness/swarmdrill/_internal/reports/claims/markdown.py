@@ -44,8 +44,7 @@ def as_markdown(matrix: Matrix, snapshot: changes.ClaimsSnapshot | None = None) 
     for kind, heading in labels.HEADINGS.items():
         if rows := matrix.rows_of_kind(kind):
             lines += [f"## {heading}", "", *_matrix_table(matrix, rows), ""]
-    version_changes = [column for column in matrix.columns if column.is_version_change]
-    if version_changes:
+    if version_changes := [column for column in matrix.columns if column.is_version_change]:
         lines += ["## Across Docker versions", "", *_version_change_table(matrix, version_changes), ""]
     if matrix.failures:
         lines += ["## Trials that failed or broke", "", *runs.failures_section(matrix), ""]
@@ -69,10 +68,9 @@ def _summary_lines(matrix: Matrix) -> list[str]:
         rows = matrix.rows_of_kind(kind)
         lines.append(f"- **{heading}: {len(rows)}.** {labels.summarize_findings(rows, kind).capitalize() or 'None'}.")
     unexpected = [row for row in matrix.rows if row.unexpected]
-    names = ", ".join(claim_link(row.claim.id) for row in unexpected)
     checked_count = sum(row.has_evidence for row in matrix.rows)
-    links = f" {names}." if unexpected else ""
-    uncompared = labels.describe_uncompared(matrix)  # on varying claims with too few trials to judge
+    links = f" {', '.join(claim_link(row.claim.id) for row in unexpected)}." if unexpected else ""
+    uncompared = labels.describe_uncompared(matrix)  # a sentence on varying claims that have too few trials to judge
     line = f"- **Unexpected: {len(unexpected)}** of {checked_count} that were checked.{links} {uncompared}"
     lines.append(line.rstrip())
     if matrix.runs:
@@ -115,7 +113,7 @@ def _statement(row: ClaimRow) -> str:
 
 def _version_change_table(matrix: Matrix, columns: list[Column]) -> list[str]:
     """Return the table of claims checked across a version change. It is transposed, since there are few such claims."""
-    checked = [row for row in matrix.rows if any(_has_evidence(cell) for cell in row.cells if cell.column in columns)]
+    checked = [row for row in matrix.rows if _has_evidence_in(row, columns)]
     head = ["engines", *(claim_link(row.claim.id) for row in checked)]
     cells = {(row.claim.id, cell.column): _describe_cell(row, cell) for row in checked for cell in row.cells}
     body = [
@@ -125,8 +123,9 @@ def _version_change_table(matrix: Matrix, columns: list[Column]) -> list[str]:
     return table(head, body)
 
 
-def _has_evidence(cell: Cell) -> bool:
-    return bool(cell.counts.evidence_count or cell.outdated_counts.evidence_count)
+def _has_evidence_in(row: ClaimRow, columns: list[Column]) -> bool:
+    cells = (cell for cell in row.cells if cell.column in columns)
+    return any(cell.counts.evidence_count or cell.outdated_counts.evidence_count for cell in cells)
 
 
 def _describe_cell(row: ClaimRow, cell: Cell) -> str:
@@ -134,7 +133,7 @@ def _describe_cell(row: ClaimRow, cell: Cell) -> str:
     text = claim_link(row.claim.id, text=str(labels.finding_sign(row.claim.kind, cell.finding)))
     if cell.counts.evidence_count:
         text += f", {labels.format_counts(row.claim.kind, cell.counts)}"
-    elif not cell.outdated_counts.evidence_count and (reason := labels.short_reason(cell)):
+    elif not cell.outdated_counts.evidence_count and (reason := labels.short_reason(cell)):  # why it was not checked
         text += f" ({escape_text(reason)})"
     if interval := labels.describe_interval(cell):
         text += f" ({interval})"
@@ -164,8 +163,9 @@ def _evidence_section(matrix: Matrix, row: ClaimRow) -> list[str]:
     head = ["on", "scenario", "found", "observed, newest first"]
     if evidence:
         lines += ["", *table(head, [_evidence_row(row, cell, scenario) for cell, scenario in evidence])]
-        # A scenario may have several commands that rerun it, best first. Iterating in reverse keeps the best one.
-        best_commands = {each.name: " ".join(each.command.split()) for each in reversed(row.rerun_candidates)}
+        best_commands: dict[str, str] = {}  # by scenario
+        for candidate in row.rerun_candidates:  # the best command of each scenario comes first
+            best_commands.setdefault(candidate.name, " ".join(candidate.command.split()))
         commands = {scenario.name: best_commands[scenario.name] for _, scenario in evidence}
         lines += ["", "Repeat it:", "", "```sh", *commands.values(), "```"]
     outdated = ((cell, each) for cell in row.cells for each in cell.outdated_scenarios if each.counts.evidence_count)

@@ -65,20 +65,20 @@ class SourceDigester:
 
     def _resolve_moved_import(self, name: str) -> str:
         """Return the module that now holds an import from an earlier release; any other `name` is unchanged."""
-        path = name.removeprefix(f"{_PACKAGE}.")
-        module, _, attribute = path.rpartition(".")
-        new_location = self._moves["modules"].get(path) or self._moves["names"].get(module, {}).get(attribute)
-        if not new_location or not name.startswith(f"{_PACKAGE}."):
+        if not name.startswith(f"{_PACKAGE}."):
             return name
+        path = name.removeprefix(f"{_PACKAGE}.")  # either a module, or a name in a module
+        module, _, attribute = path.rpartition(".")
+        new_location = self._moves["modules"].get(path) or self._moves["names"].get(module, {}).get(attribute) or ""
         new_module, _, _new_name = new_location.partition(":")
-        return f"{_PACKAGE}.{new_module}"
+        return f"{_PACKAGE}.{new_module}" if new_location else name
 
     def _parse_module(self, name: str) -> tuple[str, frozenset[str]] | None:
         """Return a module's normalized code and its imports, or None if it is excluded or not swarmdrill's."""
-        package, *folders = name.split(".")
-        if package != _PACKAGE or not folders or f"{name}.".startswith(EXCLUDED_PACKAGES):
+        package, *path_parts = name.split(".")
+        if package != _PACKAGE or not path_parts or f"{name}.".startswith(EXCLUDED_PACKAGES):
             return None
-        path = "/".join(folders)
+        path = "/".join(path_parts)
         text = self._read_source(f"{path}.py")
         if text is None:
             text = self._read_source(f"{path}/__init__.py")
@@ -165,12 +165,12 @@ def _parameter_names(tree: ast.AST) -> set[str]:
 
 def _titles_by_id(tree: ast.AST) -> dict[str, str]:
     """Return the title of each `@scenario(id="restore-one", title=message("..."))` in a module, by id."""
-    by_id = {}
+    titles = {}
     for id_, arguments in _scenario_declarations(tree):
         # The title's text is the first constant in its expression. Without a title, use the id.
         title_nodes = ast.walk(arguments.get("title", arguments["id"]))
-        by_id[id_] = str(next((each.value for each in title_nodes if isinstance(each, ast.Constant)), ""))
-    return by_id
+        titles[id_] = str(next((each.value for each in title_nodes if isinstance(each, ast.Constant)), ""))
+    return titles
 
 
 def _scenario_declarations(tree: ast.AST) -> Iterator[tuple[str, dict[str | None, ast.expr]]]:

@@ -101,7 +101,7 @@ class _Canvas:
 
         def leader_state(machines: MachineStates) -> str:
             states = {machines[name].state_letter for name in scenes.find_raft_leaders(machines)}
-            return states.pop() if len(states) == 1 else ""
+            return states.pop() if len(states) == 1 else ""  # empty without a leader, or if the leaders disagree
 
         for left, right, state in self._segments(leader_state):
             self._add_state_box(left, right, state)
@@ -158,14 +158,14 @@ class _Canvas:
             probes = [each.sample.probes for each in machines.values() if each.sample]
             return (sum(answering for answering, _ in probes), sum(probed for _, probed in probes)) if probes else None
 
-        probe_counts = (sample.probes for sample in self._timeline.samples)
+        probe_counts = (sample.probes for sample in self._timeline.samples)  # each is (answering, probed)
         if any(probed for _, probed in probe_counts):
             for left, right, counts in self._segments(count_answering_and_probed):
                 if counts:
                     answering, probed = counts
-                    style = "answers" if answering else "stopped"
+                    style = "answers" if answering else "stopped"  # "stopped" remains only if no task is probed
                     if answering < probed:
-                        style = "crashed"  # like "stopped", the CSS class of a role, used here for its colour
+                        style = "crashed"  # this role's CSS class is borrowed for its colour, as is "stopped"
                     short_label = f"{answering}/{probed}" if probed else ""
                     self._add_box(left, right, THIN_ROW_HEIGHT, style, describe_probes(answering, probed), short_label)
             self._end_row(message("probes"), THIN_ROW_HEIGHT)
@@ -177,8 +177,9 @@ class _Canvas:
         roles = {role.name.lower(): as_message(role) for role in reversed(EngineRole) if role.name.lower() in styles}
         left = 10.0
         for style, meaning in {**roles, **_MARK_LABELS}.items():
-            if left + text_width(self.translate(meaning)) + 24 > timing_chart.WIDTH:
-                left, self.top = 10, self.top + ROW_HEIGHT
+            if left + text_width(self.translate(meaning)) + 24 > timing_chart.WIDTH:  # start a new line
+                left = 10
+                self.top += ROW_HEIGHT
             if style in _MARK_LABELS:
                 self.marks.append((left + 12, self.top + 8, style))
             else:
@@ -204,7 +205,7 @@ class _Canvas:
         """Yield (left, right, value) for each stretch in which the result of `value_of` stays the same, in pixels."""
         grouped = groupby(self._timeline.scenes, lambda scene: value_of(scene.machines))
         starts = [(self._x_position(next(group).at), value) for value, group in grouped]
-        ends = [left for left, _ in starts[1:]] + [RIGHT_X + END_WIDTH]
+        ends = [left for left, _ in starts[1:]] + [RIGHT_X + END_WIDTH]  # each stretch ends where the next starts
         for (left, value), right in zip(starts, ends, strict=True):
             if right > left:
                 yield left, right, value

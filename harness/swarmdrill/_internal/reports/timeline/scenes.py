@@ -134,8 +134,8 @@ class ScenarioTimeline:
     def _assign_letter(self, log: SeenLog | None) -> None:
         """Give the log's swarm state, if it is known and new, the next letter: A to Z, then A1 to Z1, and so on."""
         if log and log.objects is not None:
-            suffix, position = divmod(len(self._letter_by_state), len(ascii_uppercase))
-            letter = f"{ascii_uppercase[position]}{suffix or ''}"
+            alphabets_used, position = divmod(len(self._letter_by_state), len(ascii_uppercase))
+            letter = f"{ascii_uppercase[position]}{alphabets_used or ''}"
             self._letter_by_state.setdefault(frozenset(log.objects.items()), letter)
 
     @property
@@ -153,15 +153,15 @@ class ScenarioTimeline:
     @property
     def state_descriptions(self) -> dict[str, Message]:
         """A description of each state, by letter. The objects that distinguish it from the others come first."""
-        occurrences = Counter(each for objects in self._letter_by_state for each in objects)
+        state_counts = Counter(each for objects in self._letter_by_state for each in objects)  # by object
         descriptions: dict[str, Message] = {}
         first_letter_by_names: dict[frozenset[str], str] = {}
         for objects, letter in self._letter_by_state.items():
-            rarest_first = sorted(objects, key=lambda each: (occurrences[each], each))
+            rarest_first = sorted(objects, key=lambda each: (state_counts[each], each))
             names = [name for name, _digest in rarest_first]
             listed = names[:MAX_NAMED_OBJECTS]
             first_letter = first_letter_by_names.setdefault(frozenset(names), letter)
-            if first_letter != letter:
+            if first_letter != letter:  # an earlier state has the same names, so listing them would not help
                 text = message("same object names as {letter}, but changed or recreated", letter=first_letter)
             elif len(names) > MAX_NAMED_OBJECTS:
                 text = message("{names:,} and {more} more", names=listed, more=len(names) - MAX_NAMED_OBJECTS)
@@ -182,7 +182,7 @@ class ScenarioTimeline:
         for name, event in sorted(events, key=lambda pair: pair[1].at):
             before = machines.get(name, MachineState())
             if isinstance(event, Looked):
-                machines = {**machines, name: self._apply_sample(before, event)}
+                machines = {**machines, name: self._apply_sample(before, event)}  # a copy: each scene keeps its own
                 yield RunScene(event.at, SAMPLE_KIND, machine=name, peer="", before=before, machines=machines)
             else:
                 machines = {**machines, name: _apply_engine_event(before, event)}
@@ -192,10 +192,10 @@ class ScenarioTimeline:
     def _apply_sample(self, before: MachineState, sample: Looked) -> MachineState:
         """Return the machine's state after a sample. Raft roles come only from engine events, not from samples."""
         role = before.engine_role
-        was_sampled_as_stopped = before.sample is not None and not before.sample.runs and role is EngineRole.STOPPED
-        if sample.runs is False and role not in DOWN_ROLES:
+        was_seen_stopped = role is EngineRole.STOPPED and before.sample is not None and not before.sample.runs
+        if sample.runs is False and role not in DOWN_ROLES:  # None would mean that the machine is unreachable
             role = EngineRole.STOPPED
-        elif sample.runs and (role is EngineRole.UNKNOWN or was_sampled_as_stopped):  # first seen, or restarted
+        elif sample.runs and (role is EngineRole.UNKNOWN or was_seen_stopped):  # first seen, or restarted
             role = EngineRole.RUNS
         state_letter = self._state_letter(sample.log)
         backup_letters = tuple(map(self._state_letter, sample.copies))
@@ -217,7 +217,7 @@ def _apply_engine_event(before: MachineState, moment: EngineMoment) -> MachineSt
         role = before.engine_role  # an engine that is already down cannot crash
     term = moment.term if moment.kind in _KINDS_WITH_OWN_TERM else before.term
     after = replace(before, engine_role=role, term=term)
-    # The engine started with a log other than the sampled one, so its state is unknown until the next sample.
+    # If the engine started with a log other than the sampled one, its swarm state is unknown until the next sample.
     if moment.log and (before.log is None or last_log_position(before.log) != last_log_position(moment.log)):
         return replace(after, log=moment.log, state_letter="")
     return after
@@ -225,5 +225,5 @@ def _apply_engine_event(before: MachineState, moment: EngineMoment) -> MachineSt
 
 def last_log_position(log: SeenLog) -> tuple[int, int]:
     """Return the term and index of the log's last entry. The greater pair belongs to the newer log."""
-    _, last_term = log.terms[-1]
+    _first_index, last_term = log.terms[-1]
     return last_term, log.last_index

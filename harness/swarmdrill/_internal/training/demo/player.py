@@ -40,7 +40,7 @@ class PageCursor:
     def advance(self) -> bool:
         """Advance to the next page, which may take as long as a drill step. Return False at the end."""
         if self.position + 1 == len(self.pages):
-            self.pages += islice(self._upcoming, 1)
+            self.pages += islice(self._upcoming, 1)  # fetch one more page, if there is one
         has_next = self.position + 1 < len(self.pages)
         if has_next:
             self.position += 1
@@ -67,7 +67,7 @@ class PageCursor:
     def render_page(self, page_index: int, width: int) -> list[str]:
         """Return the lines of a page. An answer page also says whether the viewer was right."""
         page = self.pages[page_index]
-        choice = None
+        choice = None  # the viewer's answer to the question that this page belongs to
         for earlier_index, earlier in enumerate(self.pages[:page_index]):
             if earlier.kind is PageKind.QUESTION and earlier.question_number == page.question_number:
                 choice = self._choice_by_page_index.get(earlier_index, 0)  # 0 if the viewer skipped the question

@@ -51,7 +51,7 @@ def ensure_signing_key(key_path: str | Path | None, state_dir: Path) -> Path:
         if not key.exists():
             directories.hide_from_git(key.parent)
             signature.generate_key_pair(key)
-    signature.read_private_key(key)
+    signature.read_private_key(key)  # only to validate it
     return key
 
 
@@ -79,7 +79,7 @@ def read_certificate_history(
     (changed or missing certificates), and a note on each certificate signed with another key.
     """
     certificates, problems, other_key_notes = [], [], []
-    stored_digests = set()  # of all certificates, whichever key signed them
+    stored_digests = set()  # of all certificates, whichever key signed them; used to find missing predecessors
     for path in sorted((directory / HISTORY_DIRECTORY).glob(f"*{SIGNATURE_SUFFIX}")):
         json_file = path.with_name(f"{path.name.removesuffix(SIGNATURE_SUFFIX)}.json")
         json_digest = hashlib.sha256(json_file.read_bytes()).hexdigest() if json_file.exists() else None
@@ -141,27 +141,26 @@ def find_removed_disasters(
 ) -> Mapping[str, Sequence[DisasterName]]:
     """Return, by drill name, the disasters that were removed from each drill file since its last complete pass.
 
-    A complete pass skipped no disaster (`left_out`). Earlier certificates are read from `directories`.
+    A complete pass has the verdict RESTORES and skipped no disaster (`left_out`). `directories` hold the history.
     """
-    pending_by_name = {each.name: each for each in certificates}  # current ones, until their last pass is found
+    unmatched_by_name = {each.name: each for each in certificates}  # each stays until its last pass is found
     removed = {}
     for earlier in _read_newest_first(directories):
-        if not pending_by_name:
+        if not unmatched_by_name:
             break
-        current = pending_by_name.get(earlier.name)
+        current = unmatched_by_name.get(earlier.name)
         if current is None or earlier == current or earlier.issued > current.issued:
             continue
         if earlier.verdict is DrillVerdict.RESTORES and not earlier.left_out:
             still_listed = {each.disaster for each in current.disasters} | set(current.left_out)
             removed[earlier.name] = [each.disaster for each in earlier.disasters if each.disaster not in still_listed]
-            del pending_by_name[earlier.name]
+            del unmatched_by_name[earlier.name]
     return removed
 
 
 def _read_newest_first(directories: Iterable[Path]) -> Iterator[Certificate]:
     paths = [path for each in directories for path in _history_files(each)]
-    paths.sort(key=lambda path: path.name, reverse=True)
-    for path in paths:
+    for path in sorted(paths, key=lambda path: path.name, reverse=True):  # a name starts with the time of issue
         with suppress(ValidationError):  # skip invalid files
             yield CERTIFICATE_ADAPTER.validate_json(path.read_bytes())
 
@@ -169,8 +168,8 @@ def _read_newest_first(directories: Iterable[Path]) -> Iterator[Certificate]:
 def find_last_passes(certificates: Sequence[Certificate]) -> Mapping[str, Certificate | None]:
     """Return each drill's newest passing certificate, or None, by name. `certificates` are sorted oldest first.
 
-    A pass counts only if it skipped (`left_out`) no disaster or fault, and covers the required disasters: those of the
-    previous pass that skipped none. So the first pass after a disaster is removed from the drill file does not count.
+    A pass counts only if it skipped (`left_out`) no disaster or fault, and tested every disaster that the drill file
+    listed at its last complete pass. So after a disaster is removed from the file, only the second pass counts.
     """
     newest_pass: dict[str, Certificate | None] = {each.name: None for each in certificates}
     required_disasters: dict[str, set[DisasterName]] = {}
@@ -178,10 +177,10 @@ def find_last_passes(certificates: Sequence[Certificate]) -> Mapping[str, Certif
         disasters = {each.disaster for each in certificate.disasters}
         has_omissions = certificate.left_out or certificate.faults_left_out
         covers_required = disasters >= required_disasters.get(certificate.name, set())
-        is_complete = bool(disasters) and covers_required and not has_omissions
-        if is_complete and age(certificate) > timedelta(0):  # one dated in the future would satisfy any --max-age
+        is_eligible = bool(disasters) and covers_required and not has_omissions
+        if is_eligible and age(certificate) > timedelta(0):  # one dated in the future would satisfy any --max-age
             newest_pass[certificate.name] = certificate
-        if not certificate.left_out:
+        if not certificate.left_out:  # a complete pass, which sets the requirement for later ones
             required_disasters[certificate.name] = disasters
     return newest_pass
 
