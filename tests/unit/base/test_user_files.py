@@ -1,4 +1,7 @@
-"""Every reader of a user's text file accepts what editors save, and refuses the rest in one line."""
+"""Every reader of a user's text file accepts what editors save, and refuses the rest in one line.
+
+Every test file is simply called "file", so an error's position looks like "file:LINE:COLUMN".
+"""
 
 from argparse import Namespace
 from collections.abc import Callable
@@ -32,6 +35,7 @@ class Reader(NamedTuple):
 
 
 # The restore step inherits `stdin` from the backup step, and 0042 must not become a number.
+# The stack must be an existing file, so the drill names itself.
 DRILL = "version: 1\nstack: file\nbackup: [&step {run: x, stdin: 0042}]\nrestore: [{<<: *step, run: y}]\n"
 READERS = {
     "policy": Reader(lambda file: read_policy(file).max_age_hours, "max_age_hours = 26\n", expected=26),
@@ -54,7 +58,10 @@ READERS = {
     "drill": Reader(lambda file: read_drill(file).drill.restore[0].stdin, DRILL, expected="0042"),
 }
 # Nine levels of nine aliases each, which expand to 9**9 values.
-ALIAS_BOMB = "a0: &a0 x\n" + "".join(f"a{n + 1}: &a{n + 1} [{f'*a{n}, ' * 9}]\n" for n in range(9))
+ALIAS_BOMB = "a0: &a0 x\n"
+for level in range(1, 10):
+    aliases_of_previous_level = f"*a{level - 1}, " * 9
+    ALIAS_BOMB += f"a{level}: &a{level} [{aliases_of_previous_level}]\n"
 
 
 @pytest.fixture

@@ -3,6 +3,8 @@
 A case applies `change` to the example procedure named by `of`; a good case has no change. Its drill must report the
 causes in `expect`, must not report those in `absent`, and may report those in `also`.
 
+A drill ends with a certificate: a verdict, and the reasons for it. Each reason has a cause (its id) and a severity.
+
 The suite scores swarmdrill's verdicts. Sensitivity is the share of broken procedures that were caught for the right
 reason, and specificity the share of good procedures that were accepted.
 """
@@ -59,7 +61,10 @@ def test_at_least_two_cases_expect_each_cause() -> None:
 
 
 def make_certificate(verdict: str, **reasons: str) -> dict[str, Any]:
-    """Return a certificate with this verdict. Each keyword is a reason's id, and its value the severity."""
+    """Return a certificate with this verdict. Each keyword is a reason's id, and its value the severity.
+
+    The remark "the lab broke" is read only as the explanation of an unknown verdict.
+    """
     entries = [
         {"id": id_.replace("_", "-"), "severity": severity, "evidence": ["seen"]} for id_, severity in reasons.items()
     ]
@@ -73,29 +78,39 @@ WARNING = "warning"
 @pytest.mark.parametrize(
     ("certificate", "problem"),
     [
-        (make_certificate(LOSS, objects_lost=LOSS), ""),
-        (make_certificate(LOSS, objects_lost=LOSS, newer_state_still_ran=WARNING, not_serving=LOSS), ""),
-        (make_certificate(LOSS, objects_lost=LOSS, hot_copy=WARNING), "wrongly said: hot-copy"),
-        (make_certificate(LOSS, objects_changed=LOSS), "not caught: objects-lost; found objects-changed"),
-        (make_certificate("restores"), "not caught: objects-lost; found nothing"),
-        (make_certificate(LOSS, objects_lost=LOSS, target_missed=LOSS), "wrongly said: target-missed"),
-        (make_certificate(LOSS, objects_lost=LOSS, stale_backup=WARNING), "wrongly said: stale-backup"),
-        (make_certificate("unknown", objects_lost=LOSS), "unknown: the lab broke"),
-        (
+        pytest.param(make_certificate(LOSS, objects_lost=LOSS), "", id="only the expected reason"),
+        pytest.param(
+            make_certificate(LOSS, objects_lost=LOSS, newer_state_still_ran=WARNING, not_serving=LOSS),
+            "",
+            id="also an allowed reason and a warning",
+        ),
+        pytest.param(
+            make_certificate(LOSS, objects_lost=LOSS, hot_copy=WARNING),
+            "wrongly said: hot-copy",
+            id="hot copy is never a tolerated warning",
+        ),
+        pytest.param(
+            make_certificate(LOSS, objects_changed=LOSS),
+            "not caught: objects-lost; found objects-changed",
+            id="another reason instead",
+        ),
+        pytest.param(make_certificate("restores"), "not caught: objects-lost; found nothing", id="no reason"),
+        pytest.param(
+            make_certificate(LOSS, objects_lost=LOSS, target_missed=LOSS),
+            "wrongly said: target-missed",
+            id="an unexpected loss",
+        ),
+        pytest.param(
+            make_certificate(LOSS, objects_lost=LOSS, stale_backup=WARNING),
+            "wrongly said: stale-backup",
+            id="a warning that must be absent",
+        ),
+        pytest.param(make_certificate("unknown", objects_lost=LOSS), "unknown: the lab broke", id="unknown verdict"),
+        pytest.param(
             make_certificate("restores", objects_lost=LOSS),
             "its reasons come to restores-with-losses, and it says restores with exit status 1",
+            id="verdict contradicts the reasons",
         ),
-    ],
-    ids=[
-        "only the expected reason",
-        "also an allowed reason and a warning",
-        "hot copy is never a tolerated warning",
-        "another reason instead",
-        "no reason",
-        "an unexpected loss",
-        "a warning that must be absent",
-        "unknown verdict",
-        "verdict contradicts the reasons",
     ],
 )
 def test_case_passes_only_with_the_expected_reason_and_no_unexpected_one(
@@ -105,7 +120,7 @@ def test_case_passes_only_with_the_expected_reason_and_no_unexpected_one(
     case = Case(
         name="x",
         of="tar",
-        change=[["a", "b", "c"]],  # any change makes it a broken procedure
+        change=[["file", "old text", "new text"]],  # any change makes it a broken procedure
         expect=["objects-lost"],
         absent=["stale-backup"],
         also=["not-serving"],
@@ -167,7 +182,9 @@ def test_drill_without_a_certificate_counts_as_wrong_unless_the_lab_broke(
 
 
 def test_docker_failures_are_counted_separately_from_lab_failures() -> None:
-    """Docker is blamed only if the problem says so. Error lines in an engine's log (`docker`) are not enough."""
+    """Docker is blamed only if a record's `problem` says so. Its field `docker`, the errors in the engines' logs, is
+    not enough. Each record needs a case name of its own, because only a case's last drill counts.
+    """
     lab_failure = replace(make_record("tar", good=True, problem="unknown"), verdict="unknown")
     lab_failure_with_docker_error = replace(lab_failure, case="hot", docker=("file exists",))
     docker_failure = replace(lab_failure_with_docker_error, case="gpg", problem=f"unknown: {DOCKER_FAILED}")

@@ -1,5 +1,14 @@
 """A scenario's verdict on a claim (a statement about Docker) is compared with the claim's expected outcome, after a
 health check of the lab.
+
+A `with use_judgement(...)` block stands for one run of a scenario. Inside it:
+
+- `expect(claims, ..., holds=...)` gives a verdict on the claims: held or refuted.
+- `with expecting(claims, ...)` gives a verdict too: held if its block completes, and refuted if a check in it fails.
+- `require(..., holds=...)` checks a precondition, and gives no verdict.
+
+The claims' registry, claims.toml, has each claim's expected outcome. Any other outcome fails the scenario, unless the
+claim is expected to vary.
 """
 
 from collections.abc import Callable, Iterator
@@ -74,6 +83,7 @@ def test_sample_claims_have_the_assumed_expectations() -> None:
 
 class TestIntermediateResult:
     def test_negative_result_on_an_unhealthy_lab_raises(self, health_check: FakeHealthCheck) -> None:
+        """A result is a (success, evidence) pair. `check_lab_if_negative` returns it unchanged if it can be trusted."""
         with use_judgement(Judgement(find_lab_problems=health_check)):
             assert check_lab_if_negative((False, OBSERVED)) == (False, OBSERVED)
             health_check.problems = DISK_FULL  # from here on, only a positive result gets through
@@ -127,6 +137,7 @@ class TestExpectedOutcomes:
         assert outcomes == [Outcome.REFUTED] * 2
 
     def test_expectation_depends_on_the_scenarios_engine_version(self) -> None:
+        """The registry expects this claim to hold in general, but to be refuted on Docker 20.10.24."""
         recorded = []
         for engine in ("20.10.24", "26.1.5"):
             with use_judgement(Judgement(engine_version=engine)):

@@ -44,23 +44,28 @@ PYTHON_BLOCK = re.compile(r"^```python\n(.*?)^```", re.DOTALL | re.MULTILINE)
 # An example is either a fenced block, or ends at the first empty line.
 DOCSTRING_EXAMPLE = re.compile(r"^ *Example:\n( *```python\n.*?```|.*?(?=^ *$|\Z))", re.DOTALL | re.MULTILINE)
 FENCE = re.compile(r"^ *```(python)?$", re.MULTILINE)
+DOCTEST_PROMPT = re.compile(r"^(?P<indent> *)(?:>>>|\.\.\.) ?", re.MULTILINE)
 # Keyword arguments that must be Messages in any call.
 MESSAGE_KEYWORDS = ("why", "expected", "observed", "what")
 
 
-def find_message_parameters(trees: Sequence[ast.Module]) -> Mapping[str, set[int]]:
+# The positions of the parameters that are annotated as Message, by the name of their function or class.
+MessageParameters = Mapping[str, set[int]]
+
+
+def find_message_parameters(trees: Sequence[ast.Module]) -> MessageParameters:
     """Return the positions of the Message parameters of each function and class, by name.
 
     They come from the annotations of functions and dataclass fields. An error without its own `__init__` inherits its
     base's parameters.
     """
     positions_by_name: dict[str, set[int]] = {}
-    for node in (node for tree in trees for node in walk(tree)):
+    nodes = [node for tree in trees for node in walk(tree)]
+    for node in nodes:
         if isinstance(node, ast.FunctionDef) and not node.name.startswith("__"):
-            positions_by_name.setdefault(node.name, set()).update(
-                message_positions([each.annotation for each in without_self(node.args.args)])
-            )
-    classes = {node.name: node for tree in trees for node in walk(tree) if isinstance(node, ast.ClassDef)}
+            # Functions of the same name cannot be told apart at a call, so their positions are merged.
+            positions_by_name.setdefault(node.name, set()).update(function_positions(node))
+    classes = {node.name: node for node in nodes if isinstance(node, ast.ClassDef)}
     positions_by_name |= {name: constructor_positions(name, classes) for name in classes}
     return {name: positions for name, positions in positions_by_name.items() if positions}
 
@@ -70,7 +75,7 @@ def constructor_positions(name: str, classes: Mapping[str, ast.ClassDef]) -> set
     body = classes[name].body
     for statement in body:
         if isinstance(statement, ast.FunctionDef) and statement.name == "__init__":
-            return message_positions([each.annotation for each in without_self(statement.args.args)])
+            return function_positions(statement)
     bases = [base.id for base in classes[name].bases if isinstance(base, ast.Name) and base.id in classes]
     fields = [each.annotation for each in body if isinstance(each, ast.AnnAssign)]
     if bases and not fields:
@@ -78,9 +83,9 @@ def constructor_positions(name: str, classes: Mapping[str, ast.ClassDef]) -> set
     return message_positions(fields)
 
 
-def without_self(arguments: Sequence[ast.arg]) -> list[ast.arg]:
-    """Return the parameters without `self` and `cls`."""
-    return [each for each in arguments if each.arg not in ("self", "cls")]
+def function_positions(function: ast.FunctionDef) -> set[int]:
+    """Return the positions of a function's Message parameters, not counting `self` and `cls`."""
+    return message_positions([each.annotation for each in function.args.args if each.arg not in ("self", "cls")])
 
 
 def message_positions(annotations: Sequence[ast.expr | None]) -> set[int]:
@@ -93,7 +98,7 @@ def is_message(annotation: ast.expr | None) -> bool:
 
 
 @cache
-def package_message_parameters() -> Mapping[str, set[int]]:
+def package_message_parameters() -> MessageParameters:
     paths = (ROOT / "harness" / "swarmdrill").rglob("*.py")
     return find_message_parameters([parse(path.read_text(encoding="utf-8")) for path in paths])
 
@@ -104,11 +109,13 @@ def function_name(node: ast.Call) -> str:
 
 
 def creates_message(node: ast.Call) -> bool:
-    """Whether a call creates a Message from a key. A Raft replica's unrelated `step` method does not."""
+    """Whether a call creates a Message: `step(...)` and `trace.step(...)` do, but not `replica.step(...)`."""
     # `MESSAGE_FUNCTIONS` names the functions whose first argument is a key.
     if function_name(node) not in MESSAGE_FUNCTIONS:
         return False
-    return not isinstance(node.func, ast.Attribute) or ast.unparse(node.func.value) in ("trace", "steps")
+    if isinstance(node.func, ast.Attribute):
+        return ast.unparse(node.func.value) in ("trace", "steps")  # the modules in `WRAPPERS`
+    return True
 
 
 def is_plain_text(node: ast.expr) -> bool:
@@ -147,15 +154,16 @@ def find_key_violations(source: str, file_name: str) -> list[str]:
     tree = parse(source)
     functions = [node for node in walk(tree) if isinstance(node, ast.FunctionDef)]
     parameters = message_parameters_for_file(tree, functions)
-    variables = {each.id for each in walk(tree) if isinstance(each, ast.Name) and isinstance(each.ctx, ast.Store)}
+    assigned_names = {each.id for each in walk(tree) if isinstance(each, ast.Name) and isinstance(each.ctx, ast.Store)}
     for node in walk(tree):
         if not isinstance(node, ast.Call):
             continue
         prefix = f"{file_name}:{node.lineno}: {function_name(node)}"
         plain_variables = plain_string_variables_around(node, functions)
         # A variable that is called may share its name with an unrelated function, whose parameters do not apply.
-        calls_variable = isinstance(node.func, ast.Name) and node.func.id in variables
-        for argument in message_arguments(node, {} if calls_variable else parameters):
+        calls_variable = isinstance(node.func, ast.Name) and node.func.id in assigned_names
+        positions = set() if calls_variable else parameters.get(function_name(node), set())
+        for argument in message_arguments(node, positions):
             is_plain_variable = isinstance(argument, ast.Name) and argument.id in plain_variables
             if is_plain_text(argument) or is_plain_variable:
                 problems.append(f"{prefix} takes no plain text: {ast.unparse(argument)}")
@@ -164,7 +172,7 @@ def find_key_violations(source: str, file_name: str) -> list[str]:
     return problems
 
 
-def message_parameters_for_file(tree: ast.Module, functions: Sequence[ast.FunctionDef]) -> Mapping[str, set[int]]:
+def message_parameters_for_file(tree: ast.Module, functions: Sequence[ast.FunctionDef]) -> MessageParameters:
     """Return the package's Message parameters, but for a private function only those of this file's definition.
 
     Another file may have an unrelated private function of the same name.
@@ -183,11 +191,11 @@ def plain_string_variables_around(call: ast.Call, functions: Sequence[ast.Functi
     return plain_string_variables(enclosing[-1]) if enclosing else set()
 
 
-def message_arguments(node: ast.Call, parameters: Mapping[str, set[int]]) -> Iterator[ast.expr]:
-    """Yield the arguments of a call that must be Messages."""
+def message_arguments(node: ast.Call, positions: set[int]) -> Iterator[ast.expr]:
+    """Yield the arguments of a call that must be Messages: those at `positions`, and certain keyword arguments."""
     if creates_message(node):
-        return
-    for position in parameters.get(function_name(node), ()):
+        return  # its arguments are a key and the placeholders' values, which may be plain strings
+    for position in positions:
         if len(node.args) > position:
             yield node.args[position]
     for keyword in node.keywords:
@@ -211,8 +219,9 @@ def find_key_violations_in_examples(blocks):
     """Return the violations in blocks of example code, which may have doctest prompts."""
     problems = []
     for block in blocks:
-        without_prompts = re.sub(r"(?m)^( *)(?:>>>|\.\.\.) ?", r"\1", block) if ">>>" in block else block
-        problems += find_key_violations(textwrap.dedent(without_prompts), "example")
+        is_doctest = ">>>" in block
+        code = DOCTEST_PROMPT.sub(r"\g<indent>", block) if is_doctest else block
+        problems += find_key_violations(textwrap.dedent(code), "example")
     # A user's scenario may have a plain title, which is then not translated.
     return [each for each in problems if ": scenario takes" not in each]
 
@@ -298,13 +307,13 @@ class TestSources:
 
 class TestCatalogue:
     def test_every_key_is_extracted(self) -> None:
-        literals = {
-            node.args[0].value
-            for path in SOURCES
-            for node in walk(parse(path.read_text(encoding="utf-8")))
-            if isinstance(node, ast.Call) and function_name(node) in MESSAGE_FUNCTIONS and node.args
-            if isinstance(node.args[0], ast.Constant)
-        }
+        """`keys_of` builds the catalogue. This test finds the keys independently."""
+        literals = set()
+        for path in SOURCES:
+            for node in walk(parse(path.read_text(encoding="utf-8"))):
+                match node:
+                    case ast.Call(args=[ast.Constant(value=key), *_]) if function_name(node) in MESSAGE_FUNCTIONS:
+                        literals.add(key)
         assert literals == keys_of(SOURCES)
         assert len(keys_of(SOURCES)) > 400
 

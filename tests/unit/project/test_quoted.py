@@ -1,6 +1,9 @@
 """The function `quoted` marks external text, such as Docker's output, which is never translated.
 
 The project's own text must use `message`, which gives it a translation key.
+
+The helpers below are a small linter for the arguments of `quoted`. It judges them by their syntax alone, and reports
+whatever `is_external_text` does not recognize. A variable is accepted unless its function assigns own text to it.
 """
 
 import ast
@@ -35,17 +38,17 @@ def is_external_text(node: ast.expr, assignments: Mapping[str, list[ast.expr]]) 
     Text that this project composes, such as an f-string, a join or a `describe()`, must use `message`.
     """
     match node:
-        case ast.Name(id=name):
+        case ast.Name(id=name):  # text
             return not any(is_own_text(value) for value in assignments.get(name, ()))
-        case ast.Attribute(value=value) | ast.Subscript(value=value):
+        case ast.Attribute(value=value) | ast.Subscript(value=value):  # reply.text, lines[0]
             return isinstance(value, ast.Name | ast.Attribute) or is_external_text(value, assignments)
-        case ast.BoolOp(op=ast.Or(), values=[first, *_]):
+        case ast.BoolOp(op=ast.Or(), values=[first, *_]):  # text or fallback
             return is_external_text(first, assignments)
-        case ast.Call(func=ast.Attribute(attr=name, value=value)) if name in STRING_METHODS:
+        case ast.Call(func=ast.Attribute(attr=name, value=value)) if name in STRING_METHODS:  # text.strip()
             return is_external_text(value, assignments)
-        case ast.Call(func=ast.Name(id="str"), args=[value]):
+        case ast.Call(func=ast.Name(id="str"), args=[value]):  # str(error)
             return is_external_text(value, assignments)
-        case ast.Call(func=ast.Name(id=name)):
+        case ast.Call(func=ast.Name(id=name)):  # short_error(stderr)
             return name in SHORTENERS
     return False
 
@@ -53,7 +56,7 @@ def is_external_text(node: ast.expr, assignments: Mapping[str, list[ast.expr]]) 
 def is_own_text(node: ast.expr) -> bool:
     """Whether an expression is the project's own text: a literal, a composed string or a `describe()` call."""
     match node:
-        case ast.JoinedStr() | ast.Constant(value=str()) | ast.BinOp():
+        case ast.JoinedStr() | ast.Constant(value=str()) | ast.BinOp():  # f"{a}", "a", a + b
             return True
         case ast.IfExp(body=one, orelse=other):
             return is_own_text(one) or is_own_text(other)
@@ -72,11 +75,11 @@ def function_name(node: ast.Call) -> str:
 def find_quoted_own_text(source: str) -> list[str]:
     """Return each call of `quoted` on the project's own text."""
     tree = parse(source)
-    scopes = [node for node in walk(tree) if isinstance(node, ast.FunctionDef)]
+    functions = [node for node in walk(tree) if isinstance(node, ast.FunctionDef)]
     bad_calls = []
     quoted_calls = (each for each in walk(tree) if isinstance(each, ast.Call) and function_name(each) == "quoted")
     for node in quoted_calls:
-        enclosing_functions = [scope for scope in scopes if scope.lineno <= node.lineno <= (scope.end_lineno or 0)]
+        enclosing_functions = [scope for scope in functions if scope.lineno <= node.lineno <= (scope.end_lineno or 0)]
         argument = node.args[0] if node.args else node.keywords[0].value
         innermost_scope = enclosing_functions[-1] if enclosing_functions else tree
         if not is_external_text(argument, find_assignments(innermost_scope)):

@@ -2,6 +2,9 @@
 
 A trial is one of several repeated runs of a scenario. The second argument of `as_text` and `as_markdown` is the HTML
 report's path, the reason why there is no report, or None.
+
+A verdict says whether a claim (a statement about Docker, such as D5) held. A `Trial` records how one trial ended, and
+the factors that may explain it. In "13 of 20 (65 %, 43-82 %)", the range is the share's confidence interval.
 """
 
 from pathlib import Path
@@ -127,6 +130,7 @@ def test_trials_that_did_not_all_pass_are_counted() -> None:
     )
     skipped = record("test_some", "Restore two of three", "skipped", 0.0, trial=4)
     text = as_text([broken, *passed, skipped], None)
+    # 44.1 s is the mean of the three trials that ran: 61.2, 61.2 and 10 s.
     assert "  ! Restore two of three  4 trials, 44.1 s each: 2 passed, 1 broken, 1 skipped\n" in text
     assert "newest state 2 of 2" in text, "a broken trial has no outcome"
     assert "R1 held in 2 of 2: every manager shows the newest state" in text, "nor a verdict"
@@ -157,6 +161,7 @@ def test_finished_scenario_line_shows_status_title_and_duration() -> None:
 
 
 def test_overhead_is_shown_in_one_line() -> None:
+    """Overhead is the time spent neither in commands nor in waits: 37 of each trial's 617 s, which is 6 %."""
     records = make_trials(newest=1, old=1, seconds=617.0, waited=580.0)
     assert as_text(records, None).endswith("  harness overhead 6 % of 1234 s\n")
     assert "\nHarness overhead 6 % of 1234 s\n" in as_markdown(records, None)

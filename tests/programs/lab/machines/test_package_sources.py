@@ -1,4 +1,8 @@
-"""Selection of an engine's package source, with the real apt and signed repositories on loopback."""
+"""Selection of an engine's package source, with the real apt and signed repositories on loopback.
+
+An engine is either docker-ce from Docker's repository, or docker.io from a Debian suite. A Debian mirror has only a
+suite's current version, so an older one must come from a dated archive: a snapshot of the mirror.
+"""
 
 import shutil
 import socket
@@ -37,6 +41,7 @@ def repositories():
             for version in ("1.6.4-1", "1.7.27-1", "2.2.1-1"):
                 repository.add(suite, "containerd.io", version)
             repository.publish(suite, "stable")
+        # The snapshot is a second directory with the same signing key. The symlink serves it at `/dated`.
         snapshot = replace(repository, root=repository.root.with_name("dated"))
         (repository.root / "dated").symlink_to(snapshot.root)
         for suite, version in (("trixie", "26.1.5"), ("forky", "29.4.0")):
@@ -96,6 +101,7 @@ def debian_release(version, suite, archive=""):
     ],
 )
 def test_exactly_the_requested_version_is_downloaded(version, suffix, containerd):
+    """29.1.30 must not pass for 29.1.3. Docker 29 gets the newest containerd, and older versions the newest 1.x."""
     pinned = dict.fromkeys(("docker-ce", "docker-ce-cli"), f"5:{version}{suffix}")
     assert download_versions(releases.find_release(version)) == {**pinned, "containerd.io": containerd}
 
@@ -106,6 +112,7 @@ def test_missing_version_error_lists_the_nearest_versions():
 
 
 def test_a_mirror_needs_dockers_signature_by_default(monkeypatch):
+    """The fake repository is signed with a test key, which is trusted only if the variable names it."""
     monkeypatch.delenv(docker_mirror.KEY_VARIABLE)
     with pytest.raises(UsageProblem, match="apt rejected the repository"):
         packages.download_engine_packages(releases.find_release("29.1.3"))
@@ -130,11 +137,12 @@ def test_a_temporary_directory_that_apt_cannot_use_is_refused(tmp_path, monkeypa
 
 
 def test_the_default_mirror_is_the_one_in_mmdebstraps_manual():
-    manual = Path(shutil.which("mmdebstrap")).read_text()
+    manual = Path(shutil.which("mmdebstrap")).read_text()  # a Perl script with its manual, where L<...> is a link
     assert f"L<{default_mirror()}> is used" in manual
 
 
 def test_the_default_mirror_is_used_while_it_has_the_version(refusing_url):
+    """The archive refuses connections, so the download would fail if it were used."""
     assert download_versions(debian_release("26.1.5", "trixie", archive=refusing_url)) == {
         "docker.io": "26.1.5+dfsg1-2"
     }
@@ -159,6 +167,7 @@ def test_nothing_is_built_from_another_version(has_archive, repositories, tmp_pa
 
 
 def test_a_mirror_with_a_wrong_signature_is_not_a_missing_version(tmp_path, repositories, monkeypatch):
+    """Only Docker's real key is trusted here, and it did not sign the fake mirror. There must be no fallback."""
     monkeypatch.setattr(tools, "DEBIAN_KEYRING", Path(shutil.copy(docker_repository.SIGNING_KEY, tmp_path)))
     with pytest.raises(LabBroken, match="not signed"):
         packages.download_engine_packages(debian_release("26.1.5", "trixie", archive=f"{repositories.url}/dated"))

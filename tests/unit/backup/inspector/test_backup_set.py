@@ -1,10 +1,12 @@
 """Backups of several managers: consistency, differences, policies and saved statuses.
 
-A `BackupBuilder` writes one manager's state directory. A new one has Raft id 7 and three log entries of term 2. Its
-`first` is the id of the swarm's first node, whose host name is manager1, and `days` is its certificate's validity.
+A `BackupBuilder` writes one manager's state directory. That manager always has Raft id 7, so the tests give the others
+higher ids. A new builder's log has three entries, and `write` and `change` each append one, all in term 2. `first` is
+the id of the swarm's first node, whose host name is manager1.
 
-In the result, `of_one_moment` means that the backups are consistent, and `twice` names managers with several backups.
-`outcomes` predicts the restore of all backups, and `of_majorities` that of each minimal majority.
+Backups are consistent if restoring them gives the same state, whichever manager is elected. The result of
+`assess_backup_set` calls this `of_one_moment`. Its `twice` names the managers with several backups. For inconsistent
+backups, `outcomes` predicts the restore of all of them, and `of_majorities` that of each minimal majority.
 """
 
 import re
@@ -41,18 +43,21 @@ def add_manager(builder: BackupBuilder, raft_id: int, node_id: str, address: str
     builder.write(encode_message({3: raft_id, 4: encode_member(raft_id, node_id, address)}), kind=MEMBERSHIP_CHANGE)
 
 
-def make_backup(node: str, changes: int = 1, **options: int) -> InspectedBackup:
-    """Return the backup of n1 or n2, a swarm's two managers. Its log creates `changes` services: web0, web1, ..."""
-    builder = BackupBuilder(node, first="n1", **options)
+def make_backup(node: str, service_count: int = 1, *, certificate_days: int = 60) -> InspectedBackup:
+    """Return the backup of n1 or n2, a swarm's two managers.
+
+    Entry 4 of its log adds the other manager. Each later entry creates one of `service_count` services: web0, web1, ...
+    """
+    builder = BackupBuilder(node, first="n1", days=certificate_days)
     other_node = "n2" if node == "n1" else "n1"
     add_manager(builder, raft_id=8, node_id=other_node, address="10.0.0.2:2377")
-    for number in range(changes):
+    for number in range(service_count):
         builder.change(SERVICE, encode_object(f"s{number}", f"web{number}", version=number + 4))
-    return inspect_written(builder, node)
+    return build_and_inspect(builder, node)
 
 
-def inspect_written(builder: BackupBuilder, name: str = "", *, committed: int | None = None) -> InspectedBackup:
-    """Return the builder's files and their inspection. `committed` is the log's commit index."""
+def build_and_inspect(builder: BackupBuilder, name: str = "", *, committed: int | None = None) -> InspectedBackup:
+    """Return the builder's files and their inspection. `committed` is the commit index, by default the last entry."""
     files = StateFiles(name, builder.build_files(committed=committed), NOW)
     return files, inspect(files, NOW)
 
@@ -63,7 +68,7 @@ def make_locked_backup(node: str, *, membership_changed: bool = False) -> Inspec
     builder.snapshot(index=3, store={}, managers=(7, 8, 9))
     if membership_changed:
         builder.write(b"another manager", kind=MEMBERSHIP_CHANGE)
-    return inspect_written(builder)
+    return build_and_inspect(builder)
 
 
 class TestBackupSet:
@@ -75,7 +80,7 @@ class TestBackupSet:
         assert backup_set.outcomes == ()
 
     def test_logs_of_different_length_are_inconsistent(self) -> None:
-        backup_set = assess_backup_set([make_backup("n1", changes=1), make_backup("n2", changes=3)])
+        backup_set = assess_backup_set([make_backup("n1", service_count=1), make_backup("n2", service_count=3)])
         assert backup_set is not None
         assert not backup_set.is_restorable_together
         assert backup_set.newest == "n2"
@@ -83,10 +88,11 @@ class TestBackupSet:
 
     def test_a_manager_without_a_backup_is_reported(self) -> None:
         """The log of n1 lists three managers, and only n1 and n2 have a backup."""
-        one_of_three = BackupBuilder("n1")
-        for number in (2, 3):
-            add_manager(one_of_three, raft_id=7 + number, node_id=f"n{number}")
-        backup_set = assess_backup_set([inspect_written(one_of_three), make_backup("n2", changes=0)])
+        n1_builder = BackupBuilder("n1")
+        add_manager(n1_builder, raft_id=9, node_id="n2")
+        add_manager(n1_builder, raft_id=10, node_id="n3")
+        # n2's log is shorter, so the list of managers is taken from n1's.
+        backup_set = assess_backup_set([build_and_inspect(n1_builder), make_backup("n2", service_count=0)])
         assert backup_set is not None
         assert backup_set.managers == 3
         assert backup_set.without_backup == ("n3",)
@@ -104,7 +110,7 @@ class TestBackupSet:
         backup_set = assess_backup_set([make_locked_backup("n1"), make_locked_backup("n2")])
         assert backup_set is not None
         assert backup_set.is_restorable_together
-        assert not backup_set.compared
+        assert not backup_set.compared  # only the logs' indexes and terms are readable without the key
 
     def test_manager_count_of_locked_backups_is_unknown_after_a_membership_change(self) -> None:
         backup_set = assess_backup_set([make_locked_backup(node, membership_changed=True) for node in ("n1", "n2")])
@@ -119,15 +125,17 @@ class TestBackupSet:
         assert not backup_set.has_quorum
 
     def test_damaged_backup_counts_as_missing(self) -> None:
-        files, before_damage = make_backup("n2")
+        files, inspection_before_damage = make_backup("n2")
         del files.contents["docker-state.json"]
         backup_set = assess_backup_set([make_backup("n1"), (files, inspect(files, NOW))])
         assert backup_set is not None
-        assert before_damage.is_good
+        assert inspection_before_damage.is_good
         assert backup_set.without_backup == ("n2",)
 
     def test_duplicate_backups_of_a_manager_prevent_a_prediction(self) -> None:
-        backup_set = assess_backup_set([make_backup("n1"), make_backup("n1", changes=2), make_backup("n2", changes=2)])
+        backup_set = assess_backup_set(
+            [make_backup("n1"), make_backup("n1", service_count=2), make_backup("n2", service_count=2)]
+        )
         assert backup_set is not None
         assert not backup_set.is_restorable_together
         assert backup_set.twice == ("manager1",)  # the host name of n1
@@ -135,12 +143,13 @@ class TestBackupSet:
 
     def test_different_logs_of_equal_length_are_inconsistent(self) -> None:
         """Logs diverge like this after only one manager was restored."""
-        other = BackupBuilder("n2")
-        add_manager(other, raft_id=8, node_id="n1", address="10.0.0.2:2377")
-        # Entry 4 added the manager. Entry 5 is the last one in both logs, but n1's has term 2.
-        other.log.entry(index=5, term=3, size=100)
-        other.last_index = 5
-        backup_set = assess_backup_set([make_backup("n1"), inspect_written(other, "n2")])
+        n1_backup = make_backup("n1")  # ends with entry 5, of term 2
+        n2_builder = BackupBuilder("n2")
+        add_manager(n2_builder, raft_id=8, node_id="n1", address="10.0.0.2:2377")  # entry 4
+        # The builder writes only term 2, so append entry 5 directly to its log.
+        n2_builder.log.entry(index=5, term=3, size=100)
+        n2_builder.last_index = 5
+        backup_set = assess_backup_set([n1_backup, build_and_inspect(n2_builder, "n2")])
         assert backup_set is not None
         assert not backup_set.of_one_moment
 
@@ -153,10 +162,11 @@ class TestBackupSet:
         """
 
         def make_forced_backup(node: str, service: str, committed: int | None = None) -> InspectedBackup:
+            """Return a backup whose entry 4 creates `service`. Its last entry, 5, is the same in both backups."""
             builder = BackupBuilder(node, first="n1")
             for name in (service, "same"):
                 builder.change(SERVICE, encode_object(f"s-{name}", name, version=4))
-            return inspect_written(builder, node, committed=committed)
+            return build_and_inspect(builder, node, committed=committed)
 
         backup_set = assess_backup_set([make_forced_backup("n1", "shop"), make_forced_backup("n2", "blog", committed)])
         assert backup_set is not None
@@ -166,17 +176,21 @@ class TestBackupSet:
     def test_outcome_is_predicted_for_each_majority(self) -> None:
         """The log of n3 is the longest, so n3 wins the election in every majority that includes it."""
 
-        def one_of_three(number: int, changes: int) -> InspectedBackup:
-            """Return the backup of manager n1, n2 or n3, whose log creates `changes` services."""
+        def make_backup_of_manager(number: int, service_count: int) -> InspectedBackup:
+            """Return the backup of manager n1, n2 or n3, whose log creates `service_count` services."""
             builder = BackupBuilder(f"n{number}", first="n1")
             for other in {1, 2, 3} - {number}:
                 add_manager(builder, raft_id=7 + other, node_id=f"n{other}")
-            for each in range(changes):
+            for each in range(service_count):
                 builder.change(SERVICE, encode_object(f"s{each}", f"web{each}", version=4))
-            return inspect_written(builder, f"n{number}")
+            return build_and_inspect(builder, f"n{number}")
 
         backup_set = assess_backup_set(
-            [one_of_three(1, changes=1), one_of_three(2, changes=1), one_of_three(3, changes=3)]
+            [
+                make_backup_of_manager(1, service_count=1),
+                make_backup_of_manager(2, service_count=1),
+                make_backup_of_manager(3, service_count=3),
+            ]
         )
         assert backup_set is not None
         # An outcome has the form "STATE, CONDITION OF THE LOGS".
@@ -200,7 +214,7 @@ class TestBackupSet:
 
 def test_differences_list_added_removed_and_changed_objects() -> None:
     builder = BackupBuilder()
-    builder.change(SERVICE, encode_object("s1", "web", version=3, color="blue"))
+    builder.change(SERVICE, encode_object("s1", "web", version=3, color="blue"))  # with the label color=blue
     builder.change(SERVICE, encode_object("s2", "old", version=3))
     before = inspect(StateFiles("", builder.build_files(), NOW), NOW).state
     builder.change(SERVICE, encode_object("s1", "web", version=6, color="red"), UPDATED)
@@ -230,6 +244,7 @@ def test_differences_list_added_removed_and_changed_objects() -> None:
 
 
 class TestPolicy:
+    # `cold` requires that Docker was stopped for the backup, and `complete` a good backup of every manager.
     FULL_POLICY = """
         cold = true
         complete = true
@@ -259,7 +274,7 @@ class TestPolicy:
         [
             pytest.param([make_backup("n1")], timedelta(), "there is no good backup of n2", id="incomplete"),
             pytest.param(
-                [make_backup("n1"), make_backup("n2", changes=4)],
+                [make_backup("n1"), make_backup("n2", service_count=4)],
                 timedelta(),
                 "the backups are inconsistent or come from different swarms",
                 id="inconsistent",
@@ -271,13 +286,13 @@ class TestPolicy:
                 id="too old",
             ),
             pytest.param(
-                [make_backup("n1", days=10), make_backup("n2")],
+                [make_backup("n1", certificate_days=10), make_backup("n2")],
                 timedelta(),
                 "n1: its certificate is valid for 10.0 days; the minimum is 14",
                 id="certificate expires soon",
             ),
             pytest.param(
-                [make_backup("n1", changes=0), make_backup("n2")],
+                [make_backup("n1", service_count=0), make_backup("n2")],
                 timedelta(),
                 "n1: it has no service web0",
                 id="required service missing",
@@ -296,7 +311,7 @@ class TestPolicy:
         assert expected in self.violations(tmp_path, self.FULL_POLICY, *backups, elapsed=elapsed)
 
     def test_locked_backup_violates_required_contents(self, tmp_path: Path) -> None:
-        violations = self.violations(tmp_path, self.FULL_POLICY, inspect_written(BackupBuilder(locked=True), "it"))
+        violations = self.violations(tmp_path, self.FULL_POLICY, build_and_inspect(BackupBuilder(locked=True), "it"))
         assert "it: cannot check for the required objects: its contents are unreadable" in violations
 
     @pytest.mark.parametrize(
@@ -348,7 +363,7 @@ class TestSavedStatus:
         assert changes_since_saved(make_backup("n1")) == []
 
     def test_changed_missing_and_new_backups_are_reported(self, changes_since_saved: Callable[..., list[str]]) -> None:
-        assert changes_since_saved(make_backup("n1", changes=2)) == [
+        assert changes_since_saved(make_backup("n1", service_count=2)) == [
             "the backup of node n1 has changed: its last entry changed from 5 to 6, its last committed entry changed"
             " from 5 to 6"
         ]

@@ -1,7 +1,11 @@
 """`verify` and `inspect` on a directory that also holds failed backups, other hosts' files or unrelated archives.
 
 The "job" is the user's backup job, and the directory `b` holds its backups. `save(path, content, day=1)` writes a file
-that is dated `day`. `tar()` and `zipped()` return a good backup of a manager, whose files are `STATE`.
+that is dated `day`. `tar()` and `zipped()` return a good backup of a manager, whose files are `STATE`. `tar`
+also takes other files, their `day`, and the `prefix` of their paths, which is "swarm/" by default.
+
+An archive without swarm state is either a failed run of the job, which fails `verify`, or unrelated, and is skipped.
+It counts as a failed run if it is newer than the good backups and its path follows their naming scheme.
 """
 
 import bz2
@@ -25,6 +29,8 @@ CENTURY_DAYS = 36500  # a certificate lifetime that outlasts these tests
 CONFIG_FILES = {"etc/docker/daemon.json": b"{}"}
 ARCHIVE_WITHOUT_STATE = gzip.compress(tar(CONFIG_FILES, day=2, prefix=""))
 ENCRYPTED = b"Salted__" + b"x" * 600  # the header that `openssl enc` writes
+MEMBERSHIP_CHANGE = 1  # the type of a Raft log entry that adds or removes a manager
+ZIP_SPLIT_OFFSET = 900  # an arbitrary position inside `zipped()`
 VERIFY_LATEST = "verify --offline --latest b"
 
 
@@ -115,7 +121,9 @@ def test_the_backup_jobs_naming_scheme_is_inferred_from_its_good_backups(run):
 @pytest.mark.parametrize(("day", "status"), [(1, ExitStatus.GOOD), (2, ExitStatus.FAILED)], ids=["same day", "newer"])
 def test_archive_without_swarm_state_fails_verify_only_if_newer_than_the_good_one(run, day, status):
     """The good archive is from day 1. The other one, from `day`, counts only if it is newer."""
-    save("b/host-red.tar", tar({f"swarm/{name}": data for name, data in STATE.items()} | CONFIG_FILES, prefix=""))
+    # Both archives hold the same configuration files, but only the good one also has the state.
+    state_files = {f"swarm/{name}": data for name, data in STATE.items()}
+    save("b/host-red.tar", tar(state_files | CONFIG_FILES, prefix=""))
     save("b/host-blue.tar", ARCHIVE_WITHOUT_STATE, day=day)
     assert run(VERIFY_LATEST).status == status
 
@@ -128,6 +136,7 @@ def test_verify_fails_if_the_newest_backup_holds_only_unrelated_archives(run):
 
 
 def test_verify_fails_on_an_unpacked_backup_without_swarm_state(run):
+    """Neither a directory of scripts nor an empty one is a failed backup. A weekday's directory with files is."""
     BackupBuilder(days=CENTURY_DAYS).write_to(Path("b/Monday/swarm"))
     save("b/scripts/backup.sh", b"tar")
     Path("b/Sunday").mkdir()
@@ -153,7 +162,7 @@ def test_verify_fails_on_an_unpacked_backup_without_swarm_state(run):
 def test_an_unrelated_unreadable_archive_is_listed_and_skipped(run, name, content):
     save("b/manager1.tar.gz", tar())
     save(f"b/{name}", content, day=2)
-    shutil.make_archive("all", "tar", "b")
+    shutil.make_archive("all", "tar", root_dir="b")  # all.tar, with the same files as b
     for command in ("inspect b", "verify --offline b", VERIFY_LATEST, "inspect all.tar"):
         status, output = run(command)
         assert status == ExitStatus.GOOD, output
@@ -177,7 +186,7 @@ def test_encrypted_backup_gives_verdict_unknown_in_json_output(capsys, good):
 
 
 @pytest.mark.parametrize(
-    "command", [VERIFY_LATEST, "verify --offline b", "inspect b", f"{VERIFY_LATEST}/node1 b/node4"]
+    "command", [VERIFY_LATEST, "verify --offline b", "inspect b", "verify --offline --latest b/node1 b/node4"]
 )
 def test_workers_are_skipped(run, command):
     save("b/node1/2026-12-29.tar", tar())
@@ -189,8 +198,9 @@ def test_workers_are_skipped(run, command):
 
 def test_a_workers_volumes_are_skipped_if_the_swarm_knows_its_host(run):
     backup = BackupBuilder(days=CENTURY_DAYS)
-    # Add a worker. Field 4 is the node's description, and field 1 in it is the hostname.
-    backup.change(NODE, encode_object("w1", "", 3) + encode_message({4: encode_message({1: b"node4.example.com"})}))
+    # Add a worker. Protobuf field 4 is the node's description, and field 1 in it is the hostname.
+    description = encode_message({1: b"node4.example.com"})
+    backup.change(NODE, encode_object("w1", name="", version=3) + encode_message({4: description}))
     save("b/node1/2026-12-29.tar", tar(backup.build_files()))
     save("b/node4/2026-12-29.tar", ARCHIVE_WITHOUT_STATE, day=2)
     assert run(VERIFY_LATEST).status == ExitStatus.GOOD
@@ -201,6 +211,7 @@ def test_a_workers_volumes_are_skipped_if_the_swarm_knows_its_host(run):
 
 @pytest.mark.parametrize("node", ["n1", "w1"], ids=["demoted", "rejoined"])
 def test_verify_fails_if_a_managers_newest_backup_is_that_of_a_worker(run, node):
+    """Monday's backup is of the manager n1. By Tuesday, the host is a worker with the same node id or a new one."""
     save("b/node1-Mon.tar", tar())
     save("b/node1-Tue.tar", worker_backup(node, day=2), day=2)
     status, output = run(VERIFY_LATEST)
@@ -210,8 +221,9 @@ def test_verify_fails_if_a_managers_newest_backup_is_that_of_a_worker(run, node)
 
 def test_verify_fails_on_a_worker_backup_of_a_node_that_the_swarm_lists_as_a_manager(run):
     backup = BackupBuilder(days=CENTURY_DAYS)
-    # Add a second manager, n2, with Raft id 8. `kind=1` is a Raft configuration change.
-    backup.write(encode_message({3: 8, 4: encode_member(8, "n2", "10.0.0.2:2377")}), kind=1)
+    # Add a second manager, n2, with Raft id 8. Protobuf field 3 is the Raft id, and 4 the member.
+    member = encode_member(raft_id=8, node_id="n2", address="10.0.0.2:2377")
+    backup.write(encode_message({3: 8, 4: member}), kind=MEMBERSHIP_CHANGE)
     save("b/node1.tar", tar(backup.build_files()))
     save("b/node2.tar", worker_backup("n2"))
     assert run(VERIFY_LATEST).status == ExitStatus.FAILED
@@ -221,7 +233,7 @@ def test_verify_fails_on_a_worker_backup_of_a_node_that_the_swarm_lists_as_a_man
 def test_exclude_skips_another_host(run, pattern):
     save("b/node1/2026-12-29.tar", tar())
     save("b/node7/2026-12-29.tar", ARCHIVE_WITHOUT_STATE, day=2)
-    shutil.make_archive("all/b", "tar", ".", "b")
+    shutil.make_archive("all/b", "tar", root_dir=".", base_dir="b")  # all/b.tar, which contains the directory b
     assert run(VERIFY_LATEST).status == ExitStatus.FAILED
     for command in (VERIFY_LATEST, "inspect b", "inspect b/node1 b/node7", "inspect all"):
         if "*" in pattern and "b/node7" in command:
@@ -232,6 +244,7 @@ def test_exclude_skips_another_host(run, pattern):
 
 
 def test_exclude_does_not_apply_inside_a_state_directory(run):
+    """The patterns match Docker's own directories worker/ and raft/wal-v3-encrypted/, which the backup needs."""
     BackupBuilder(days=CENTURY_DAYS).write_to(Path("b/swarm"))
     assert run("inspect b --exclude=worker* --exclude=wal*").status == ExitStatus.GOOD
 
@@ -255,12 +268,13 @@ def test_excluding_every_backup_is_an_error(run, pattern, status):
     ids=["gz", "bak", "no extension", "zip"],
 )
 def test_archives_are_found_by_content(run, name, content):
+    """The backup has no archive's extension. The newer files beside it are not mistaken for backups."""
     save(f"b/{name}", content)
     save("b/dump.sql.gz", gzip.compress(b"select 1;" * 200), day=2)
     save(f"b/{name}.sha256", b"0" * 64, day=2)
     save("b/latest", name.encode(), day=2)
     save("b/.lock", b"", day=2)
-    shutil.make_archive("all", "tar", "b")
+    shutil.make_archive("all", "tar", root_dir="b")  # all.tar, with the same files as b
     for command in (VERIFY_LATEST, "inspect b", "inspect all.tar"):
         status, output = run(command)
         assert status == ExitStatus.GOOD, output
@@ -294,15 +308,15 @@ def last_part_of_split_zip():
     whole = zipped()
     # The end-of-central-directory record has two disk numbers, from 18 to 14 bytes before the end of the file.
     disk_numbers = struct.pack("<HH", 1, 1)
-    return whole[900:-18] + disk_numbers + whole[-14:]
+    return whole[ZIP_SPLIT_OFFSET:-18] + disk_numbers + whole[-14:]
 
 
 @pytest.mark.parametrize(
     ("name", "content", "advice"),
     [
         ("m.zip", last_part_of_split_zip(), "7z x m.zip"),
-        ("m.z01", b"PK\x07\x08" + zipped()[:900], "7z x m.zip"),
-        ("m.zip.002", zipped()[900:], "Join the parts with cat"),
+        ("m.z01", b"PK\x07\x08" + zipped()[:ZIP_SPLIT_OFFSET], "7z x m.zip"),  # starts with the split signature
+        ("m.zip.002", zipped()[ZIP_SPLIT_OFFSET:], "Join the parts with cat"),
     ],
     ids=["last", "first", "cut"],
 )
@@ -315,5 +329,5 @@ def test_part_of_a_split_zip_is_reported_and_gets_no_verdict(run, name, content,
 
 
 def test_a_truncated_zip_is_not_called_split(run):
-    save("m.zip", zipped()[:900])
+    save("m.zip", zipped()[:ZIP_SPLIT_OFFSET])
     assert run("verify --offline m.zip").status == ExitStatus.FAILED

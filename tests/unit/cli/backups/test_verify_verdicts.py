@@ -1,4 +1,8 @@
-"""`swarmdrill verify` distinguishes good, failed and unknown in its exit status, JSON, text and metrics."""
+"""`swarmdrill verify` distinguishes good, failed and unknown in its exit status, JSON, text and metrics.
+
+`verify` restores the backup in a lab by starting a pytest session of its own. Its last plugin is the job, which carries
+the request to the lab and the results back. These tests replace `pytest.main`, so no lab is booted.
+"""
 
 import hashlib
 import json
@@ -27,6 +31,7 @@ from swarmdrill._internal.pytestplugin.jobs import verify
 SetLabResult = Callable[..., list[VerifyJob]]
 CENTURY_DAYS = 36500  # a certificate lifetime that outlasts these tests
 FREE_SUBNET = "--subnet=10.213.7.0/24"  # the backed-up manager, 10.0.0.1, is outside it
+# The lab must be isolated, so that a restored swarm cannot contact the real one. A leak means that the lab is broken.
 ESCAPED_PACKET = OutboundTraffic(attempted={}, leaked={"manager1": ["192.0.2.1"]})
 
 
@@ -35,12 +40,28 @@ def backup(tmp_path: Path) -> str:
     return str(BackupBuilder(days=CENTURY_DAYS).write_to(tmp_path / "backup"))
 
 
+def fake_restore_result(**fields: Any) -> SimpleNamespace:
+    """Return the result of a flawless restore, with `fields` overridden. Each of its `problems` is a lost object."""
+    defaults = {
+        "problems": [],
+        "findings": [Reason(Cause.OBJECTS_LOST, each) for each in fields.get("problems", ())],
+        "notes": [],
+        "objects": [],
+        "traffic": OutboundTraffic(attempted={}, leaked={}),
+        "not_checked": [],
+        "services": (),
+        "nodes": (),
+        "advice": {},
+        "recording": "",  # the content of observations.json
+    }
+    return SimpleNamespace(**(defaults | fields))
+
+
 @pytest.fixture
 def fake_lab(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> SetLabResult:
     """A function that replaces the lab's pytest session with one that has this exit status and these result fields.
 
-    It returns the list that receives the session's requests. The session's last pytest plugin is the job, which
-    carries the request to the lab and the results back.
+    It returns the list that receives the session's requests.
     """
     monkeypatch.setenv("SWARMDRILL_REPORTS_DIR", str(tmp_path / "reports"))
     monkeypatch.setattr(verify_in_lab, "reject_sharding", lambda _: None)
@@ -48,14 +69,11 @@ def fake_lab(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> SetLabResult:
 
     def set_result(status: pytest.ExitCode = pytest.ExitCode.OK, **fields: Any) -> list[VerifyJob]:
         requests: list[VerifyJob] = []
-        defaults = {"problems": [], "notes": [], "objects": [], "traffic": OutboundTraffic(attempted={}, leaked={})}
-        defaults |= {"not_checked": [], "services": (), "nodes": (), "advice": {}, "recording": ""}
-        defaults["findings"] = [Reason(Cause.OBJECTS_LOST, each) for each in fields.get("problems", ())]
 
         def run(_: list[str], plugins: list[Any]) -> int:
             job = plugins[-1]
             requests.append(job.request)
-            job.results = [SimpleNamespace(**(defaults | fields))] if status == pytest.ExitCode.OK else []
+            job.results = [fake_restore_result(**fields)] if status == pytest.ExitCode.OK else []
             return status
 
         monkeypatch.setattr(pytest, "main", run)
@@ -124,6 +142,7 @@ def test_findings_survive_a_later_lab_failure(
         raise LabBroken(message("connection lost"))
 
     def run_scenario(_: list[str], plugins: list[Any]) -> int:
+        """Stand in for the pytest session: run its only test, and report the test's error to the job."""
         job = plugins[-1]
         monkeypatch.setattr(verify, "job_of", lambda _: job)
         cluster = SimpleNamespace(managers=["manager1"], lab=SimpleNamespace(mark_not_reusable=lambda: None))
@@ -137,7 +156,7 @@ def test_findings_survive_a_later_lab_failure(
     assert main(["verify", FREE_SUBNET, backup]) == ExitStatus.LAB_BROKE
     out = capsys.readouterr().out
     assert out.splitlines()[-2:] == ["✗ secret tls was not restored", "? the lab broke: connection lost"]
-    assert "packets" not in out
+    assert "packets" not in out, "the lab broke before its traffic was measured"
     assert "recorded" in (tmp_path / "reports/observations.json").read_text()
 
 
@@ -161,6 +180,7 @@ def test_escaped_packet_is_reported(fake_lab: SetLabResult, backup: str, capsys:
 def test_service_that_cannot_run_in_the_lab_is_not_a_failure(
     fake_lab: SetLabResult, backup: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
+    # The lab runs a stand-in image in place of the service's own, and that container exited.
     unmet = [UnmetRequirement(RequirementKind.STAND_IN, "it ended")]
     fake_lab(objects=[RestoredObject("service", "web", "s1", RestoredAs.SAME, runs=False, lacks=unmet)])
     assert main(["verify", FREE_SUBNET, backup]) == ExitStatus.GOOD

@@ -26,11 +26,16 @@ from swarmdrill._internal.pipeline.request.drill_file import Disaster, Step, Tar
 
 # The machine's clock, which is far behind the host's. A log line's age must be measured by this clock.
 MACHINE_TIME = 1000
+DOES_NOT_RESTORE = DrillVerdict.DOES_NOT
 
 
 @dataclass(frozen=True)
 class OneMachine:
-    """A fake that serves both as a cluster and as its only machine."""
+    """A fake that serves both as a cluster and as its only machine.
+
+    `machines`, `machine`, `of_machines` and `on_each` imitate the cluster. `shell`, `run` and `engine_log` imitate the
+    machine, and raise LabBroken if it is unreachable.
+    """
 
     name: str = "manager1"
     log: str = ""  # of dockerd
@@ -49,7 +54,7 @@ class OneMachine:
             self._require_reachable()
             return self.engine_events
 
-        return SimpleNamespace(quietly=print_engine_events)
+        return SimpleNamespace(quietly=print_engine_events)  # `quietly` runs a command and returns its output
 
     def machine(self, name):
         return self
@@ -104,9 +109,10 @@ def fake_health(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("swarmdrill._internal.pipeline.health.read_health", health)
 
 
-def stuck_network_log(at: int) -> str:
-    """Return the engine's log line for a known Docker bug, a leftover network interface, at a Unix time."""
-    return f'time="{datetime.fromtimestamp(at, UTC).isoformat()}" level=error msg="{STALE_INTERFACE_ERROR}"'
+def stuck_network_log(*, seconds_ago: int) -> str:
+    """Return the engine's log line for a known Docker bug, a leftover network interface."""
+    logged_at = datetime.fromtimestamp(MACHINE_TIME - seconds_ago, UTC)
+    return f'time="{logged_at.isoformat()}" level=error msg="{STALE_INTERFACE_ERROR}"'
 
 
 @pytest.mark.parametrize(
@@ -116,7 +122,7 @@ def stuck_network_log(at: int) -> str:
         (OneMachine(engine_events="1.0 up\n9.0 crashed\n"), "went down without a shutdown"),
         (OneMachine(health={"exits": (EngineExit(ExitKind.KILLED),)}), "was killed"),
         (OneMachine(health={"silent": "timed out"}), "does not answer"),
-        (OneMachine(log=stuck_network_log(MACHINE_TIME - 5)), "Docker itself failed"),
+        (OneMachine(log=stuck_network_log(seconds_ago=5)), "Docker itself failed"),
     ],
     ids=["unreachable machine", "crashed engine", "killed engine", "silent engine", "recent Docker bug"],
 )
@@ -130,25 +136,35 @@ def test_possible_lab_or_docker_fault_makes_a_bad_verdict_unknown(machine: OneMa
 @pytest.mark.parametrize(
     ("machine", "cause", "verdict"),
     [
-        (OneMachine(engine_events="1.0 up\n5.0 down\n9.0 up\n"), Cause.NOT_SERVING, DrillVerdict.DOES_NOT),
-        (OneMachine(log=stuck_network_log(MACHINE_TIME - 300)), Cause.NOT_SERVING, DrillVerdict.DOES_NOT),
-        (OneMachine(log=stuck_network_log(MACHINE_TIME - 5)), Cause.NO_LEADER, DrillVerdict.DOES_NOT),
-        (OneMachine(is_unreachable=True), Cause.NEW_EMPTY_SWARM, DrillVerdict.DOES_NOT),
-        (OneMachine(log=stuck_network_log(MACHINE_TIME - 5)), Cause.HOT_COPY, DrillVerdict.RESTORES),
+        # The engine was shut down properly, so it did not crash.
+        pytest.param(
+            OneMachine(engine_events="1.0 up\n5.0 down\n9.0 up\n"),
+            Cause.NOT_SERVING,
+            DOES_NOT_RESTORE,
+            id="clean restart",
+        ),
+        # The Docker bug was logged too long ago to be the cause.
+        pytest.param(
+            OneMachine(log=stuck_network_log(seconds_ago=300)), Cause.NOT_SERVING, DOES_NOT_RESTORE, id="bug long ago"
+        ),
+        # A leftover network interface cannot explain a missing leader.
+        pytest.param(
+            OneMachine(log=stuck_network_log(seconds_ago=5)),
+            Cause.NO_LEADER,
+            DOES_NOT_RESTORE,
+            id="bug with other symptoms",
+        ),
+        # A new, empty swarm proves that the restore failed, whatever is wrong with the lab.
+        pytest.param(OneMachine(is_unreachable=True), Cause.NEW_EMPTY_SWARM, DOES_NOT_RESTORE, id="conclusive failure"),
+        # A hot copy (taken while Docker ran) is only a warning, so there is no failure to explain.
+        pytest.param(
+            OneMachine(log=stuck_network_log(seconds_ago=5)), Cause.HOT_COPY, DrillVerdict.RESTORES, id="only a warning"
+        ),
     ],
-    ids=["clean restart", "bug long ago", "bug with other symptoms", "conclusive failure", "only a warning"],
 )
 def test_verdict_stands_if_neither_lab_nor_docker_explains_it(
     machine: OneMachine, cause: Cause, verdict: DrillVerdict
 ) -> None:
-    """`DOES_NOT` is the verdict 'does not restore'. The cases, in order:
-
-    1. The engine was shut down properly, so it did not crash.
-    2. The Docker bug was logged too long ago to be the cause.
-    3. A leftover network interface cannot explain a missing leader.
-    4. A new, empty swarm proves that the restore failed, whatever is wrong with the lab.
-    5. A hot copy (taken while Docker ran) is only a warning, so there is no failure to explain.
-    """
     assert build_outcome(machine, cause).verdict is verdict
 
 
@@ -158,43 +174,50 @@ def make_step_runs(phase: str, *, cut_off: bool = False) -> tuple[StepRun, ...]:
     return (StepRun(phase, "manager1", Step(run="./x"), result, started_at=0, ended_at=1),)
 
 
-@pytest.mark.parametrize(
-    ("runs", "problem", "leader", "in_disaster"),
-    [
-        pytest.param(make_step_runs("prepare"), ConditionNotMet, "", False, id="before any backup"),
-        pytest.param(make_step_runs("backup"), ConditionNotMet, "manager1", False, id="with a leader"),
-        pytest.param(make_step_runs("backup"), LabBroken, "", False, id="lab failure"),
-        pytest.param(make_step_runs("backup"), ConditionNotMet, "", True, id="in the disaster"),
-    ],
-)
-def test_aborted_drill_is_blamed_on_the_lab(
-    monkeypatch: pytest.MonkeyPatch, runs: tuple[StepRun, ...], problem: type[LabBroken], leader: str, in_disaster: bool
-) -> None:
-    """The procedure is blamed for a missing leader only if four conditions hold. Each case breaks one of them:
+def abort_drill(
+    monkeypatch: pytest.MonkeyPatch,
+    *,
+    last_phase: str = "backup",
+    leader: str = "",
+    error_class: type[ConditionNotMet | LabBroken] = ConditionNotMet,
+    during_disaster: bool = False,
+    cut_off: bool = False,
+) -> Journal:
+    """Abort a drill with the error "timed out", and return its journal.
 
-    1. One of its steps has run, other than preparation.
-    2. There is no leader.
-    3. The error is a timeout (`ConditionNotMet`), not a lab failure.
-    4. The drill was not in the middle of causing its disaster.
+    The defaults are the conditions under which the procedure is blamed for a missing leader: a step other than
+    preparation has run, there is no leader, the error is no lab failure, and the drill is not causing its disaster.
+    With `cut_off`, the step has also made its machine unreachable.
     """
     monkeypatch.setattr(run, "current_leader", lambda _: leader)
-    context = make_context(OneMachine(), runs=runs)
-    run._record_abort(context, problem(message("timed out")), during_disaster=in_disaster)
-    assert context.journal.findings == []
-    assert context.journal.unknown_causes == ["the drill could not continue: timed out"]
+    context = make_context(OneMachine(is_unreachable=cut_off), runs=make_step_runs(last_phase, cut_off=cut_off))
+    run._record_abort(context, error_class(message("timed out")), during_disaster=during_disaster)
+    return context.journal
+
+
+def test_aborted_drill_is_blamed_on_a_step_that_left_no_leader(monkeypatch: pytest.MonkeyPatch) -> None:
+    journal = abort_drill(monkeypatch)
+    assert [each.cause for each in journal.findings] == [Cause.NO_LEADER]
+    assert not journal.unknown_causes
 
 
 @pytest.mark.parametrize(
-    ("cut_off", "cause"),
-    [(False, Cause.NO_LEADER), (True, Cause.NODES_LOST)],
-    ids=["no leader is left", "the machine is cut off"],
+    "difference",
+    [
+        pytest.param({"last_phase": "prepare"}, id="before any backup"),
+        pytest.param({"leader": "manager1"}, id="with a leader"),
+        pytest.param({"error_class": LabBroken}, id="lab failure"),
+        pytest.param({"during_disaster": True}, id="in the disaster"),
+    ],
 )
-def test_aborted_drill_is_blamed_on_a_step_that_broke_the_swarm(
-    monkeypatch: pytest.MonkeyPatch, cut_off: bool, cause: Cause
-) -> None:
-    monkeypatch.setattr(run, "current_leader", lambda _: "")
-    context = make_context(OneMachine(is_unreachable=cut_off), runs=make_step_runs("backup", cut_off=cut_off))
-    run._record_abort(context, ConditionNotMet(message("timed out")), during_disaster=False)
-    assert [each.cause for each in context.journal.findings] == [cause]
-    # A machine that a step cut off is also a reason why the drill could not be completed.
-    assert bool(context.journal.unknown_causes) == cut_off
+def test_aborted_drill_is_blamed_on_the_lab(monkeypatch: pytest.MonkeyPatch, difference: dict[str, Any]) -> None:
+    """Each case differs from the test above in one of the four conditions for blaming the procedure."""
+    journal = abort_drill(monkeypatch, **difference)
+    assert journal.findings == []
+    assert journal.unknown_causes == ["the drill could not continue: timed out"]
+
+
+def test_aborted_drill_is_blamed_on_a_step_that_cut_off_its_machine(monkeypatch: pytest.MonkeyPatch) -> None:
+    journal = abort_drill(monkeypatch, cut_off=True)
+    assert [each.cause for each in journal.findings] == [Cause.NODES_LOST]
+    assert journal.unknown_causes, "without the machine, the drill could not be completed either"

@@ -21,19 +21,23 @@ ONE_NODE = {PROBE_URL: 1}
 TWO_NODES = {PROBE_URL: 2}
 
 
-def fake_monitor(**answers: str) -> Any:
+def parse_samples(answers: str) -> list[Sample]:
+    """Return one sample (a request and its result) for each symbol, as `fake_monitor` describes."""
+    samples = []
+    for index, symbol in enumerate(answers):
+        scheduled_at = index / 10
+        error = "refused" if symbol == "x" else ""
+        samples.append(Sample(scheduled_at, error, delay_seconds=0.001, duration_seconds=index / 1000))
+    return samples
+
+
+def fake_monitor(**answers_by_machine: str) -> Any:
     """Return a monitor with ten samples a second from each machine: `.` for a success and `x` for a failure.
 
     Each request is sent 1 ms late, and the request with index n takes n ms.
     """
     probe = Probe(http=PROBE_URL)
-    samples = {
-        f"{probe.name} on {name}": [
-            Sample(index / 10, "" if symbol == "." else "refused", delay_seconds=0.001, duration_seconds=index / 1000)
-            for index, symbol in enumerate(text)
-        ]
-        for name, text in answers.items()
-    }
+    samples = {f"{probe.name} on {name}": parse_samples(answers) for name, answers in answers_by_machine.items()}
     return SimpleNamespace(
         interval_factor=1,
         network_probe_names=[*samples],
@@ -121,6 +125,7 @@ class TestRequests:
             monitor.samples()[f"{PROBE_URL} on {name}"][10:29] = [
                 Sample(index / 10, "", duration_seconds=2.9 - index / 10) for index in range(10, 29)
             ]
+        # An outage is a time in which no node responds: 2.9 - 1.0 s if both stall, and none if one still responds.
         assert load.summarize_requests(monitor, TWO_NODES, since=0, until=4).longest_outage_seconds == outage
 
     def test_single_stall_of_the_generator_is_reported_as_lag(self) -> None:
@@ -130,5 +135,5 @@ class TestRequests:
             Sample(index / 10, "", delay_seconds=2.9 - index / 10) for index in range(10, 29)
         ]
         requests = load.summarize_requests(monitor, ONE_NODE, since=0, until=4)
-        assert requests.longest_outage_seconds == 0.0
+        assert requests.longest_outage_seconds == 0.0  # the swarm answered at once; only the generator was late
         assert requests.latest == 1.9

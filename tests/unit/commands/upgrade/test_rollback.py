@@ -5,9 +5,10 @@ writes that were made since its backup began.
 `RollbackResult`, whose `found` describes what happened. The old version is simply called "old".
 """
 
+from collections.abc import Sequence
 from pathlib import Path
 from types import SimpleNamespace
-from typing import Any
+from typing import Any, NamedTuple
 
 import pytest
 
@@ -20,6 +21,14 @@ from swarmdrill._internal.judge.reasons import Reason
 from swarmdrill._internal.observe.state import ClusterState, SwarmObject
 from swarmdrill._internal.pipeline.monitoring.monitor import Monitor, TimedWrite
 
+UNKNOWN_VERSION = ""  # a node's Docker version after a failed installation
+RESTORE_POINT: Any = SimpleNamespace(state=None)  # the state to recover; only stubbed functions would read it
+
+
+class Rollback(NamedTuple):
+    result: RollbackResult  # of the downgrade with a restore
+    expected_writes: list[str]  # the canary writes that later checks will still look for
+
 
 def fake_overload_guard(context: object = None) -> Any:
     """Return a fake of the guard that decides whether an overloaded lab caused a problem. It never blames the lab."""
@@ -29,31 +38,35 @@ def fake_overload_guard(context: object = None) -> Any:
     )
 
 
-def roll_back_from_backup(
-    monkeypatch: pytest.MonkeyPatch, engine_version: str, restored_writes: set[str]
-) -> tuple[RollbackResult, list[str]]:
-    """Restore a backup taken from second 10 to 20. Return the result, and the canary writes still expected.
+def roll_back_from_backup(monkeypatch: pytest.MonkeyPatch, engine_version: str, restored_writes: set[str]) -> Rollback:
+    """Roll back one manager by restoring a backup that was taken from second 10 to 20.
 
     Canary writes are configs that the drill creates at known times: here "before", "meanwhile" and "after" the backup.
     `restored_writes` are those that exist after the restore. `engine_version` is what the node runs after the
-    downgrade: "old", or "" if the installation failed.
+    downgrade: "old" or UNKNOWN_VERSION.
     """
-    monitor = Monitor(cluster(), machine("client"), [], lambda _: (), Path())
+    monitor = Monitor(cluster(), machine("client"), [], lambda _: (), Path())  # never started
     start_by_write = {"before": 5, "meanwhile": 15, "after": 25}
-    monitor.timed_writes = [TimedWrite(name, start, start + 1) for name, start in start_by_write.items()]
+    monitor.timed_writes = [
+        TimedWrite(name, requested_at=start, acknowledged_at=start + 1) for name, start in start_by_write.items()
+    ]
     context = SimpleNamespace(
-        monitor=monitor, cluster=None, step_runner=SimpleNamespace(runs=[]), requires_same_ids=True
+        monitor=monitor,
+        cluster=None,
+        step_runner=SimpleNamespace(runs=[]),
+        journal=SimpleNamespace(backups=[SimpleNamespace(started_at=10, ended_at=20)]),
+        requires_same_ids=True,  # the procedure restores the swarm's state, so it must undo the later writes
     )
-    context.journal = SimpleNamespace(backups=[SimpleNamespace(started_at=10, ended_at=20)])
     installer: Any = SimpleNamespace(engine_by_node={"manager1": engine_version})
     monkeypatch.setattr(
         rollback, "run_restore", lambda *_, **__: SimpleNamespace(surviving_writes=restored_writes, findings=[])
     )
-    monkeypatch.setattr(rollback, "current_leader", lambda *_: "")
+    monkeypatch.setattr(rollback, "current_leader", lambda *_: "")  # without a leader, no roles are read
     monkeypatch.setattr(rollback.RollbackTester, "_test_downgrade", lambda *_: [])  # only the restore is under test
     tester = rollback.RollbackTester(installer, fake_overload_guard(context), original_engine="old", results=[])
-    tester.test_rollback(step_number=1, restore_point=SimpleNamespace(state=None))  # type: ignore[arg-type]
-    return tester.results[-1], [each.name for each in monitor.timed_writes]
+    tester.test_rollback(step_number=1, restore_point=RESTORE_POINT)
+    _downgrade_result, restore_result = tester.results
+    return Rollback(restore_result, expected_writes=[each.name for each in monitor.timed_writes])
 
 
 def test_writes_since_the_backup_began_may_be_lost(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -65,7 +78,7 @@ def test_writes_since_the_backup_began_may_be_lost(monkeypatch: pytest.MonkeyPat
 @pytest.mark.parametrize(
     ("engine_version", "restored_writes", "expected"),
     [
-        ("", {"before"}, "could not be downgraded to Docker old"),
+        (UNKNOWN_VERSION, {"before"}, "could not be downgraded to Docker old"),
         ("old", {"before", "after"}, "the restore had no effect"),
     ],
     ids=["downgrade failed", "a write from after the backup survived"],
@@ -73,7 +86,7 @@ def test_writes_since_the_backup_began_may_be_lost(monkeypatch: pytest.MonkeyPat
 def test_rollback_fails_without_a_downgrade_or_an_effective_restore(
     engine_version: str, restored_writes: set[str], expected: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    result, _ = roll_back_from_backup(monkeypatch, engine_version, restored_writes)
+    result = roll_back_from_backup(monkeypatch, engine_version, restored_writes).result
     assert not result.works
     assert expected in result.found
 
@@ -90,42 +103,63 @@ def test_new_node_ids_are_reported_unless_replaced_on_purpose() -> None:
     assert [each.split()[0] for each in comparison.find_new_members(before, now, replaced_machines=["b"])] == ["client"]
 
 
-@pytest.mark.parametrize(
-    ("downgrade_error", "dockerd_runs", "changes", "state_was_read"),
-    [
-        pytest.param("", True, [], True, id="success"),
-        pytest.param("", True, [timeout_finding(message("users are not served"))], True, id="only-a-timeout"),
-        pytest.param("", True, [difference_finding(message("config/page is lost"))], False, id="object-lost"),
-        pytest.param("docker does not start", False, [], False, id="engine-does-not-start"),
-        pytest.param("apt fails", False, [], None, id="installation-fails"),
-        pytest.param("manager1 is not ready", True, [], None, id="node-not-ready"),
-    ],
-)
-def test_downgrade_reports_whether_the_old_engines_read_the_state(
-    downgrade_error: str,
-    dockerd_runs: bool,
-    changes: list[Reason],
-    state_was_read: bool | None,
+def downgrade_manager(
     monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    """`changes` are the findings after a downgrade without an error. `state_was_read` is:
+    *,
+    error: str = "",
+    engine_version: str = "old",
+    dockerd_runs: bool = True,
+    findings: Sequence[Reason] = (),
+) -> RollbackResult:
+    """Roll back one manager, and return the result of the downgrade alone. By default, the downgrade succeeds.
 
-    - True if no object was lost, even if a service is slow to recover;
-    - False if an object was lost, or if the old engine is installed but does not start;
-    - None (unknown) after any other error.
+    The keywords describe the downgrade's end: its error, the installed version, whether dockerd runs, and the findings
+    of the comparison with the state before the upgrade.
     """
     monkeypatch.setattr(rollback, "dockerd_pids", lambda *_: dockerd_runs)
-    monkeypatch.setattr(rollback, "find_changes", lambda *_: changes)
-    monkeypatch.setattr(rollback.RollbackTester, "_downgrade", lambda _: downgrade_error)
-    monkeypatch.setattr(rollback.RollbackTester, "_test_restore", lambda *_: [])
-    installation_failed = downgrade_error == "apt fails"
-    engine_by_node = {"manager1": "" if installation_failed else "old"}  # "" is an unknown version
-    installer: Any = SimpleNamespace(cluster=cluster(machine("manager1")), engine_by_node=engine_by_node)
+    monkeypatch.setattr(rollback, "find_changes", lambda *_: findings)
+    monkeypatch.setattr(rollback.RollbackTester, "_downgrade", lambda _: error)
+    monkeypatch.setattr(rollback.RollbackTester, "_test_restore", lambda *_: [])  # the restore has no problems
+    installer: Any = SimpleNamespace(cluster=cluster(machine("manager1")), engine_by_node={"manager1": engine_version})
     tester = rollback.RollbackTester(installer, fake_overload_guard(), original_engine="old", results=[])
-    tester.test_rollback(step_number=1, restore_point=SimpleNamespace(state=None))  # type: ignore[arg-type]
+    tester.test_rollback(step_number=1, restore_point=RESTORE_POINT)
     downgrade, restore = tester.results
-    assert downgrade.works == (not downgrade_error and not changes)
-    # `read` says whether the old engines could read the swarm's state. It applies only to a downgrade.
-    assert downgrade.read is state_was_read
     assert restore.works
-    assert restore.read is None
+    assert restore.read is None, "`read` applies only to a downgrade"
+    return downgrade
+
+
+class TestOldEngineReadsState:
+    """A downgrade's `read` says whether the old engine could read the swarm's state. None means unknown."""
+
+    def test_state_was_read_if_the_downgrade_works(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        downgrade = downgrade_manager(monkeypatch)
+        assert downgrade.works
+        assert downgrade.read is True
+
+    def test_state_was_read_if_a_service_is_only_slow_to_recover(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        downgrade = downgrade_manager(monkeypatch, findings=[timeout_finding(message("users are not served"))])
+        assert not downgrade.works
+        assert downgrade.read is True
+
+    def test_state_was_not_read_if_an_object_is_lost(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        downgrade = downgrade_manager(monkeypatch, findings=[difference_finding(message("config/page is lost"))])
+        assert not downgrade.works
+        assert downgrade.read is False
+
+    def test_state_was_not_read_if_the_old_engine_does_not_start(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        downgrade = downgrade_manager(monkeypatch, error="docker does not start", dockerd_runs=False)
+        assert not downgrade.works
+        assert downgrade.read is False
+
+    def test_unknown_if_the_old_engine_cannot_be_installed(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        downgrade = downgrade_manager(
+            monkeypatch, error="apt fails", engine_version=UNKNOWN_VERSION, dockerd_runs=False
+        )
+        assert not downgrade.works
+        assert downgrade.read is None
+
+    def test_unknown_if_the_old_engine_runs_but_its_node_is_not_ready(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        downgrade = downgrade_manager(monkeypatch, error="manager1 is not ready")
+        assert not downgrade.works
+        assert downgrade.read is None

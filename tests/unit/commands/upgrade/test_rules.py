@@ -2,6 +2,16 @@
 
 For each rule, rule_cases.yaml has the expected result, the triggering setup, and near misses: small changes to it.
 A rule's result is "error" or "warning". A rule that does not match has no result.
+
+A setup is a mapping with the keys of one Compose service, and with these keys for the upgrade and the swarm:
+
+    to            the target Docker version
+    nodes         each node's current Docker version; [] means that the nodes are unknown
+    architecture  the nodes' CPU architecture
+    network       API fields of the service's network
+    daemon        the content of daemon.json
+    info          the output of `docker info`
+    state_bytes   the size of the swarm's state
 """
 
 import json
@@ -19,6 +29,8 @@ from swarmdrill._internal.commands.upgrade.risks.rules import load_rules
 RULES = load_rules()
 CASES = yaml.safe_load(Path(__file__).with_name("rule_cases.yaml").read_bytes())
 DOCKER_SOCKET_MOUNT = "volumes: ['/var/run/docker.sock:/var/run/docker.sock:ro']"
+DEFAULT_NODE_VERSIONS = ["26.1.5+dfsg1"] * 2
+# Named volumes that the service of any setup may mount.
 VOLUMES = {
     "nfs": {"driver_opts": {"type": "nfs", "o": "addr=files"}},
     "cifs": {"driver_opts": {"type": "cifs", "o": "vers=3.0"}},
@@ -26,39 +38,42 @@ VOLUMES = {
 }
 
 
-def check_rule(directory, rule, *layers):
-    """Return the results of `rule` for one Compose service, built by merging the mappings `layers` in order.
-
-    Besides the service's own keys, a layer may set `to` (the target version), `nodes` (their versions), `daemon`
-    (daemon.json), `info` (`docker info`), `network`, `architecture` and `state_bytes`.
-    """
-    settings = {key: value for layer in layers for key, value in layer.items()}
-    file = directory / "compose.yaml"
-    file.write_text(json.dumps({"services": {"app": settings}, "volumes": VOLUMES}))
-    facts = read_stack(file, {})
-    nodes = [
+def fake_nodes(setup):
+    """Return the API documents of one manager for each version in `nodes`. They have the labels n=0, n=1 and so on."""
+    return [
         {
             "Spec": {"Role": "manager", "Labels": {"n": str(number)}},
             "Description": {
                 "Engine": {"EngineVersion": version},
-                "Platform": {"Architecture": settings.get("architecture")},
+                "Platform": {"Architecture": setup.get("architecture")},
             },
         }
-        for number, version in enumerate(settings.get("nodes", ["26.1.5+dfsg1"] * 2))
+        for number, version in enumerate(setup.get("nodes", DEFAULT_NODE_VERSIONS))
     ]
-    first_network, *other_networks = facts.networks
-    networks = [first_network | settings.get("network", {}), *other_networks]
-    facts = replace(
-        facts, nodes=nodes, networks=networks, docker_info=settings.get("info"), state_bytes=settings.get("state_bytes")
+
+
+def check_rule(directory, rule, setup):
+    """Return the results of `rule` for a swarm with one service: ["error"], ["warning"], or [] if it does not match."""
+    file = directory / "compose.yaml"
+    # The whole setup serves as the Compose service. `read_stack` ignores the keys that describe the swarm.
+    file.write_text(json.dumps({"services": {"app": setup}, "volumes": VOLUMES}))
+    stack_facts = read_stack(file, {})
+    service_network, *other_networks = stack_facts.networks
+    swarm_facts = replace(
+        stack_facts,
+        nodes=fake_nodes(setup),
+        networks=[service_network | setup.get("network", {}), *other_networks],
+        docker_info=setup.get("info"),
+        state_bytes=setup.get("state_bytes"),
     )
-    only_rule = replace(RULES, rules={rule: RULES.rules[rule]})
-    checks = check_risks(only_rule, settings["to"], [facts], settings.get("daemon"))
+    only_this_rule = replace(RULES, rules={rule: RULES.rules[rule]})
+    checks = check_risks(only_this_rule, setup["to"], [swarm_facts], setup.get("daemon"))
     return [each.result for each in checks if each.id == rule]
 
 
-def parse_mapping(settings):
+def parse_mapping(setup):
     """Parse "key: value, ..." as a YAML mapping."""
-    return yaml.safe_load(f"{{{settings}}}")
+    return yaml.safe_load(f"{{{setup}}}")
 
 
 @pytest.mark.parametrize("rule", sorted({*RULES.rules, *CASES}))
@@ -66,43 +81,44 @@ def test_rule_matches_its_trigger_and_no_near_miss(rule, tmp_path):
     expected, trigger, *near_misses = CASES[rule]
     assert check_rule(tmp_path, rule, trigger) == [expected]
     assert near_misses
-    matching_near_misses = [each for each in near_misses if check_rule(tmp_path, rule, trigger, each)]
+    matching_near_misses = [each for each in near_misses if check_rule(tmp_path, rule, trigger | each)]
     assert matching_near_misses == []
 
 
 @pytest.mark.parametrize(
     ("rule", "change"),
     [
-        ("traefik-api", "image: traefik:v2.11"),
-        ("traefik-api", "image: traefik"),
-        ("traefik-api", "volumes: []"),
-        ("traefik-api", "deploy: {replicas: 0}"),
-        ("config-from-network", "to: '28.0'"),
-        ("encrypted-overlay-to", "nodes: []"),
-        ("local-volume-unpinned", "volumes: ['/srv/db:/d']"),
-        ("local-volume-unpinned", "deploy: {placement: {constraints: [node.role == manager]}}"),
-        ("local-volume-unpinned", "nodes: [], deploy: {placement: {constraints: [node.labels.n == 0]}}"),
-    ],
-    ids=[
-        "image tag without a patch version",
-        "image without a tag",
-        "no visible access to the Docker socket",
-        "service without tasks",
-        "target without a patch version",
-        "current version unknown",
-        "bind mount instead of a volume",
-        "constraint that several nodes meet",
-        "constraint with unknown nodes",
+        # The trigger is a Traefik older than 2.11.31 or 3.6.1 that mounts the Docker socket.
+        pytest.param("traefik-api", "image: traefik:v2.11", id="image tag without a patch version"),
+        pytest.param("traefik-api", "image: traefik", id="image without a tag"),
+        pytest.param("traefik-api", "volumes: []", id="no visible access to the Docker socket"),
+        pytest.param("traefik-api", "deploy: {replicas: 0}", id="service without tasks"),
+        # The target 28.0.0 is affected, but 28.0.1 is not.
+        pytest.param("config-from-network", "to: '28.0'", id="target without a patch version"),
+        # The risk depends on the version that the nodes are upgraded from.
+        pytest.param("encrypted-overlay-to", "nodes: []", id="current version unknown"),
+        # The trigger is a service with a local volume whose task can move to another node.
+        pytest.param("local-volume-unpinned", "volumes: ['/srv/db:/d']", id="bind mount instead of a volume"),
+        pytest.param(
+            "local-volume-unpinned",
+            "deploy: {placement: {constraints: [node.role == manager]}}",
+            id="constraint that several nodes meet",
+        ),
+        pytest.param(
+            "local-volume-unpinned",
+            "nodes: [], deploy: {placement: {constraints: [node.labels.n == 0]}}",
+            id="constraint with unknown nodes",
+        ),
     ],
 )
 def test_an_uncertain_match_is_a_warning(rule, change, tmp_path):
     """`change` alters the rule's trigger so that the risk is neither certain nor ruled out."""
     _, trigger, *_ = CASES[rule]
-    assert check_rule(tmp_path, rule, trigger, parse_mapping(change)) == ["warning"]
+    assert check_rule(tmp_path, rule, trigger | parse_mapping(change)) == ["warning"]
 
 
 @pytest.mark.parametrize(
-    ("rule", "settings", "expected"),
+    ("rule", "setup", "expected"),
     [
         ("graph-removed", "to: 24.0.0, daemon: {graph: ''}", "error"),
         ("cluster-store-removed", "to: 24.0.0, daemon: {cluster-store-opts: {}}", "error"),
@@ -118,9 +134,9 @@ def test_an_uncertain_match_is_a_warning(rule, change, tmp_path):
         ("interface-order", "to: 28.0.0, ports: ['80:80'], command: serve --interface eth0", "warning"),
     ],
 )
-def test_rule_matches_its_other_forms(rule, settings, expected, tmp_path):
+def test_rule_matches_its_other_forms(rule, setup, expected, tmp_path):
     """These setups differ from the rule's trigger in rule_cases.yaml, and must match too."""
-    assert check_rule(tmp_path, rule, parse_mapping(settings)) == [expected]
+    assert check_rule(tmp_path, rule, parse_mapping(setup)) == [expected]
 
 
 @pytest.mark.parametrize("target", ["23.0.6", "24.0.9", "25.0.5", "26.1.5", "27.5.1", "28.5.2", "29.9.0"])

@@ -20,6 +20,10 @@ from swarmdrill._internal.lab.workload.probes import ProbeService
 CONNECTION_ERROR = "Cannot connect to the Docker daemon at unix:///var/run/docker.sock"
 
 
+def failed_command(exit_status: int, stderr: str) -> CommandResult:
+    return CommandResult(exit_status=exit_status, stdout="", stderr=stderr, duration=0.0)
+
+
 @pytest.fixture
 def swarm(monkeypatch: pytest.MonkeyPatch) -> DiscoverySwarm:
     install_shared_clock(monkeypatch)
@@ -68,7 +72,7 @@ def test_healed_partition_records_first_problems_and_recovery_times(
 def test_stale_dns_address_is_reported(swarm: DiscoverySwarm, web: ProbeService) -> None:
     # The three tasks have the addresses .11 to .13, so .9 is stale.
     getent_output = "".join(f"10.0.1.{octet} STREAM\n" for octet in (9, 11, 12, 13))
-    swarm.task_results["worker1"] = CommandResult(0, getent_output, "", 0.0)
+    swarm.task_results["worker1"] = CommandResult(exit_status=0, stdout=getent_output, stderr="", duration=0.0)
     with pytest.raises(ConditionNotMet, match=r"DNS on worker1 returns 10\.0\.1\.9, where no task is running"):
         web.wait_dns_exact(swarm.cluster)
     # `wait_dns_complete` tolerates stale addresses.
@@ -103,7 +107,7 @@ def test_briefly_silent_engine_is_retried(swarm: DiscoverySwarm, web: ProbeServi
 
 def test_image_without_the_probe_program_is_a_harness_error(swarm: DiscoverySwarm, web: ProbeService) -> None:
     stderr = "nsenter: failed to execute getent: No such file or directory"
-    swarm.task_results["manager1"] = CommandResult(127, "", stderr, 0.0)
+    swarm.task_results["manager1"] = failed_command(127, stderr)
     with pytest.raises(HarnessError, match="cannot probe from the task on manager1: nsenter"):
         web.wait_dns_exact(swarm.cluster)
 
@@ -116,7 +120,7 @@ def test_image_without_the_probe_program_is_a_harness_error(swarm: DiscoverySwar
 def test_task_that_cannot_be_entered_is_a_broken_lab(
     swarm: DiscoverySwarm, web: ProbeService, status: int, stderr: str
 ) -> None:
-    swarm.task_results["manager1"] = CommandResult(status, "", stderr, 0.0)
+    swarm.task_results["manager1"] = failed_command(status, stderr)
     with pytest.raises(LabBroken, match="some nodes could not be probed") as raised:
         web.wait_dns_exact(swarm.cluster)
     assert f"the probe in the task on manager1 did not run (exit status {status}): {stderr}" in str(raised.value)
@@ -124,7 +128,7 @@ def test_task_that_cannot_be_entered_is_a_broken_lab(
 
 def test_shell_that_cannot_fork_is_a_broken_lab(swarm: DiscoverySwarm, web: ProbeService) -> None:
     """dash exits with 2, as getent does for an unknown name."""
-    swarm.task_results["manager1"] = CommandResult(2, "", "sh: 0: Cannot fork", 0.0)
+    swarm.task_results["manager1"] = failed_command(2, "sh: 0: Cannot fork")
     with pytest.raises(LabBroken, match="Cannot fork"):
         web.wait_reachable(swarm.cluster)
 
@@ -133,6 +137,7 @@ def test_shell_that_cannot_fork_is_a_broken_lab(swarm: DiscoverySwarm, web: Prob
 def test_vip_and_ingress_are_probed_where_there_is_ipvs(
     swarm: DiscoverySwarm, monkeypatch: pytest.MonkeyPatch, has_ipvs: bool
 ) -> None:
+    """A service's virtual IP (VIP) and its ingress port both need the kernel's load balancer, IPVS."""
     probed: list[PublishedService] = []
     monkeypatch.setattr(probes, "supports_vips", lambda _: has_ipvs)
     monkeypatch.setattr(PublishedService, "wait_reachable", lambda self, _: probed.append(self))

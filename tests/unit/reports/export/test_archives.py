@@ -69,9 +69,9 @@ def test_each_failed_or_broken_scenario_gets_its_own_events_and_result(tmp_path:
     assert "worse" not in "".join(files.values())
     for name in ("transcript.txt", "events.jsonl"):
         assert "bad[leader]" in files[name]
-    assert "swarmdrill drill --scenario=bad " in files["index.html"]
+    assert "swarmdrill drill --scenario=bad " in files["index.html"]  # the command that reruns it
     assert "start every manager" in files["index.html"]
-    assert "<svg" in files["index.html"]
+    assert "<svg" in files["index.html"]  # the chart of the timing
     assert "level=fatal" in files["index.html"]
     assert SCRIPT_TAG not in files["index.html"]
 
@@ -81,7 +81,7 @@ def test_events_survive_a_round_trip(tmp_path: Path) -> None:
     first = write_events(tmp_path, "one")
     second = Transcript(tmp_path / "again")
     for event in read_events(first.events_path):
-        second(event)
+        second(event)  # a transcript is a subscriber: calling it writes the event
     assert second.events_path.read_text() == first.events_path.read_text()
     assert second.text_path.read_text().splitlines()[1:] == first.text_path.read_text().splitlines()[1:]
 
@@ -109,7 +109,10 @@ def test_events_of_another_run_are_ignored(tmp_path: Path) -> None:
     ids=["everything fits", "events omitted", "transcript cut too"],
 )
 def test_archive_is_shrunk_to_the_size_limit(tmp_path: Path, kilobytes: int, omission_note: str) -> None:
-    """The log is random, so it cannot be compressed."""
+    """The log has 400 kB of random data, which cannot be compressed. It is both in the events and in the transcript.
+
+    So 800 kB are too little for both files, and 300 kB even for one.
+    """
     write_events(tmp_path, "bad", log=os.urandom(400_000).hex(" ", 40))
     (archive,) = archives.export(
         recent_run(record(name="bad", status="failed")), tmp_path, tmp_path / "out", max_bytes=kilobytes * 1000
@@ -200,7 +203,7 @@ def test_planted_secret_is_redacted_in_every_file(tmp_path: Path, secret: str) -
 def test_kill_before_the_archive_is_linked_leaves_no_file(tmp_path: Path) -> None:
     write_events(tmp_path, "bad")
     write_run(recent_run(record(name="bad", status="failed")), tmp_path / "results")
-    # The program kills itself at the moment when the finished archive would get its name.
+    # The program kills itself when the finished archive would get its name: its audit hook sees that link or rename.
     program = """
 import os, sys
 from swarmdrill._internal.cli.main import main

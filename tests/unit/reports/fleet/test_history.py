@@ -1,6 +1,8 @@
 """Tests for the run history: its index, its grid of results, change detection, and the `history` command.
 
-The grid has a column per run, newest first, and a row per scenario or claim (such as D1). `record` makes one trial.
+The grid has a column per run, newest first, and a row per scenario or claim (a statement about Docker that
+scenarios test, such as D1). A change is a row whose result differs from that of an earlier run on the same lab setup.
+`record` makes one trial, which is one execution of a scenario. It has passed unless it is given another status.
 A column's `first` is its first stored run: a run that is split into shards (CI jobs) stores one for each shard.
 """
 
@@ -65,7 +67,8 @@ def test_grid_lists_newest_run_first_with_trial_counts(tmp_path: Path, run_index
     mixed_cell = row.cells[1]
     assert mixed_cell is not None
     assert mixed_cell.outcome == "refuted"  # the worse of the two
-    assert mixed_cell.share == "1/2"
+    assert mixed_cell.share == "1/2"  # one of the two trials has that outcome
+    # These scenarios get their own kinds of row because of their names.
     assert [row.name for row in grid.rows_of_kind(RowKind.PROCEDURE)] == ["procedure[machines-lost]"]
     assert [row.name for row in grid.rows_of_kind(RowKind.UPGRADE)] == ["upgrade"]
 
@@ -73,7 +76,7 @@ def test_grid_lists_newest_run_first_with_trial_counts(tmp_path: Path, run_index
 def test_confirmed_known_issue_is_shown_as_reproduced(tmp_path: Path, run_index: RunIndex) -> None:
     store_run(tmp_path, 1, record(make_verdict("moby#29180", HELD), name="a"))
     grid = build_grid(run_index, tmp_path)
-    (row,) = grid.rows_of_kind(RowKind.TROUBLE)
+    (row,) = grid.rows_of_kind(RowKind.TROUBLE)  # the rows of known Docker issues
     assert trial_counts_by_run(grid, row.name) == [{"reproduced": 1}]
 
 
@@ -94,7 +97,8 @@ def store_shard(directory: Path, night: int, shard_number: int, trial: ScenarioR
     """
     planned = (("a",), ("b",))
     shard = ShardRecord(shard_number, partition_digest(planned), planned)
-    store_run(directory, 2 * night + shard_number, trial, shard=shard, started=f"2025-11-{night:02}T{hour:02}:00:00Z")
+    run_number = 2 * night + shard_number
+    store_run(directory, run_number, trial, shard=shard, started=f"2025-11-{night:02}T{hour:02}:00:00Z")
 
 
 def test_shards_of_one_night_share_a_column(tmp_path: Path, run_index: RunIndex) -> None:
@@ -114,9 +118,13 @@ def test_shards_of_one_night_share_a_column(tmp_path: Path, run_index: RunIndex)
 @pytest.mark.parametrize(
     ("nights", "is_change"),
     [
+        # The newest night lacks a shard. It may look better only because the refuting trial is missing.
         pytest.param([[HELD, REFUTED], [HELD]], False, id="the refuting shard is missing"),
+        # With both shards, the improvement is real.
         pytest.param([[HELD, REFUTED], [HELD, HELD]], True, id="complete and better"),
+        # A missing shard cannot explain a new refutation.
         pytest.param([[HELD, HELD], [REFUTED]], True, id="incomplete but worse"),
+        # The middle night is incomplete and looks better than the newest, which is therefore compared with the first.
         pytest.param([[HELD, REFUTED], [HELD], [HELD, REFUTED]], False, id="same as the last complete night"),
         pytest.param([[HELD, HELD], [HELD], [HELD, REFUTED]], True, id="worse than the last complete night"),
     ],
@@ -124,11 +132,7 @@ def test_shards_of_one_night_share_a_column(tmp_path: Path, run_index: RunIndex)
 def test_missing_shard_alone_is_not_a_change(
     tmp_path: Path, run_index: RunIndex, nights: list[list[Outcome]], is_change: bool
 ) -> None:
-    """`nights` has D1's outcome in each shard, oldest night first. A night with one outcome lacks its second shard.
-
-    A night that lacks a shard may look better only because the refuting trial is missing. So a better result from such
-    a night is ignored, whether it is the newest night or an earlier one. A worse result counts.
-    """
+    """`nights` has D1's outcome in each shard, oldest night first. A night with one outcome lacks its second shard."""
     for night, outcomes in enumerate(nights, start=1):
         for shard_number, outcome in enumerate(outcomes, start=1):
             trial = record(make_verdict("D1", outcome), name="a" if shard_number == 1 else "b")
@@ -136,11 +140,14 @@ def test_missing_shard_alone_is_not_a_change(
     grid = build_grid(run_index, tmp_path)
     changed_rows = [change.row.name for change in grid.changes]
     assert ("D1" in changed_rows) == is_change
+
+    # Both reports say how many of its two shards each night lacks.
     missing_counts = [2 - len(outcomes) for outcomes in reversed(nights)]  # newest first, like the grid
+    is_newest_incomplete = len(nights[-1]) < 2
     assert [run["missing"] for run in json.loads(json_report.as_json(grid))["runs"]] == missing_counts
     page = html.as_html(grid)
     assert page.count(">1 missing<") == sum(missing_counts)
-    assert ("The newest run is incomplete" in page) == (missing_counts[0] > 0)
+    assert ("The newest run is incomplete" in page) == is_newest_incomplete
 
 
 @pytest.mark.parametrize(
@@ -210,6 +217,7 @@ def test_index_file_that_is_not_a_database_is_rebuilt(tmp_path: Path, content: b
 
 
 def test_page_escapes_recorded_text(tmp_path: Path, run_index: RunIndex) -> None:
+    """`HOSTILE` is a text with HTML tags."""
     hostile = record(make_verdict("D1", HELD), name=HOSTILE, title=HOSTILE, status="broken", reason=HOSTILE)
     store_run(tmp_path, 1, hostile, commit=HOSTILE)
     page = html.as_html(build_grid(run_index, tmp_path))
@@ -297,8 +305,10 @@ def test_command_rejects_missing_runs_and_invalid_options(tmp_path: Path, option
 
 def test_broken_reasons_differing_only_in_lab_or_id_are_grouped(tmp_path: Path, run_index: RunIndex) -> None:
     labs = ("run-13642-253690-gw9", "run-20111-456971-gw1-3", "run-5958-db57b6")
-    reasons = [f"vagrant up took more than 180 s; the end of labs/{lab}/vagrant.log:" for lab in labs]
-    reasons += [f"node {'x7k2q' * 5} is down for 3s", f"node {'p0zzu' * 5} is down for 1m20.5s", "no disk"]
+    boot_timeouts = [f"vagrant up took more than 180 s; the end of labs/{lab}/vagrant.log:" for lab in labs]
+    node_id, other_node_id = "x7k2q" * 5, "p0zzu" * 5  # Docker's ids have 25 characters
+    nodes_down = [f"node {node_id} is down for 3s", f"node {other_node_id} is down for 1m20.5s"]
+    reasons = [*boot_timeouts, *nodes_down, "no disk"]
     store_run(tmp_path, 1, *(record(name=f"s{n}", status="broken", reason=each) for n, each in enumerate(reasons)))
     assert [each.occurrences for each in build_grid(run_index, tmp_path).lab_failures] == [3, 2, 1]
 

@@ -1,7 +1,8 @@
 """The pages of a demo: commentary on steps, questions and answers, outcome frequencies, and the ending.
 
 A claim is a statement about Docker that scenarios test. Claims have ids such as D6 and R2. A narration is the
-commentary on one phase (a main step) of a scenario.
+commentary on one phase (a main step) of a scenario. A recording holds the events of a real run, from which
+`build_pages` makes the pages. A page has commentary (`prose`) and console output (`lines`).
 """
 
 import ast
@@ -66,7 +67,8 @@ def test_election_question_marks_the_winning_state_as_correct(name: str, winning
     question, answer = pages[index], pages[index + 1]
     assert len(question.choices) == 3
     for number, choice in enumerate(question.choices, 1):
-        assert (winning_object in choice) == (number == answer.correct_choice)
+        is_correct = number == answer.correct_choice
+        assert (winning_object in choice) == is_correct
 
 
 def test_a_claim_that_varies_is_not_presented_as_a_rule() -> None:
@@ -80,12 +82,13 @@ def test_answer_is_unknown_after_a_broken_step() -> None:
     answers = pages_of_kind(events, PageKind.ANSWER)
     (answer,) = (page for page in answers if any(line.startswith("[broken]") for line in page.lines))
     assert answer.heading == "The result is unknown."
-    assert answer.feedback_for(1) is None
+    assert answer.feedback_for(1) is None, "the viewer's choice is neither right nor wrong"
     assert any(line.endswith(" s: no route") for line in answer.lines)
 
 
 @pytest.mark.parametrize("outcome", [Outcome.HELD, Outcome.REFUTED, Outcome.UNKNOWN])
 def test_explanation_is_shown_only_for_the_expected_outcome(outcome: Outcome) -> None:
+    """D6 is expected to hold, and its explanation says why it does."""
     (ending,) = pages_of_kind(recording_with_changed_events(VerdictGiven, outcome=outcome), PageKind.ENDING)
     assert f"D6 {outcome}" in "".join(ending.prose)
     assert (narration.EXPLANATIONS["D6"] in "".join(ending.prose)) is (outcome is Outcome.HELD)
@@ -97,6 +100,7 @@ def test_claims_are_unknown_after_a_lab_failure() -> None:
 
 
 def test_claim_is_summarised_once_from_all_its_verdicts() -> None:
+    """The recording has several verdicts on R1, but only one line of all the pages mentions that claim."""
     events = recordings.load_recording("restore-some-managers-2-of-3-not-the-second-follower").events
     pages = pages_of_kind(events, *PageKind)
     text = [line for page in pages for line in (*page.prose, *page.lines)]
@@ -115,6 +119,7 @@ def test_claim_is_summarised_once_from_all_its_verdicts() -> None:
     ],
 )
 def test_narration_is_not_chosen_by_an_incidental_word(key: str, purpose_start: str) -> None:
+    """Narrations are matched by words in a phase's title template, `key`. Each key also has a misleading word."""
     assert narration.find_narration_by_key(key).purpose.startswith(purpose_start)
 
 
