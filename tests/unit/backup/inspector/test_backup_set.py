@@ -153,8 +153,17 @@ class TestBackupSet:
         assert backup_set is not None
         assert not backup_set.of_one_moment
 
-    @pytest.mark.parametrize("committed", [None, 5], ids=["all committed", "commit index lags"])
-    def test_matching_logs_with_different_contents_are_inconsistent(self, committed: int | None) -> None:
+    @pytest.mark.parametrize(
+        ("committed", "differing"),
+        [
+            pytest.param(None, ("service blog", "service shop"), id="all committed"),
+            # Entry 5 creates "same", which n2's state therefore lacks.
+            pytest.param(4, ("service blog", "service same", "service shop"), id="commit index lags"),
+        ],
+    )
+    def test_matching_logs_with_different_contents_are_inconsistent(
+        self, committed: int | None, differing: tuple[str, ...]
+    ) -> None:
         """Two managers ran --force-new-cluster on one backup, and then each created a service of its own.
 
         Their logs have the same indexes and terms, so only the contents show the difference. It must be found even if
@@ -171,7 +180,7 @@ class TestBackupSet:
         backup_set = assess_backup_set([make_forced_backup("n1", "shop"), make_forced_backup("n2", "blog", committed)])
         assert backup_set is not None
         assert not backup_set.of_one_moment
-        assert backup_set.differing["n2"] == ("service blog", "service shop")
+        assert backup_set.differing["n2"] == differing
 
     def test_outcome_is_predicted_for_each_majority(self) -> None:
         """The log of n3 is the longest, so n3 wins the election in every majority that includes it."""
@@ -205,6 +214,28 @@ class TestBackupSet:
         }
         # `differing` has the objects in which each backup differs from the newest one.
         assert backup_set.differing == {"n1": ("service web1", "service web2"), "n2": ("service web1", "service web2")}
+
+    @pytest.mark.parametrize(
+        ("raft_ids", "majorities"),
+        [
+            pytest.param((7, 8, 9), ["n1, n2", "n1, n3", "n2, n3"], id="two of three managers are a majority"),
+            pytest.param((7, 8, 9, 10, 11), [], id="two of five managers are none"),
+        ],
+    )
+    def test_majorities_of_locked_backups_count_the_managers_without_a_backup(
+        self, raft_ids: tuple[int, ...], majorities: list[str]
+    ) -> None:
+        """Three managers have a backup, each with a log of another length. `raft_ids` are all of the swarm's."""
+        backups = []
+        for node, extra_entries in (("n1", 0), ("n2", 1), ("n3", 2)):
+            builder = BackupBuilder(node, first="n1", locked=True)
+            builder.snapshot(index=3, store={}, managers=raft_ids)
+            for number in range(extra_entries):
+                builder.change(SERVICE, encode_object(f"s{number}", f"web{number}", version=4))
+            backups.append(build_and_inspect(builder, node))
+        backup_set = assess_backup_set(backups)
+        assert backup_set is not None
+        assert list(backup_set.of_majorities) == majorities
 
     def test_backups_without_a_log_give_no_result(self) -> None:
         files, _ = make_backup("n1")

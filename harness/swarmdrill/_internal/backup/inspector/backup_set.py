@@ -115,7 +115,7 @@ def assess_backup_set(
         without_backup=tuple(sorted(without_backup)),
         compared=len(inspections) < 2 or all(each.state for each in inspections),
         outcomes=_predict_outcomes(log_positions),
-        of_majorities=_outcomes_by_majority(log_positions, len(manager_ids)),
+        of_majorities=_outcomes_by_majority(log_positions, max(len(manager_ids), len(voter_ids))),
         differing=differing,
     )
 
