@@ -15,7 +15,7 @@ from swarmdrill._internal.backup.inspector.results import SAME_RUN_WINDOW, Unide
 from swarmdrill._internal.backup.inspector.state_files import StateFiles
 
 Words = tuple[str, ...]
-_Context = tuple[Words, Words]  # the words before and after one word of a name: (a,) and (c, d) for the b in a-b-c-d
+_NameWithGap = tuple[Words, Words]  # the words before and after an omitted one: (a,) and (c, d) for a-*-c-d
 
 # The output of `date +%A` and `date +%B` in common locales. `%a` and `%b` print the first three letters.
 _CALENDAR_WORDS = """
@@ -69,7 +69,7 @@ def name_words(path: str, *, keep_host_numbers: bool = False) -> Words:
 def _split_words(text: str, keep_host_numbers: bool = False) -> Iterator[str]:
     """Yield the lower-case words, without dates, hashes and random names. Extensions and rotation words stay."""
     if not keep_host_numbers:
-        text = _TIMESTAMPS.sub(" ", _VOLUME_ID.sub(" digest ", text))
+        text = _TIMESTAMPS.sub(" ", _VOLUME_ID.sub(" digest ", text))  # all volume ids become the same word
     for token in _TOKEN.findall(text):
         if not (_HASH.fullmatch(token) or _looks_random(token)):
             for word, number in re.findall(r"(\D+)(\d*)", token.casefold()):
@@ -85,7 +85,7 @@ def _looks_random(token: str) -> bool:
     return len(token) >= _MIN_RANDOM_LENGTH and len(changes) >= _MIN_CLASS_CHANGES
 
 
-def _word_contexts(words: Words) -> Iterator[_Context]:
+def _names_with_one_gap(words: Words) -> Iterator[_NameWithGap]:
     return ((words[:at], words[at + 1 :]) for at in range(len(words)))
 
 
@@ -97,8 +97,8 @@ class BackupSeries:
         self._path_by_words = dict[Words, str]()
         self._path_by_words_and_extension = dict[Words, str]()  # only backups not named like archives, such as m1.bak
         self._paths_without_extension = set[str]()
-        # Finds names that differ in one word, such as swarm-red and swarm-green: context -> node id -> word -> path
-        self._paths_by_context = defaultdict[_Context, dict[str, dict[str, str]]](lambda: defaultdict(dict))
+        # Groups names that differ in one word: swarm-* -> node id -> the word in the gap (red, green) -> path
+        self._paths_by_name_with_gap = defaultdict[_NameWithGap, dict[str, dict[str, str]]](dict)
         # A checksum of the names of an archive's non-state files -> the time and path of the newest such backup
         self._newest_by_checksum = dict[int, tuple[float, str]]()
 
@@ -115,16 +115,16 @@ class BackupSeries:
         paths = [str(source), str(source.outer)] if isinstance(source, InnerArchive) else [str(source)]
         for path in paths:
             self._paths_without_extension.add(_EXTENSIONS.sub("", path))
-            if path == self._location:  # it has no name below the location to compare
+            if path == self._location:  # the location is the backup itself, so it has no relative name to compare
                 continue
             name = path.removeprefix(self._location + "/")
             words = name_words(name)
             self._path_by_words[words] = path
             if not has_definite_archive_name(Path(path)):
                 self._path_by_words_and_extension[tuple(_split_words(name))] = path
-            for word, context in zip(words, _word_contexts(words), strict=True):
-                if any(context):  # the name has other words
-                    self._paths_by_context[context][files.node_id][word] = path
+            if len(words) > 1:  # a name that is only a gap would match any single word
+                for word, name_with_gap in zip(words, _names_with_one_gap(words), strict=True):
+                    self._paths_by_name_with_gap[name_with_gap].setdefault(files.node_id, {})[word] = path
         if files.other_paths_checksum:
             time_and_path = (files.modified_at.timestamp(), str(source))
             newest_so_far = self._newest_by_checksum.get(files.other_paths_checksum, time_and_path)
@@ -145,8 +145,8 @@ class BackupSeries:
 
     def _match_except_varying_word(self, words: Words) -> str:
         """Return a backup whose name matches `words` except for a word that varies among its node's backups."""
-        for context in _word_contexts(words):
-            for paths_by_word in self._paths_by_context.get(context, {}).values():  # one mapping per node
+        for name_with_gap in _names_with_one_gap(words):
+            for paths_by_word in self._paths_by_name_with_gap.get(name_with_gap, {}).values():  # one mapping per node
                 if len(paths_by_word) > 1:  # such as swarm-red and swarm-green, so swarm-blue is a third run
                     return max(paths_by_word.values())
         return ""

@@ -132,7 +132,7 @@ def _parse_event(time: float, level: str, message: str, log_fields: str) -> Elec
     for kind, pattern in _PATTERNS:
         if match := pattern.match(message):
             groups = match.groupdict()
-            text = message + log_fields if kind is ElectionKind.MISAPPLIED else message
+            text = message + log_fields if kind is ElectionKind.MISAPPLIED else message  # its fields have the error
             raft_id, peer_raft_id = groups.get("node", ""), groups.get("other", "")
             return ElectionEvent(time, raft_id, kind, int(groups.get("term", 0)), peer_raft_id, text)
     return _panic_event(time, message) if level == "panic" else None

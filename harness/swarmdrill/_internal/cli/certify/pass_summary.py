@@ -23,28 +23,26 @@ def summarize_pass(certificate: Certificate) -> list[Message]:
     substitutions = [message("substituted: {what}", what=substituted)] if certificate.substitutions else []
     assumptions = [*map(quoted, certificate.assumptions)]  # help that the lab gave the restore, such as images
     warnings = [*_list_warnings(certificate)]
-    # Assumptions and warnings each need one line if there are any. Outages are shown only if lines are left over.
-    minimum_lines = len([*results, *gaps, *substitutions, *assumptions[:1], *warnings[:1]])
-    # Spare lines go to outages first, then to more warnings, then to more assumptions.
-    spare_lines = MAX_LINES - minimum_lines
+    # Reserve one line each for assumptions and warnings. Spare lines go to outages, then warnings, then assumptions.
+    spare_lines = MAX_LINES - len([*results, *gaps, *substitutions, *assumptions[:1], *warnings[:1]])
     outages = [*sentences.describe_backup_outages(certificate.disasters)][:spare_lines]
     spare_lines -= len(outages)
     warning_lines = _fit_warnings(warnings, max_lines=1 + spare_lines)
-    spare_lines -= len(warning_lines[1:])  # the first one is part of `minimum_lines`
-    if len(assumptions) > 1 + spare_lines:  # join those that do not fit into the last line
+    spare_lines -= len(warning_lines[1:])  # the first line was reserved
+    if len(assumptions) > 1 + spare_lines:  # join those that do not fit into the reserved line
         assumptions = [*assumptions[:spare_lines], join_messages(assumptions[spare_lines:])]
     return [*results, *outages, *assumptions, *substitutions, *warning_lines, *gaps]
 
 
 def _describe_passed_faults(certificate: Certificate) -> Iterator[Message]:
-    if report := certificate.faults:
-        passed = [each.value for each in report.table() if faults.overall_status(report, each) is CheckStatus.HOLDS]
+    if report := certificate.faults:  # from `certify --fault`, which disrupts the backup in several ways
+        passed = [fault.value for fault in report.table() if faults.overall_status(report, fault) is CheckStatus.HOLDS]
         yield message("faults passed: {names:,}", names=passed)
 
 
 def _list_warnings(certificate: Certificate) -> Iterator[tuple[Message, Message]]:
     """Yield a short name and a line for each kind of warning, and for the notes on the run and on Docker."""
-    for first, *others in sentences.group_reasons(certificate.reasons):
+    for first, *others in sentences.group_reasons(certificate.reasons):  # after a pass, all findings are warnings
         other_texts = {each.text for each in others} - {first.text}
         line = sentences.append_omitted_count(sentences.describe_reason(first), len(other_texts))
         yield quoted(first.id), message("warning: {reason}", reason=line)
@@ -72,7 +70,7 @@ def _describe_gaps(certificate: Certificate) -> Iterator[Message]:
     not_exercised = [f"{row.kind} {row.name}" for row in non_image_rows if row.status is Coverage.NOT_EXERCISED]
     if certificate.faults:
         not_exercised += certificate.faults.not_exercised
-    left_out = [each.value for each in (*certificate.left_out, *certificate.faults_left_out)]
+    left_out = [each.value for each in (*certificate.left_out, *certificate.faults_left_out)]  # disasters, faults
     parts = [message("not tested in this run: {names}", names=_abbreviate(left_out))] if left_out else []
     parts += [message("not checked: {names}", names=_abbreviate(unchecked))] if unchecked else []
     parts += [message("not exercised: {names}", names=_abbreviate(not_exercised))] if not_exercised else []

@@ -80,9 +80,8 @@ class ImageTracker:
     _last_listing: dict[str, NodeImages] = field(default_factory=dict)
     # The images last seen in each location of each node. Switching back to a store shows them again.
     _images_by_location: dict[tuple[str, tuple[str, str]], frozenset[str]] = field(default_factory=dict)
-    # The nodes whose engine has changed since their last listing, and those that wait for `reload_lost_images`.
-    _changed_nodes: set[str] = field(default_factory=set)
-    _nodes_to_reload: set[str] = field(default_factory=set)
+    _nodes_with_new_engine: set[str] = field(default_factory=set)  # changed since the node's last listing
+    _nodes_to_reload: set[str] = field(default_factory=set)  # they lost images, and wait for `reload_lost_images`
 
     def refresh(self, machines: Sequence[Machine]) -> None:
         """List the nodes' images. Missing ones count as lost only after an engine change, as steps may prune images."""
@@ -102,11 +101,11 @@ class ImageTracker:
                 self._nodes_to_reload.add(name)
             self._last_listing[name] = now
             self._images_by_location[name, now.location] = now.names
-            self._changed_nodes.discard(name)
+            self._nodes_with_new_engine.discard(name)
 
     def note_engine_change(self, machines: Sequence[Machine]) -> None:
         """Note that the nodes' engines changed, and record lost images. A stopped engine is compared when next read."""
-        self._changed_nodes |= {each.name for each in machines}
+        self._nodes_with_new_engine |= {each.name for each in machines}
         self.refresh(machines)
 
     def note_replacement(self, machine: Machine) -> None:
@@ -139,17 +138,14 @@ class ImageTracker:
         self.refresh(nodes)
 
     def _find_lost_images(self, node_name: str, before: NodeImages, now: NodeImages) -> frozenset[str]:
-        """Return the images that a node lost between two listings.
-
-        These are the built-in image if it had to be reloaded, the images that vanished in a change of engine or
-        location, and the pullable images that the new location was not known to hold.
-        """
+        """Return the images that a node lost between two listings, including those that have already come back."""
+        # The lab's built-in image is never absent from a listing, but a reload shows that it was lost.
         lost = (before.names & {WORKLOAD_IMAGE}) if now.builtin_image_reloaded else frozenset()
         has_changed_location = now.location != before.location
-        if has_changed_location or node_name in self._changed_nodes:
-            lost |= before.names - now.names - now.digests
+        if has_changed_location or node_name in self._nodes_with_new_engine:
+            lost |= before.names - now.names - now.digests  # listed neither by tag nor by digest any more
         if has_changed_location:
-            # Swarm pulls as soon as the engine runs, so an image that is present may have been lost too.
+            # Swarm pulls as soon as the engine runs. So a pullable image counts as lost unless this location had it.
             previously_there = self._images_by_location.get((node_name, now.location), frozenset())
             lost |= set(filter(self._can_pull, before.names - previously_there))
         return lost
@@ -186,14 +182,14 @@ def _original_image_names(stacks: Mapping[str, ComposeFile]) -> Mapping[str, set
     """Map the placeholder images and local tags that the lab runs to the images that the stacks name."""
     originals = defaultdict[str, set[str]](set)
     for stack in stacks.values():
-        for key, service in (stack.adaptation.model or {}).get("services", {}).items():
+        for key, service in (stack.adaptation.model or {}).get("services", {}).items():  # as the lab deploys them
             if original := stack.services[key].get("image"):
                 originals[canonical_image(service["image"])].add(canonical_image(original))
     return originals
 
 
 def describe_image_assumptions(missing: Sequence[MissingImage]) -> Iterator[Message]:
-    """Yield the report's lines that say which nodes must be able to pull which images, and why."""
+    """Yield the report's lines that say which nodes must be able to pull which images. Equal cases share a line."""
     images_by_node_and_cause = defaultdict[tuple[str, str], list[str]](list)
     for each in missing:
         images_by_node_and_cause[each.machine, each.cause].append(each.image)

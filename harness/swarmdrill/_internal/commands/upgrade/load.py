@@ -91,7 +91,7 @@ def _expected_samples(samples: Samples, required_responses: Mapping[str, int]) -
         probe = _probe_of(target)
         answering_node_count = sum(1 for other in answering if _probe_of(other) == probe)
         if answering_node_count >= required_responses[probe]:
-            must_answer.discard(target)
+            must_answer.discard(target)  # its task has moved to another node
         elif target in must_answer:
             yield target, sample
 
@@ -141,7 +141,6 @@ def _has_management_blind_spot(monitor: Monitor, until: float) -> bool:
     """Return whether the polls of a working swarm's managers have a gap that is long enough to hide an outage."""
     # A gap that begins or ends at an outage is expected: nodes that are being replaced cannot be reached.
     outage_boundaries = {edge for period in find_outages(monitor.management_samples, 0, until) for edge in period}
-    return any(
-        ended - began > SILENCE_SECONDS * monitor.interval_factor and not outage_boundaries & {began, ended}
-        for began, ended in availability.find_unobserved_periods(monitor.management_samples, 0, until)
-    )
+    gaps = availability.find_unobserved_periods(monitor.management_samples, 0, until)
+    unexpected_gap_seconds = (ended - began for began, ended in gaps if outage_boundaries.isdisjoint({began, ended}))
+    return any(seconds > SILENCE_SECONDS * monitor.interval_factor for seconds in unexpected_gap_seconds)

@@ -84,11 +84,9 @@ class Stack:
     compose_file: Path
 
     def service(self, short_name: str) -> str:
-        """Return the full name of one of the stack's services."""
         return f"{self.name}_{short_name}"
 
     def config(self, short_name: str) -> str:
-        """Return the full name of one of the stack's configs."""
         return f"{self.name}_{short_name}"
 
     def deploy(self, cluster: Cluster) -> None:
@@ -140,8 +138,7 @@ class Stack:
             view = StackView(engine.name, services=_sorted_names(services), running_services=running)
         else:
             view = StackView(engine.name, networks=_sorted_names(list_objects(NETWORKS)))
-        # The stack is neither running nor gone, so skip the remaining queries.
-        if view.services != view.running_services or view.networks:
+        if view.services != view.running_services or view.networks:  # neither running nor gone, so skip the rest
             return view
         configs = _sorted_names(list_objects(CONFIGS))
         stacks = _sorted_names(list_rows(engine, "stack", "ls", why=why))
@@ -181,8 +178,7 @@ class Stack:
     def _poll_containers_gone(self, cluster: Cluster) -> Answer[None]:
         why = message("list the containers of the stack")
         containers_by_machine = cluster.on_each(
-            lambda machine: machine.engine.listed(CONTAINERS, self._label_filter, why=why).rows(),
-            cluster.machines,
+            lambda machine: machine.engine.listed(CONTAINERS, self._label_filter, why=why).rows(), cluster.machines
         )
         descriptions = [
             message("containers still running on {machine}: {number}", machine=name, number=len(containers))
@@ -195,7 +191,7 @@ class Stack:
         self, cluster: Cluster, what: Message, seconds: float, condition: Callable[[StackView], bool]
     ) -> Message:
         def poll_views() -> Answer[Message]:
-            views = cluster.ask_managers(self.view, condition)
+            views = cluster.ask_managers(self.view, condition)  # asks the others only once the first one satisfies it
             return done_if(join_messages(view.describe() for view in views), holds=all(map(condition, views)))
 
         return cluster.wait(what, poll_views, seconds=seconds, last_words=lambda: describe_views(self.views(cluster)))

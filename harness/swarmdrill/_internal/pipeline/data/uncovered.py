@@ -73,16 +73,7 @@ def find_uncovered(declared: DeclaredData, images: ImageSources) -> UncoveredDat
     excluded = declared.resolve_stores(*declared.data.exclude)
     covered = _covered_names(declared, mounts, excluded)
     needs_no_warning = covered | excluded | _volumes_at_system_paths(declared)
-    mounts_by_service: dict[str, list[Mount]] = {}
-    for mount in mounts:
-        mounts_by_service.setdefault(mount.service, []).append(mount)
-    # An anonymous volume inside a covered mount hides its files from a backup of that mount.
-    nested: dict[Mount, Mount] = {}
-    for mount in mounts:
-        if _is_anonymous(mount) and mount.name not in excluded:
-            outer = _innermost_enclosing_mount(mount, mounts_by_service[mount.service])
-            if outer and outer.name in covered and not _is_anonymous(outer):
-                nested[mount] = outer
+    nested = _find_nested_anonymous_volumes(mounts, covered, excluded)
     unmentioned = (each for each in mounts if each.name not in needs_no_warning and each not in nested)
     uncovered = [each for each in unmentioned if not _is_system_mount(each)]
     named = [each for each in uncovered if each.kind == "volume" and not _is_anonymous(each)]
@@ -91,25 +82,39 @@ def find_uncovered(declared: DeclaredData, images: ImageSources) -> UncoveredDat
         nested_anonymous_volumes=nested,
         anonymous_volumes=sorted({each.name for each in uncovered if _is_anonymous(each)}),
         named_volumes=sorted({each.name for each in named if not each.unsupported_reason}),
-        remote_volumes=sorted({each.name for each in named if each.unsupported_reason}),
+        remote_volumes=sorted({each.name for each in named if each.unsupported_reason}),  # not on the node's disk
         binds=sorted({binds.path_to_entry(path, declared.drill.directory) for path in bind_paths}),
     )
 
 
+def _find_nested_anonymous_volumes(mounts: list[Mount], covered: set[str], excluded: set[str]) -> dict[Mount, Mount]:
+    """Map each anonymous volume inside a covered mount to that mount, whose backup misses the volume's files."""
+    mount_at = {(each.service, each.target): each for each in reversed(mounts)}  # the first of any duplicates wins
+    nested = {}
+    for mount in mounts:
+        if _is_anonymous(mount) and mount.name not in excluded:
+            outer = _innermost_enclosing_mount(mount, mount_at)
+            if outer and outer.name in covered and not _is_anonymous(outer):
+                nested[mount] = outer
+    return nested
+
+
 def _covered_names(declared: DeclaredData, mounts: Collection[Mount], excluded: Collection[str]) -> set[str]:
     """Return the names of the stores (volumes and bind mounts) that `data:` lists or queries."""
-    data = declared.data
-    listed = declared.resolve_stores(*data.volumes, *data.binds).union(*map(declared.stores_for_query, data.queries))
-    # A query without `volume` covers every mount of its service that is not excluded.
-    queried = {name for each in data.queries if each.volume is None for name in declared.resolve_services(each.service)}
-    return listed | {each.name for each in mounts if each.service in queried and each.name not in excluded}
+    names = declared.resolve_stores(*declared.data.volumes, *declared.data.binds)
+    for query in declared.data.queries:
+        names |= declared.stores_for_query(query)
+        if query.volume is None:  # it covers every mount of its service that is not excluded
+            services = declared.resolve_services(query.service)
+            names |= {each.name for each in mounts if each.service in services and each.name not in excluded}
+    return names
 
 
 def _image_volumes(declared: DeclaredData, images: ImageSources) -> Iterator[Mount]:
     """Yield the anonymous volumes that Docker creates where no mount is exactly at an image's VOLUME."""
-    services = {
-        f"{stack}_{name}": service for stack, each in declared.stacks.items() for name, service in each.services.items()
-    }
+    services: dict[str, Model] = {}
+    for stack_name, stack in declared.stacks.items():
+        services |= {f"{stack_name}_{key}": service for key, service in stack.services.items()}
     paths_by_image = images.volume_paths({str(each["image"]) for each in services.values() if each.get("image")})
     for name, service in services.items():
         volume_paths = {_normalize_path(each) for each in paths_by_image.get(str(service.get("image")), ())}
@@ -126,13 +131,13 @@ def _normalize_path(path: str) -> str:
     return os.path.normpath("/" + path.lstrip("/"))
 
 
-def _innermost_enclosing_mount(mount: Mount, mounts: Collection[Mount]) -> Mount | None:
-    parents = {str(each) for each in PurePosixPath(mount.target).parents}
-    enclosing = (each for each in mounts if each.target in parents)
-    return max(enclosing, key=lambda each: len(each.target), default=None)
+def _innermost_enclosing_mount(mount: Mount, mount_at: Mapping[tuple[str, str], Mount]) -> Mount | None:
+    places = ((mount.service, str(parent)) for parent in PurePosixPath(mount.target).parents)  # innermost first
+    return next((mount_at[place] for place in places if place in mount_at), None)
 
 
 def _volumes_at_system_paths(declared: DeclaredData) -> set[str]:
+    """Return the named volumes that only bind one of the node's system directories (`o: bind` in `driver_opts`)."""
     names = (
         f"{name}_{key}"
         for name, stack in declared.stacks.items()
@@ -147,7 +152,9 @@ def _is_anonymous(mount: Mount) -> bool:
 
 
 def _is_system_mount(mount: Mount) -> bool:
+    """Whether a mount holds no service data: it is a temporary directory, a system path or a socket."""
     if mount.kind != "bind":
         return _is_anonymous(mount) and bool(_TEMPORARY_PATH.fullmatch(mount.target))
     only_reads_system_files = mount.read_only and _READ_ONLY_SYSTEM_PATH.fullmatch(mount.name)
-    return bool(mount.unsupported_reason or only_reads_system_files or _SOCKET.fullmatch(mount.name))
+    is_part_of_node_system = bool(mount.unsupported_reason)  # the only reason why a bind mount can be unsupported
+    return bool(is_part_of_node_system or only_reads_system_files or _SOCKET.fullmatch(mount.name))

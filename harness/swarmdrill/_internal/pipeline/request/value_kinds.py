@@ -67,9 +67,10 @@ class Slot:
 
     @property
     def key(self) -> str:
-        """The innermost key that is not a list index; below `extra_hosts`, whose keys are host names, `extra_hosts`."""
-        keys = [each for each in self.key_path if isinstance(each, str)]
-        return "extra_hosts" if self._service_key == "extra_hosts" else keys[-1]
+        """The innermost Compose key, skipping list indexes: `ports` for `services.web.ports[0]`."""
+        if self._service_key == "extra_hosts":  # the keys below it are host names
+            return "extra_hosts"
+        return next(each for each in reversed(self.key_path) if isinstance(each, str))
 
     @property
     def is_object_name(self) -> bool:
@@ -120,22 +121,20 @@ class Slot:
         if self._is_object_reference:
             yield from self._complete_object_name(prefix, suffix)
         if self._service_key == "ports" and self.key in ("ports", "published", "target"):
-            yield from (str(port), "127.0.0.1", f"{port}:{port}", "tcp")
+            yield from (str(port), "127.0.0.1", f"{port}:{port}", "tcp")  # VAR may be any part of a port mapping
         is_path = self._is_mount or self.is_bind_device_path or self.key == "working_dir"
         if is_path and (not prefix or prefix.endswith(":")):  # the variable starts the value, or one part of a mount
-            if prefix.count(":") > 1:  # the MODE of SOURCE:TARGET:MODE
-                yield "rw"
-            else:
-                is_separated = not suffix or suffix.startswith(("/", ":"))
-                yield f"/srv/{word}" if is_separated else f"/srv/{word}/"
-        if self.key == "constraints" and prefix:
+            is_mount_mode = prefix.count(":") > 1  # the MODE of SOURCE:TARGET:MODE
+            separator = "/" if suffix and not suffix.startswith(("/", ":")) else ""  # `${VAR}data` needs a slash
+            yield "rw" if is_mount_mode else f"/srv/{word}{separator}"
+        if self.key == "constraints" and prefix:  # VAR is the right-hand side, as in `node.role == ${VAR}`
             yield "manager" if "node.role" in prefix else word
         _, examples = self._pattern_and_examples()
         yield from (*examples, word, SHORTEST_PLACEHOLDER)
 
     def _pattern_and_examples(self) -> tuple[str, tuple[str, ...]]:
         if self.key == "driver":
-            return ".*", (_DEFAULT_DRIVERS.get(str(self.key_path[0]), "json-file"),)  # else a logging driver
+            return ".*", (_DEFAULT_DRIVERS.get(str(self.key_path[0]), "json-file"),)  # in a service, it is for logging
         if self.key_path[2:] == ("deploy", "mode"):
             return "((replicated|global)(-job)?)?", ("replicated",)
         if self.key == "mode":
@@ -164,16 +163,16 @@ class Slot:
 
     def _complete_object_name(self, prefix: str, suffix: str) -> Iterator[str]:
         """Yield the values that make `prefix + value + suffix` name a declared network, volume, secret or config."""
-        if ":" in prefix or self._sibling_value("type") == "bind":
+        if ":" in prefix or self._sibling_value("type") == "bind":  # the variable is in a path, not in a name
             return
-        suffix = suffix.partition(":")[0]  # in SOURCE:TARGET, only the source is a name
+        name_suffix, _, _ = suffix.partition(":")  # in SOURCE:TARGET, only the source is a name
         used_names = {text.partition(":")[0] for text in self.file.texts.values()}  # `texts` has all scalar values
-        # A variable that is a whole source means a path, unless a volume is declared and otherwise unused.
-        may_be_path = self.key == "volumes" and not prefix and not suffix
-        unused_first = sorted(self.declared_keys[self._service_key], key=lambda each: each in used_names)
-        for key in unused_first:
-            match = re.fullmatch(f"{re.escape(prefix)}(.*){re.escape(suffix)}", key)
-            if match and not (may_be_path and key in used_names):
+        names = sorted(self.declared_keys[self._service_key], key=lambda each: each in used_names)  # unused ones first
+        if self.key == "volumes" and not prefix and not name_suffix:
+            # `${VAR}:/data` probably means a host path, unless a declared volume is mounted nowhere else.
+            names = [name for name in names if name not in used_names]
+        for name in names:
+            if match := re.fullmatch(f"{re.escape(prefix)}(.*){re.escape(name_suffix)}", name):
                 yield match[1]
 
     def _sibling_value(self, key: str) -> str:

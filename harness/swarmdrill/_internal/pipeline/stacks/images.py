@@ -46,7 +46,7 @@ class ImageSources:
     archived_volumes: Mapping[str, Sequence[str]] = field(default_factory=dict)  # the archived images' VOLUME paths
 
     def source_of(self, image: str) -> Source:
-        if any(name in self.archived_names for name in _names_in_archive(image)):
+        if any(name in self.archived_names for name in _possible_names(image)):
             return Source.ARCHIVE
         if self.use_stand_ins:
             return Source.STAND_IN
@@ -62,8 +62,8 @@ class ImageSources:
 
     def volume_paths(self, images: Collection[str]) -> dict[str, Sequence[str]]:
         """Return the VOLUME paths of those images that an archive or the host's Docker has. Nothing is pulled."""
-        archived = self.archived_volumes
-        paths = {image: archived[name] for image in images for name in _names_in_archive(image) if name in archived}
+        archived = self.archived_volumes  # an image may be stored under any of its possible names
+        paths = {image: archived[name] for image in images for name in _possible_names(image) if name in archived}
         available = self._host_images | job_images(self.host)
         on_host = sorted(each for each in images if each not in paths and canonical_image(each) in available)
         if on_host:
@@ -82,9 +82,9 @@ class ImageSources:
         return set()
 
 
-def _names_in_archive(image: str) -> tuple[str, ...]:
+def _possible_names(image: str) -> tuple[str, ...]:
     without_digest, _, _ = image.partition("@")
-    return canonical_image(without_digest), canonical_image(image), image
+    return canonical_image(without_digest), canonical_image(image), image  # by tag, by digest, or by image id
 
 
 def _volume_paths(config: object) -> tuple[str, ...]:

@@ -161,7 +161,7 @@ class TimelineSampler:
 def _is_worth_emitting(sample: Looked, previous: Looked | None, *, after_step: bool) -> bool:
     if previous is None or sample.moments:
         return True
-    # To compare only the state, give `previous` the new sample's other fields (whose `after_step` is always True).
+    # Compare only the machine's state: align the time, the moments and `after_step` (True in every fresh sample).
     has_state_changed = sample != replace(previous, at=sample.at, moments=(), after_step=True)
     # Repeat an unchanged sample once, to show that the state still held when the step ended.
     return has_state_changed or (after_step and not previous.after_step)

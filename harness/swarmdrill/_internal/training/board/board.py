@@ -76,19 +76,19 @@ class Board:
         newest = self.newest_log
         if newest is None:
             return BoardRow(name, message("{entries} entries", entries=entries), bar_fraction=1.0)
-        share = min(entries / max(newest.last_index, 1), 1.0)
-        if log.recency_key > newest.recency_key:
-            return BoardRow(name, message("{entries} entries, ahead of all managers", entries=entries), share)
+        bar = min(entries / max(newest.last_index, 1), 1.0)  # the row's `bar_fraction`
+        if log.recency_key > newest.recency_key:  # only a backup can be newer than every live log
+            return BoardRow(name, message("{entries} entries, ahead of all managers", entries=entries), bar)
         if not extends_log(newest, _committed_entries(log)):
-            return BoardRow(name, message("{entries} entries, diverged", entries=entries), share)
+            return BoardRow(name, message("{entries} entries, diverged", entries=entries), bar)
         # Count from the last entry on which both logs agree, because an uncommitted tail may differ.
-        last_shared = max((one.index for one, other in common_entries(log, newest) if one == other), default=entries)
-        missing = newest.last_index - last_shared
+        agreed_indexes = [ours.index for ours, theirs in common_entries(log, newest) if ours == theirs]
+        missing = newest.last_index - max(agreed_indexes, default=entries)
         is_growing = directory == STATE_DIR_NAME and status.role in ACTIVE_ROLES
         allowed_lag = MAX_LAG_ENTRIES if is_growing else 0
         if missing <= allowed_lag:
-            return BoardRow(name, message("{entries} entries, the newest", entries=entries), share, is_newest=True)
-        return BoardRow(name, message("{entries} entries, {missing} behind", entries=entries, missing=missing), share)
+            return BoardRow(name, message("{entries} entries, the newest", entries=entries), bar, is_newest=True)
+        return BoardRow(name, message("{entries} entries, {missing} behind", entries=entries, missing=missing), bar)
 
     def describe_changes(self, status: NodeStatus) -> Iterator[Message]:
         """Yield an event log line for each change since the machine's previous status."""

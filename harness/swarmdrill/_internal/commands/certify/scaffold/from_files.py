@@ -61,16 +61,18 @@ class _VariableRestorer:
                 self._uses_by_key.setdefault(key, []).append(use)
 
     def variable_names(self, key_path: Sequence[str | int]) -> list[str]:
-        """Return the names of the non-empty variables that the stack file uses under the YAML keys `key_path`."""
+        """Return the non-empty variables used at a YAML path that has all these keys, such as `services.web.ports`."""
         # A matching use is listed under each of the keys, so it is enough to search the shortest list.
         candidates = min((self._uses_by_key.get(key, []) for key in key_path), key=len)
         return sorted({use.name for use in candidates if set(key_path) <= set(use.key_path)})
 
     def uninterpolate(self, text: str, key_path: Sequence[str | int]) -> str:
         """Return `text` with the values of the variables used under the YAML keys `key_path` replaced by `${NAME}`."""
-        replacements = {"$": "$$"} | {self._values[name]: f"${{{name}}}" for name in self.variable_names(key_path)}
-        pattern = "|".join(map(re.escape, sorted(replacements, key=len, reverse=True)))
-        return re.sub(pattern, lambda match: replacements[match[0]], text)
+        replacements = {"$": "$$"}  # escapes a literal dollar sign
+        for name in self.variable_names(key_path):
+            replacements[self._values[name]] = "${" + name + "}"
+        longest_first = sorted(replacements, key=len, reverse=True)  # one value may contain another
+        return re.sub("|".join(map(re.escape, longest_first)), lambda match: replacements[match[0]], text)
 
 
 def _external_entry(need: Need, restorer: _VariableRestorer) -> str:
@@ -97,11 +99,11 @@ def _bind_data_section(stacks: Mapping[str, ResolvedStack], restorer: _VariableR
         os.path.normpath(mount["source"])
         for stack in stacks.values()
         for service in stack.services.values()
-        if placement.required_node_count(service)
+        if placement.required_node_count(service) > 0  # 0 if it has no replicas
         for mount in service.get("volumes") or ()
         if mount["type"] == "bind"
     }
-    # Leave out the paths that a node may have anyway, because a disaster empties the listed ones.
+    # A disaster empties the listed paths, so leave out system paths that all nodes, or some providers' nodes, have.
     entries = [
         _external_entry(need, restorer).rstrip("/")
         for need in find_needs(stacks)
@@ -112,7 +114,7 @@ def _bind_data_section(stacks: Mapping[str, ResolvedStack], restorer: _VariableR
 
 
 def _host_names(lab: Mapping[str, Any]) -> list[str]:
-    """Name each lab node by its placement constraint's host name, or by its lab name if that is absent or variable."""
+    """Return each node's host name: the one that a placement constraint spells out, or else one such as `manager1`."""
     names = placement.lab_nodes(lab.get("managers", _DEFAULT_MANAGERS), lab.get("workers", 0), {})
     hostnames = {name: node.get("hostname", "") for name, node in lab.get("nodes", {}).items()}
     literal_hostnames = {name: host for name, host in hostnames.items() if host and "$" not in host}
@@ -153,7 +155,8 @@ def _in_deployment_order(stacks: Mapping[str, ResolvedStack]) -> dict[str, Resol
     needs = {name: {(each.kind, each.name) for each in find_needs({name: stack})} for name, stack in stacks.items()}
     ordered: dict[str, ResolvedStack] = {}
     while remaining := [name for name in stacks if name not in ordered]:
-        ready = (name for name in remaining if not any(needs[name] & created_objects[other] for other in remaining))
+        not_yet_created = {each for name in remaining for each in created_objects[name]}
+        ready = (name for name in remaining if needs[name].isdisjoint(not_yet_created))
         name = next(ready, remaining[0])  # none is ready if the stacks depend on each other in a cycle
         ordered[name] = stacks[name]
     return ordered
@@ -173,7 +176,7 @@ def _lab_section(stacks: Mapping[str, ResolvedStack], restorer: _VariableRestore
     """Return `lab`: enough nodes, with the right labels, to satisfy the services' placement constraints."""
     services = (each for stack in stacks.values() for each in stack.services.values())
     nodes = placement.design_lab(services, managers=_DEFAULT_MANAGERS, workers=0)
-    # The last character of a node's name is its number, as in `worker2`.
+    # Count each role by its highest node number, which is the last character of a name such as `worker2`.
     managers = max((int(name[-1]) for name in nodes if name.startswith("manager")), default=0)
     workers = max((int(name[-1]) for name in nodes if name.startswith("worker")), default=0)
 
@@ -201,7 +204,7 @@ def _add_probes(draft: Draft, stack: ResolvedStack, restorer: _VariableRestorer)
         ports = [each for each in service.get("ports") or () if each.get("published") not in (None, 0, SSH_PORT)]
         ports = [each for each in ports if each.get("protocol", "tcp") == "tcp"]
         is_job = str(section(service, "deploy").get("mode")).endswith("-job")
-        if not ports or is_job or not placement.required_node_count(service):
+        if not ports or is_job or placement.required_node_count(service) == 0:
             continue
         if names := restorer.variable_names(("services", name, "ports")):
             draft.notes.append(message("{name} has no probe: its ports depend on {names:,}.", name=name, names=names))

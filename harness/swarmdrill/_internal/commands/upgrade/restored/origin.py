@@ -83,6 +83,7 @@ def use_lab_data_path_address(machine: Machine) -> None:
 
 def route_backup_addresses(machine: Machine, backup_addresses: Mapping[Machine, str]) -> None:
     """Make the managers' IPv4 addresses from the backup reachable on a machine, also after restarts."""
+    # Each manager adds its old address to its lab interface (`device`), and the others route that address to it.
     lines = [f"device=$(ip -oneline -4 address | awk '$4 ~ \"^{machine.address}/\" {{ print $2 }}')"]
     if original := backup_addresses.get(machine):  # a restored manager, which may listen on its original address only
         rule = f"PREROUTING -d {machine.address} -p tcp --dport {MANAGEMENT_PORT} -j DNAT --to-destination {original}"
@@ -156,8 +157,8 @@ class AutoStartingProcedure:
         services = self.baseline.services or {}
         self.installer.start(cluster.managers)
         # Tasks stopped with the engines. Only the restart policy `any` without a limit is sure to bring them back.
-        stopped = (name for name, each in services.items() if each.running and not each.always_restarts)
-        if needing_restart := [name for name in stopped if name != PROBE_SERVICE]:  # the monitor restarts its probe
+        may_stay_down = (name for name, each in services.items() if each.running and not each.always_restarts)
+        if needing_restart := [name for name in may_stay_down if name != PROBE_SERVICE]:  # the monitor restarts it
             cluster.wait_ready()
             restart_services(cluster, needing_restart)
         return runs

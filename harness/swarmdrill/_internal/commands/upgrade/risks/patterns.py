@@ -1,4 +1,7 @@
-"""Match values against globs, version ranges and image patterns. A result of None means "cannot be decided"."""
+"""Match values against globs, version ranges and image patterns. A result of None means "cannot be decided".
+
+A short version stands for its whole series: 28 is every 28.x.y. So `>28` begins at 29.0.0, and `<=28` includes 28.5.1.
+"""
 
 import operator
 import re
@@ -37,12 +40,12 @@ def is_version_range(pattern: str) -> bool:
 
 
 def is_empty_range(pattern: str) -> bool:
-    """Whether no version fits. `>28, <29` is empty, because a bound stands for its whole series: 28 is every 28.x."""
-    bounds = [*map(parse_version, range_bounds(pattern))]
-    successors = [(*bound[:-1], bound[-1] + 1) for bound in bounds]  # the next series: 28 -> 29, 28.1 -> 28.2
-    # A range can only begin at zero, at a bound (`>=28` at 28.0.0) or at a successor (`>28` at 29.0.0). Try those.
-    candidates = [".".join(map(str, parts)) + ".0.0" for parts in ((0,), *bounds, *successors)]
-    return all(_in_range(version, pattern) is False for version in candidates)
+    """Whether no version is in the range, as with `>28, <29`. It tries each version at which a range can begin."""
+    possible_starts = ["0.0.0"]  # for a range without a lower bound
+    for bound in map(parse_version, range_bounds(pattern)):
+        next_series = (*bound[:-1], bound[-1] + 1)  # `>=28.1` begins at 28.1.0, and `>28.1` at 28.2.0
+        possible_starts += [".".join(map(str, series)) + ".0.0" for series in (bound, next_series)]
+    return all(_in_range(version, pattern) is False for version in possible_starts)
 
 
 def as_text(value: object) -> str:
@@ -72,12 +75,10 @@ def matches(value: Value, patterns: Sequence[str]) -> bool | None:
 
 def matches_number(number: int, patterns: Sequence[str]) -> bool | None:
     """Whether a number matches a range or a glob. Unlike a version, it may have over 9 digits, as byte sizes do."""
-    ranges = [each for each in patterns if is_version_range(each)]
-    is_in_range = any(
-        all(_OPERATORS[sign]((number,), parse_version(bound)) for sign, bound in _BOUND.findall(each))
-        for each in ranges
-    )
-    return is_in_range or matches(str(number), [each for each in patterns if each not in ranges])
+    for pattern in filter(is_version_range, patterns):
+        if all(_OPERATORS[sign]((number,), parse_version(bound)) for sign, bound in _BOUND.findall(pattern)):
+            return True
+    return matches(str(number), [each for each in patterns if not is_version_range(each)])
 
 
 def range_bounds(pattern: str) -> list[str]:
@@ -92,7 +93,7 @@ def _in_range(text: str, pattern: str) -> bool | None:
 
 
 def _compare_versions(version: tuple[int, ...], sign: str, bound: tuple[int, ...]) -> bool | None:
-    """Compare versions. A short one is a series: 29.2.1 is `<=29.2`, and 2.11 may or may not be `<2.11.31`."""
+    """Compare a version with one bound. Return None if the bound lies inside its series, as for 2.11 `<2.11.31`."""
     if len(version) < len(bound) and version == bound[: len(version)]:
         return None
     return bool(_OPERATORS[sign](version[: len(bound)], bound))
@@ -124,7 +125,7 @@ def matches_image(repository: str, tag: str, digest: str, patterns: Sequence[str
         same_tag = matches(tag, [wanted_tag]) if wanted_tag else True
         same_digest: bool | None = True
         if wanted_digest:
-            same_digest = fnmatchcase(digest, wanted_digest) if digest else None
+            same_digest = fnmatchcase(digest, wanted_digest) if digest else None  # unknown if the image is not pinned
         return all_of((_matches_repository(repository, name), same_tag, same_digest))
 
     return any_of(map(matches_one, patterns))
@@ -134,9 +135,9 @@ def _matches_repository(repository: str, pattern: str) -> bool:
     short_name = _DOCKER_HUB_PREFIX.sub("", repository).removeprefix("library/")  # docker.io/library/nginx -> nginx
     if fnmatchcase(repository, pattern) or fnmatchcase(short_name, pattern):
         return True
-    # `nginx` implies `docker.io/library/`. Only a pattern that starts with either part sees them; `*docker*` does not.
-    has_hub_prefix = bool(_DOCKER_HUB_PREFIX.match(pattern)) or pattern.startswith("library/")
-    if not has_hub_prefix or image_registry(short_name) != DOCKER_HUB:
+    # Expand `nginx` to `docker.io/library/nginx` only for a pattern that names the prefix, or `*docker*` would match.
+    pattern_names_hub = bool(_DOCKER_HUB_PREFIX.match(pattern)) or pattern.startswith("library/")
+    if not pattern_names_hub or image_registry(short_name) != DOCKER_HUB:
         return False
     path_pattern = _DOCKER_HUB_PREFIX.sub("", pattern)  # docker.io/library/* -> library/*
     full_path = short_name if "/" in short_name else f"library/{short_name}"  # official images are under library/
