@@ -1,8 +1,12 @@
 """Unit tests may not access the host: a generated suite tries each forbidden kind of access, and must fail.
 
-The suite runs once, under a copy of the conftest.py that enforces the isolation. The tests here look up their cases in
-its output. Case N of `HOST_ACCESSES` and then `ALLOWED_ACCESSES` becomes `test_planted.py::test_N`, and case N of
-`OUTSIDE_TEST_BODY` becomes the module `test_aside_N.py`.
+Three tables hold the source code of the cases. The fixture `pytest_output` writes them to files, and runs pytest once
+on them, under a copy of the conftest.py that enforces the isolation. Each test here looks up its case in that output:
+
+    table               each case becomes                expected result
+    HOST_ACCESSES       a test in test_planted.py        FAILED
+    OUTSIDE_TEST_BODY   a module test_aside_NUMBER.py    ERROR
+    ALLOWED_ACCESSES    a test in test_planted.py        PASSED
 """
 
 import subprocess
@@ -77,7 +81,7 @@ OUTSIDE_TEST_BODY = {
     "parameters": "import os, pytest\ndef names():\n    yield from os.listdir('/etc')\n"
     "@pytest.mark.parametrize('name', names())\ndef test_it(name):\n    pass",
 }
-# The bodies of tests that must pass. They are numbered after `HOST_ACCESSES`.
+# The bodies of tests that must pass.
 ALLOWED_ACCESSES = {
     "its own directory": "(tmp_path / 'x').write_text('x')",
     "a temporary file": "import tempfile; tempfile.TemporaryFile().close()",
@@ -95,6 +99,8 @@ ALLOWED_ACCESSES = {
     "a service of its own": "import socket; own = socket.create_server(('127.0.0.1', 0)); "
     "assert socket.socket().connect_ex(own.getsockname()) in (0, 101)",
 }
+# The body at index N becomes `test_planted.py::test_N`.
+TEST_BODIES = [*HOST_ACCESSES.values(), *ALLOWED_ACCESSES.values()]
 
 
 @pytest.fixture(scope="module")
@@ -102,20 +108,17 @@ def pytest_output(tmp_path_factory: pytest.TempPathFactory) -> str:
     """The output of pytest on a suite with all the forbidden and the allowed accesses."""
     suite = tmp_path_factory.mktemp("planted")
     (suite / "conftest.py").write_bytes(Path(__file__).with_name("conftest.py").read_bytes())
-    tests = [
-        f"def test_{number}(tmp_path):\n    {body}\n"
-        for number, body in enumerate([*HOST_ACCESSES.values(), *ALLOWED_ACCESSES.values()])
-    ]
+    tests = [f"def test_{number}(tmp_path):\n    {body}\n" for number, body in enumerate(TEST_BODIES)]
     (suite / "test_planted.py").write_text("\n".join(tests), encoding="utf-8")
     for number, source in enumerate(OUTSIDE_TEST_BODY.values()):
         (suite / f"test_aside_{number}.py").write_text(source, encoding="utf-8")
-    paths = f"{CHECKOUT / 'tests'}:{CHECKOUT / 'harness'}"
+    python_path = f"{CHECKOUT / 'tests'}:{CHECKOUT / 'harness'}"
     options = ("-q", "-rA", "-c", "/dev/null", "-p", "no:cacheprovider", "--continue-on-collection-errors")
     # The isolation must hide these variables from the generated tests.
     variables = {"LANG": "C", "USER": "somebody", "DOCKER_HOST": "tcp://somewhere", "PATH": "/usr/bin:/bin"}
     result = subprocess.run(
         [sys.executable, "-m", "pytest", *options, f"--rootdir={suite}", f"--basetemp={suite}/tmp", suite],
-        env={"PYTHONPATH": paths, "PYTHONPYCACHEPREFIX": sys.pycache_prefix or "", **variables},
+        env={"PYTHONPATH": python_path, "PYTHONPYCACHEPREFIX": sys.pycache_prefix or "", **variables},
         cwd=suite,
         capture_output=True,
         text=True,
@@ -123,8 +126,9 @@ def pytest_output(tmp_path_factory: pytest.TempPathFactory) -> str:
     return result.stdout + result.stderr
 
 
-@pytest.mark.parametrize("number", range(len(HOST_ACCESSES)), ids=[*HOST_ACCESSES])
-def test_host_access_in_a_test_fails(pytest_output: str, number: int) -> None:
+@pytest.mark.parametrize("body", HOST_ACCESSES.values(), ids=[*HOST_ACCESSES])
+def test_host_access_in_a_test_fails(pytest_output: str, body: str) -> None:
+    number = TEST_BODIES.index(body)
     assert f"FAILED test_planted.py::test_{number} " in pytest_output
     # Check the reason: access must be refused even if the target does not exist on this host.
     _, _, after_heading = pytest_output.partition(f" test_{number} ")
@@ -137,8 +141,7 @@ def test_host_access_outside_the_test_body_is_an_error(pytest_output: str, numbe
     assert f"ERROR test_aside_{number}.py" in pytest_output
 
 
-@pytest.mark.parametrize(
-    "number", range(len(HOST_ACCESSES), len(HOST_ACCESSES) + len(ALLOWED_ACCESSES)), ids=[*ALLOWED_ACCESSES]
-)
-def test_allowed_access_passes(pytest_output: str, number: int) -> None:
+@pytest.mark.parametrize("body", ALLOWED_ACCESSES.values(), ids=[*ALLOWED_ACCESSES])
+def test_allowed_access_passes(pytest_output: str, body: str) -> None:
+    number = TEST_BODIES.index(body)
     assert f"PASSED test_planted.py::test_{number}\n" in pytest_output

@@ -67,11 +67,12 @@ def wait_for_a_machine(run: Run, fleet: Fleet, name: str) -> None:
 
 
 def wait_for_cleanup(fleet: Fleet, name: str) -> None:
-    wait_until(
-        lambda: not fleet.run_script(name, LIST_LEFTOVERS),
-        f"cleanup on {name}",
-        lambda: fleet.run_script(name, LIST_LEFTOVERS),
-    )
+    """Wait until the host has no leftovers. A timeout shows those that remain."""
+
+    def list_leftovers() -> str:
+        return fleet.run_script(name, LIST_LEFTOVERS)
+
+    wait_until(lambda: not list_leftovers(), f"cleanup on {name}", list_leftovers)
 
 
 @contextmanager
@@ -129,16 +130,16 @@ def test_unusable_host_gives_a_one_line_error(product: Product, fleet: Fleet) ->
 
 
 def test_killed_controller_leaves_nothing_and_does_not_affect_another_run(product: Product, fleet: Fleet) -> None:
-    killed = start_drill(product, fleet.hosts_option(FULL), "full-flow")
-    other = start_drill(product, fleet.hosts_option(FULL), "remove-and-rejoin")
+    killed_run = start_drill(product, fleet.hosts_option(FULL), "full-flow")
+    surviving_run = start_drill(product, fleet.hosts_option(FULL), "remove-and-rejoin")
 
     def count_managers() -> int:
         return len(fleet.run_script(FULL, "docker ps -qf name=manager").split())
 
-    other.wait_until(lambda: count_managers() == 2 * MANAGERS_PER_LAB, "two labs")
+    surviving_run.wait_until(lambda: count_managers() == 2 * MANAGERS_PER_LAB, "two labs")
     assert "another run is using" in product.swarmdrill("hosts", "clean", fleet.hosts_option(FULL)).stderr
-    killed.process.send_signal(signal.SIGKILL)
-    assert_each_passed_once(other, "remove-and-rejoin")
+    killed_run.process.send_signal(signal.SIGKILL)
+    assert_each_passed_once(surviving_run, "remove-and-rejoin")
     wait_for_cleanup(fleet, FULL)
 
 

@@ -1,4 +1,8 @@
-"""Run a whole class from a bundle on a bare, offline Debian, using the trainees' SSH logins."""
+"""Run a whole class from a bundle on a bare, offline Debian, using the trainees' SSH logins.
+
+In a class, each trainee has a lab and an SSH login that runs swarmdrill commands on it. A challenge breaks the swarm,
+and the trainee must repair it. The board shows the trainer everyone's progress.
+"""
 
 import shlex
 import subprocess
@@ -50,72 +54,101 @@ def offline_shell(bundle: Path) -> Iterator[Shell]:
 
 @pytest.mark.nightly
 def test_class_runs_offline_from_a_bundle(offline_shell: Shell) -> None:
-    def output_of(line: str, status: int = 0) -> str:
-        """Run a command line on the offline machine, assert its exit status, and return its output."""
-        result = offline_shell(line)
-        assert result.returncode == status, result.stdout
-        return result.stdout
+    install_and_try_the_bundle(offline_shell)
+    first_login, second_login = start_class_of_two(offline_shell)
+    check_network_and_memory_limits(offline_shell, first_login, second_login)
+    solve_a_challenge(offline_shell, first_login, second_login)
+    check_board(offline_shell)
+    check_down_spares_other_labs(offline_shell, second_login)
+    end_class_while_trainees_are_busy(offline_shell, first_login, second_login)
 
-    # The machine has no routes, no Docker and no Vagrant. Install from the bundle, and try a demo and a challenge.
-    assert output_of("tail -n +2 /proc/net/route; command -v docker || command -v vagrant || echo bare") == "bare\n"
-    output_of("python3 bundle")
-    assert "nothing to set up" in output_of("swarmdrill setup --bundle=bundle")
-    recording_name = output_of("swarmdrill demo --replay list").split()[0]
-    output_of(f"swarmdrill demo --replay {recording_name} --auto 0 > /dev/null")
 
-    output_of("swarmdrill challenge try half-done-upgrade")  # this challenge needs packages from the bundle
+def output_of(shell: Shell, line: str, status: int = 0) -> str:
+    """Run a command line on the offline machine, assert its exit status, and return its output."""
+    result = shell(line)
+    assert result.returncode == status, result.stdout
+    return result.stdout
 
-    # Start a class of two.
-    output_of("swarmdrill class up --labs=2 --memory=400")
-    output_of("setsid swarmdrill class serve > logins 2>&1 &")
-    wait_until(lambda: offline_shell("grep -q Ctrl-C logins").returncode == 0, "logins")
-    # `first_login` and `second_login` are the SSH commands with which the two trainees log in.
-    first_login, second_login = (line.replace("ssh", SSH, 1) for line in output_of("head -2 logins").splitlines())
-    listening_sockets = output_of("ss -Hltn").splitlines()
+
+def install_and_try_the_bundle(shell: Shell) -> None:
+    """Check that the machine has no routes, Docker or Vagrant. Install the bundle, and try a demo and a challenge."""
+    assert (
+        output_of(shell, "tail -n +2 /proc/net/route; command -v docker || command -v vagrant || echo bare") == "bare\n"
+    )
+    output_of(shell, "python3 bundle")
+    assert "nothing to set up" in output_of(shell, "swarmdrill setup --bundle=bundle")
+    recording_name = output_of(shell, "swarmdrill demo --replay list").split()[0]
+    output_of(shell, f"swarmdrill demo --replay {recording_name} --auto 0 > /dev/null")
+
+    output_of(shell, "swarmdrill challenge try half-done-upgrade")  # this challenge needs packages from the bundle
+
+
+def start_class_of_two(shell: Shell) -> tuple[str, str]:
+    """Start a class, and return the two trainees' SSH commands. Words appended to one run as that trainee."""
+    output_of(shell, "swarmdrill class up --labs=2 --memory=400")
+    output_of(shell, "setsid swarmdrill class serve > logins 2>&1 &")
+    wait_until(lambda: shell("grep -q Ctrl-C logins").returncode == 0, "logins")
+    first_login, second_login = (
+        line.replace("ssh", SSH, 1) for line in output_of(shell, "head -2 logins").splitlines()
+    )
+    listening_sockets = output_of(shell, "ss -Hltn").splitlines()
     assert all(" 127.0.0.1:" in line for line in listening_sockets)
+    return first_login, second_login
 
-    # A trainee cannot reach another trainee's lab, and a node cannot exceed its memory limit.
-    address = output_of(f"{second_login} ssh manager1 docker info -f '{{{{.Swarm.NodeAddr}}}}'").strip()
+
+def check_network_and_memory_limits(shell: Shell, first_login: str, second_login: str) -> None:
+    """Check that only the second trainee can reach the second lab, and that a node cannot exceed its 400 MB."""
+    address = output_of(shell, f"{second_login} ssh manager1 docker info -f '{{{{.Swarm.NodeAddr}}}}'").strip()
     connect_to_second_lab = f"\"ssh manager2 timeout 3 bash -c ': < /dev/tcp/{address}/2377'\""
-    output_of(f"{second_login} {connect_to_second_lab}")
-    output_of(f"{first_login} {connect_to_second_lab}", status=124)  # the exit status of `timeout`
+    output_of(shell, f"{second_login} {connect_to_second_lab}")
+    output_of(shell, f"{first_login} {connect_to_second_lab}", status=124)  # the exit status of `timeout`
     # Status 137 means that the OOM killer ended dd.
     assert "status 137" in output_of(
-        f"{second_login} 'ssh manager3 dd if=/dev/zero of=/dev/null bs=600M count=1; echo status $?'"
+        shell, f"{second_login} 'ssh manager3 dd if=/dev/zero of=/dev/null bs=600M count=1; echo status $?'"
     )
 
-    # The first trainee takes a hint and types the solution on a node. The second runs `challenge solve`.
-    output_of("swarmdrill class start missing-manager")
-    output_of(f"{first_login} challenge check", status=1)
-    output_of(f"{first_login} challenge hint")
-    (script,) = load_challenge("missing-manager").solve
-    output_of(f"printf '%s\\nexit\\n' {shlex.quote(script.run)} | {first_login} -tt ssh {script.on}")
-    output_of(f"{second_login} challenge solve")
+
+def solve_a_challenge(shell: Shell, first_login: str, second_login: str) -> None:
+    """Let the first trainee take a hint and type the solution on a node, and the second run `challenge solve`."""
+    output_of(shell, "swarmdrill class start missing-manager")
+    output_of(shell, f"{first_login} challenge check", status=1)
+    output_of(shell, f"{first_login} challenge hint")
+    (solution,) = load_challenge("missing-manager").solve
+    output_of(shell, f"printf '%s\\nexit\\n' {shlex.quote(solution.run)} | {first_login} -tt ssh {solution.on}")
+    output_of(shell, f"{second_login} challenge solve")
     for login in (first_login, second_login):
-        wait_until(lambda login=login: offline_shell(f"{login} challenge check").returncode == 0, "a mended swarm")
-    # The first trainee solved the challenge. The second used `challenge solve`, which the board calls "shown".
-    _, first_row, second_row, total_row, *_ = map(str.split, output_of("swarmdrill class board").splitlines())
+        wait_until(lambda login=login: shell(f"{login} challenge check").returncode == 0, "a repaired swarm")
+
+
+def check_board(shell: Shell) -> None:
+    """Check that only the first trainee counts as solved. The board calls the use of `challenge solve` "shown"."""
+    _, first_row, second_row, total_row, *_ = map(str.split, output_of(shell, "swarmdrill class board").splitlines())
     # A trainee's row has the seat, the state, the time and a "?" for each hint. The last row is "solved by N/2".
     assert first_row[1] == "solved"
     assert first_row[3] == "?"
     assert second_row[1] == "shown"
     assert total_row[2] == "1/2"
 
-    # Neither the trainer's `down` nor the second trainee's removes the first trainee's lab.
-    output_of(f"swarmdrill down && {second_login} down")
-    container_names = output_of("docker ps --format '{{.Names}}'").split()
+
+def check_down_spares_other_labs(shell: Shell, second_login: str) -> None:
+    """Check that neither the trainer's `down` nor the second trainee's removes the first trainee's lab."""
+    output_of(shell, f"swarmdrill down && {second_login} down")
+    container_names = output_of(shell, "docker ps --format '{{.Names}}'").split()
     lab_names = [name.split("-")[1] for name in container_names]
     assert lab_names == ["trainee01"] * 3  # one container for each manager
 
-    # The class ends while one trainee boots a lab and the other has a shell.
+
+def end_class_while_trainees_are_busy(shell: Shell, first_login: str, second_login: str) -> None:
+    """End the class while one trainee boots a lab and the other has a shell. Only the results may remain."""
     output_of(
+        shell,
         f"{second_login} challenge start missing-manager > /dev/null 2>&1 & "
-        f"{first_login} ssh manager1 sleep 999 > /dev/null 2>&1 &"
+        f"{first_login} ssh manager1 sleep 999 > /dev/null 2>&1 &",
     )
-    wait_until(lambda: offline_shell("docker ps | grep -q trainee02").returncode == 0, "a machine")
-    output_of("swarmdrill class down")
-    assert "trainee01,missing-manager" in output_of("cat reports/class-*.csv")
-    wait_until(lambda: not output_of("ss -Hltn"), "end of the logins")
-    assert not output_of("docker ps -aq; docker volume ls -q; docker network ls -qf label=swarmdrill.lab")
-    assert not output_of("find .local/state/swarmdrill /tmp -name '*trainee*'")
-    assert not output_of("grep -ls SWARMDRILL_SEAT= /proc/[0-9]*/environ || :")
+    wait_until(lambda: shell("docker ps | grep -q trainee02").returncode == 0, "a machine")
+    output_of(shell, "swarmdrill class down")
+    assert "trainee01,missing-manager" in output_of(shell, "cat reports/class-*.csv")
+    wait_until(lambda: not output_of(shell, "ss -Hltn"), "end of the logins")
+    assert not output_of(shell, "docker ps -aq; docker volume ls -q; docker network ls -qf label=swarmdrill.lab")
+    assert not output_of(shell, "find .local/state/swarmdrill /tmp -name '*trainee*'")
+    assert not output_of(shell, "grep -ls SWARMDRILL_SEAT= /proc/[0-9]*/environ || :")

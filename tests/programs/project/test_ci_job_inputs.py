@@ -1,7 +1,12 @@
 """The GitHub action and the GitLab template pass a job's inputs to the drill, but withhold credentials from forks.
 
-The runner's fake programs log to files that `runner.read` returns: `docker`, `commands` (swarmdrill's), `steps` (those
-of `cli.ci_job`) and `used.key` (the signing key). `drill_result` is the fake drill's exit status.
+`runner.github(...)` runs the action and `runner.gitlab(...)` the template, with fake programs. `drill_result` is the
+fake drill's exit status. The fakes log to files, which `runner.read(NAME)` returns:
+
+    docker     the calls of docker
+    commands   the calls of swarmdrill
+    steps      the calls of `cli.ci_job`, the helper module that both scripts use
+    used.key   the key with which the drill signs its certificate
 """
 
 import pytest
@@ -19,7 +24,8 @@ JOB_VARIABLES = {
     "ACTIONS_RUNTIME_TOKEN": "hunter5",
     "SWARMDRILL_UNLOCK_KEY": "hunter6",
 }
-# The output of the step `list-variables`: each variable that the drill uses, after its kind.
+# The output of the step `list-variables`: each variable that the drill uses, after its kind. A "password" is for a
+# registry, and a "stack" variable is in a stack file. ACTIONS_RUNTIME_TOKEN and INPUT_KEY belong to the runner itself.
 USED_VARIABLES = "password LOGIN\n" + "".join(
     f"stack {name}\n" for name in ("TAG", "name", "DB_PASSWORD", "ACTIONS_RUNTIME_TOKEN", "INPUT_KEY", "UNSET")
 )
@@ -31,16 +37,14 @@ GITLAB_LOGIN = {"CI_REGISTRY": "private", "CI_REGISTRY_USER": "me", "CI_REGISTRY
 
 @pytest.fixture
 def runner(tmp_path):
-    """Return a runner with canned output for the job's steps. `prepare` lists the images that the drill needs.
-
-    `images` are those that the job's engine already has. Pulling private/* needs a login.
-    """
+    """A CI runner whose engine has one of the three images that the drill needs. Pulling private/* needs a login."""
     runner = CiRunner(tmp_path)
+    runner.write("images", "built:1\nunused:1\n")  # the images that the job's engine already has
+    runner.write(".docker/config.json", "a-password")  # the job's registry login
+    # Each step of the fake `cli.ci_job` prints the file that has its name.
     runner.write("list-variables", USED_VARIABLES)
-    runner.write("prepare", "built:1\nprivate/db:1\npublic@sha256:ab\n")
-    runner.write("images", "built:1\nunused:1\n")
-    runner.write(".docker/config.json", "a-password")
-    runner.write("save-cache", "abc123\n")
+    runner.write("prepare", "built:1\nprivate/db:1\npublic@sha256:ab\n")  # the images that the drill needs
+    runner.write("save-cache", "abc123\n")  # the cache key of the lab's nodes
     return runner
 
 
@@ -97,7 +101,8 @@ def test_pull_request_gets_logins_but_neither_the_key_nor_earlier_certificates(r
     assert run.status == 0, run.log
     assert not signed_with_real_key(runner)
     assert "certificates" not in runner.read("commands")
-    assert [key for _, key in cache_steps(run) if "--run-" in key] == []
+    certificate_cache_keys = [key for _, key in cache_steps(run) if "--run-" in key]
+    assert certificate_cache_keys == []
     assert "private/db:1" in runner.drill_environment()["SWARMDRILL_JOB_IMAGES"]
     assert "LOGIN" in variables_passed_to_drill(runner)
 
@@ -123,7 +128,7 @@ def test_pull_request_gets_logins_but_neither_the_key_nor_earlier_certificates(r
 def test_fork_gets_no_credentials_and_cannot_write_to_a_shared_cache(runner, context, saves_cache):
     """Only a plain `pull_request` event may save, because GitHub gives it a cache of its own."""
     run = runner.github(context=context, env=JOB_VARIABLES, key=runner.read("ops.key"))
-    assert variables_passed_to_drill(runner).keys() == {"TAG", "name"}
+    assert variables_passed_to_drill(runner).keys() == {"TAG", "name"}  # the two that are not secret
     assert runner.drill_environment()["SWARMDRILL_JOB_IMAGES"] == "built:1 public@sha256:ab"
     assert not signed_with_real_key(runner)
     assert "private/db:1 (the job cannot pull it)" in run.summary
@@ -166,7 +171,10 @@ def test_merge_request_gets_a_throwaway_key_and_a_fork_no_credentials(runner, va
     ],
     ids=["drill file is added", "stack instead of a drill", "checks only", "no shell expansion", "verify a drill"],
 )
-def test_jobs_run_upgrade_and_verify(runner, command, options, passed_options, is_signed):
+def test_both_jobs_pass_on_the_options_and_the_failure_of_upgrade_and_verify(
+    runner, command, options, passed_options, is_signed
+):
+    """The job's `options` must reach swarmdrill as `passed_options`. If `is_signed`, it also gets a signing key."""
     run = runner.github(drill_result="1", command=command, options=options)
     assert run.status == 1
     assert run.outputs["verdict"] == "failed"

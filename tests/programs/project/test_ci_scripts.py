@@ -11,6 +11,8 @@ from ruamel.yaml import YAML
 from fakes import ROOT
 
 CI = ROOT / "examples" / "ci"
+# `prepare-debian` first runs apt-get twice, then python3, pip and `swarmdrill setup`. Each fake prints one line.
+INSTALLATION_LINE_COUNT = 5
 IMAGE = YAML(typ="safe", pure=True).load(CI / "gitlab" / ".gitlab-ci.yml")["default"]["image"]
 
 
@@ -81,17 +83,17 @@ def test_prepare_debian_installs_prerequisites_and_restores_file_ownership(check
     assert status == 3
     assert output[0] == "apt-get update --quiet"
     assert output[1].endswith("--no-install-recommends ca-certificates git python3 python3-venv")
-    assert output[2:5] == [
+    assert output[2:INSTALLATION_LINE_COUNT] == [
         f"python3 -m venv {checkout.parent / 'place'}",
         "pip install --quiet --disable-pip-version-check a wheel",
         "swarmdrill setup",
     ]
-    assert output[5:] == [str(checkout), "chown --recursive --no-dereference 1000:1000 ."]
+    assert output[INSTALLATION_LINE_COUNT:] == [str(checkout), "chown --recursive --no-dereference 1000:1000 ."]
 
 
 def test_prepare_debian_changes_no_ownership_without_an_owner(checkout: Path) -> None:
     _, output = run_script(checkout, "prepare-debian", "true")
-    assert output[5:] == []  # nothing follows the five installation commands
+    assert output[INSTALLATION_LINE_COUNT:] == []
 
 
 def test_a_lock_file_next_to_the_script_pins_the_dependencies(checkout: Path) -> None:

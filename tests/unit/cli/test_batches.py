@@ -2,12 +2,18 @@
 
 The commands are real, and the labs' results are fake. There are three drills (`DRILLS`): blog, shop and wiki.
 `run_shard(n)` runs shard n of 2 into the directory `n`, and returns its exit status. Shard 1 has shop, and shard 2 the
-others. The status LAB_BROKE stands for any lack of a verdict.
+others. So `merge 1 2` merges these two directories, into `reports`.
 
-A drill passes unless a test sets its entry in `verdicts`; `DrillVerdict.DOES_NOT` means "does not restore".
+The exit statuses are GOOD (all jobs passed), FAILED (a job failed), BAD_REQUEST (the input was rejected) and LAB_BROKE
+(a verdict is missing, for any reason). A drill passes unless a test sets its entry in `verdicts`;
+`DrillVerdict.DOES_NOT` means "does not restore".
 
-A shard's directory has a batch record (`batch.read`), whose `ended` holds the finished jobs by name. A job's documents
-are its certificate files. A stale shard is too old to count, or was superseded by a later attempt.
+- A batch record (`batch.read`) is in each shard's directory. It has the start time (`began`) and the finished jobs
+  by name (`ended`).
+- A job's documents are its certificate files.
+- A stale shard is too old to count, or was superseded by a later attempt to run it.
+- A profile is a file that lists the jobs that a batch must have.
+- A matrix is a batch of upgrades, and a no-go is an upgrade that fails.
 """
 
 import json
@@ -124,7 +130,7 @@ def test_old_certificate_does_not_count_for_a_job_that_wrote_none(
     assert not list(Path("reports").rglob("certificate*"))
 
 
-def test_stacks_have_separate_results_and_need_distinct_names(verdicts: Verdicts, capsys: Capture) -> None:
+def test_drills_have_separate_histories_and_need_distinct_names(verdicts: Verdicts, capsys: Capture) -> None:
     verdicts["blog"] = DrillVerdict.DOES_NOT
     assert main(["certify", BLOG_DRILL, SHOP_DRILL]) == ExitStatus.FAILED
     assert main(["certificates", "--max-age=26h"]) == ExitStatus.FAILED
@@ -159,25 +165,39 @@ def test_shard_that_began_a_day_before_the_other_is_stale_even_within_max_age(ca
     assert "24 h older" in capsys.readouterr().err
 
 
-def test_stale_shards_are_missing_and_hide_no_failure(verdicts: Verdicts) -> None:
-    merge = ["merge", "1", "2"]
+@pytest.fixture
+def finished_shards(verdicts: Verdicts) -> None:
+    """Run both shards, without merging them."""
     assert run_shard(1) == ExitStatus.GOOD
     assert run_shard(2) == ExitStatus.GOOD
-    # A rejected rerun makes the shard's earlier result stale.
+
+
+@pytest.mark.usefixtures("finished_shards")
+def test_rejected_rerun_makes_the_shards_earlier_result_stale() -> None:
     assert run_shard(2, "--managers=x") == ExitStatus.BAD_REQUEST
-    assert main(merge) == ExitStatus.LAB_BROKE
+    assert main(["merge", "1", "2"]) == ExitStatus.LAB_BROKE
     assert run_shard(2) == ExitStatus.GOOD
-    # Shards from two weeks ago count only with a larger --max-age.
-    for directory in (Path("1"), Path("2")):
-        old = batch.read(directory)
-        batch.write(replace(old, began=old.began - 14 * DAY_SECONDS, version="older"), directory)
-        (directory / attempts.ATTEMPT_FILE).unlink()  # it still records today's attempt
-    assert main(merge) == ExitStatus.BAD_REQUEST
-    assert main([*merge, "--max-age=3w"]) == ExitStatus.GOOD
-    verdicts["shop"] = DrillVerdict.DOES_NOT
+    assert main(["merge", "1", "2"]) == ExitStatus.GOOD
+
+
+def backdate_by_two_weeks(shard_directory: Path) -> None:
+    """Make a shard look as if an older version of swarmdrill had run it two weeks ago."""
+    record = batch.read(shard_directory)
+    batch.write(replace(record, began=record.began - 14 * DAY_SECONDS, version="older"), shard_directory)
+    (shard_directory / attempts.ATTEMPT_FILE).unlink()  # it still records today's attempt
+
+
+@pytest.mark.usefixtures("finished_shards")
+def test_old_shards_need_a_larger_max_age_and_hide_no_failure(verdicts: Verdicts) -> None:
+    backdate_by_two_weeks(Path("1"))
+    backdate_by_two_weeks(Path("2"))
+    assert main(["merge", "1", "2"]) == ExitStatus.BAD_REQUEST  # both are stale, so there is nothing to merge
+    assert main(["merge", "1", "2", "--max-age=3w"]) == ExitStatus.GOOD
+
     # Shard 1 runs again and fails. Shard 2 is still stale and so counts as missing, but the failure decides the status.
+    verdicts["shop"] = DrillVerdict.DOES_NOT
     assert run_shard(1) == ExitStatus.FAILED
-    assert main(merge) == ExitStatus.FAILED
+    assert main(["merge", "1", "2"]) == ExitStatus.FAILED
 
 
 def test_shards_with_another_stack_or_commit_are_rejected(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
@@ -209,12 +229,14 @@ def test_job_that_the_profile_requires_but_the_batch_lacks_fails_each_shard_and_
     assert main(["merge", "1", "2"]) == ExitStatus.BAD_REQUEST
     assert capsys.readouterr().err.count("the profile requires the job gone,") == 3  # each shard and the merge
     assert all("job gone" in Path(directory, "junit/no-verdict.xml").read_text() for directory in ("1", "2", "reports"))
-    assert len(list(Path("reports").glob("jobs/*/certificate.json"))) == 3
-    verdicts["shop"] = DrillVerdict.DOES_NOT
+    assert len(list(Path("reports").glob("jobs/*/certificate.json"))) == len(DRILLS)  # the other jobs still ran
+
     # A failed drill outranks the missing job.
+    verdicts["shop"] = DrillVerdict.DOES_NOT
     assert run_shard(1, option) == ExitStatus.FAILED
     assert main(["merge", "1", "2"]) == ExitStatus.FAILED
-    # Shards with different profiles cannot be merged.
+
+    # Shard 1 runs again without the profile. Shards with different profiles cannot be merged.
     assert run_shard(1) == ExitStatus.FAILED
     assert main(["merge", "1", "2"]) == ExitStatus.BAD_REQUEST
     assert "profile: none versus blog, gone" in capsys.readouterr().err
@@ -229,17 +251,25 @@ def test_profile_applies_even_with_a_single_drill_file(monkeypatch: pytest.Monke
     assert main(["merge", "reports", "--reports-dir=all"]) == ExitStatus.GOOD
 
 
-def test_matrix_plan_puts_the_longest_pair_first_and_checks_the_profile(capsys: Capture) -> None:
-    """The upgrade to 20.10.5 is estimated to take longer than the one to 20.10.24, so it goes to shard 1."""
-    argv = ["upgrade", "--plan", write_profile("26.1.5-to-20.10.5")]
-    assert main([*argv, "--from=26.1.5", "--to=28.5.2"]) == ExitStatus.BAD_REQUEST
+def test_matrix_plan_is_rejected_if_it_lacks_a_pair_of_the_profile(capsys: Capture) -> None:
+    profile_option = write_profile("26.1.5-to-20.10.5")
+    assert main(["upgrade", "--plan", profile_option, "--from=26.1.5", "--to=28.5.2"]) == ExitStatus.BAD_REQUEST
     assert "requires the job 26.1.5-to-20.10.5" in capsys.readouterr().out
-    assert main([*argv, "--pair=26.1.5,20.10.24", "--pair=26.1.5,20.10.5", "--shard=1/2"]) == ExitStatus.GOOD
+
+
+def test_matrix_plan_puts_the_longest_pair_in_the_first_shard(capsys: Capture) -> None:
+    """The change to 20.10.5 is estimated to take longer than the one to 20.10.24."""
+    profile_option = write_profile("26.1.5-to-20.10.5")
+    pair_options = ["--pair=26.1.5,20.10.24", "--pair=26.1.5,20.10.5"]
+    assert main(["upgrade", "--plan", profile_option, *pair_options, "--shard=1/2"]) == ExitStatus.GOOD
     assert "1/2: 26.1.5-to-20.10.5\n" in capsys.readouterr().out
 
 
 def test_dropped_disaster_is_detected_against_an_earlier_single_run(monkeypatch: pytest.MonkeyPatch) -> None:
-    """`shop` fails because its drill drops `swarm-left`. `blog` never had that disaster, so it passes."""
+    """A drill fails if it drops a disaster that its last passing certificate had, even one from outside a batch.
+
+    Here `shop` drops `swarm-left`. `blog` never had that disaster, so it passes.
+    """
     monkeypatch.setattr(pytest, "main", fake_pytest_main(DrillVerdict.RESTORES))
     assert main(["certify", SHOP_DRILL]) == ExitStatus.GOOD
     Path(SHOP_DRILL).write_text(Path(SHOP_DRILL).read_text().replace(", swarm-left", ""))

@@ -1,4 +1,8 @@
-"""All printed and HTML text is translatable: it is a whole sentence with a catalogue key."""
+"""All printed and HTML text is translatable: it is a whole sentence with a catalogue key.
+
+`message("...")` marks a sentence as a key, and `localized` or `translated` looks up its translation. A plain printer
+does not translate, so it needs `print(localized(message("...")))`. A translating printer takes the message itself.
+"""
 
 import ast
 import re
@@ -83,9 +87,10 @@ def test_all_printed_text_has_a_translation_key() -> None:
     sources_with_output = {
         name: text for name, text in sources.items() if re.search(r"print[(_]|write_|base.languages", text)
     }
-    assert [
-        f"{name}:{each}" for name, text in sources_with_output.items() for each in find_untranslatable_output(text)
-    ] == []
+    problems = []
+    for name, source in sources_with_output.items():
+        problems += [f"{name}:{problem}" for problem in find_untranslatable_output(source)]
+    assert problems == []
 
 
 @pytest.mark.parametrize(

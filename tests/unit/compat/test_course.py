@@ -1,11 +1,16 @@
 """The legacy `Course` (a drill's shared state) and its stages work on top of the current pipeline.
 
-In a `Course`, `found` has the findings, `aside` the fields ignored in comparisons, `expected` the required responses
-per probe, and `way_back` the recovery times. `struck` is whether the disaster has started. `said` is now `message`.
+The tests use the old names on purpose. The fields of a `Course` are:
 
-`taking.back_up(course, N)` runs backup number N, and returns whether the swarm has a leader afterwards. With
-`restored=True` it keeps that backup for the restore.
-`state_goes_on` means that the managers still run on newer state when the restore starts.
+    found         the findings, each a `Reason` with a `Cause`
+    baseline      the observation of the healthy swarm, with which later ones are compared
+    checkpoints   the last observation of each wait for recovery
+    aside         the fields that comparisons ignore
+    expected      the number of responses that each probe requires
+    way_back      the recovery times of the restore
+    struck        whether the disaster has started
+
+`said` is now `message`. `state_goes_on` means that the managers still run on newer state when the restore starts.
 
 The fixtures `course` and `leaderless` (a swarm without a leader) are in conftest.py.
 """
@@ -35,6 +40,15 @@ from swarmdrill.judge.observation import Baseline, Observation
 from swarmdrill.judge.reasons import Cause, Reason
 
 LOST_SECRET_FINDING = Reason(Cause.OBJECTS_LOST, said("{object} is lost", object="secret/tls"))
+
+
+def take_backup_for_restore(course):
+    """Run the drill's first backup, and keep it for the restore. Return whether the swarm has a leader afterwards."""
+    return taking.back_up(course, 1, restored=True)
+
+
+def causes_of(findings):
+    return {each.cause for each in findings}
 
 
 def test_certify_request_keeps_its_order_of_arguments():
@@ -82,11 +96,11 @@ def test_recover_records_a_checkpoint_with_an_observer_that_follows_the_course(c
 
 @pytest.mark.usefixtures("leaderless")
 def test_backup_stores_its_results_in_the_course(course):
-    has_leader = taking.back_up(course, 1, restored=True)
+    has_leader = take_backup_for_restore(course)
     assert has_leader is False
     assert len(course.backups) == 1
     assert len(course.checkpoints) == 1
-    assert Cause.ENGINE_LEFT_STOPPED in {each.cause for each in course.found}
+    assert Cause.ENGINE_LEFT_STOPPED in causes_of(course.found)
     taking.look_at_backups(course)  # reads the engines' starts and stops into `watched`
     assert course.watched == {"manager1": [(0.0, "up")]}
     # The evidence for a stale backup cites the stored time of the backup.
@@ -96,23 +110,23 @@ def test_backup_stores_its_results_in_the_course(course):
 
 @pytest.mark.usefixtures("leaderless")
 def test_restore_stores_its_results_and_legacy_restore_returns_a_judge_that_can_recheck(course):
-    taking.back_up(course, 1, restored=True)
-    before = restoring.known(course)  # reads the swarm state that the restore is compared with
+    take_backup_for_restore(course)
+    state_before_disaster = restoring.known(course)  # reads the swarm state that the restore is compared with
     course.found = []  # discards the backup's findings, so that only the restore's remain
     course.struck = True
-    result = restore.restore(course, before, state_goes_on=False)
+    result = restore.restore(course, state_before_disaster, state_goes_on=False)
     assert result.reasons
     assert result.reasons == course.found
     assert isinstance(course.way_back, RecoveryTimes)
-    assert course.way_back.led()  # waits for a leader
+    assert course.way_back.led()  # this old method waits for a leader
 
-    # The older `restoring.restore` returns a `Judge` instead of a result.
-    judge = restoring.restore(course, before, state_goes_on=False)
+    # The older `restoring.restore` returns a `Judge` instead of a result. It holds the findings in `reasons`.
+    judge = restoring.restore(course, state_before_disaster, state_goes_on=False)
     assert isinstance(judge, Judge)
-    assert Cause.NO_LEADER in {each.cause for each in judge.reasons}
+    assert Cause.NO_LEADER in causes_of(judge.reasons)
     judge.reasons = []
     judge.look(course.service)  # runs the checks again
-    assert Cause.NO_LEADER in {each.cause for each in judge.reasons}
+    assert Cause.NO_LEADER in causes_of(judge.reasons)
 
 
 @pytest.mark.usefixtures("leaderless")
@@ -120,12 +134,12 @@ def test_recovery_times_are_stored_even_if_the_lab_fails_during_the_restore(cour
     def fail(_):
         raise LabBroken(said("no route"))
 
-    taking.back_up(course, 1, restored=True)
+    take_backup_for_restore(course)
     course.procedure = SimpleNamespace(restore=fail)
-    began = time.time()
+    restore_started_at = time.time()
     with pytest.raises(LabBroken, match="no route"):
         restore.restore(course, restore.record_restore_point(course), state_goes_on=False)
-    assert course.way_back.began >= began
+    assert course.way_back.began >= restore_started_at
 
 
 def test_unreachable_machine_makes_the_verdict_unknown_only_if_there_are_findings(course):

@@ -76,12 +76,13 @@ def test_upgrade_run_receives_the_results_in_its_released_fields(course, monkeyp
 
     def failing_first_stage(installer, _):
         """Replace the rehearsal's first stage: record a change and a workaround, then break the lab."""
-        ignored = installer.context.ignored
-        assert set(course.aside) < set(ignored), "judge.accept and the fields of the version are both ignored"
+        # The rehearsal ignores the fields that the drill file accepts, and also those that change with the version.
+        assert set(course.aside) < set(installer.context.ignored)
         upgrade.changes += [LOSS]  # `upgrade` is created below, before this stage runs
         installer.remarks.append("a workaround")
         raise LabBroken(said("no route"))
 
+    # Add the two things that a rehearsal reads and the simulated lab lacks: its plan and its daemon.json.
     cluster = course.cast.cluster
     monkeypatch.setattr(cluster.lab, "plan", lambda: SimpleNamespace(pace=2.0), raising=False)
     monkeypatch.setattr(type(cluster), "daemon_json", "", raising=False)
@@ -135,19 +136,28 @@ def test_backup_replaces_the_earlier_findings(course):
     assert "Docker is not running after backup 1" in texts
 
 
-def test_guards_raise_if_the_lab_is_at_fault(course, monkeypatch):
+@pytest.fixture
+def timeout_in_a_broken_lab(course, monkeypatch):
+    """Give the course a timeout as its finding, and make the lab's health report show an unreachable machine."""
     broken = LabHealth((MachineHealth("manager1", unreachable="no route"),))
     monkeypatch.setattr(attribution, "drill_health", lambda *_: broken)
     monkeypatch.setattr(attribution, "require_healthy_lab", lambda *_: None)
     course.found = [TIMEOUT]
+
+
+@pytest.mark.usefixtures("timeout_in_a_broken_lab")
+def test_finding_that_the_lab_caused_raises_a_lab_failure(course):
     with pytest.raises(LabBroken, match="no route"):
         fairness.require_sound_docker(course, [])  # raises if the lab or Docker caused the findings
 
-    # The lab has the normal pace, but the load generator lags by 5 s, so the host counts as overloaded.
+
+@pytest.mark.usefixtures("timeout_in_a_broken_lab")
+def test_overloaded_host_excuses_a_timeout_but_not_a_loss(course):
+    """`Fairness.confirm` returns the regressions as text, or raises if overload explains them all."""
+    # The lab has the normal speed (`pace`), but the load generator lags by 5 s (`late`), so the host is overloaded.
     guard = fairness.Fairness(course, pace=1, late=5)
-    # `words`, later named `confirm`, returns the failures as text, or raises if overload explains them all.
     start_time = 0
-    assert guard.words([Regression(LOSS.text)], start_time) == LOSS.text
+    assert guard.words([Regression(LOSS.text)], start_time) == LOSS.text  # `words` is the older name of `confirm`
     with pytest.raises(LabBroken, match="overloaded"):
         guard.confirm([Regression(TIMEOUT.text, waited=True)], start_time)
 
@@ -156,7 +166,9 @@ def test_guards_raise_if_the_lab_is_at_fault(course, monkeypatch):
 def test_installer_waits_for_the_workload_of_its_course(course):
     """The installation itself (`change`) is faked. The wait after it fails, and leaves a checkpoint in the course."""
     installer = changing.Administrator(course, {})
-    installer.change = lambda *_: EngineChange("", 1, None, "")
+    # Positional, as in earlier releases: why nodes were replaced, seconds, seconds without a leader, and the problem.
+    successful_change = EngineChange("", 1, None, "")
+    installer.change = lambda *_: successful_change
     installer.wait_back([])  # the old name of `wait_ready` still exists
     with pytest.raises(ConditionNotMet):
         installer.change_and_settle([], VERSIONS[1])
@@ -164,9 +176,11 @@ def test_installer_waits_for_the_workload_of_its_course(course):
     assert len(course.checkpoints) == 1
 
 
-def test_restored_swarm_restarts_the_services_of_the_later_baseline(course, monkeypatch):
+def test_backup_of_a_restored_swarm_restarts_the_services_that_stay_stopped(course, monkeypatch):
     """`restore_swarm` returns notes on what is not covered, here "volume data". It also wraps the course's procedure,
     so that after a backup it restarts the services that Docker leaves stopped.
+
+    The wrapper must look for these services when the backup runs, because no baseline exists before the restore.
     """
     monkeypatch.setattr("swarmdrill.compat.upgrade.restore_copy", lambda *_: ["volume data"])
     restart = Mock()
@@ -174,7 +188,8 @@ def test_restored_swarm_restarts_the_services_of_the_later_baseline(course, monk
     installer = changing.Administrator(course, {})
     installer.start = Mock()
     assert origin.restore_swarm(None, installer) == ["volume data"]
-    # The baseline is recorded only after the restore. Docker does not restart its service "once" by itself.
-    course.baseline = Observation({}, services={"once": Mock(Service, running=[1], always_restarts=False)})
+
+    service_that_stays_stopped = Mock(Service, running=[1], always_restarts=False)
+    course.baseline = Observation({}, services={"once": service_that_stays_stopped})
     course.procedure.backup(course.cast)
     restart.assert_called_once_with(course.cast.cluster, ["once"])

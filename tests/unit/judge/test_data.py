@@ -101,13 +101,14 @@ def test_a_volume_with_only_changing_files_is_not_called_restored():
     """Only files that do not change can be compared with the baseline, so without them nothing proves the restore."""
 
     def without_stable_files(groups):
+        """Keep the groups of files that keep changing (`busy`), and those that are not regular files."""
         return tuple(each for each in groups if each.kind != "file" or each.busy)
 
     data = AFTER_RESTORE.observation.data
-    copies = [
-        replace(copy, files={node: without_stable_files(groups) for node, groups in copy.files.items()})
-        for copy in data.copies
-    ]
+    copies = []
+    for copy in data.copies:
+        groups_by_node = {node: without_stable_files(groups) for node, groups in copy.files.items()}
+        copies.append(replace(copy, files=groups_by_node))
     checkpoint = with_observed_data(replace(data, copies=copies))
     assert "busy" in names_with_status(build_coverage_table([checkpoint]), "not-checked")
 

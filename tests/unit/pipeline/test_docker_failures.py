@@ -14,7 +14,7 @@ from datetime import UTC, datetime
 import pytest
 
 from swarmdrill._internal.base.messages import NO_MESSAGE
-from swarmdrill._internal.judge.attribution import is_explained_by_docker
+from swarmdrill._internal.judge.attribution import DockerFailure, is_explained_by_docker
 from swarmdrill._internal.judge.engine_log import STARTUP_LINE
 from swarmdrill._internal.judge.reasons import Cause
 from swarmdrill._internal.lab.workload.stuck_networks import STALE_INTERFACE_ERROR, SWARM_INACTIVE_ERROR
@@ -30,14 +30,17 @@ from swarmdrill._internal.pipeline.execution.steps import CommandExit, StepRun
 from swarmdrill._internal.pipeline.outcome import Costs, Outage
 from swarmdrill._internal.pipeline.request.drill_file import Step, Targets
 
-# Unix times. NETWORK_RECOVERY_SECONDS (30 s) is both the age up to which an error is recent, and the time for which
-# "swarm is not active" must be logged before it counts as a bug.
-READ_AT = 1000 + NETWORK_RECOVERY_SECONDS  # the log is read
-RECENT, OLD = 1001, 900
-# Times after READ_AT, which a log has if the machine's clock was set back after the error.
+# The Unix time at which every log is read. An error is recent for NETWORK_RECOVERY_SECONDS (30 s).
+READ_AT = 1000 + NETWORK_RECOVERY_SECONDS
+RECENT = 1001  # 29 s before READ_AT
+OLD = 900  # 130 s before READ_AT
+# A log has such times if the machine's clock was set back after the error.
 FUTURE, FAR_FUTURE = 2800, 4500
 # The times of the first and the last error. Both periods are old.
-LONG_PERIOD, BRIEF_PERIOD = (700, 825), (900, 902)
+LONG_PERIOD = (700, 825)  # longer than NETWORK_RECOVERY_SECONDS
+BRIEF_PERIOD = (900, 902)
+# The causes of a drill in which a service was down, and so missed its target for the outage.
+SERVICE_OUTAGE = {Cause.NOT_SERVING, Cause.TARGET_MISSED}
 
 
 def engine_log(error: str, at: Sequence[int]) -> str:
@@ -50,45 +53,69 @@ def logs_of_manager2(text: str) -> dict[str, EngineLog]:
     return {"manager2": EngineLog(text, READ_AT)}
 
 
-@pytest.mark.parametrize(
-    # The log, whether a bug is found in it, and whether that bug explains a service that is not serving.
-    ("log_text", "is_reported", "explains"),
-    [
-        pytest.param(engine_log(STALE_INTERFACE_ERROR, at=[OLD, RECENT]), True, True, id="stale interface, recent"),
-        pytest.param(engine_log(STALE_INTERFACE_ERROR, at=[OLD]), True, False, id="stale interface, old"),
-        pytest.param(
-            engine_log(STALE_INTERFACE_ERROR, at=[FUTURE]), True, False, id="stale interface, clock went back"
-        ),
-        pytest.param(
-            engine_log(SWARM_INACTIVE_ERROR, at=[FAR_FUTURE, RECENT]), True, True, id="inactive, clock went back"
-        ),
-        pytest.param(engine_log(SWARM_INACTIVE_ERROR, at=[OLD, RECENT]), True, True, id="inactive for long, recent"),
-        pytest.param(engine_log(SWARM_INACTIVE_ERROR, at=LONG_PERIOD), True, True, id="inactive for long, old"),
-        pytest.param(engine_log(SWARM_INACTIVE_ERROR, at=BRIEF_PERIOD), False, False, id="inactive briefly"),
-        pytest.param(
-            f"{engine_log(SWARM_INACTIVE_ERROR, at=LONG_PERIOD)}\n{STARTUP_LINE}", False, False, id="restarted since"
-        ),
-        pytest.param(engine_log(SWARM_INACTIVE_ERROR, at=[RECENT]), False, False, id="inactive once"),
-        pytest.param(engine_log("something else", at=[OLD, RECENT]), False, False, id="unrelated error"),
-    ],
-)
-def test_network_failure_explains_findings_only_while_it_lasts(
-    log_text: str, is_reported: bool, explains: bool
-) -> None:
-    """A stale interface explains failures only if its last error is recent. An error from the future is not recent.
+def machines_with_bugs(bugs: Sequence[DockerFailure]) -> list[str]:
+    """Return the machine of each bug, whose `line` has the form "MACHINE: log message"."""
+    return [str(bug.line).partition(":")[0] for bug in bugs]
 
-    "Swarm is not active" counts only if it was logged for longer than NETWORK_RECOVERY_SECONDS since the engine last
-    started. Its age then does not matter, because the engine stays broken. If the clock went back between the
-    first error and the last, the distance between their times still counts as the duration.
-    """
-    bugs = [*find_bugs_in_logs(logs_of_manager2(log_text))]
-    reported_machines = [str(bug.line).partition(":")[0] for bug in bugs]
-    assert reported_machines == (["manager2"] if is_reported else [])
-    assert is_explained_by_docker({Cause.NOT_SERVING, Cause.TARGET_MISSED}, bugs) is explains
-    # A network bug never explains lost objects, a missed target on its own, or a drill without failures.
+
+def assert_explains_no_other_failures(bugs: Sequence[DockerFailure]) -> None:
+    """Assert that the bugs explain neither lost objects, a missed target on its own, nor a drill without failures."""
     assert not is_explained_by_docker({Cause.NOT_SERVING, Cause.OBJECTS_LOST}, bugs)
     assert not is_explained_by_docker({Cause.TARGET_MISSED}, bugs)
     assert not is_explained_by_docker(set(), bugs)
+
+
+@pytest.mark.parametrize(
+    ("error_times", "explains"),
+    [
+        pytest.param([OLD, RECENT], True, id="last error is recent"),
+        pytest.param([OLD], False, id="last error is old"),
+        pytest.param([FUTURE], False, id="error from the future is not recent"),
+    ],
+)
+def test_stale_interface_is_always_reported_but_explains_an_outage_only_if_recent(
+    error_times: list[int], explains: bool
+) -> None:
+    """A stale interface is soon removed, so an old error is not the reason why a service is still down."""
+    bugs = [*find_bugs_in_logs(logs_of_manager2(engine_log(STALE_INTERFACE_ERROR, at=error_times)))]
+    assert machines_with_bugs(bugs) == ["manager2"]
+    assert is_explained_by_docker(SERVICE_OUTAGE, bugs) is explains
+    assert_explains_no_other_failures(bugs)
+
+
+@pytest.mark.parametrize(
+    "error_times",
+    [
+        pytest.param([OLD, RECENT], id="last error is recent"),
+        pytest.param(LONG_PERIOD, id="last error is old"),
+        pytest.param([FAR_FUTURE, RECENT], id="errors are far apart because the clock went back"),
+    ],
+)
+def test_lasting_inactive_swarm_explains_an_outage_at_any_age(error_times: Sequence[int]) -> None:
+    """The error is lasting if its first and last times are more than NETWORK_RECOVERY_SECONDS apart.
+
+    The engine then stays broken until it restarts, so the age of the errors does not matter.
+    """
+    bugs = [*find_bugs_in_logs(logs_of_manager2(engine_log(SWARM_INACTIVE_ERROR, at=error_times)))]
+    assert machines_with_bugs(bugs) == ["manager2"]
+    assert is_explained_by_docker(SERVICE_OUTAGE, bugs) is True
+    assert_explains_no_other_failures(bugs)
+
+
+@pytest.mark.parametrize(
+    "log_text",
+    [
+        pytest.param(engine_log(SWARM_INACTIVE_ERROR, at=BRIEF_PERIOD), id="inactive briefly"),
+        pytest.param(engine_log(SWARM_INACTIVE_ERROR, at=[RECENT]), id="inactive once"),
+        pytest.param(f"{engine_log(SWARM_INACTIVE_ERROR, at=LONG_PERIOD)}\n{STARTUP_LINE}", id="restarted since"),
+        pytest.param(engine_log("something else", at=[OLD, RECENT]), id="unrelated error"),
+    ],
+)
+def test_temporary_or_unrelated_error_is_no_bug(log_text: str) -> None:
+    bugs = [*find_bugs_in_logs(logs_of_manager2(log_text))]
+    assert bugs == []
+    assert is_explained_by_docker(SERVICE_OUTAGE, bugs) is False
+    assert_explains_no_other_failures(bugs)
 
 
 def failed_step_run(phase: str, output: str) -> StepRun:
@@ -119,7 +146,7 @@ def test_lost_leadership_explains_a_restore_that_failed_on_it(runs: list[StepRun
 
 
 @pytest.mark.parametrize(
-    ("times", "failed_phases", "explains"),
+    ("error_times", "failed_phases", "explains"),
     [
         pytest.param(LONG_PERIOD, ["restore"], True, id="inactive for long"),
         pytest.param(BRIEF_PERIOD, ["restore"], False, id="inactive briefly"),
@@ -127,10 +154,10 @@ def test_lost_leadership_explains_a_restore_that_failed_on_it(runs: list[StepRun
     ],
 )
 def test_lasting_inactive_swarm_explains_only_restore_steps(
-    times: tuple[int, ...], failed_phases: list[str], explains: bool
+    error_times: tuple[int, ...], failed_phases: list[str], explains: bool
 ) -> None:
-    """A restore step may have waited for a task that the broken engine rejected. `times` are those of its errors."""
-    logs = logs_of_manager2(engine_log(SWARM_INACTIVE_ERROR, at=times))
+    """A restore step may have waited for a task that the broken engine rejected."""
+    logs = logs_of_manager2(engine_log(SWARM_INACTIVE_ERROR, at=error_times))
     bugs = [*find_bugs_in_logs(logs, [failed_step_run(each, "no running task") for each in failed_phases])]
     assert is_explained_by_docker({Cause.STEP_FAILED, Cause.NOT_SERVING}, bugs) is explains
 

@@ -1,12 +1,17 @@
 """A lint rule: scenarios pass command output to the report unchanged, and never inspect it.
 
-Output is an attribute such as `reply.stdout`, or a call that turns data into text, such as `str(problem)`. The rule
-finds each such expression in a scenario's syntax tree, and looks at the enclosing expression that consumes it.
-`parents` maps each syntax node to the node that contains it. The last two tests have examples of bad and good code.
+The rule looks for two kinds of output in a scenario's syntax tree:
+
+- raw output: an attribute such as `reply.stdout`;
+- converted text: a call that turns data into text, such as `str(problem)` or `state.describe()`.
+
+For each, it finds the consumer, which is the enclosing expression that uses the value. In `len(reply.stdout)`, the
+consumer is the call of `len`, which is not allowed. The last two tests have examples of bad and good code.
 """
 
 import ast
 from collections.abc import Mapping
+from typing import TypeGuard
 
 import pytest
 
@@ -18,17 +23,70 @@ SCENARIOS = sorted((ROOT / "scenarios").rglob("*.py"))
 OUTPUT_ATTRIBUTES = {"stdout", "stderr", "text", "error", "exit_status"}
 # Functions that put output into the report.
 REPORTING_FUNCTIONS = {"message", "quoted", "message_from_error", "observe", "join_messages", "trial"}
+# Syntax that only hands a value on, so that the consumer is further out.
+PASSES_OUTPUT_ON = ast.IfExp | ast.GeneratorExp | ast.Tuple | ast.keyword | ast.List | ast.ListComp
+PASSES_CONVERTED_TEXT_ON = ast.IfExp | ast.GeneratorExp | ast.Tuple
+# Scenarios collect converted text for the report in keyword arguments, lists and lambdas.
+COLLECTS_CONVERTED_TEXT = ast.keyword | ast.List | ast.ListComp | ast.Lambda
+
+Parents = Mapping[ast.AST, ast.AST]  # for each syntax node, the node that contains it
 
 
 def find_output_inspections(source: str) -> list[str]:
     """Return each place where output is assigned, compared, counted, matched or parsed, with its line number."""
     tree = ast.parse(source)
     parents = {child: parent for parent in ast.walk(tree) for child in ast.iter_child_nodes(parent)}
-    return [
-        f"{node.lineno}: {ast.unparse(parents[node])}"
-        for node in ast.walk(tree)
-        if isinstance(node, ast.expr) and is_output(node) and not is_allowed_use(node, parents)
-    ]
+    inspections = []
+    for node in ast.walk(tree):
+        if is_raw_output(node):
+            is_allowed = is_allowed_use(node, parents)
+        elif is_converted_text(node):
+            is_allowed = is_allowed_use(node, parents) or is_collected_for_report(node, parents)
+        else:
+            continue
+        if not is_allowed:
+            inspections.append(f"{node.lineno}: {ast.unparse(parents[node])}")
+    return inspections
+
+
+def is_raw_output(node: ast.AST) -> TypeGuard[ast.Attribute]:
+    return isinstance(node, ast.Attribute) and node.attr in OUTPUT_ATTRIBUTES
+
+
+def is_converted_text(node: ast.AST) -> TypeGuard[ast.Call]:
+    if not isinstance(node, ast.Call):
+        return False
+    builtin_name = node.func.id if isinstance(node.func, ast.Name) else ""
+    if builtin_name == "str":
+        return not is_enum_member(node.args[0])  # the text of an enum member is a constant
+    return builtin_name in ("repr", "format") or function_name(node) == "describe"
+
+
+def is_allowed_use(output: ast.AST, parents: Parents) -> bool:
+    """Return whether the consumer is a reporting function, or only reads structured data from the output."""
+    value, consumer = output, parents[output]
+    while isinstance(consumer, PASSES_OUTPUT_ON):
+        if isinstance(consumer, ast.IfExp) and value is consumer.test:
+            return False  # `a if reply.text else b` inspects the output
+        value, consumer = consumer, parents[consumer]
+    if isinstance(consumer, ast.Attribute):
+        return not is_raw_output(consumer)  # allows `refusal.error.findings`, but not `refusal.error.text`
+    return is_argument_of(value, consumer, REPORTING_FUNCTIONS)
+
+
+def is_collected_for_report(converted_text: ast.AST, parents: Parents) -> bool:
+    """Return whether the text is reported, or stored in a place that is assumed to lead to the report."""
+    value, consumer = converted_text, parents[converted_text]
+    while isinstance(consumer, PASSES_CONVERTED_TEXT_ON):
+        value, consumer = consumer, parents[consumer]
+    if isinstance(consumer, COLLECTS_CONVERTED_TEXT):
+        return True
+    return is_argument_of(value, consumer, REPORTING_FUNCTIONS | {"append"})
+
+
+def is_argument_of(value: ast.AST, consumer: ast.AST, function_names: set[str]) -> bool:
+    """Return whether `consumer` calls one of the named functions with `value` as an argument."""
+    return isinstance(consumer, ast.Call) and value is not consumer.func and function_name(consumer) in function_names
 
 
 def function_name(node: ast.Call) -> str:
@@ -36,54 +94,8 @@ def function_name(node: ast.Call) -> str:
     return node.func.attr if isinstance(node.func, ast.Attribute) else getattr(node.func, "id", "")
 
 
-def is_converted_text_reported(node: ast.AST, parents: Mapping[ast.AST, ast.AST]) -> bool:
-    """Whether the text from a call such as `state.describe()` goes to the report, by a looser rule than for attributes.
-
-    These places are assumed to lead to the report: any keyword argument, a lambda's result, and an item of a list or an
-    argument of `append`, since scenarios collect their observations in lists. A reporting function also counts.
-    """
-    # Skip the enclosing expressions that only hand the value on.
-    parent = parents[node]
-    while isinstance(parent, ast.IfExp | ast.GeneratorExp | ast.Tuple):
-        node, parent = parent, parents[parent]
-    if isinstance(parent, ast.Call):
-        is_argument = node is not parent.func
-        return is_argument and function_name(parent) in REPORTING_FUNCTIONS | {"append"}
-    return isinstance(parent, ast.keyword | ast.List | ast.ListComp | ast.Lambda)
-
-
-def is_allowed_use(node: ast.AST, parents: Mapping[ast.AST, ast.AST]) -> bool:
-    """Whether output goes straight to the report, or only its structured data is used: `refusal.error.findings`."""
-    if isinstance(node, ast.Call) and is_converted_text_reported(node, parents):
-        return True
-    # Skip the enclosing expressions that only hand the value on.
-    parent = parents[node]
-    while isinstance(parent, ast.keyword | ast.IfExp | ast.GeneratorExp | ast.ListComp | ast.List | ast.Tuple):
-        if isinstance(parent, ast.IfExp) and node is parent.test:
-            return False  # the output is used as a condition
-        node, parent = parent, parents[parent]
-    if isinstance(parent, ast.Attribute):
-        return parent.attr not in OUTPUT_ATTRIBUTES  # `refusal.error.findings`, but not `refusal.error.text`
-    if not isinstance(parent, ast.Call):
-        return False
-    is_argument = node is not parent.func
-    return is_argument and function_name(parent) in REPORTING_FUNCTIONS
-
-
-def is_output(node: ast.expr) -> bool:
-    """Whether the expression is output, or turns data into text: `str(problem)`, `state.describe()`."""
-    if isinstance(node, ast.Attribute):
-        return node.attr in OUTPUT_ATTRIBUTES
-    if not isinstance(node, ast.Call):
-        return False
-    builtin_name = node.func.id if isinstance(node.func, ast.Name) else ""
-    if builtin_name == "str":
-        return not is_enum_member(node.args[0])
-    return builtin_name in ("repr", "format") or function_name(node) == "describe"
-
-
 def is_enum_member(node: ast.expr) -> bool:
-    """Whether the expression names an enum member, such as `ManagerState.NEWEST`."""
+    """Return whether the expression names an enum member, such as `ManagerState.NEWEST`."""
     return isinstance(node, ast.Attribute) and node.attr.isupper()
 
 

@@ -1,15 +1,14 @@
 """Test the service discovery scenarios on a simulated swarm that recovers at once, late or never, or loses a node.
 
-The scenarios give verdicts on claims, which are statements about Docker. A discovery claim says that tasks find each
-other by name as soon as all of them run. The restore claim says that a backup holds the swarm's state.
+The scenarios give verdicts (HELD, REFUTED or UNKNOWN) on claims, which are statements about Docker:
 
-The restore scenario restarts the managers twice: for the backup and for the restore. After each restart it gives three
-verdicts, and `lab.verdicts` keeps the last one under each key:
+    DISCOVERY_CLAIM          tasks find each other by name as soon as all run; UNKNOWN if tasks were rejected
+    STALE_INTERFACES_ISSUE   leftover overlay interfaces block a network; so REFUTED is the healthy outcome
+    SERVICE_RECOVERS         the service recovers eventually after the backup
+    RESTORE_CLAIM            a backup holds the swarm's state, so the service recovers eventually after the restore
 
-    after the backup    DISCOVERY_CLAIM, STALE_INTERFACES_ISSUE, SERVICE_RECOVERS
-    after the restore   DISCOVERY_CLAIM, STALE_INTERFACES_ISSUE, RESTORE_CLAIM
-
-The third verdict says whether the service recovers eventually. The discovery claim is unknown if tasks were rejected.
+The restore scenario restarts the managers twice: for the backup and for the restore. It judges the first two claims
+after each restart, and `lab.verdicts` keeps the later verdict. A second scenario restarts all nodes, once.
 A refutation that Docker is known to cause, such as slow discovery, does not fail the scenario.
 
 `swarm.can_resolve` decides which tasks resolve each other, and `swarm.can_reach` which get answers. With `sees_all`,
@@ -53,7 +52,7 @@ SERVICE_RECOVERS = ""
 class RestartingProcedure:
     """A procedure that only restarts all managers, and then calls `after_restart` to change the simulated swarm."""
 
-    def __init__(self, after_restart: Any) -> None:
+    def __init__(self, after_restart: Callable[[], None]) -> None:
         self._after_restart = after_restart
 
     def backup(self, cluster: Cluster) -> None:
@@ -79,14 +78,14 @@ class SimulatedLab:
         """The context for giving verdicts. It checks every machine's health first, as in a real drill."""
         return Judgement("26.1.5", find_lab_problems=partial(lab_guard.find_lab_problems, self.swarm.cluster))
 
-    def run_backup_and_restore(self, after_restart: Any) -> None:
+    def run_backup_and_restore(self, after_restart: Callable[[], None]) -> None:
         """Run the restore scenario, and call `after_restart` after each restart of the managers."""
         with use_judgement(self.judgement):
             discovery.test_served_after_the_restore(
                 self.swarm.cluster, cast(DocumentProcedure, RestartingProcedure(after_restart))
             )
 
-    def run_full_restart(self, after_restart: Any) -> None:
+    def run_full_restart(self, after_restart: Callable[[], None]) -> None:
         """Run the scenario that also restarts the workers, and call `after_restart` after the restart."""
         start = self.swarm.cluster.start_docker
 
@@ -169,11 +168,11 @@ def test_permanent_partition_refutes_the_discovery_claim_and_fails(lab: Simulate
 def test_tasks_that_resolve_but_do_not_respond_refute_the_restore_claim(lab: SimulatedLab) -> None:
     reachability_by_restart = iter([sees_all, same_role])  # healthy after the backup, partitioned after the restore
 
-    def partition() -> None:
+    def set_next_reachability() -> None:
         lab.swarm.can_reach = next(reachability_by_restart)
 
     with pytest.raises(AssertionError, match="D1 refuted"):
-        lab.run_backup_and_restore(partition)
+        lab.run_backup_and_restore(set_next_reachability)
     assert lab.verdicts == {
         DISCOVERY_CLAIM: Outcome.HELD,
         STALE_INTERFACES_ISSUE: Outcome.REFUTED,

@@ -1,4 +1,8 @@
-"""The work directory (`state_dir`) that a user's projects share: which one is chosen, and what stays apart in it."""
+"""The work directory (`state_dir`) that a user's projects share: which one is chosen, and what stays apart in it.
+
+It holds labs, tools and the key that signs certificates. `shop` and `blog` are two projects of the same user.
+`locations.CHECKOUT` is the clone that swarmdrill runs from, or None if it is an installed package.
+"""
 
 import argparse
 from pathlib import Path
@@ -42,11 +46,11 @@ def test_projects_share_a_directory_but_not_their_trends(shared_dir, tmp_path, m
     """Trends are the results of earlier runs that the HTML report keeps."""
     shop = read_settings()
     shop_trends = shop.report_trends
-    daemon = Daemon("dockerd", shared_dir)
+    shop_daemon = Daemon("dockerd", shared_dir)
     monkeypatch.chdir(tmp_path / "blog")
     assert shop.state_dir == read_settings().state_dir == locations.state_directory() == shared_dir
     assert shop_trends != read_settings().report_trends
-    assert daemon == Daemon("dockerd", shared_dir), "clean must recognise the engine that setup started elsewhere"
+    assert shop_daemon == Daemon("dockerd", shared_dir), "clean must recognise the engine that setup started elsewhere"
     assert not shared_dir.exists()
 
 
@@ -100,6 +104,7 @@ def test_missing_lab_names_the_directory_that_has_it(shared_dir):
 
 
 def test_key_of_earlier_certificates_wins_over_a_new_project_key_and_its_loss_is_reported(shared_dir):
+    """`warn_of_key_change` returns a warning if the next certificate would get another key than the earlier one."""
     assert default_key.warn_of_key_change(read_settings()) == []
     # Create a key in the shared directory, and sign an earlier certificate with it.
     key = files.ensure_signing_key(None, default_key.find_key_directory(read_settings()))
@@ -142,14 +147,14 @@ class TestLabsOfAnotherProject:
         assert all(each.is_kept for each in labs)
         assert "clean --everybody" in capsys.readouterr().err
 
-    @pytest.mark.parametrize("how", ["in their project", "--everybody", "--state-dir", "project deleted"])
-    def test_clean_removes_them_on_request_but_not_the_key(self, labs, shared_dir, tmp_path, monkeypatch, how):
-        if how == "in their project":
+    @pytest.mark.parametrize("situation", ["in their project", "--everybody", "--state-dir", "project deleted"])
+    def test_clean_removes_them_on_request_but_not_the_key(self, labs, shared_dir, tmp_path, monkeypatch, situation):
+        if situation == "in their project":
             monkeypatch.chdir(tmp_path / "shop")
-        if how == "project deleted":
+        if situation == "project deleted":
             (tmp_path / "shop").rmdir()
-        arguments = [how] if how == "--everybody" else []
-        state_dir = str(shared_dir) if how == "--state-dir" else None
+        arguments = ["--everybody"] if situation == "--everybody" else []
+        state_dir = str(shared_dir) if situation == "--state-dir" else None
         assert self.run_clean(*arguments, state_dir=state_dir) == 0
         assert not any(each.directory.exists() for each in labs)
         assert (shared_dir / files.DEFAULT_KEY_PATH).exists()

@@ -1,8 +1,10 @@
 """Tests for claims matrix cells (one claim on one lab setup): varying outcomes, outdated trials, version changes.
 
-A claim is a statement about Docker, and a trial is one run of a scenario that checks it. A trial is outdated if its
-scenario has changed since. `trials` makes one scenario's trials with these outcomes for claim D1, and `build` makes
-the matrix from claims and runs. `record` makes a single trial.
+A claim is a statement about Docker, and a trial is one run of a scenario that checks it. A stored run is a test
+session, which can have many trials. A trial is outdated if its scenario has changed since, and otherwise current.
+
+`trials` makes one scenario's trials with the given outcomes for claim D1, and `record` makes a single trial.
+`build` makes the matrix from claims, current runs and `outdated` runs.
 """
 
 import pytest
@@ -24,6 +26,11 @@ from swarmdrill._internal.base.events import Outcome
 from swarmdrill._internal.reports.results.cells import CellFinding, Column
 from swarmdrill._internal.reports.results.claims import Provenance
 from swarmdrill._internal.reports.results.evidence import TrialCounts
+
+# Dates relative to the first campaign, which `TestVaries` explains.
+BEFORE_CAMPAIGN = "2026-12-24"
+IN_CAMPAIGN = "2026-12-26"
+AFTER_CAMPAIGN = "2027-01-01"
 
 
 class TestVaries:
@@ -66,7 +73,11 @@ class TestVaries:
 
     @pytest.mark.parametrize(
         ("mixed_run_date", "all_held_run_date", "unexpected"),
-        [("2026-12-26", "2027-01-01", True), ("2026-12-24", "2027-01-01", False), ("2026-12-26", "2026-12-24", False)],
+        [
+            (IN_CAMPAIGN, AFTER_CAMPAIGN, True),
+            (BEFORE_CAMPAIGN, AFTER_CAMPAIGN, False),
+            (IN_CAMPAIGN, BEFORE_CAMPAIGN, False),
+        ],
         ids=[
             "later run differs from the campaign",
             "run before the campaign is no reference",
@@ -79,8 +90,10 @@ class TestVaries:
     def test_first_campaign_is_the_reference_if_other_trials_are_too_few(
         self, reference_ids: tuple[str, ...], mixed_run_date: str, all_held_run_date: str, unexpected: bool
     ) -> None:
-        """The claim cites too few trials for comparison 1. The shares of 10 in 20 (mixed) and 20 in 20 differ, but are
-        compared only if the mixed run is in the campaign (2026-12-26) and the other is after it (2027-01-01).
+        """The claim cites at most one trial, which is too few to differ from, so only the campaign can matter.
+
+        The shares of 10 in 20 (mixed) and 20 in 20 differ, but are compared only if the mixed run is in the campaign
+        and the other is after it.
         """
         claim = make_claim(expected=VARIED, written=Provenance(runs=reference_ids))
         single_trial = make_run(*trials((HELD,)), id=run_id(0))
@@ -94,8 +107,8 @@ class TestVaries:
     def test_first_campaign_does_not_overrule_the_reference_runs(self) -> None:
         """The later run agrees with the campaign (20 of 20), but both differ from the reference run (10 of 20)."""
         claim = make_claim(expected=VARIED, written=Provenance(runs=(run_id(1),)))
-        campaign = make_run(*trials((HELD,) * 20), id=run_id(2), started="2026-12-26T12:00:00Z")
-        later = make_run(*trials((HELD,) * 20), id=run_id(3), started="2027-01-01T12:00:00Z")
+        campaign = make_run(*trials((HELD,) * 20), id=run_id(2), started=f"{IN_CAMPAIGN}T12:00:00Z")
+        later = make_run(*trials((HELD,) * 20), id=run_id(3), started=f"{AFTER_CAMPAIGN}T12:00:00Z")
         assert only_cell(build([claim], [self.REFERENCE_RUN, campaign, later])).unexpected
 
     def test_claim_is_marked_never_varied_until_both_outcomes_are_stored(self) -> None:

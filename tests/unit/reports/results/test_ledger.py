@@ -2,6 +2,9 @@
 
 A trial is one run of a scenario. A revision is a number that the scenario declares, and a digest is its source's hash.
 A trial's `EvidenceStatus` is current (TODAY), OUTDATED, or from UNKNOWN sources. `record` makes one trial.
+
+The ledger, which `classify_runs` returns, has one entry per stored run, with the status of each of its trials.
+`CurrentSources` describes the scenarios as they are now. A third-party scenario is one that swarmdrill does not ship.
 """
 
 import json

@@ -155,7 +155,7 @@ def test_a_newer_format_is_refused(tmp_path: Path, capsys: pytest.CaptureFixture
     assert "requires a newer version of swarmdrill" in capsys.readouterr().err
 
 
-# A demo of three steps. The last one has a question whose second choice is correct.
+# A demo of three steps, whose pages show "a", "b" and "c". The last one has a question whose second choice is correct.
 PAGES = [
     Page(PageKind.RESULT, lines=("a",), step=1),
     Page(PageKind.RESULT, lines=("b",), step=2),
@@ -166,22 +166,22 @@ PAGES = [
 
 
 @pytest.mark.parametrize(
-    ("keys", "expected"),
+    ("typed_lines", "expected"),
     [
-        (",,,,,", "a b c 1) x 2) y z"),
-        (",b,,q,,", "a b a b"),
-        ("s3,s1,", "a c a"),
-        ("s99,", "a z"),
-        ("s3,,2,", "a c 1) x 2) y z You chose 2, which is correct."),
-        ("s3,,7,1,", "a c 1) x 2) y z You chose 1; in this run it was 2."),
+        (["", "", "", "", ""], "a b c 1) x 2) y z"),
+        (["", "b", "", "q", ""], "a b a b"),
+        (["s3", "s1"], "a c a"),
+        (["s99"], "a z"),
+        (["s3", "", "2"], "a c 1) x 2) y z You chose 2, which is correct."),
+        (["s3", "", "7", "1"], "a c 1) x 2) y z You chose 1; in this run it was 2."),
     ],
     ids=["forward", "back and quit", "seek", "seek past the end", "right answer", "invalid, then wrong answer"],
 )
 def test_viewer_can_go_back_seek_and_answer(
-    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], keys: str, expected: str
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], typed_lines: list[str], expected: str
 ) -> None:
-    """In `keys`, a comma is Enter, "b" goes back, "s3" seeks step 3, a number answers, and "q" quits."""
-    monkeypatch.setattr("sys.stdin", io.StringIO(keys.replace(",", "\n")))
+    """An empty line shows the next page, "b" goes back, "s3" seeks step 3, a number answers, and "q" quits."""
+    monkeypatch.setattr("sys.stdin", io.StringIO("\n".join(typed_lines) + "\n"))
     player.play(PageCursor(iter(PAGES)), seconds_per_page=None)
     assert capsys.readouterr().out.replace(player.KEY_HELP, "").split() == expected.split()
 
