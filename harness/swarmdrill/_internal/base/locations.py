@@ -40,24 +40,17 @@ def expand_home(path: str | Path) -> Path:
 
 
 def state_directory() -> Path:
-    """Return the state directory, which holds labs, boxes and other generated files. It need not exist.
-
-    An environment variable overrides the default, so that the choice reaches child processes such as Vagrant and
-    pytest-xdist workers.
-    """
-    setting = os.environ.get(STATE_VARIABLE)
+    """Return the state directory, which holds labs, boxes and other generated files. It need not exist."""
+    setting = os.environ.get(STATE_VARIABLE)  # a variable also reaches child processes: Vagrant, pytest-xdist workers
     return resolve_in_project(setting) if setting else default_state_directory()
 
 
 def default_state_directory() -> Path:
-    """Return the project's `.swarmdrill` if it has one or is the checkout, else the user's state directory.
-
-    A user without a writable state directory, such as a service account, also gets the project's `.swarmdrill`.
-    """
+    """Return the project's `.swarmdrill` if it has one or is the checkout, else the user's state directory."""
     in_project = project_directory() / STATE_DIRECTORY_NAME
     if os.path.isdir(in_project) or project_directory() == CHECKOUT:  # noqa: PTH112  (pathlib may raise EACCES)
         return in_project
-    user_directories = user_state_directories()
+    user_directories = user_state_directories()  # empty if none is writable, as for a service account
     return user_directories[0] if user_directories else in_project
 
 
@@ -105,16 +98,13 @@ def tool_path(relative_path: str) -> Path:
 
 
 def state_owner() -> Path:
-    """Return the path with which `swarmdrill setup` labels the daemons that it starts, to recognize them later.
-
-    Projects that share one of the user's state directories get the same path, so they share those daemons.
-    """
+    """Return the path with which `swarmdrill setup` labels the daemons that it starts, to recognize them later."""
     state = state_directory()
     if not _is_shared_by_projects(state):
         return project_directory()
     if CHECKOUT is not None and state.resolve() == (CHECKOUT / STATE_DIRECTORY_NAME).resolve():
         return CHECKOUT
-    return state.resolve()
+    return state.resolve()  # the same for all projects that share this directory, so they share its daemons too
 
 
 def project_state_file(state_dir: Path, name: str) -> Path:

@@ -136,7 +136,7 @@ def run_and_record_attempt(argv: Sequence[str], command: Callable[[Sequence[str]
     if subcommand not in _SHARDABLE_COMMANDS or _INFO_OPTIONS.intersection(rest):
         return command(argv)
     is_sharded = read_raw_setting("shard", vars(options), _read_ini) != "all"
-    if _is_preflight(rest) and not is_sharded:
+    if _is_offline_upgrade_check(rest) and not is_sharded:
         return command(argv)
     from swarmdrill._internal.reports import attempts  # noqa: PLC0415  (other commands start without pydantic)
 
@@ -146,13 +146,13 @@ def run_and_record_attempt(argv: Sequence[str], command: Callable[[Sequence[str]
     except (UsageProblem, OSError, RuntimeError):  # the command itself reports the bad directory
         return command(argv)
     if is_sharded:
-        attempts.remove_junit(reports)
+        attempts.remove_junit(reports)  # an earlier attempt's
     status = command(argv)
     attempts.record_end(attempt, reports, status)
     return status
 
 
-def _is_preflight(argv: Sequence[str]) -> bool:
+def _is_offline_upgrade_check(argv: Sequence[str]) -> bool:
     """Whether this is an `upgrade` that runs only offline checks. It must not supersede the last rehearsal's result."""
     options = {word.partition("=")[0] for word in argv}
     has_check_input = options & {"--backup", "--check-context", "--daemon-json", "--api-client"}

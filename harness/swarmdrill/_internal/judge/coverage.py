@@ -56,7 +56,8 @@ def find_unproven_data(checkpoints: Sequence[Checkpoint]) -> Iterator[Reason]:
     if not checkpoints:
         return
     data = checkpoints[-1].baseline.data
-    for store in (each for each in data.stores if each.is_listed and data.destroyed_copies(each)):
+    destroyed_stores = [store for store in data.stores if store.is_listed and data.destroyed_copies(store)]
+    for store in destroyed_stores:
         status, why = _store_status(store, checkpoints)
         if status is Coverage.NOT_CHECKED:
             text = message("{name}: {why}", name=str(store), why=why)
@@ -65,7 +66,7 @@ def find_unproven_data(checkpoints: Sequence[Checkpoint]) -> Iterator[Reason]:
 
 def _find_losses(store: Store, checkpoints: Sequence[Checkpoint]) -> list[Reason]:
     findings = (finding for each in checkpoints for finding in compare_store(store, each.baseline, each.observation))
-    return [*dict.fromkeys(each for each in findings if isinstance(each, Reason))]
+    return list(dict.fromkeys(each for each in findings if isinstance(each, Reason)))  # without duplicates
 
 
 def _store_status(store: Store, checkpoints: Sequence[Checkpoint]) -> tuple[Coverage, str]:
@@ -78,7 +79,7 @@ def _store_status(store: Store, checkpoints: Sequence[Checkpoint]) -> tuple[Cove
     if why := _unchecked_reason(store, last):
         return Coverage.NOT_CHECKED, why
     data = last.baseline.data
-    if not any(each.written for each in data.original_copies(store)):
+    if not any(each.written for each in data.original_copies(store)):  # only for an anonymous volume
         return Coverage.NOT_EXERCISED, message("The application wrote nothing to it")
     if data.survived is None:  # no restore has begun, so the last checkpoint is that of a backup
         return Coverage.NOT_EXERCISED, message("Its tasks still have it, but no restore was tested")
@@ -88,7 +89,7 @@ def _store_status(store: Store, checkpoints: Sequence[Checkpoint]) -> tuple[Cove
     if not destroyed:
         return Coverage.NOT_EXERCISED, survival_note
     find_status = _status_by_files if store.compares_files else _status_by_queries
-    status, detail = find_status(store, _restrict_to_originals(last, destroyed))
+    status, detail = find_status(store, _restrict_to_originals(last, destroyed))  # a survivor proves no restore
     if status is Coverage.RESTORED and survivors:  # only a partial proof: the other copies were never destroyed
         restored = message("It was restored on {machines:,}", machines=[each.machine for each in destroyed])
         return Coverage.NOT_EXERCISED, join_messages([survival_note, restored])
@@ -141,7 +142,7 @@ def _is_read_by_application(store: Store, original: NodeCopy, checkpoint: Checkp
 def _status_by_files(store: Store, checkpoint: Checkpoint) -> tuple[Coverage, str]:
     """For a store without losses, return RESTORED if its files prove a restore, else NOT_CHECKED."""
     baseline, now = checkpoint.baseline, checkpoint.observation
-    file_groups = files_in_use(store, baseline, now)  # the marker and the baseline's files, by how they compare now
+    file_groups = files_in_use(store, baseline, now)  # the marker and files, grouped by their comparison result
     stable_groups = [each for each in file_groups if not is_volatile(each)]  # the application changes the others
     if not file_groups:
         return Coverage.NOT_CHECKED, message("It had no files in the baseline")
@@ -149,21 +150,22 @@ def _status_by_files(store: Store, checkpoint: Checkpoint) -> tuple[Coverage, st
     if not any(each.kind == "marker" or each.inherited for each in stable_groups):
         why = message("Its image or application may have recreated the files. List it under data.")
         return Coverage.NOT_CHECKED, why
-    copy_pairs = [(original, current) for original, _service, current in copies_in_use(store, baseline, now)]
-    originals = [original for original, _current in copy_pairs]
+    in_use = list(copies_in_use(store, baseline, now))
+    originals = [original for original, _service, _copy in in_use]
+    # `elsewhere` is set if an original held only the marker while its service wrote to other places.
     if data_places := sorted({place for original in originals for place in original.elsewhere}):
         why = message("It held only the drill's marker, while its service keeps data in {places:,}", places=data_places)
         return Coverage.NOT_CHECKED, why
     if not any(each.kind == "file" for each in file_groups):
         return Coverage.RESTORED, message("It held only the drill's marker")
     # A task that started before its files were in place (a `late` copy) may never have loaded them.
-    late_pairs = [(original, current) for original, current in copy_pairs if current.late]
-    unread = [current for original, current in late_pairs if not _is_read_by_application(store, original, checkpoint)]
-    if unread:
+    late_copies = [(original, copy.machine) for original, _service, copy in in_use if copy.late]
+    unread_on = {node for original, node in late_copies if not _is_read_by_application(store, original, checkpoint)}
+    if unread_on:
         return Coverage.NOT_CHECKED, message(
             "Its files match, but they arrived on {machines:,} after the task had started. No query or content probe "
             "shows that the application has read them.",
-            machines=sorted({each.machine for each in unread}),
+            machines=sorted(unread_on),
         )
     matching_count = count_files(each for each in stable_groups if each.kind == "file")
     if not matching_count and not all(is_confirmed_by_query(store, original, baseline, now) for original in originals):

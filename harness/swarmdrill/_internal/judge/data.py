@@ -47,11 +47,11 @@ def check_data(baseline: Baseline, now: Observation) -> Iterator[Reason | NotChe
 
 def _report_volatile_files(store: Store, baseline: Baseline, now: Observation) -> Iterator[NotChecked]:
     """Report the restored files that cannot be compared because they keep changing, unless a query checks them."""
-    if store.compares_files and baseline.data.restore_has_begun and not baseline.data.has_query(store):
-        number = count_files(filter(is_volatile, files_in_use(store, baseline, now)))
+    if not store.compares_files or not baseline.data.restore_has_begun or baseline.data.has_query(store):
+        return
+    if number := count_files(filter(is_volatile, files_in_use(store, baseline, now))):
         text = message("The application keeps changing {number} of its files. Check them with a query.", number=number)
-        if number:
-            yield NotChecked(str(store), text)
+        yield NotChecked(str(store), text)
 
 
 def compare_store(store: Store, baseline: Baseline, now: Observation) -> Iterator[Reason | NotChecked]:
@@ -66,15 +66,16 @@ def compare_store(store: Store, baseline: Baseline, now: Observation) -> Iterato
         return
     if not originals or not all(each.exists for each in originals):
         yield NotChecked(str(store), message("It was not found on its nodes before the backup"), required=True)
+    current_copies = [each for each in now.data.copies if each.store == store.name]
     for original, service, copy in copies_in_use(store, baseline, now):
         if not original.written:  # an anonymous volume that the application never wrote to
             continue
-        if original.error or original.machine not in copy.files:  # one of the two could not be read
+        if original.error or original.machine not in copy.files:  # the original or the copy could not be read
             yield NotChecked(str(store), original.error or copy.error, required=True)
         elif not _is_intact(copy, original, baseline):
             # If a copy that the service does not mount has the data, the task has moved away from that node.
-            unused = (each for each in now.data.copies if each.store == store.name and service not in each.services)
-            if nodes_with_data := [each.machine for each in unused if _is_intact(each, original, baseline)]:
+            unmounted = [each for each in current_copies if service not in each.services]
+            if nodes_with_data := [each.machine for each in unmounted if _is_intact(each, original, baseline)]:
                 text = describe_task_move(store, service, copy.machine, nodes_with_data)
                 yield _make_finding(Cause.DATA_WRONG_NODE, text, store, copy.machine)
             else:
@@ -96,7 +97,7 @@ def copies_in_use(store: Store, baseline: Baseline, now: Observation) -> Iterato
         for service in original.services or [""]:  # "" if no service mounted it
             candidates = _find_candidate_copies(service, copies, on_original_node)
             intact = [each for each in candidates if _is_intact(each, original, baseline)]
-            best_copies = intact or candidates or [unread_placeholder]
+            best_copies = intact or candidates or [unread_placeholder]  # one intact candidate is enough to pass
             yield original, service, best_copies[0]
 
 
@@ -104,8 +105,8 @@ def _find_candidate_copies(service: str, copies: list[NodeCopy], on_original_nod
     """Return the copies that the service may be using now, preferring those on the original's node."""
     if mounted := [each for each in copies if service in each.services]:
         return [each for each in mounted if each in on_original_node] or mounted
-    # No task was seen. It may be on a node that could not be read; if there is no such node, any copy will do.
-    return [each for each in copies if each.error] or [*on_original_node, *copies]
+    unreadable = [each for each in copies if each.error]  # no task was seen, but these nodes may hide one
+    return unreadable or [*on_original_node, *copies]
 
 
 def _ignore_replaced_files(copy: NodeCopy, original: NodeCopy) -> NodeCopy:
@@ -136,9 +137,9 @@ def damage_kind(group: FileGroup) -> Cause | None:
         return Cause.DATA_MISSING
     if group.content in ("emptied", "shrunk"):
         return Cause.DATA_TRUNCATED
-    if group.content != "same" and not is_volatile(group):
-        return {"earlier": Cause.DATA_STALE, "shorter": Cause.DATA_TRUNCATED}.get(group.content, Cause.DATA_CHANGED)
-    return Cause.DATA_WRONG_OWNER if group.access and group.kind != "marker" else None
+    if group.content == "same" or is_volatile(group):  # the content is acceptable, so only owner and mode remain
+        return Cause.DATA_WRONG_OWNER if group.access and group.kind != "marker" else None
+    return {"earlier": Cause.DATA_STALE, "shorter": Cause.DATA_TRUNCATED}.get(group.content, Cause.DATA_CHANGED)
 
 
 def count_files(groups: Iterable[FileGroup]) -> int:
@@ -147,15 +148,15 @@ def count_files(groups: Iterable[FileGroup]) -> int:
 
 def _is_intact(copy: NodeCopy, original: NodeCopy, baseline: Baseline) -> bool:
     groups = copy.files.get(original.machine)
-    if groups is None:
+    if groups is None:  # the copy could not be read
         return False
     if not baseline.data.restore_has_begun:
-        # The running application may change any file, so only check that this is still the same copy.
-        if marker := next((each for each in groups if each.kind == "marker"), None):
-            return marker.content == "same"
-        if copy.volume != original.volume:  # an anonymous volume was replaced
+        # After a backup, the running application may change any file. So only check that this is still the same copy.
+        if markers := [each for each in groups if each.kind == "marker"]:
+            return markers[0].content == "same"
+        if copy.volume != original.volume:  # a new anonymous volume, which is as good only if it has the same files
             return all(each.content == "same" for each in groups if each.kind == "file")
-        if copy.machine == original.machine:
+        if copy.machine == original.machine:  # a copy on another node must pass the full comparison below
             return not _has_lost_all_files(groups)
     return count_files(groups) == 0 or not any(map(damage_kind, groups))  # directories alone are not data
 
@@ -191,9 +192,12 @@ def _describe_damage(store: Store, copy: NodeCopy, original: NodeCopy) -> Reason
     if _has_lost_all_files(groups):
         text = message("{store} has lost all its data", store=str(store))
         return _make_finding(Cause.DATA_EMPTY, text, store, copy.machine)
-    by_cause = {cause: [each for each in groups if damage_kind(each) is cause] for cause in _DAMAGE_DESCRIPTIONS}
-    damage = {cause: affected for cause, affected in by_cause.items() if affected}
-    if damage.keys() == {Cause.DATA_MISSING} and all(each.kind == "marker" for each in damage[Cause.DATA_MISSING]):
+    groups_by_cause: dict[Cause, list[FileGroup]] = {}
+    for cause in _DAMAGE_DESCRIPTIONS:
+        if affected := [each for each in groups if damage_kind(each) is cause]:
+            groups_by_cause[cause] = affected
+    is_only_missing = list(groups_by_cause) == [Cause.DATA_MISSING]
+    if is_only_missing and all(each.kind == "marker" for each in groups_by_cause[Cause.DATA_MISSING]):
         text = message(
             "{store} lacks the file {marker}, which the drill wrote before the backup. Either it was not restored "
             "and its image filled it again, or hidden files were skipped.",
@@ -201,7 +205,7 @@ def _describe_damage(store: Store, copy: NodeCopy, original: NodeCopy) -> Reason
             marker=MARKER_FILE,
         )
         return _make_finding(Cause.DATA_MISSING, text, store, copy.machine)
-    lines = [line for cause, affected in damage.items() for line in _describe_damage_kind(cause, affected)]
+    lines = [line for cause, affected in groups_by_cause.items() for line in _describe_damage_kind(cause, affected)]
     if _has_only_recreated_files(groups):
         text = message(
             "None of the files of {store} came back; its image or application may have filled it again ({details:;})",
@@ -210,7 +214,7 @@ def _describe_damage(store: Store, copy: NodeCopy, original: NodeCopy) -> Reason
         )
     else:
         text = message("{store} differs from the baseline: {details:;}", store=str(store), details=lines)
-    main_cause = next(iter(damage))  # in the order of `_DAMAGE_DESCRIPTIONS`
+    main_cause = next(iter(groups_by_cause))  # in the order of `_DAMAGE_DESCRIPTIONS`
     return _make_finding(main_cause, text, store, copy.machine)
 
 
@@ -224,8 +228,8 @@ def _describe_damage_kind(cause: Cause, groups: Sequence[FileGroup]) -> Iterator
         yield message("{fault}: {number} of the directories", fault=fault, number=number)
     if any(each.kind == "marker" for each in groups):
         yield message("{name}: {why}", name=fault, why=MARKER_FILE)
-    if access := next((each.access for each in (*files, *groups) if each.access), None):
-        old_access, new_access = access
+    if access_changes := [each.access for each in (*files, *groups) if each.access]:
+        old_access, new_access = access_changes[0]  # one example, of a file if possible
         yield message("{was} became {now}", was=old_access, now=new_access)
 
 

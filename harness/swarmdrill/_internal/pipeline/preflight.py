@@ -96,8 +96,8 @@ def check_drill(
         host_mode_ports=host_mode_ports,
         has_vips=has_vips,
         is_isolated=spec.lab.is_isolated,
-        is_sealed=spec.lab.is_isolated and not spec.lab.allow,
-        labels_known=not spec.has_setup_steps,
+        is_sealed=spec.lab.is_isolated and not spec.lab.allow,  # isolated without any exception
+        labels_known=not spec.has_setup_steps,  # such steps may label the nodes
     )
     for name, stack in result.stacks.items():
         stack.adaptation = adapt(name, stack, lab)
@@ -200,7 +200,7 @@ def _null_expectation_warnings(drill: LoadedDrill) -> Iterator[Message]:
     for number, probe in enumerate(drill.drill.probes):
         keys = [key for key in ("contains", "equals") if key in probe.model_fields_set]
         if len(keys) == 1 and getattr(probe, keys[0]) is None:
-            (key,) = keys
+            key = keys[0]
             text = message("{key} is null, so the response is not checked. To expect text, put it in quotes.", key=key)
             yield drill.file.error_at(("probes", number, key), text).message
 
@@ -216,7 +216,7 @@ def _script_warnings(drill: LoadedDrill) -> Iterator[Message]:
         with file.open("rb") as stream:
             first_line = stream.readline(4096)
         if file.suffix != ".sh" and not first_line.removeprefix(codecs.BOM_UTF8).startswith(b"#!"):
-            continue
+            continue  # not a script
         if first_line.startswith((codecs.BOM_UTF8, codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
             yield message(
                 "{file} starts with a byte order mark, which hides its #! line. Save it without one.", file=file

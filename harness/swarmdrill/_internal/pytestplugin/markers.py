@@ -51,7 +51,6 @@ class Shape:
         return {name: value for name, value in values.items() if value is not None}
 
     def validation_error(self) -> Message:
-        """Return the first validation error; empty if the shape is valid."""
         numbers: dict[str, object] = {"managers": self.managers, "workers": self.workers}
         for name, number in numbers.items():
             if isinstance(number, str):

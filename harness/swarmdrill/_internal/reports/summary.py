@@ -83,7 +83,7 @@ def scenario_line(record: ScenarioRecord, status_words: Mapping[ScenarioStatus, 
     note = f"  {localized(status_words[record.status])}" if record.status in ("broken", "skipped") else ""
     if record.status == "skipped" and record.reason:
         note += f": {collapse_whitespace(record.reason)}"
-    return f"{_MARKS[record.status]} {localized(title)}  {_format_seconds(record.lasted):>8}{note}"
+    return f"{_MARKS[record.status]} {localized(title)}  {record.lasted:6.1f} s{note}"
 
 
 def as_markdown(records: Sequence[ScenarioRecord], report: Path | str | None, problems: Sequence[str] = ()) -> str:
@@ -128,7 +128,7 @@ def _trials_line(scenario: ScenarioTrials, width: int) -> str:
     if scenario.is_repeated:
         return f"{start}  {scenario.describe_trials()}"
     note = f"  {localized(STATUS_WORDS[scenario.status])}" if scenario.status in ("broken", "skipped") else ""
-    return f"{start}  {_format_seconds(scenario.mean_seconds):>8}{note}"
+    return f"{start}  {scenario.mean_seconds:6.1f} s{note}"
 
 
 def _title(scenario: ScenarioTrials) -> str:
@@ -149,7 +149,3 @@ def _overhead_line(records: Sequence[ScenarioRecord]) -> str:
     share, seconds = compute_overhead(records)
     line = message("harness overhead {share} of {seconds:.0f} s", share=f"{100 * share:.0f} %", seconds=seconds)
     return localized(line) if seconds else ""
-
-
-def _format_seconds(duration: float) -> str:
-    return f"{duration:.1f} s"

@@ -1,7 +1,10 @@
-"""Select each manager's newest backup, without letting an older good backup hide a newer failed one."""
+"""Select each manager's newest backup, without letting an older good backup hide a newer failed one.
+
+Each scan result is a `StateFiles` (one backup of one node), an `UnreadableBackup` or a `SkippedFile` (a note).
+"""
 
 import math
-from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
 from pathlib import Path
 
@@ -44,7 +47,7 @@ def _select_without_old_archives(
     inspected = [(files, inspect(files, now, unlock_keys=unlock_keys)) for files in managers]
     clock_margin = SAME_RUN_WINDOW.total_seconds()  # the clocks of the nodes and of the storage may differ
     if max(unread_mtimes.values()) + clock_margin >= _oldest_good_backup_time(inspected, unlock_keys):
-        return None
+        return None  # an unread archive may be newer than some manager's good backup
     count = len(unread_mtimes)
     note = message("Older archives not read, because every manager has a newer good backup: {count}", count=count)
     return [SkippedFile(str(min(unread_mtimes)), note), *selected]
@@ -56,7 +59,7 @@ def select_latest(results: Iterable[ScanResult], now: datetime, unlock_keys: Seq
     A backup has failed if it is unreadable or cannot be restored. It is skipped with a note only if every manager has a
     good backup whose files are newer than it.
     """
-    newest_by_node: dict[str, StateFiles] = {}  # by node id; a `StateFiles` is one backup of one node
+    newest_by_node: dict[str, StateFiles] = {}  # by node id
     failures: list[UnreadableBackup] = []
     for result in results:
         if isinstance(result, SkippedFile):
@@ -71,13 +74,23 @@ def select_latest(results: Iterable[ScanResult], now: datetime, unlock_keys: Seq
             pair = (newest_by_node[result.node_id], result)
             older, newer = sorted(pair, key=lambda files: (files.modified_at, _backup_time_upper_bound(files)))
             newest_by_node[result.node_id] = newer
-            # A failed backup that lacks its newest files looks older than it is, so check `older` if it may be newer.
+            # `modified_at` is the time of a backup's newest file, so a backup that lost that file only looks older.
             if not older.is_worker and _backup_time_upper_bound(older) >= newer.modified_at.timestamp():
                 failures += _failure_if_fatal(older, now, unlock_keys)
     yield from (files for files in newest_by_node.values() if files.is_worker)
-    newest_by_manager = {node: files for node, files in newest_by_node.items() if not files.is_worker}
-    manager_backups = yield from _select_current_managers(newest_by_manager, now, unlock_keys)
-    superseded_before = _oldest_good_backup_time(manager_backups, unlock_keys) if failures else -math.inf
+    manager_backups = [files for files in newest_by_node.values() if not files.is_worker]
+    current_backups = []  # without those of former managers
+    if manager_backups:
+        newest = inspect(max(manager_backups, key=lambda files: files.modified_at), now, unlock_keys=unlock_keys)
+        for files in manager_backups:
+            inspection = inspect(files, now, unlock_keys=unlock_keys)
+            if _is_of_former_manager(files, inspection, newest):
+                note = message("Skipped the backup of a former manager: {file}", file=files.name)
+                yield SkippedFile(files.name, note)
+            else:
+                current_backups.append((files, inspection))
+                yield files
+    superseded_before = _oldest_good_backup_time(current_backups, unlock_keys) if failures else -math.inf
     for failure in failures:
         if failure.modified_at < superseded_before:
             yield SkippedFile(failure.path, message("Skipped an older, unusable backup: {file}", file=failure.path))
@@ -85,26 +98,14 @@ def select_latest(results: Iterable[ScanResult], now: datetime, unlock_keys: Seq
             yield failure
 
 
-def _select_current_managers(
-    backups: Mapping[str, StateFiles], now: datetime, unlock_keys: Sequence[bytes]
-) -> Generator[ScanResult, None, list[tuple[StateFiles, Inspection]]]:
-    """Yield each backup, or a note if the newest one no longer lists its node as a manager. Return those kept."""
-    if not backups:
-        return []
-    newest = inspect(max(backups.values(), key=lambda files: files.modified_at), now, unlock_keys=unlock_keys)
-    manager_ids = newest.state.manager_ids if newest.state and newest.is_good else set(backups)
-    selected = []
-    for node_id, files in backups.items():
-        inspection = inspect(files, now, unlock_keys=unlock_keys)
-        identity = inspection.identity
-        same_swarm = identity and newest.identity and identity.cluster_id == newest.identity.cluster_id
-        # A non-member that was backed up by the same run of the backup job suggests a split cluster, so it is kept.
-        if same_swarm and node_id not in manager_ids and newest.written - files.modified_at > SAME_RUN_WINDOW:
-            yield SkippedFile(files.name, message("Skipped the backup of a former manager: {file}", file=files.name))
-        else:
-            selected.append((files, inspection))
-            yield files
-    return selected
+def _is_of_former_manager(files: StateFiles, inspection: Inspection, newest: Inspection) -> bool:
+    """Whether a backup, given as `files` and their `inspection`, is of a manager that left before the `newest` one."""
+    if not newest.state or not newest.is_good or files.node_id in newest.state.manager_ids:
+        return False
+    if not inspection.identity or not newest.identity or inspection.identity.cluster_id != newest.identity.cluster_id:
+        return False  # it may belong to another swarm
+    # A non-member that was backed up by the same run of the backup job suggests a split cluster, so it is kept.
+    return newest.written - files.modified_at > SAME_RUN_WINDOW  # `written` is the time of its newest file
 
 
 def _oldest_good_backup_time(newest: Sequence[tuple[StateFiles, Inspection]], unlock_keys: Sequence[bytes]) -> float:
@@ -119,7 +120,7 @@ def _backup_time_upper_bound(files: StateFiles) -> float:
     """Return an upper bound for the time at which the backup was taken, in seconds since the epoch."""
     source, root = files.location  # the directory or archive, and the state directory's path inside it
     if not isinstance(source, Path):
-        return math.inf
+        return math.inf  # a piped or nested archive has no file of its own to date it
     # Use a directory's ctime, because cp -a and rsync -a give it the modification time of its original.
     return (source / root).stat().st_ctime if source.is_dir() else source.stat().st_mtime
 

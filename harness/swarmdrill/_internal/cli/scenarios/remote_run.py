@@ -59,16 +59,16 @@ class RemoteWorkersPlugin:
         self._unfit_hosts: set[str] = set()
 
         self._leases: dict[object, WorkerLease] = {}  # a worker's lease expires if its heartbeats stop
-        self._quit_reasons: dict[object, str] = {}  # of the workers that quit because their host is unfit
+        self._unfit_reason_by_worker: dict[object, str] = {}  # sent by a worker just before it quits
         self._spares: set[object] = set()
         self._next_worker_is_spare = False  # set when a worker dies, and read when its replacement is configured
         self._has_dead_worker = False
 
-        # These are keyed by (worker, test id). A worker sends a failing verdict early, in case it dies in the scenario.
-        # That early copy is ignored once the scenario is finalized.
+        # These are keyed by (worker, test id). A worker sends a failing verdict at once, ahead of pytest's report, so
+        # that the failure is not lost if the worker dies. A finalized scenario no longer needs that early copy.
         self._early_failures: dict[tuple[object, str], Mapping[str, Any]] = {}
-        self._finalized_scenarios: set[tuple[object, str]] = set()  # reported as failed, or torn down
-        self._scenarios_with_outcome: set[tuple[object, str]] = set()  # their teardown may be unfinished
+        self._finalized_scenarios: set[tuple[object, str]] = set()  # pytest reported a failure or the teardown
+        self._scenarios_with_outcome: set[tuple[object, str]] = set()  # passed, failed or skipped; maybe not torn down
 
     def prepare(self, versions: Collection[str]) -> None:
         """Build these Docker versions' node images on every host. Scenarios retry and report a failed build."""
@@ -117,7 +117,7 @@ class RemoteWorkersPlugin:
         elif payload is _HEARTBEAT:
             _echo_heartbeat(channel)
         elif isinstance(payload, str):  # why the worker's host is unfit
-            self._quit_reasons[node] = payload
+            self._unfit_reason_by_worker[node] = payload
         elif isinstance(payload, dict):  # failing verdicts, by test id
             self._early_failures |= {(node, nodeid): verdict for nodeid, verdict in payload.items()}
         else:  # a file's name, a byte offset and the content from there
@@ -128,17 +128,10 @@ class RemoteWorkersPlugin:
         path = PurePosixPath(name)
         if path.is_absolute() or ".." in path.parts:
             return
-        if name == remote_worker.COLLECTED_FILE and not collection_path:  # the session selects no scenario
-            return
-        target = Path(collection_path) if name == remote_worker.COLLECTED_FILE else self._reports_dir / path
-        target.parent.mkdir(parents=True, exist_ok=True)
-        # Write a file's first chunk atomically: every worker sends the collection, possibly while it is being read.
-        is_first_chunk = offset == 0
-        destination = target.with_name(f".{target.name}.{get_ident()}") if is_first_chunk else target
-        with destination.open("wb" if is_first_chunk else "r+b") as file:
-            file.seek(offset)
-            file.write(content)
-        destination.replace(target)
+        if name != remote_worker.COLLECTED_FILE:
+            _write_at_offset(self._reports_dir / path, offset, content)
+        elif collection_path:  # empty if the session selects no scenario
+            _write_at_offset(Path(collection_path), offset, content)
 
     def pytest_runtest_logreport(self, report: Any) -> None:
         """Remember which scenarios have an outcome, so that it survives the loss of their host."""
@@ -167,8 +160,9 @@ class RemoteWorkersPlugin:
         unfinished = 0
         if scheduler and scheduler.collection:  # count the unassigned scenarios, and those in the workers' queues
             unfinished = len(scheduler.pending) + sum(len(queue) for queue in scheduler.node2pending.values())
-        if self._has_dead_worker and (unfinished or session.exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED):
-            if session.exitstatus in (pytest.ExitCode.OK, pytest.ExitCode.NO_TESTS_COLLECTED):
+        nothing_collected = session.exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED
+        if self._has_dead_worker and (unfinished or nothing_collected):
+            if session.exitstatus == pytest.ExitCode.OK or nothing_collected:  # keep any other failure status
                 session.exitstatus = pytest.ExitCode.INTERNAL_ERROR
             self._print_line(message("worker processes died, so {number} scenarios did not run", number=unfinished))
 
@@ -177,16 +171,15 @@ class RemoteWorkersPlugin:
         """Find out whether a dead worker's whole host is gone or unfit, so that it is replaced on another host."""
         self._leases[node].stop()
         self._next_worker_is_spare = False
-        if not error:
-            # Exit if this was the last worker, and the scenarios that an unfit host returned are still pending.
+        if not error:  # the worker ended normally
             dsession = self._xdist_session()
             if self._unfit_hosts and dsession._active_nodes == {node} and not dsession.sched.tests_finished:
-                pytest.exit(NO_HOST_LEFT_MESSAGE)
+                pytest.exit(NO_HOST_LEFT_MESSAGE)  # no worker remains to take over an unfit host's scenarios
             return
         self._has_dead_worker = True
         host, group = node.gateway.spec.via, node.gateway._group
-        if node in self._quit_reasons:
-            self._drop_unfit_host(host, self._quit_reasons[node])
+        if node in self._unfit_reason_by_worker:
+            self._drop_unfit_host(host, self._unfit_reason_by_worker[node])
         elif host not in self._lost_hosts:
             if _is_connected(group[host]):
                 return  # only the worker died, so xdist replaces it on the same host
@@ -218,7 +211,7 @@ class RemoteWorkersPlugin:
     def _next_host(self) -> str | None:
         """Return the next usable host in round-robin order, or None. If no worker is alive either, end the session."""
         unusable_hosts = self._lost_hosts | self._unfit_hosts
-        if usable_hosts := [name for name in self.places if name not in unusable_hosts]:
+        if usable_hosts := [name for name in self.places if name not in unusable_hosts]:  # its keys are the hosts
             return usable_hosts[len(self._spares) % len(usable_hosts)]
         workers = self._xdist_session()._active_nodes
         if all(each.gateway.spec.via in self._lost_hosts or self.is_lost(each) for each in workers):
@@ -270,6 +263,18 @@ class RemoteWorkersPlugin:
         reporting: Any = self._config.pluginmanager.get_plugin(REPORTING_PLUGIN)
         reporting.discard_reports(node, nodeid)
         return True
+
+
+def _write_at_offset(target: Path, offset: int, content: bytes) -> None:
+    target.parent.mkdir(parents=True, exist_ok=True)
+    if offset == 0:  # replace the file atomically: every worker sends the scenario list, possibly while it is read
+        temporary = target.with_name(f".{target.name}.{get_ident()}")
+        temporary.write_bytes(content)
+        temporary.replace(target)
+    else:
+        with target.open("r+b") as file:
+            file.seek(offset)
+            file.write(content)
 
 
 def _echo_heartbeat(channel: Any) -> None:

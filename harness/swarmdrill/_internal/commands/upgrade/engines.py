@@ -75,7 +75,7 @@ class DockerInstaller:
         replacement_reason = self.stage_packages(machines, engine)
         if self.image_tracker:
             self.image_tracker.refresh(machines)
-        # Engine logs survive the change, so the changed managers can report the election if there are no others.
+        # Read elections from the logs of the unchanged managers. If all are changed, use theirs: the logs survive.
         watched_managers = [each for each in self.cluster.managers if each not in machines] or self.cluster.managers
         watch = LeaderWatch.start(watched_managers)
         started_at = time.monotonic()
@@ -85,7 +85,7 @@ class DockerInstaller:
                 self._replace_nodes(machines, engine)
             else:
                 self.cluster.on_each(partial(self.install, engine=engine), machines)
-                # Unless the installation stopped an engine or caused an election, do not count it as leaderless time.
+                # If the swarm ran undisturbed during the installation, measure the leaderless time only from here.
                 has_stopped_engine = any(InjectedFault.ENGINE in each.taken for each in machines)  # `taken`: its faults
                 if not has_stopped_engine and watch.leaderless_seconds() is None:
                     watch = LeaderWatch.start(watched_managers)
@@ -125,7 +125,7 @@ class DockerInstaller:
             scp = ("scp", "-F", str(machine.remote.ssh_config))
             programs.check_output(*scp, *map(str, files), f"{machine.name}:{directory}", timeout=600)
         current_engine = self.engine_by_node[machine.name]
-        if current_engine and releases.find_release(current_engine).programs:
+        if current_engine and releases.find_release(current_engine).programs:  # its directory of static binaries
             return message("the current engine was installed from static binaries")
         why = message("check that the packages can be installed")
         simulation = machine.run(f"{APT_INSTALL} --simulate {directory}/*.deb", why=why, check=False)
@@ -226,17 +226,13 @@ class DockerInstaller:
             self.build_replacement_image(engine)
         except UsageProblem as problem:  # a rollback's engine was not validated beforehand, so this is a lab limit
             raise LabBroken(problem.message) from None
-        paths = sorted({path for each in machines for path in _kept_paths(each)})
-        # Also keep the drill's volumes and bind mounts that lie outside these directories.
-        kept_roots = (*paths, machines[0].data_root())
-        data_paths = (PurePosixPath(each.path) for each in context.data_tracker.baseline.stores if not each.unsupported)
-        paths += [str(path) for path in data_paths if not any(path.is_relative_to(root) for root in kept_roots)]
-        copies = transfer.download(machines, paths, self.cluster.lab.directory / "beside", preexisting_files={})
+        paths = self._list_paths_to_preserve(machines)
+        saved_files = transfer.download(machines, paths, self.cluster.lab.directory / "beside", preexisting_files={})
         self.engine_by_node |= {each.name: engine for each in machines}
         try:
             upgrade.change_engine(self.cluster, machines, engine)
-        finally:
-            self.cluster.on_each(lambda each: transfer.upload(each, copies[each.name], paths), machines)
+        finally:  # the nodes need their files even if the new engine did not start
+            self.cluster.on_each(lambda each: transfer.upload(each, saved_files[each.name], paths), machines)
             if self.image_tracker:  # a provision step may load images
                 self.image_tracker.note_engine_change(machines)
             # Provision without images: the node has kept its data root, and its engine may not be running.
@@ -246,6 +242,14 @@ class DockerInstaller:
             self.cluster.stop_docker(machines)
             self.cluster.on_each(self.prepare_replacement, machines)
         self.start(machines)
+
+    def _list_paths_to_preserve(self, machines: Sequence[Machine]) -> list[str]:
+        """Return the kept directories, and the drill's volumes and bind mounts outside them and the data root."""
+        directories = sorted({path for each in machines for path in _kept_paths(each)})
+        roots = (*directories, machines[0].data_root())
+        baseline = self.context.data_tracker.baseline
+        stores = [PurePosixPath(each.path) for each in baseline.stores if not each.unsupported]
+        return directories + [str(path) for path in stores if not any(path.is_relative_to(root) for root in roots)]
 
 
 def _last_line(text: str) -> str:
@@ -259,7 +263,7 @@ def _kept_paths(machine: Machine) -> list[str]:
     is_mount_point = machine.shell.quietly(f"! mountpoint -q {root} || echo mounted")
     if not is_mount_point:
         return paths
-    # Replace each directory that contains the data root by its entries, down to the data root itself.
+    # For the data root /srv/a/docker: replace /srv by its entries, then /srv/a by its entries, then drop the root.
     for parent in map(str, reversed(root.parents)):
         if parent in paths:
             paths.remove(parent)

@@ -100,7 +100,7 @@ def _unmet_placement(
             yield RequirementKind.AVAILABILITY, message("drained or paused: {nodes:,}", nodes=restored_matches)
         return
     results = [(node, meets_constraints(node, backup.engines.get(node.id), constraints)) for node in backup.nodes]
-    if unrestored_matches := sorted(node.name for node, is_met in results if is_met):
+    if unrestored_matches := sorted(node.name for node, is_met in results if is_met):  # it may run in production
         what = message(
             "no lab node satisfies {wanted:,}; matching nodes in the backup: {nodes:,}",
             wanted=constraints,
@@ -151,15 +151,15 @@ def _meets_ip_constraint(address: str, constraint: Constraint) -> bool:
 def _unmet_plugins(
     needs: ServiceNeeds, lab: NodeResources, network_drivers: Mapping[str, str]
 ) -> Iterator[tuple[RequirementKind, Message]]:
-    def missing(kind: str, *names: str) -> list[str]:
+    def missing_plugins(kind: str, *names: str) -> list[str]:
         return [name for name in names if name and name not in (lab.plugins.get(kind) or ())]
 
-    for name in missing("Volume", *needs.volume_drivers):
+    for name in missing_plugins("Volume", *needs.volume_drivers):
         yield RequirementKind.VOLUME_PLUGIN, message("the volume plugin {name} is not available in the lab", name=name)
-    for name in missing("Network", *(network_drivers.get(each, "") for each in needs.networks)):
+    for name in missing_plugins("Network", *(network_drivers.get(each, "") for each in needs.networks)):
         what = message("the network plugin {name} is not available in the lab", name=name)
         yield RequirementKind.NETWORK_PLUGIN, what
-    if needs.log_driver != "none" and missing("Log", needs.log_driver):
+    if needs.log_driver != "none" and missing_plugins("Log", needs.log_driver):
         what = message("the log driver {name} is not available in the lab", name=needs.log_driver)
         yield RequirementKind.LOG_DRIVER, what
 
@@ -168,8 +168,7 @@ def _unmet_resources(needs: ServiceNeeds, lab: NodeResources) -> Iterator[tuple[
     for path in needs.bind_paths:
         if path not in lab.bind_paths:
             yield RequirementKind.BIND_PATH, message("the bind path {path} does not exist in the lab", path=path)
-    # Lab engines offer no generic resources.
-    for name in needs.generic_resources:
+    for name in needs.generic_resources:  # lab engines offer none
         what = message("the generic resource {name} is not available in the lab", name=name)
         yield RequirementKind.GENERIC_RESOURCE, what
     if needs.cpus > lab.cpus * _NANO_CPUS_PER_CPU or needs.memory > lab.memory_bytes:

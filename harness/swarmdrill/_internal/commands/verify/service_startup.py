@@ -160,7 +160,7 @@ class ServiceStartup:
 
     def _find_latest_problem(self, service_id: str) -> UnmetRequirement:
         tasks = self._new_tasks(service_id)
-        # A task is starting until its health check passes.
+        # A task stays "Starting" until its health check passes, which a stand-in may never do.
         if service_id in self.stand_in_service_ids and any(task["CurrentState"] == "Starting" for task in tasks):
             return _stand_in_failure("starting")
         error = next((task["Error"] for task in tasks if task["Error"]), "")

@@ -114,7 +114,7 @@ class Daemon:
                     raise steps.StepFailed(problem)
         finally:
             os.close(pidfd)
-        with suppress(ChildProcessError):
+        with suppress(ChildProcessError):  # reap it, if this process started it
             os.waitpid(pid, os.WNOHANG)
         self.pid_file.unlink(missing_ok=True)
         return True

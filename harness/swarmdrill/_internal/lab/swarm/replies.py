@@ -173,11 +173,8 @@ class Reply:
         return self.stdout.strip() if self.succeeded else short_error(self.stderr or self.stdout)
 
     def refused(self, word: str, *others: str) -> bool:
-        """Whether the command failed with a message that contains `word` or one of the `others`, ignoring case.
-
-        The message is needed because a command can also fail for unrelated reasons.
-        """
-        error = (self.stderr or self.stdout).lower()
+        """Whether the command failed with a message that contains `word` or one of the `others`, ignoring case."""
+        error = (self.stderr or self.stdout).lower()  # checked because a command can also fail for unrelated reasons
         return not self.succeeded and any(each.lower() in error for each in (word, *others))
 
     def or_raise(self) -> str:
@@ -220,7 +217,7 @@ def classify_reply(
         raise DaemonSilent(machine, command, timeout_text(timeout_seconds))
     # A negative status always means a killed client. With `exec` and `run`, 128 + N may be the container's status.
     signal = _killing_signal(exit_status)
-    if signal and (exit_status < 0 or _is_client_exit(command, stderr)):
+    if signal and (exit_status < 0 or _is_clients_own_status(command, stderr)):
         raise ClientKilled(machine, command, f"signal {signal} ended the client")
     output = stderr or stdout
     if exit_status != 0 and is_no_answer_error(output):
@@ -240,16 +237,17 @@ def _client_failed(command: str, exit_status: int, output: str) -> bool:
         return False
     if exit_status == BAD_USAGE_STATUS:
         return True
-    if not _is_client_exit(command, output):
+    if not _is_clients_own_status(command, output):
         return False
+    if exit_status == CRASH_STATUS:
+        return True
     is_client_side = any(each in output for each in CLIENT_SIDE_ERRORS)
     is_rephrased_refusal = not is_client_side and any(each in output.lower() for each in REPHRASED_REFUSALS)
     is_streamed_error = command.startswith(STREAMING_COMMANDS) and bool(output.strip())
-    is_from_daemon = is_rephrased_refusal or is_leaderless_error(output) or is_streamed_error
-    return exit_status == CRASH_STATUS or not is_from_daemon
+    return not (is_rephrased_refusal or is_leaderless_error(output) or is_streamed_error)
 
 
-def _is_client_exit(command: str, output: str) -> bool:
+def _is_clients_own_status(command: str, output: str) -> bool:
     """Whether the exit status is the client's own, not due to a daemon error or to a program in a container."""
     return command.split(maxsplit=1)[0] not in CONTAINER_COMMANDS and not _is_daemon_error(output)
 

@@ -1,7 +1,8 @@
 """Run the user's backup under each injected fault, and again after it. Save the files for the later restore tests.
 
 The destinations are the places that store backups. A trial is the test of one fault, and its `doubts` say why its
-result cannot be trusted. Most faults last for the whole backup. The others are signals, which can come too late.
+result cannot be trusted. Most faults last for the whole backup. The others kill or interrupt it with a signal, which
+can miss. A restore point is the record of the swarm that a restore is compared with.
 """
 
 import time
@@ -103,12 +104,12 @@ class BackupRunner:
         Raises NotApplicable, or LabBroken or ConditionNotMet if the fault cannot be caused.
         """
         first_step_index = len(self._context.step_runner.runs)
-        self._backup_before_faults = self._backup_before_faults or self.good_backups[-1]
+        self._backup_before_faults = self._backup_before_faults or self.good_backups[-1]  # set only once
         for _ in range(_MAX_SIGNAL_ATTEMPTS):
             restore_point = self.change_data()
             injection, backup = self._repeat_under_fault(fault, inject)
             if not injection.miss_reason:  # the fault hit the backup
-                break
+                return self._finish_trial(fault, injection, backup, restore_point, first_step_index)
             # No signal reached the backup, which makes it an ordinary one.
             if problems := assess_backup(backup).problems:
                 doubt = message("The backup failed before any signal was sent: {why}", why=problems[0])
@@ -116,16 +117,21 @@ class BackupRunner:
             self._add_good_backup(restore_point, previous_listing=self.good_backups[-1].files.listing)
             if not injection.missed_a_write:  # only a signal that was too late for a write is worth a retry
                 return FaultTrial(fault, skipped=injection.miss_reason), None
-        else:  # every signal came too late
-            doubt = message("{why}. Seed more data, so that writing takes longer.", why=injection.miss_reason)
-            return FaultTrial(fault, doubts=(doubt,)), None
+        # Every signal came too late.
+        doubt = message("{why}. Seed more data, so that writing takes longer.", why=injection.miss_reason)
+        return FaultTrial(fault, doubts=(doubt,)), None
+
+    def _finish_trial(
+        self, fault: Fault, injection: Injection, backup: BackupObservation, point: RestorePoint, first_step_index: int
+    ) -> tuple[FaultTrial, PendingRestore | None]:
+        """Save the files that `backup` left under the fault, then test whether the next backup works again."""
         last_good = self.good_backups[-1]
         needs_restore_test = not backup.is_unchanged and backup.new_files is not None  # None: the files are unknown
         files = self._destinations.save(self._listing) if needs_restore_test else None
-        next_backup = self._run_normal_backup(restore_point)  # of the same data as the backup under the fault
+        next_backup = self._run_normal_backup(point)  # of the same data as the backup under the fault
         pending_restore = None
         if files:
-            contents = self._snapshot_contents(restore_point)
+            contents = self._snapshot_contents(point)
             pending_restore = PendingRestore(files, contents, last_good, injection.stopped_services)
         wrote_nothing = _had_nothing_to_write(next_backup, previous_backup=backup)
         if wrote_nothing:  # that proves nothing, so judge another backup with new data
@@ -138,6 +144,7 @@ class BackupRunner:
         return trial, pending_restore
 
     def repair_swarm(self, trial: FaultTrial) -> None:
+        """Repair the swarm if the trial's last backup left it unhealthy. Set `blocked_reason` if that fails."""
         self._last_fault = trial.fault
         backup = trial.next_backup or trial.backup
         if backup and backup.swarm and backup.swarm.assess().problems:
@@ -171,12 +178,12 @@ class BackupRunner:
         poll_write = partial(context.monitor.poll_write_since, self._last_backup_ended_at)
         context.cluster.wait(message("a write succeeds after the last backup"), poll_write, seconds=_WRITE_WAIT_SECONDS)
         leader = wait_for_leader(context.cluster)
-        # The monitor keeps creating configs (`timed_writes`). Forget those that an earlier restore has removed.
+        # The monitor tests writes by creating configs. Stop expecting those that an earlier restore has removed.
         written_configs = {each.name for each in context.monitor.timed_writes}
-        context.monitor.discard_writes(written_configs - {*list_object_names(leader.engine, "config")})
+        context.monitor.discard_writes(written_configs - set(list_object_names(leader.engine, "config")))
         state = read_user_objects(leader).without(context.ignored_fields)
         now = time.time()
-        # `read_restore_point` takes the state from the journal's last backup.
+        # `read_restore_point` takes the state from the journal's last backup, so add an empty one with this state.
         context.journal.backups.append(TakenBackup(state, started_at=now, ended_at=now, machine_backups={}))
         self._restore_point = read_restore_point(self._deployment)
         return self._restore_point
@@ -230,14 +237,14 @@ class BackupRunner:
         context = self._context
         if node_down is None:
             return summarize_steps(context.procedure.backup(context.roles))
-        others = [each for each in context.roles.all_machines if each != node_down]
-        not_run = [
+        available_machines = [each for each in context.roles.all_machines if each != node_down]
+        unrun_step_errors = [
             message("`{line}` could not run on {machine}", line=title_of(each), machine=node_down)
             for each in context.drill.backup
             if node_down in context.roles.machines_for(each.on) and not each.allow_failure
         ]
-        runs = context.step_runner.run("backup", context.drill.backup, context.roles, only_machines=others)
-        return summarize_steps(runs, not_run)
+        runs = context.step_runner.run("backup", context.drill.backup, context.roles, only_machines=available_machines)
+        return summarize_steps(runs, unrun_step_errors)
 
     def _observe_backup(self, steps: StepResults, since: float, *, checks_swarm: bool = True) -> BackupObservation:
         previous_listing, self._listing = self._listing, self._destinations.list_files()
@@ -259,7 +266,7 @@ class BackupRunner:
         return SwarmContents(restore_point, self._context.data_tracker.fork())
 
     def _add_good_backup(self, restore_point: RestorePoint, previous_listing: Listing) -> None:
-        # Only the newest good backup and the one before the faults are ever restored.
+        # Free the disk space of the previous good backup. Only the newest and the one before the faults are restored.
         if self.good_backups and self.good_backups[-1] is not self._backup_before_faults:
             self.good_backups[-1].files.delete_archives()
         files = self._destinations.save(self._listing)

@@ -151,9 +151,8 @@ def _test_files(config: pytest.Config) -> Iterator[Path]:
             continue
         for directory, subdirectories, names in os.walk(path):
             subdirectories[:] = [name for name in subdirectories if not _matches_any(Path(directory, name), excluded)]
-            for name in names:
-                if _matches_any(Path(directory, name), file_patterns):
-                    yield Path(directory, name)
+            files = [Path(directory, name) for name in names]
+            yield from (file for file in files if _matches_any(file, file_patterns))
 
 
 def _matches_any(path: Path, patterns: Iterable[str]) -> bool:

@@ -199,7 +199,6 @@ class ScenarioRecord:
         Field(description="its Docker version, if different from the run's; for an upgrade, both: 26.1.5 to 28.5.2"),
     ] = ""
     source: Annotated[Text, Field(description="digest of the scenario's source code; empty in older records")] = ""
-
     times: Annotated[
         tuple[Timing, ...],
         Field(description="its timings, such as a recovery; phases that were not reached are omitted"),

@@ -37,9 +37,9 @@ class BackupSize:
 def find_parts(root: Path, drill: Drill, node_names: Mapping[str, str]) -> list[BackupPart]:
     """Return the parts of the backup in `root`. `node_names` maps each accepted directory name to a lab machine.
 
-    `root` has a subdirectory for each destination of the drill: `sftp/DIRECTORY`, `s3/BUCKET`, and `NODE` for the
-    `keep` paths (paths on the nodes). If the drill has just one SFTP directory or bucket, all of `root` is its content
-    instead. The exception is a drill that also has `keep` paths, if `root` has any of those subdirectories.
+    There are two layouts. The general one has a subdirectory for each destination of the drill: `sftp/DIRECTORY`,
+    `s3/BUCKET`, and `NODE` for the `keep` paths (paths on the nodes). In the flat one, `root` itself is the content of
+    the drill's only SFTP directory or bucket. If that drill has `keep` paths too, the subdirectories are tried first.
     Raises UsageProblem if the drill has no destination, or `root` has files but no part.
     """
     server_parts = [*_server_parts(root, drill)]
@@ -48,8 +48,8 @@ def find_parts(root: Path, drill: Drill, node_names: Mapping[str, str]) -> list[
         text = message("The drill does not say where its backups go. Add keep, servers.sftp or servers.s3.buckets.")
         raise UsageProblem(text)
     existing_parts = [each for each in (*node_parts, *server_parts) if each.source.exists()]
-    uses_subdirectories = bool(drill.keep and existing_parts)
-    if len(server_parts) == 1 and not uses_subdirectories:
+    is_flat_layout = len(server_parts) == 1 and not (drill.keep and existing_parts)
+    if is_flat_layout:
         return [replace(server_parts[0], source=root)]
     if not existing_parts and measure_backup(root).files:
         expected = [str(each.source.relative_to(root)) for each in (*node_parts, *server_parts)]
@@ -81,22 +81,19 @@ def _node_parts(directory: Path, machine: str, drill: Drill) -> Iterator[BackupP
 
 
 def measure_backup(*paths: Path) -> BackupSize:
-    """Count the files at or below `paths`, without following the links in them. Raises UsageProblem.
-
-    A file with several hard links adds its size once. Modification times over an hour in the future are ignored.
-    """
+    """Count the files at or below `paths`, without following the links in them. Raises UsageProblem."""
     file_count = total_bytes = 0
     newest_mtime = 0.0
     seen_inodes: set[tuple[int, int]] = set()
-    future_limit = time.time() + _CLOCK_SKEW_SECONDS
+    future_limit = time.time() + _CLOCK_SKEW_SECONDS  # later modification times are ignored
     for path in paths:
         try:
             for status in _stat_files(path) if path.is_dir() else [path.stat()]:
                 file_count += 1
                 inode = (status.st_dev, status.st_ino)
-                if inode not in seen_inodes:
+                if inode not in seen_inodes:  # a file with several hard links adds its size once
                     total_bytes += status.st_size
-                if status.st_nlink > 1:
+                if status.st_nlink > 1:  # only such a file can appear again
                     seen_inodes.add(inode)
                 if status.st_mtime < future_limit:
                     newest_mtime = max(newest_mtime, status.st_mtime)

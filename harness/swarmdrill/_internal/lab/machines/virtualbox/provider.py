@@ -126,8 +126,7 @@ class VirtualBox:
         return {"virtualbox": virtualbox.check_virtualbox().version}
 
     def vagrant_home(self) -> Path:
-        """Return the Vagrant home that holds the box, which all VirtualBox labs share."""
-        return locations.state_directory() / VAGRANT_HOME
+        return locations.state_directory() / VAGRANT_HOME  # holds the box, which all VirtualBox labs share
 
     def answers(self) -> bool:
         """Return whether VBoxManage runs and reports a version."""
