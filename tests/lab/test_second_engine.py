@@ -109,6 +109,7 @@ def test_lab_stays_on_the_engine_that_it_was_created_on(second_host: SecondHost,
         assert f"lab default: docker on {second_host.engine.address}, Docker {DOCKER_VERSION}, " in output
         assert all(f"manager{number} reports leader manager" in output for number in (1, 2, 3)), output
 
+    # The swarm works: a config that is created on one manager can be read on another.
     second_host.ssh("manager1", "echo of the second engine | docker config create noted -")
     config_data = second_host.ssh("manager2", "docker config inspect --format '{{json .Spec.Data}}' noted")
     content = subprocess.check_output(["base64", "-d"], input=json.loads(config_data), text=True)
@@ -121,6 +122,7 @@ def test_lab_stays_on_the_engine_that_it_was_created_on(second_host: SecondHost,
         in up_on_first_engine.stdout
     )
 
+    # A drill reuses the lab on its engine, and resets it, which removes the config.
     reports = tmp_path / "reports"
     drill_run = second_host.run("pytest", str(DRILLS / "test_quick.py"), "--reuse", f"--reports-dir={reports}", "-q")
     assert drill_run.returncode == 0, drill_run.stdout
@@ -135,18 +137,22 @@ def test_lab_stays_on_the_engine_that_it_was_created_on(second_host: SecondHost,
 
 @pytest.mark.nightly
 def test_docker_host_selects_the_engine_and_its_leftovers_are_found(second_host: SecondHost) -> None:
-    """The run dies before the lab has a plan, so only its network exists and its directory names no engine."""
+    """Even `status`, which is not told the engine, removes what a run that died early has left on the second one."""
     environment = {"DOCKER_HOST": second_host.engine.address}
     second_host.swarmdrill("plan", **environment)
-    (second_host.state / "labs" / "default" / "lab.json").unlink()
-    (second_host.state / "labs" / "default" / "keep").unlink()
+    # Imitate a run that died after it had created the lab's network, and nothing else.
+    lab_directory = second_host.state / "labs" / "default"
+    (lab_directory / "lab.json").unlink()  # the plan, which names the engine
+    (lab_directory / "keep").unlink()  # this file protects a lab from being removed as a leftover
     assert {kind: len(names) for kind, names in second_host.objects_on_second_engine().items()} == {"network": 1}
     second_host.swarmdrill("status")
     assert second_host.objects_on_second_engine() == {}
-    assert not (second_host.state / "labs" / "default").exists()
+    assert not lab_directory.exists()
 
     doctor = second_host.run("swarmdrill", "doctor", **environment).stdout
     assert f"at {second_host.engine.address}" in doctor
+
+    # `clean` removes the node image from the second engine, and swarmdrill's record of that engine.
     second_host.swarmdrill("clean", **environment)
     client = (second_host.host.client, "--host", second_host.engine.address)
     assert subprocess.check_output([*client, "images", "--quiet"], text=True) == ""

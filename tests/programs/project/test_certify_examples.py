@@ -90,6 +90,7 @@ def test_job_signs_with_the_secret_and_exits_with_the_drills_status(
 
 
 def test_leftover_key_is_detected(runner: CiRunner) -> None:
+    """This shows that the other tests' search for private keys can fail."""
     shutil.copy(runner.home / "ops.key", runner.repository)
     assert files_with_private_key(runner)
 
@@ -132,6 +133,7 @@ def test_job_fails_if_a_failed_certificate_is_removed_from_the_cache(runner: CiR
 
 
 def test_action_installs_itself_and_reports_a_missing_certificate(runner: CiRunner) -> None:
+    """The drill file does not exist, so `certify` refuses to run and writes no certificate."""
     run = github(runner, "restores", drill="none.yaml")
     assert run.status == 2
     assert run.outputs["verdict"] == "unknown"
@@ -147,11 +149,13 @@ def test_action_installs_itself_and_reports_a_missing_certificate(runner: CiRunn
 
 def test_template_delegates_cgroups_and_requires_a_package(runner: CiRunner) -> None:
     """Nested Docker needs the job's cgroup controllers, so the template enables them before it checks its inputs."""
-    for name, content in (("type", ""), ("procs", "1\n"), ("controllers", "cpu pids\n")):
-        (runner.home / "cgroup" / f"cgroup.{name}").write_text(content, encoding="ascii")
+    cgroup = runner.home / "cgroup"  # stands for /sys/fs/cgroup
+    (cgroup / "cgroup.type").touch()
+    (cgroup / "cgroup.procs").write_text("1\n", encoding="ascii")
+    (cgroup / "cgroup.controllers").write_text("cpu pids\n", encoding="ascii")
     run_without_package = gitlab(runner, package="")
     assert "says which swarmdrill" in run_without_package.log  # the error about the missing $PACKAGE
-    assert read_text(runner.home / "cgroup" / "cgroup.subtree_control") == "+cpu +pids\n"
+    assert read_text(cgroup / "cgroup.subtree_control") == "+cpu +pids\n"
 
 
 def test_template_uses_the_same_image_as_the_action() -> None:
@@ -159,9 +163,10 @@ def test_template_uses_the_same_image_as_the_action() -> None:
 
 
 def test_action_caches_certificates_and_uploads_reports_after_a_failure(tmp_path: Path) -> None:
-    failed_run = CiRunner(tmp_path).github(drill_result="1")  # without the `runner` fixture, this is an exit status
-    # `used` lists the other actions that the action called, each as (name, inputs).
-    cache_restore, _, cache_save, upload = (inputs for _, inputs in failed_run.used)
+    # A plain CiRunner has a stub for swarmdrill, which only exits with the status `drill_result`.
+    failed_run = CiRunner(tmp_path).github(drill_result="1")
+    inputs_of_called_actions = [inputs for _name, inputs in failed_run.used]
+    cache_restore, _, cache_save, upload = inputs_of_called_actions
     assert cache_restore["path"] == cache_save["path"] == f"reports/{files.HISTORY_DIRECTORY}"
     # The fake runner's run id is 7, and its attempt is 1.
     assert cache_restore["key"] == cache_save["key"] == f"{cache_restore['restore-keys']}7-1"

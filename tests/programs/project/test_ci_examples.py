@@ -128,6 +128,7 @@ def test_no_job_is_hidden_from_the_schema(example: str) -> None:
 @pytest.mark.parametrize("example", [*DRILL_EXAMPLES, "examples/ci/gitlab/certify.yml", "action.yml"])
 def test_shell_snippets_are_valid(example: str) -> None:
     snippets = list(shell_snippets(load_yaml(example)))
+    # One snippet must start swarmdrill, directly or through the action's script. Otherwise the search missed some.
     assert any(re.search(r'swarmdrill (drill|"\$_command")|/run-action"', each) for each in snippets)
     assert [shell_problem(each) for each in snippets] == [""] * len(snippets)
 
@@ -166,8 +167,9 @@ def test_examples_use_supported_engine_versions(example: str) -> None:
 
 def test_examples_for_several_versions_use_a_version_matrix() -> None:
     content = [load_yaml(example) for example in EXAMPLES]
-    # The number of engine versions that each example names: two of them have a matrix of three.
-    assert sorted(len(engine_versions(each)) for each in content) == [0, 0, 1, 1, 1, 1, 3, 3]
+    version_counts = sorted(len(engine_versions(each)) for each in content)
+    # Two examples name no engine version, four name one, and two have a matrix of three.
+    assert version_counts == [0, 0, 1, 1, 1, 1, 3, 3]
 
 
 @pytest.mark.parametrize("example", DRILL_EXAMPLES)

@@ -1,6 +1,9 @@
 """Parsing of a Raft log's unencrypted metadata, and detection of each kind of damage.
 
-`LogBuilder.cut()` starts a new segment, and `LogBuilder.state()` writes Raft's hard state.
+A log is a series of files (segments) of records, each with a length field and a checksum. A torn write is an incomplete
+last record, as a crash leaves it, and is no damage. Lost records are intact ones that follow the log's apparent end.
+
+`LogBuilder.cut()` starts a new segment, and `LogBuilder.state()` writes Raft's hard state: term, vote and commit index.
 """
 
 from dataclasses import replace
@@ -170,7 +173,10 @@ def test_prefix_is_complete_only_with_its_end_marker() -> None:
 
 
 def test_no_changed_byte_silently_alters_the_log() -> None:
-    """Engines treat eight zeros as the end of a log, and a record with an all-zero sector as a torn write.
+    """A changed byte must be harmless, raise DamagedLog, or be reported as lost records.
+
+    It can cut the log short without an error: engines treat eight zeros as the end of a log, and a record with an
+    all-zero sector as a torn write. The last record is left unchanged, because no record after it could be lost.
 
     No checksum covers a record's type, so `test_any_input` tests the effect of changing it.
     """
@@ -183,7 +189,8 @@ def test_no_changed_byte_silently_alters_the_log() -> None:
     # A record's type follows its length and a one-byte protobuf tag.
     type_offsets = {offset + LENGTH_BYTES + 1 for offset in earlier_offsets}
     unnoticed_changes = []
-    for position in sorted({*range(last_offset)} - type_offsets):
+    positions_to_change = [position for position in range(last_offset) if position not in type_offsets]
+    for position in positions_to_change:
         original = segment.content[position]
         for byte in {0, original ^ 1, original ^ 64} - {original}:  # zeroed, or with a low or a high bit flipped
             content = segment.content[:position] + bytes([byte]) + segment.content[position + 1 :]

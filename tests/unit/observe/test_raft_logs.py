@@ -147,18 +147,19 @@ def test_any_other_refusal_is_an_error(cluster: Cluster, monkeypatch: pytest.Mon
 
 
 def test_replicated_log_is_a_prefix_of_every_intact_log(cluster: Cluster, logs: Logs) -> None:
-    newest = raft_logs.wait_for_replicated_log(cluster)
-    assert newest.last_index == LAST_INDEX
+    """A log extends another if it still has all of that log's entries."""
+    replicated_log = raft_logs.wait_for_replicated_log(cluster)
+    assert replicated_log.last_index == LAST_INDEX
     comparison = raft_logs.compare_settled_logs(cluster)
-    assert comparison.all_logs_extend(newest)
-    assert not comparison.no_log_extends(newest)
+    assert comparison.all_logs_extend(replicated_log)
+    assert not comparison.no_log_extends(replicated_log)
     # One manager loses the newest entries.
     logs["manager2"] = lagging_log()
     comparison = raft_logs.compare_settled_logs(cluster)
-    assert not comparison.all_logs_extend(newest)
+    assert not comparison.all_logs_extend(replicated_log)
     # All managers replace those entries with others from a later term.
     logs |= {name: LogBuilder().entries(1, range(1, 11)).entries(3, range(11, 15)) for name in NAMES}
-    assert raft_logs.compare_settled_logs(cluster).no_log_extends(newest)
+    assert raft_logs.compare_settled_logs(cluster).no_log_extends(replicated_log)
 
 
 def test_a_manager_that_lags_for_a_moment_is_waited_for(logs: Logs) -> None:
@@ -175,6 +176,7 @@ def test_a_manager_that_lags_for_a_moment_is_waited_for(logs: Logs) -> None:
 
 
 def test_log_is_read_again_if_the_first_read_cut_off_records(logs: Logs) -> None:
+    """The first read gets only the first 300 bytes of the log file, which is not all of its records."""
     commands = []
 
     def answer(command: str) -> CommandResult:

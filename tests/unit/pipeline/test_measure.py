@@ -62,7 +62,8 @@ def test_leader_sample_is_unobserved_if_most_managers_are_unreachable(errors, ob
     def raise_next_error(*_, **__):
         raise next(remaining)
 
-    managers = [SimpleNamespace(engine=SimpleNamespace(listed=raise_next_error))] * 3
+    failing_engine = SimpleNamespace(listed=raise_next_error)  # the monitor lists the nodes with `listed`
+    managers = [SimpleNamespace(engine=failing_engine)] * 3
     monitor = monitor_with(cluster=SimpleNamespace(managers=managers))
     _manager, error, sampled_at = monitor._find_manager()
     assert Sample(sampled_at, error).was_observed is observed
@@ -87,8 +88,9 @@ def test_unobserved_time_neither_misses_nor_meets_a_target():
         monitor_with(management_samples=parse_samples(".????....")), required_responses={}
     )
     targets = Targets(management_outage=2)
-    assert measured.management.longest == 0
-    assert measured.management.not_observed == 4
+    management_outage = measured.management
+    assert management_outage.longest == 0
+    assert management_outage.not_observed == 4
     assert not list(measure.find_missed_targets(measured, targets))
     assert list(measure.find_undecided_targets(measured, targets))
 
@@ -126,10 +128,10 @@ def test_a_slow_last_step_delays_neither_the_phases_nor_the_rto():
         exec_samples={"web": parse_samples("xxxxxx...")},
     )
     # The drill confirms the phases only after the restore's last step, at 32 s. The samples show their real ends.
-    confirmed = [
+    confirmed_phases = [
         Span(message(name), began=0, ended=32) for name in ("leader", "nodes ready", "services run", "users served")
     ]
-    phases = measure.time_recovery_phases(monitor, confirmed, started_at=0, required_responses={"web": 1})
+    phases = measure.time_recovery_phases(monitor, confirmed_phases, started_at=0, required_responses={"web": 1})
     assert [(each.began, each.ended) for each in phases] == [(0, 3), (3, 4), (4, 5), (5, 6)]
     # The recovery ends when the probe passes or, without probes, when the services run.
     assert measure_recovery_costs(monitor, {"web": 1}, phases, disaster_began=0).rto == 6
@@ -139,6 +141,6 @@ def test_a_slow_last_step_delays_neither_the_phases_nor_the_rto():
 def test_failed_sample_after_the_recovery_does_not_change_the_election_time():
     """The leader is back at second 3. The failure at 7 follows the confirmed end at 5, so it is only a slow answer."""
     monitor = monitor_with(management_samples=parse_samples(".xx....x."), readiness_samples=parse_samples(".xxx....."))
-    confirmed = [Span(message(name), began=0, ended=5) for name in ("leader", "nodes ready")]
-    phases = measure.time_recovery_phases(monitor, confirmed, started_at=0, required_responses={})
+    confirmed_phases = [Span(message(name), began=0, ended=5) for name in ("leader", "nodes ready")]
+    phases = measure.time_recovery_phases(monitor, confirmed_phases, started_at=0, required_responses={})
     assert [each.ended for each in phases] == [3, 4]

@@ -2,6 +2,7 @@
 cover helpers of `verify`.
 
 A mark is a config that the monitor writes every few seconds, to measure how much a restore loses.
+A target is the user's limit for a measurement (`Costs`), such as the recovery time (RTO) or the lost time (RPO).
 """
 
 import re
@@ -66,7 +67,9 @@ def test_combined_series_passes_while_enough_nodes_answer() -> None:
 
 def test_combined_series_fails_while_a_required_node_does_not_answer() -> None:
     combined = combine_samples(SAMPLES_BY_PROBE, required_responses={"page": 2, "date": 1})
-    # The series has one entry per input sample, so each second occurs up to three times.
+    # The series has one entry per input sample: in each second, those of `date`, manager1 and manager2 in turn.
+    # It fails from the start until manager2 passes, with the last entry of second 1. It fails again from manager1's
+    # entry of second 2 until its entry of second 3.
     assert failure_times(combined) == [0, 0, 0, 1, 1, 2, 2, 3]
 
 
@@ -124,11 +127,13 @@ def test_lab_subnet_avoids_the_backups_addresses() -> None:
 def test_expect_option_requires_kind_and_name() -> None:
     with pytest.raises(UsageProblem, match="such as stack=web"):
         check_expected_objects(["web"], objects=())
-    assert check_expected_objects(["secret=tls"], objects=()) == {"secret=tls": False}
+    is_in_backup = check_expected_objects(["secret=tls"], objects=())
+    assert is_in_backup == {"secret=tls": False}
 
 
 def test_any_rpo_is_missed_if_no_write_was_restored() -> None:
-    (reason,) = find_missed_targets(Costs(changes=8, changes_lost=8), Targets(rpo=86400))
+    all_marks_lost = Costs(changes=8, changes_lost=8)
+    (reason,) = find_missed_targets(all_marks_lost, Targets(rpo=86400))
     assert "no change was restored" in str(reason.text)
 
 

@@ -20,16 +20,28 @@ from swarmdrill._internal.pipeline.execution.background import run_script
 
 REBOOTED = "the machine rebooted while it ran"
 
+# A machine's answers when it is asked for a step's state. Each has these words, of which some may be left out:
+# - systemd's overall state: starting, running, degraded or stopping;
+# - the state of the step's unit: activating (while the script runs), inactive or failed;
+# - "uploaded" and "started", if the script has got that far since the last boot;
+# - the script's exit status, which is also stored on disk and so survives a reboot.
+UNREACHABLE = None
+STEP_NOT_STARTED = "running inactive uploaded"
+STEP_FAILED_TO_START = "degraded failed uploaded"
+STEP_RUNNING = "running activating uploaded started"
+STEP_EXITED_0 = "running inactive uploaded started 0"
+STEP_EXITED_7 = "degraded failed uploaded started 7"
+STEP_KILLED = "running failed uploaded started"
+SYSTEMD_SILENT = "uploaded started"
+SHUTTING_DOWN_STEP_KILLED = "stopping failed uploaded started"
+SHUTTING_DOWN_STEP_EXITED_0 = "stopping inactive uploaded started 0"
+BOOTING = "starting inactive"
+BOOTED_WITHOUT_STATUS = "running inactive"
+BOOTED_WITH_STATUS_0 = "running inactive 0"
+
 
 class FlakyMachine:
-    """A machine that answers with these step states in turn, repeating the last. None means unreachable.
-
-    An answer such as "running inactive uploaded started 0" has these words, of which some may be left out:
-    - systemd's overall state: starting, running, degraded or stopping;
-    - the state of the step's unit: activating (while the script runs), inactive or failed;
-    - "uploaded" and "started", if the script has got that far since the last boot;
-    - the script's exit status.
-    """
+    """A machine that gives these answers about the step's state in turn, repeating the last."""
 
     def __init__(self, *answers: str | None) -> None:
         self._answers = iter(answers)
@@ -42,7 +54,7 @@ class FlakyMachine:
         if line.startswith("tail"):  # reads the step's output
             return "printed"
         answer = next(self._answers, self._last_answer)
-        if answer is None:
+        if answer is None:  # UNREACHABLE
             raise MachineUnreachable(message("no route to host"))
         return answer
 
@@ -55,42 +67,38 @@ class FlakyMachine:
 @pytest.mark.parametrize(
     ("answers", "status", "problem"),
     [
-        pytest.param(("running inactive uploaded started 0",), 0, "", id="stays connected"),
+        pytest.param((STEP_EXITED_0,), 0, "", id="stays connected"),
         pytest.param(
-            (None, None, "running activating uploaded started", "running inactive uploaded started 0"),
+            (UNREACHABLE, UNREACHABLE, STEP_RUNNING, STEP_EXITED_0),
             0,
             "",
             id="passes while disconnected",
         ),
-        pytest.param((None, "degraded failed uploaded started 7"), 7, "", id="fails while disconnected"),
+        pytest.param((UNREACHABLE, STEP_EXITED_7), 7, "", id="fails while disconnected"),
+        pytest.param((UNREACHABLE, SYSTEMD_SILENT, STEP_EXITED_0), 0, "", id="systemd does not answer yet"),
         pytest.param(
-            (None, "uploaded started", "running inactive uploaded started 0"), 0, "", id="systemd does not answer yet"
-        ),
-        pytest.param(
-            ("running activating uploaded started", "running inactive uploaded started 0"),
+            (STEP_RUNNING, STEP_EXITED_0),
             0,
             "",
             id="systemctl returns early",
         ),
-        pytest.param(("running failed uploaded started",), 1, "its shell was killed", id="killed while connected"),
+        pytest.param((STEP_KILLED,), 1, "its shell was killed", id="killed while connected"),
         pytest.param(
-            (None, None, "running failed uploaded started"), 1, "its shell was killed", id="killed while disconnected"
+            (UNREACHABLE, UNREACHABLE, STEP_KILLED), 1, "its shell was killed", id="killed while disconnected"
         ),
-        pytest.param((None, "running activating uploaded started"), None, "timed out after 20 s", id="times out"),
+        pytest.param((UNREACHABLE, STEP_RUNNING), None, "timed out after 20 s", id="times out"),
         pytest.param(
-            (None, "stopping failed uploaded started", None, "starting inactive", "running inactive"),
+            (UNREACHABLE, SHUTTING_DOWN_STEP_KILLED, UNREACHABLE, BOOTING, BOOTED_WITHOUT_STATUS),
             1,
             REBOOTED,
             id="rebooted while disconnected",
         ),
         pytest.param(
-            ("stopping failed uploaded started", None, "running inactive"), 1, REBOOTED, id="killed by a reboot"
+            (SHUTTING_DOWN_STEP_KILLED, UNREACHABLE, BOOTED_WITHOUT_STATUS), 1, REBOOTED, id="killed by a reboot"
         ),
+        pytest.param((SHUTTING_DOWN_STEP_EXITED_0, UNREACHABLE, BOOTED_WITH_STATUS_0), 0, "", id="asks for a reboot"),
         pytest.param(
-            ("stopping inactive uploaded started 0", None, "running inactive 0"), 0, "", id="asks for a reboot"
-        ),
-        pytest.param(
-            ("stopping inactive uploaded started 0", None, "starting inactive"),
+            (SHUTTING_DOWN_STEP_EXITED_0, UNREACHABLE, BOOTING),
             None,
             "timed out after 20 s",
             id="the boot never finishes",
@@ -111,22 +119,22 @@ def test_step_result_is_read_after_reconnecting(
 
 def test_step_that_never_began_is_a_lab_failure() -> None:
     with pytest.raises(MachineUnreachable):
-        run_script(FlakyMachine(None, "running inactive uploaded"), name="1", timeout=20)  # type: ignore[arg-type]
+        run_script(FlakyMachine(UNREACHABLE, STEP_NOT_STARTED), name="1", timeout=20)  # type: ignore[arg-type]
 
 
 def test_step_that_systemd_cannot_start_is_a_lab_failure() -> None:
     with pytest.raises(LabBroken, match="systemd did not start"):
-        run_script(FlakyMachine("degraded failed uploaded"), name="1", timeout=20)  # type: ignore[arg-type]
+        run_script(FlakyMachine(STEP_FAILED_TO_START), name="1", timeout=20)  # type: ignore[arg-type]
 
 
 def test_machine_that_never_reconnects_is_unreachable(fake_time: Iterator[None]) -> None:
     with pytest.raises(MachineUnreachable):
-        run_script(FlakyMachine(None), name="1", timeout=20)  # type: ignore[arg-type]
+        run_script(FlakyMachine(UNREACHABLE), name="1", timeout=20)  # type: ignore[arg-type]
 
 
 def test_wait_ends_at_once_when_the_lab_is_removed(tmp_path):
     """Ctrl-C removes the lab's directory, which holds the SSH configuration. Polling must then stop."""
-    machine = FlakyMachine(None)
+    machine = FlakyMachine(UNREACHABLE)
     machine.remote.ssh_config = tmp_path / "removed-lab" / "ssh-config"
     with pytest.raises(MachineUnreachable, match="no route to host"):
         run_script(machine, name="1", timeout=20)

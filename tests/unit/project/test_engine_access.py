@@ -1,5 +1,7 @@
 """Three lint rules for the source: only `Engine` runs docker on nodes, only listed modules lengthen timeouts for slow
 hosts, and machines are compared with `==` rather than `is`.
+
+A rule takes source code and returns what breaks it. `violations(paths, rule)` returns the non-empty results by path.
 """
 
 import ast
@@ -34,7 +36,7 @@ ALLOWED_DOCKER_STRINGS = {
     # The name of a requirement, not a command.
     "host/setup/requirements.py": ["docker client pin"],
 }
-RUN_METHODS = ("run", "quietly")
+RUN_METHODS = ("run", "quietly")  # the methods that run a shell command on a machine
 SHELL_CALLS = (*RUN_METHODS, "run_shell_line")
 # A call of the docker client. It excludes the systemd service of that name:
 # `service docker stop`, `systemctl stop docker && ...`.
@@ -69,6 +71,11 @@ def string_literals_in(node: ast.AST) -> Iterator[str]:
         yield from string_literals_in(each)
 
 
+def called_name(call: ast.Call) -> str:
+    """Return the last part of the called function's name, such as "run" for `machine.run(...)`."""
+    return ast.unparse(call.func).split(".")[-1]
+
+
 def direct_docker_commands(source: str) -> list[str]:
     """Return the docker commands passed to a shell, directly or through variables. A call's `why` argument is ignored,
     because it only describes the command.
@@ -77,7 +84,7 @@ def direct_docker_commands(source: str) -> list[str]:
     assigned_strings = strings_by_name(tree)
     strings: list[str] = []
     for node in walk(tree):
-        if isinstance(node, ast.Call) and ast.unparse(node.func).rpartition(".")[2] in SHELL_CALLS:
+        if isinstance(node, ast.Call) and called_name(node) in SHELL_CALLS:
             keyword_values = [keyword.value for keyword in node.keywords if keyword.arg != "why"]
             for argument in (*node.args, *keyword_values):
                 strings += string_literals_in(argument)
@@ -86,8 +93,8 @@ def direct_docker_commands(source: str) -> list[str]:
     return [text for text in strings if DOCKER_COMMAND.search(text)]
 
 
-def strings_by_name(tree: ast.AST) -> Mapping[str, list[str]]:
-    """Return the strings assigned to each name anywhere in a module, directly or through other names."""
+def assigned_values(tree: ast.AST) -> dict[str, list[ast.expr]]:
+    """Return the expressions that are assigned to each name anywhere in a module, regardless of scope."""
     values_by_name: dict[str, list[ast.expr]] = {}
     for node in walk(tree):
         match node:
@@ -101,24 +108,33 @@ def strings_by_name(tree: ast.AST) -> Mapping[str, list[str]]:
                 continue
         for name in target_names:
             values_by_name.setdefault(name, []).append(value)
+    return values_by_name
 
-    literals_by_name = {
-        name: [text for value in values for text in string_literals_in(value)]
-        for name, values in values_by_name.items()
+
+def strings_by_name(tree: ast.AST) -> Mapping[str, list[str]]:
+    """Return the strings assigned to each name anywhere in a module, directly or through other names.
+
+    After `a = "x"` and `b = a + "y"`, the strings of `b` are "y" and "x".
+    """
+    literals_by_name: dict[str, list[str]] = {}
+    dependencies_by_name: dict[str, set[str]] = {}  # the assigned names that appear in each name's values
+    values_by_name = assigned_values(tree)
+    for name, values in values_by_name.items():
+        literals_by_name[name] = [text for value in values for text in string_literals_in(value)]
+        used_names = {each for value in values for each in names_in(value)}
+        dependencies_by_name[name] = used_names & values_by_name.keys()
+    return {
+        name: [text for each in reachable_names(name, dependencies_by_name) for text in literals_by_name[each]]
+        for name in values_by_name
     }
-    names_used_by = {
-        name: {each for value in values for each in names_in(value)} & values_by_name.keys()
-        for name, values in values_by_name.items()
-    }
 
-    def reachable_literals(name: str) -> Iterator[str]:
-        reached = [name]
-        # The list grows during the loop, and gets each name once.
-        for each in reached:
-            yield from literals_by_name[each]
-            reached += sorted(names_used_by[each].difference(reached))
 
-    return {name: [*reachable_literals(name)] for name in values_by_name}
+def reachable_names(start: str, dependencies_by_name: Mapping[str, set[str]]) -> list[str]:
+    """Return `start` and each name that it depends on, directly or indirectly, in breadth-first order."""
+    names = [start]
+    for name in names:  # also visits the names that are appended below
+        names += sorted(dependencies_by_name[name].difference(names))
+    return names
 
 
 def names_in(node: ast.AST) -> list[str]:

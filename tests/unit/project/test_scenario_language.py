@@ -72,17 +72,20 @@ def find_command_methods() -> set[str]:
 
 def find_command_functions() -> set[str]:
     """Return the dotted names of the package's functions that take a command or a part of one."""
-    return {
-        ".".join([*path.relative_to(PACKAGE.parent).with_suffix("").parts, node.name])
-        for path in PACKAGE.rglob("*.py")
-        for node in ast.parse(path.read_text(encoding="utf-8")).body
-        if isinstance(node, ast.FunctionDef)
-        and COMMAND_PARAMETERS & {each.arg for each in (*node.args.args, *node.args.kwonlyargs)}
-    }
+    function_names = set()
+    for path in PACKAGE.rglob("*.py"):
+        module_name = ".".join(path.relative_to(PACKAGE.parent).with_suffix("").parts)
+        for node in ast.parse(path.read_text(encoding="utf-8")).body:
+            if isinstance(node, ast.FunctionDef):
+                parameter_names = {each.arg for each in (*node.args.args, *node.args.kwonlyargs)}
+                if parameter_names & COMMAND_PARAMETERS:
+                    function_names.add(f"{module_name}.{node.name}")
+    return function_names
 
 
 COMMAND_METHODS = find_command_methods()
 COMMAND_FUNCTIONS = find_command_functions()
+# The same functions under the names that `swarmdrill.api` exports.
 COMMAND_FUNCTIONS |= {
     f"swarmdrill.api.{name}"
     for name, function in inspect.getmembers(api, inspect.isfunction)
@@ -127,7 +130,7 @@ def is_allowed_import(dotted_name: str) -> bool:
 def violations_of_node(node: ast.AST, names: Mapping[str, str]) -> Iterator[str]:
     """Yield the violations of one AST node, except shell syntax in strings."""
     match node:
-        case ast.Import(names=modules):
+        case ast.Import(names=modules):  # `import time` is allowed, because its uses are checked below
             yield from (f"imports {each.name}" for each in modules if each.name not in ALLOWED_IMPORTS | {"time"})
         case ast.ImportFrom(module=module, names=aliases):
             dotted_names = [f"{module}.{alias.name}" for alias in aliases]
@@ -174,7 +177,7 @@ def non_message_strings(tree: ast.AST) -> Iterator[ast.Constant]:
     """Yield the source's string literals, except docstrings and messages."""
     exempt_ids = set()
     for node in ast.walk(tree):
-        if isinstance(node, ast.Expr):
+        if isinstance(node, ast.Expr):  # a string that is a whole statement is a docstring
             exempt_ids.add(id(node.value))
         if isinstance(node, ast.Call) and function_name(node) in MESSAGE_CALLS:
             exempt_ids |= {id(each) for each in (*node.args, *(keyword.value for keyword in node.keywords))}

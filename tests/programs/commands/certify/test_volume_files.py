@@ -1,90 +1,122 @@
 """The data checks tell a damaged restore from an application's own writes, on real scratch directories.
 
 A scan lists a volume's files with their checksums (a manifest). `compare` matches a scan after the restore against
-earlier ones. Files that were modified after the tasks were created may be the application's own writes.
+earlier ones, and returns groups of files that have the same result.
+Files that were modified after the tasks were created may be the application's own writes.
 The marker is a file that the drill adds before each backup. Its content shows which backup was restored.
 """
 
 import subprocess
 import time
+from dataclasses import dataclass
+from pathlib import Path
 from types import SimpleNamespace
+from typing import Any
 
 import pytest
 
 from swarmdrill._internal.judge.data import check_data, damage_kind
-from swarmdrill._internal.judge.data_model import DataBaseline, DataState, NodeCopy, Store
+from swarmdrill._internal.judge.data_model import DataBaseline, DataState, FileGroup, NodeCopy, Store
 from swarmdrill._internal.judge.observation import Baseline, Observation
 from swarmdrill._internal.judge.reasons import Reason
 from swarmdrill._internal.pipeline.data import nodes
 from swarmdrill._internal.pipeline.data.manifests import ReferenceManifests, compare
 
+NO_CHANGE = ":"  # the shell command that does nothing
 
-@pytest.fixture
-def volume(tmp_path, monkeypatch):
-    """Return a volume with a few files.
 
-    `run(line)` runs a shell command in it. `scan(marker)` writes any `marker` text to .swarmdrill-marker, which
-    identifies the backup, and returns the path of the volume's manifest.
-    """
+@dataclass(frozen=True)
+class Volume:
+    """A scratch directory that stands for a Docker volume."""
 
-    def stream(command, *, stdin, stdout, timeout):
-        stdout.write_bytes(subprocess.check_output(["bash", "-c", command], input=stdin.encode(), timeout=timeout))
+    path: Path
 
-    def scan(marker="", **options):
-        machine = SimpleNamespace(name="node", shell=SimpleNamespace(stream=stream))
+    def run(self, shell_code: str) -> None:
+        """Run shell code in the volume."""
+        subprocess.run(["bash", "-ec", shell_code], cwd=self.path, check=True)
+
+    def run_as_application(self, shell_code: str) -> float:
+        """Pretend that the tasks are created now and then run `shell_code`. Return their creation time."""
+        tasks_created_at = time.time()
+        self.run(f"sleep 0.02; {shell_code}")  # file times lag by up to a clock tick
+        return tasks_created_at
+
+    def scan(self, marker: str = "", **options: Any) -> Path:
+        """Return the path of a new manifest of the volume. Any `marker` is first written to .swarmdrill-marker."""
+        this_host: Any = SimpleNamespace(name="node", shell=SimpleNamespace(stream=stream_locally))
+        path = str(self.path)
         markers = {path: marker} if marker else {}
-        results = nodes.run_volume_files_script(machine, [path], tmp_path / "lists", markers=markers, **options)
+        manifests_directory = self.path.parent / "lists"
+        results = nodes.run_volume_files_script(this_host, [path], manifests_directory, markers=markers, **options)
         _status, manifest = results[path]
         return manifest
 
-    def run(line):
-        subprocess.run(["bash", "-ec", f"mkdir -p volume; cd volume; {line}"], cwd=tmp_path, check=True)
 
-    path = str(tmp_path / "volume")
+def stream_locally(command: str, *, stdin: str, stdout: Path, timeout: float) -> None:
+    """Run a node's shell command on this host instead, and write its output to the file `stdout`."""
+    stdout.write_bytes(subprocess.check_output(["bash", "-c", command], input=stdin.encode(), timeout=timeout))
+
+
+@pytest.fixture
+def volume(tmp_path, monkeypatch):
+    """Return a volume with four files, an empty directory, and a link that leads out of the volume."""
     monkeypatch.setattr(nodes, "CHECKSUM_CACHE", str(tmp_path / "cache"))
-    run("mkdir dir ../outside; ln -s ../outside link")  # an empty directory, and a link that leads out of the volume
+    volume = Volume(tmp_path / "volume")
+    volume.path.mkdir()
+    volume.run("mkdir dir ../outside; ln -s ../outside link")
     # The word "planted" is the text of every file and the name of the first, so that a leak of either is easy to find.
     # The fourth file has a name that is not UTF-8 and contains a line break.
-    run(r"echo planted | tee planted log a.tmp $'\xff\n#' ../outside/file")
-    return SimpleNamespace(scan=scan, run=run)
+    volume.run(r"echo planted | tee planted log a.tmp $'\xff\n#' ../outside/file")
+    return volume
+
+
+def observe_volume(file_groups: tuple[FileGroup, ...]) -> tuple[Baseline, Observation]:
+    """Return the arguments of `check_data` for a swarm with one volume on one node, whose files compare like this."""
+    copy = NodeCopy(store="v", machine="node", services=("db",), files={"node": file_groups})
+    observation = Observation(hosts={}, data=DataState((copy,)))
+    store = Store("volume", name="v", path="", policy="files")
+    data_baseline = DataBaseline((store,), (copy,), survived={})  # no copy survived the disaster
+    return Baseline(observation, data=data_baseline), observation
 
 
 @pytest.mark.parametrize(
-    ("restore", "application", "cause"),
+    ("restore_changes", "application_writes", "cause"),
     [
         pytest.param(
             "touch planted new; rm a.tmp; echo 1 > log; rm ../outside/file",
-            ":",
+            NO_CHANGE,
             None,
             id="restore differs only in changing, ignored or outside files",
         ),
-        pytest.param(":", "echo more >> planted", None, id="application appends"),
-        pytest.param("echo more >> planted", ":", "data-changed", id="restore appends to a constant file"),
+        pytest.param(NO_CHANGE, "echo more >> planted", None, id="application appends"),
+        pytest.param("echo more >> planted", NO_CHANGE, "data-changed", id="restore appends to a constant file"),
         pytest.param("rm planted", "echo another > planted", "data-changed", id="application recreates a lost file"),
-        pytest.param("ln -sfn elsewhere/far link", ":", "data-changed", id="link points elsewhere"),
-        pytest.param("find . -mindepth 1 -delete", ":", "data-empty", id="volume is empty"),
+        pytest.param("ln -sfn elsewhere/far link", NO_CHANGE, "data-changed", id="link points elsewhere"),
+        pytest.param("find . -mindepth 1 -delete", NO_CHANGE, "data-empty", id="volume is empty"),
         pytest.param(
             "find . -mindepth 1 -delete",
             "echo planted > planted",
             "data-empty",
             id="application refills an empty volume",
         ),
-        pytest.param("rm .swarmdrill-marker", ":", "data-missing", id="marker is lost"),
-        pytest.param("rm log", ":", "data-missing", id="changing file is lost"),
-        pytest.param("rmdir dir", ":", "data-missing", id="directory is lost"),
-        pytest.param(":", "truncate -s 2 planted", "data-truncated", id="constant file is truncated"),
+        pytest.param("rm .swarmdrill-marker", NO_CHANGE, "data-missing", id="marker is lost"),
+        pytest.param("rm log", NO_CHANGE, "data-missing", id="changing file is lost"),
+        pytest.param("rmdir dir", NO_CHANGE, "data-missing", id="directory is lost"),
+        pytest.param(NO_CHANGE, "truncate -s 2 planted", "data-truncated", id="constant file is truncated"),
         pytest.param("rm ledger", "date >> ledger", "data-truncated", id="application recreates a growing file"),
         pytest.param(
             "truncate -s 9K ledger", "date >> ledger", "data-truncated", id="application appends to a truncated file"
         ),
-        pytest.param(":", "date >> ledger; echo 1 > compacted", None, id="application appends and compacts"),
-        pytest.param("truncate -s 0 log", ":", "data-truncated", id="growing file is emptied"),
-        pytest.param("printf first > .swarmdrill-marker", ":", "data-stale", id="marker is from the first backup"),
-        pytest.param("chmod 711 log", ":", "data-wrong-owner", id="mode is changed"),
+        pytest.param(NO_CHANGE, "date >> ledger; echo 1 > compacted", None, id="application appends and compacts"),
+        pytest.param("truncate -s 0 log", NO_CHANGE, "data-truncated", id="growing file is emptied"),
+        pytest.param(
+            "printf first > .swarmdrill-marker", NO_CHANGE, "data-stale", id="marker is from the first backup"
+        ),
+        pytest.param("chmod 711 log", NO_CHANGE, "data-wrong-owner", id="mode is changed"),
     ],
 )
-def test_damage_is_told_apart_from_the_applications_own_writes(volume, restore, application, cause):
-    """`restore` changes the volume before its tasks are created, and `application` afterwards; `:` does nothing.
+def test_damage_is_told_apart_from_the_applications_own_writes(volume, restore_changes, application_writes, cause):
+    """The shell code `restore_changes` runs before the tasks are created, and `application_writes` afterwards.
 
     `cause` is the expected finding. What a file may do depends on how it behaved around the backup:
 
@@ -99,20 +131,15 @@ def test_damage_is_told_apart_from_the_applications_own_writes(volume, restore, 
     before_first_backup = volume.scan(marker="first")
     before_backup = volume.scan(marker="second", ignore_patterns=["*.tmp"])
     volume.run("echo more | tee -a log ledger; truncate -s 19K compacted")
+    after_backup = volume.scan()
     reference = ReferenceManifests(
-        before_backup, before_previous_backup=before_first_backup, later_scans=(volume.scan(),)
+        before_backup, before_previous_backup=before_first_backup, later_scans=(after_backup,)
     )
 
-    volume.run(restore)
-    tasks_created_at = time.time()
-    volume.run(f"sleep 0.02; {application}")  # file times lag by up to a clock tick
+    volume.run(restore_changes)
+    tasks_created_at = volume.run_as_application(application_writes)
 
-    file_groups = compare(reference, volume.scan(), tasks_created_at)
-    # Wrap the comparison in an observation of one volume, "v", on one node, as `check_data` expects.
-    copy = NodeCopy(store="v", machine="node", services=("db",), files={"node": file_groups})
-    observation = Observation(hosts={}, data=DataState((copy,)))
-    store = Store("volume", name="v", path="", policy="files")
-    baseline = Baseline(observation, data=DataBaseline((store,), (copy,), survived={}))  # no copy survived
+    baseline, observation = observe_volume(compare(reference, volume.scan(), tasks_created_at))
     causes = [each.cause for each in check_data(baseline, observation) if isinstance(each, Reason)]
     assert causes == ([cause] if cause else [])
     # The files' names and contents must not appear in the results.
@@ -142,7 +169,7 @@ def test_marking_and_wiping_follow_no_link(volume, tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("application", "replaced", "lost"),
+    ("application_writes", "replaced", "lost"),
     [
         pytest.param(
             "rm aof.1.base aof.1.incr; touch aof.2.base aof.2.incr; echo 2 > manifest",
@@ -154,15 +181,14 @@ def test_marking_and_wiping_follow_no_link(volume, tmp_path):
         pytest.param("rm photo1; touch dir/photo3 other", 0, 1, id="a similar name in another directory"),
     ],
 )
-def test_rotated_files_are_told_apart_from_lost_ones(volume, application, replaced, lost):
+def test_rotated_files_are_told_apart_from_lost_ones(volume, application_writes, replaced, lost):
     """A file counts as `replaced` if the application rewrote it, or rotated it to a name with another number.
 
     Vanished files count as rotated only if at least as many appeared whose paths are the same except for numbers.
     """
     volume.run("echo 1 | tee aof.1.base aof.1.incr manifest photo1 photo2")
     before_backup = volume.scan()
-    tasks_created_at = time.time()
-    volume.run(f"sleep 0.02; {application}")
+    tasks_created_at = volume.run_as_application(application_writes)
     groups = compare(ReferenceManifests(before_backup), volume.scan(), tasks_created_at)
     changed = [each for each in groups if each.content != "same"]
     assert sum(each.count for each in changed if each.replaced) == replaced

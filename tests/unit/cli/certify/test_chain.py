@@ -61,7 +61,10 @@ class StoredCertificate(NamedTuple):
 
 
 def write_history(*keys: str) -> list[StoredCertificate]:
-    """Write one certificate per key name, a day apart; the second has a failing verdict."""
+    """Write a chain of certificates, oldest first and a day apart, each signed with the key of that name.
+
+    The second has a failing verdict, and all others pass.
+    """
     template = certify(DrillVerdict.RESTORES)  # its own files are deleted, so that the history starts empty
     for path in (REPORTS / files.HISTORY_DIRECTORY).iterdir():
         path.unlink()
@@ -111,7 +114,8 @@ def test_gap_fails_but_pruning_does_not(
     for options in ([], ["--max-age=2w"]):
         assert main([*CHECK_COMMAND, *options]) == (ExitStatus.FAILED if is_gap else ExitStatus.GOOD)
         assert (GAP_MESSAGE in capsys.readouterr().out) is is_gap
-    assert f"swarmdrill_certificate_problems {float(is_gap)}" in read_metrics()
+    problem_count = 1.0 if is_gap else 0.0
+    assert f"swarmdrill_certificate_problems {problem_count}" in read_metrics()
 
 
 @pytest.mark.parametrize("key", ["ops.key", "other.key"])
@@ -149,8 +153,9 @@ def test_concurrent_runs_are_not_reported_as_a_gap() -> None:
     concurrent = CERTIFICATE_ADAPTER.validate_json(second.json_file.read_bytes())
     files.write(replace(concurrent, issued=concurrent.issued + timedelta(minutes=1)), REPORTS, Path("ops.key"))
     assert main(CHECK_COMMAND) == ExitStatus.GOOD
-    for path in first:
-        path.unlink()
+    # Pruning their common predecessor is no gap either.
+    first.json_file.unlink()
+    first.envelope.unlink()
     assert main(CHECK_COMMAND) == ExitStatus.GOOD
 
 

@@ -10,7 +10,9 @@ The controller is the local pytest. `-k` selects from the scenarios in fakes/rep
     disk-fills       fills its disk, while "lasts" is a scenario that is still running by then
     disk-fills-late  reaches a verdict, and fills its disk
 
-`-k` matches substrings, so "host-goes and not later" selects only the first of these.
+Others do no harm: "all-well" passes, "refuted" refutes its claim, and the lab of "no-lab" breaks.
+`-k` matches substrings, so "well" selects "all-well", and "host-goes and not later" only the first of the table.
+`hosts.drill` returns the exit status and output of a drill. By default it uses the two hosts alpha and beta.
 """
 
 import re

@@ -8,10 +8,10 @@ seconds.
   factor. `cut_short` is why the run ended early, `silent` lists unmonitored targets, and `untried` the cases not
   tested. `compared` is whether the upgraded swarm was compared with the baseline.
 - `RollbackMethod`: `ENGINES` only downgrades Docker, and `BACKUP` restores the pre-upgrade backup.
-- `step`: `problem`, `discovery`, `serving`, `members` and `ingress` hold failures. `unmanaged` is the management
-  outage, `leaderless` the time without a leader, and `led` whether the step included the leader.
+- `step`: `problem` (the node did not recover), `discovery`, `serving`, `members` and `ingress` hold failures.
 - `Requests`: `gap` is the longest interval between requests. `late` is the load generator's lag (99th percentile),
-  and `latest` its maximum. A `late` above 0.1 times `pace` means that the host is overloaded.
+  and `latest` its maximum. A `late` above 0.1 times `pace` means that the host is overloaded. Overload can cause
+  timeouts and outages, so these then make the decision unknown, not no-go.
 - An outcome's `reasons` explain its decision, `causes` are the ids of its failures, and `not_covered` lists what was
   not tested.
 - `Call(command, manager, error)` is a management command that was tried after a step.
@@ -41,6 +41,7 @@ from swarmdrill._internal.commands.upgrade.outcome import (
     RollbackMethod,
     RollbackResult,
     UpgradeOutcome,
+    UpgradeStep,
 )
 from swarmdrill._internal.commands.upgrade.preflight.checks import Check, CheckResult
 from swarmdrill._internal.commands.upgrade.report import page
@@ -67,6 +68,13 @@ def outcome_with(**changed: Any) -> UpgradeOutcome:
 def failed_rollback(method: RollbackMethod, error: str) -> RollbackResult:
     """Return the result of a rollback that failed after step 1."""
     return RollbackResult(method, after=1, works=False, found=error)
+
+
+def step_with_outage(
+    management_outage: float, *, leaderless_seconds: float | None = None, includes_leader: bool = False, **changed: Any
+) -> UpgradeStep:
+    """Return a step during which the swarm could not be managed for `management_outage` seconds."""
+    return step(unmanaged=management_outage, leaderless=leaderless_seconds, led=includes_leader, **changed)
 
 
 def write_reports(outcome: UpgradeOutcome, directory: Path) -> None:
@@ -260,7 +268,7 @@ class TestDecision:
 )
 def test_quorum_loss_is_excused_only_if_a_majority_is_upgraded(machines: str, causes: list[str]) -> None:
     """A step that stops most managers at once must lose the quorum, so its outage of 600 s is no regression."""
-    steps = [replace(step(unmanaged=600.0), machines=machines.split())]
+    steps = [replace(step_with_outage(600.0), machines=machines.split())]
     assert outcome_with(steps=steps, roster=SwarmSize(managers=5, workers=2)).causes == causes
 
 
@@ -279,13 +287,13 @@ def test_long_management_outage_is_excused_only_for_the_leader(
     managers: int, leaderless_seconds: float | None, outage_seconds: float, causes: list[str]
 ) -> None:
     includes_leader = leaderless_seconds is not None
-    steps = [step(leaderless=leaderless_seconds, unmanaged=outage_seconds, led=includes_leader)]
+    steps = [step_with_outage(outage_seconds, leaderless_seconds=leaderless_seconds, includes_leader=includes_leader)]
     assert outcome_with(steps=steps, roster=SwarmSize(managers=managers, workers=0)).causes == causes
 
 
 def test_later_election_does_not_excuse_a_followers_quorum_loss() -> None:
     """The step did not include the leader, so the limit is 10 s although an election followed."""
-    follower_step = step(leaderless=56.0, unmanaged=55.0)
+    follower_step = step_with_outage(55.0, leaderless_seconds=56.0, includes_leader=False)
     outcome = outcome_with(steps=[follower_step], roster=SwarmSize(managers=3, workers=0))
     assert outcome.causes == ["quorum-lost"]
 
@@ -345,33 +353,39 @@ def test_full_depth_lists_an_early_end_and_untested_cases_as_not_covered() -> No
     assert outcome_with(request=full, untried=[message("a power cut")]).not_covered[1] == "a power cut"
 
 
+BOTH_WORK = {RollbackMethod.ENGINES: True, RollbackMethod.BACKUP: True}
+ONLY_DOWNGRADE_WORKS = {RollbackMethod.ENGINES: True, RollbackMethod.BACKUP: False}
+ONLY_RESTORE_WORKS = {RollbackMethod.ENGINES: False, RollbackMethod.BACKUP: True}
+NEITHER_WORKS = {RollbackMethod.ENGINES: False, RollbackMethod.BACKUP: False}
+
+
 @pytest.mark.parametrize(
-    # `works` has, by step number, whether a downgrade alone works, and whether a restore of the backup works.
-    ("works", "expected"),
+    ("rollbacks_by_step", "expected"),
     [
-        pytest.param({1: (True, True), 2: (False, True)}, "Rollback works after every step.", id="all work"),
+        pytest.param({1: BOTH_WORK, 2: ONLY_RESTORE_WORKS}, "Rollback works after every step.", id="all work"),
         pytest.param(
-            {2: (True, True)}, "Rollback works after step 2; other steps were not tested.", id="only step 2 tested"
+            {2: BOTH_WORK}, "Rollback works after step 2; other steps were not tested.", id="only step 2 tested"
         ),
         pytest.param(
-            {2: (False, False), 1: (True, False)},
+            {2: NEITHER_WORKS, 1: ONLY_DOWNGRADE_WORKS},
             "Point of no return: step 2 (manager2 to 28.5.2). No tested",
             id="fails at step 2",
         ),
         pytest.param(
-            {2: (False, False)},
+            {2: NEITHER_WORKS},
             "Point of no return: step 2 (manager2 to 28.5.2) or earlier (not all earlier steps were tested).",
             id="fails at step 2 and step 1 is untested",
         ),
     ],
 )
 def test_point_of_no_return_is_the_first_step_without_a_rollback(
-    works: dict[int, tuple[bool, bool]], expected: str
+    rollbacks_by_step: dict[int, dict[RollbackMethod, bool]], expected: str
 ) -> None:
-    rollbacks = []
-    for number, (downgrade_works, restore_works) in works.items():
-        rollbacks.append(RollbackResult(RollbackMethod.ENGINES, after=number, works=downgrade_works, found=""))
-        rollbacks.append(RollbackResult(RollbackMethod.BACKUP, after=number, works=restore_works, found=""))
+    rollbacks = [
+        RollbackResult(method, after=step_number, works=works, found="")
+        for step_number, works_by_method in rollbacks_by_step.items()
+        for method, works in works_by_method.items()
+    ]
     outcome = outcome_with(steps=[step(), step()], way_back=rollbacks)
     assert page.rollback_summary(outcome).startswith(expected)
 
@@ -392,6 +406,7 @@ def test_signature_verifies_only_if_no_report_was_changed(tampered_file: str | N
 def test_page_reports_mixed_versions_only_if_calls_used_both(
     tmp_path: Path, managers: list[str], expected: str
 ) -> None:
+    """The step upgrades manager2, so calls through manager1 alone do not mix versions."""
     calls = [Call("deploy", each) for each in managers]
     write_reports(outcome_with(steps=[step(calls=calls)]), tmp_path)
     assert expected in (tmp_path / page.HTML_FILE).read_text(encoding="utf-8")
@@ -410,7 +425,7 @@ def test_page_claims_only_what_was_tested(tmp_path: Path) -> None:
 def test_decision_is_written_in_human_and_machine_readable_formats(tmp_path: Path) -> None:
     refused = Call("scale", "manager1", "rpc error: <unknown>")
     outcome = outcome_with(
-        steps=[step(calls=[refused], leaderless=12.0, unmanaged=11.5, led=True)],
+        steps=[step_with_outage(11.5, leaderless_seconds=12.0, includes_leader=True, calls=[refused])],
         changes=[difference_finding(message("a <b> is lost"))],
     )
     write_reports(outcome, tmp_path)

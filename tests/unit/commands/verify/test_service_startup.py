@@ -39,13 +39,13 @@ def node(name: str, role: str, address: str, availability: str = "active", **lab
 # The nodes in the backup. Only m1 and m2 are restored in the lab, which overwrites the description of their original
 # engines. So only w1's engine is known: it runs on Windows, and has the label zone=b.
 NODES = BackedUpNodes(
-    [
+    nodes=[
         node("m1", "manager", "10.0.0.1"),
         node("m2", "manager", "10.0.0.2", availability="drain"),
         node("w1", "worker", "10.1.0.1", disk="ssd"),
     ],
-    ["id-m1", "id-m2"],  # the restored nodes
-    {"id-w1": EngineTraits("windows", "x86_64", {"zone": "b"})},  # the known engines
+    restored_ids=["id-m1", "id-m2"],
+    engines={"id-w1": EngineTraits("windows", "x86_64", {"zone": "b"})},
 )
 
 
@@ -139,17 +139,24 @@ def test_unmet_constraint_names_the_matching_nodes(constraints: list[str], kind:
     assert all(expected in subject for _, subject in unmet), unmet
 
 
-def task(state: str, error: str = "", **others: str) -> dict[str, str]:
-    """Return a row of `docker service ps`: by default, for the new task t2 on the restored node n1.
+BACKED_UP_TASK = "t1"
+NEW_TASK = "t2"
+# The ids of the services that run a stand-in: either the only service, s1, or none.
+USES_STAND_IN = ["s1"]
+USES_OWN_IMAGE: list[str] = []
 
-    Task t1 comes from the backup, and other tasks were created after the restore.
+
+def task(state: str, error: str = "", **others: str) -> dict[str, str]:
+    """Return a row of `docker service ps`: by default, for NEW_TASK on the restored node n1.
+
+    Only BACKED_UP_TASK comes from the backup. Other tasks were created after the restore.
     """
-    defaults = {"ID": "t2", "ServiceID": "s1", "NodeID": "n1", "DesiredState": "Running"}
+    defaults = {"ID": NEW_TASK, "ServiceID": "s1", "NodeID": "n1", "DesiredState": "Running"}
     return {**defaults, "CurrentState": state, "Error": error, **others}
 
 
 def idle_reasons(
-    engine: FakeEngine, stand_ins: list[str], tasks_with_container: tuple[str, ...] = ("t2",)
+    engine: FakeEngine, stand_ins: list[str], tasks_with_container: tuple[str, ...] = (NEW_TASK,)
 ) -> list[str]:
     """Return why the only service, s1, does not run: one kind of reason, or none if it runs.
 
@@ -157,7 +164,7 @@ def idle_reasons(
     """
     engine.set_rows("ps", *({"ID": f"c-{each}", "Service": "web", "Task": each} for each in tasks_with_container))
     cluster = managers({"manager1": engine})
-    startup = ServiceStartup({"s1": "web"}, stand_ins, restored_node_ids=["n1"], stale_task_ids=["t1"])
+    startup = ServiceStartup({"s1": "web"}, stand_ins, restored_node_ids=["n1"], stale_task_ids=[BACKED_UP_TASK])
     unmet = startup.find_idle_services(cluster, cluster.managers[0])
     return [each.kind for each in unmet.values()]
 
@@ -167,24 +174,28 @@ def idle_reasons(
     # its timeout in case the task still starts.
     ("row", "stand_ins", "kinds", "waits"),
     [
-        pytest.param(task("Running"), ["s1"], [], False, id="running"),
-        pytest.param(task("Failed", NO_COMMAND), ["s1"], ["stand-in"], False, id="stand-in-lacks-the-command"),
-        pytest.param(task("Failed", EXITED), ["s1"], ["stand-in"], False, id="stand-in-exits"),
-        pytest.param(task("Starting"), ["s1"], ["stand-in"], True, id="stand-in-never-starts"),
-        pytest.param(task("Failed", NO_COMMAND), [], ["other"], False, id="own-image-lacks-the-command"),
-        pytest.param(task("Failed", EXITED), [], ["other"], True, id="own-image-exits"),
+        pytest.param(task("Running"), USES_STAND_IN, [], False, id="running"),
+        pytest.param(task("Failed", NO_COMMAND), USES_STAND_IN, ["stand-in"], False, id="stand-in-lacks-the-command"),
+        pytest.param(task("Failed", EXITED), USES_STAND_IN, ["stand-in"], False, id="stand-in-exits"),
+        pytest.param(task("Starting"), USES_STAND_IN, ["stand-in"], True, id="stand-in-never-starts"),
+        pytest.param(task("Failed", NO_COMMAND), USES_OWN_IMAGE, ["other"], False, id="own-image-lacks-the-command"),
+        pytest.param(task("Failed", EXITED), USES_OWN_IMAGE, ["other"], True, id="own-image-exits"),
         pytest.param(
             task("Failed", "failed to initialize logging driver: refused"),
-            ["s1"],
+            USES_STAND_IN,
             ["log-driver"],
             False,
             id="log-driver-fails",
         ),
-        pytest.param(task("Rejected", "network sandbox join failed"), ["s1"], ["other"], True, id="rejected"),
+        pytest.param(task("Rejected", "network sandbox join failed"), USES_STAND_IN, ["other"], True, id="rejected"),
         # Task states from the backup say nothing about the lab's machines.
-        pytest.param(task("Running", ID="t1"), [], ["other"], True, id="running-in-the-backup"),
-        pytest.param(task("Failed", EXITED, ID="t1"), ["s1"], ["other"], True, id="failed-in-the-backup"),
-        pytest.param(task("Running", ID="t3", NodeID="worker"), [], ["other"], True, id="on-an-absent-node"),
+        pytest.param(task("Running", ID=BACKED_UP_TASK), USES_OWN_IMAGE, ["other"], True, id="running-in-the-backup"),
+        pytest.param(
+            task("Failed", EXITED, ID=BACKED_UP_TASK), USES_STAND_IN, ["other"], True, id="failed-in-the-backup"
+        ),
+        pytest.param(
+            task("Running", ID="t3", NodeID="worker"), USES_OWN_IMAGE, ["other"], True, id="on-an-absent-node"
+        ),
     ],
 )
 def test_task_errors_explain_the_remaining_idle_services(
@@ -205,8 +216,8 @@ def test_task_errors_explain_the_remaining_idle_services(
 @pytest.mark.parametrize(
     ("task_id", "tasks_with_container", "kinds"),
     [
-        pytest.param("t2", (), ["other"], id="new-task-without-container"),
-        pytest.param("t1", ("t1",), [], id="backed-up-task-with-container"),
+        pytest.param(NEW_TASK, (), ["other"], id="new-task-without-container"),
+        pytest.param(BACKED_UP_TASK, (BACKED_UP_TASK,), [], id="backed-up-task-with-container"),
     ],
 )
 def test_task_counts_as_running_only_if_its_node_has_a_container_for_it(
@@ -214,7 +225,7 @@ def test_task_counts_as_running_only_if_its_node_has_a_container_for_it(
 ) -> None:
     engine = FakeEngine("manager1")
     engine.set_rows("service ps", task("Running", ID=task_id))
-    assert idle_reasons(engine, stand_ins=[], tasks_with_container=tasks_with_container) == kinds
+    assert idle_reasons(engine, stand_ins=USES_OWN_IMAGE, tasks_with_container=tasks_with_container) == kinds
 
 
 def test_short_lived_task_does_not_count_as_running(fake_time: FakeClock) -> None:
@@ -225,7 +236,7 @@ def test_short_lived_task_does_not_count_as_running(fake_time: FakeClock) -> Non
         return json.dumps(task("Running") if is_first_call else task("Failed", EXITED))
 
     engine.set_reply("service ps", list_tasks)
-    assert idle_reasons(engine, stand_ins=["s1"]) == ["stand-in"]
+    assert idle_reasons(engine, stand_ins=USES_STAND_IN) == ["stand-in"]
 
 
 @pytest.mark.parametrize(
@@ -240,7 +251,7 @@ def test_failure_to_list_tasks_is_raised(stderr: str, error: type[Exception]) ->
     engine = FakeEngine("manager1")
     engine.fail_with(stderr)
     with pytest.raises(error):
-        idle_reasons(engine, stand_ins=[])
+        idle_reasons(engine, stand_ins=USES_OWN_IMAGE)
 
 
 def service(image: str) -> StoredObject:
@@ -260,11 +271,14 @@ def test_only_a_missing_image_is_replaced_by_a_stand_in_image() -> None:
 
 
 def test_stand_in_is_recognized_under_each_of_its_names() -> None:
+    """Tagging the stand-in as "shop" also makes "shop:latest" exist, which must not pass for the user's image."""
     engine = FakeEngine("manager1")
-    # Image commands fail until the stand-in has been tagged.
-    engine.set_reply(
-        "image", lambda _: "id" if any("tag" in argv for argv in engine.client_calls) else (1, "No such image")
-    )
+
+    def fail_until_tagged(_command_line: str) -> str | tuple[int, str]:
+        is_tagged = any("tag" in argv for argv in engine.client_calls)
+        return "id" if is_tagged else (1, "No such image")
+
+    engine.set_reply("image", fail_until_tagged)
     images = load_images(managers({"manager1": engine}), [service("shop"), service("shop:latest")], [])
     assert images.stand_ins == {"shop", "shop:latest"}
 

@@ -1,11 +1,15 @@
 """How the scheduler assigns scenarios to xdist workers, and how long the simulated run then takes. A shape is the kind
 of lab that a scenario needs, and a unit is a group of scenarios with one shape.
 
-A worker boots a new lab whenever its next scenario has another shape. The shape "" is the default, and all others are
-called special. An item is a scenario, identified by its index in the list of items. Its node id is that index as text.
+A worker boots a new lab whenever its next scenario has another shape. Shapes other than the default are called special.
+An item is a scenario, identified by its index in the list of items. Its node id is that index as text.
 
 A spare worker replaces one whose remote host was lost. Where a test has both, the scheduler plans with `estimates`, and
 the simulation takes the `actual` durations.
+
+`unit_scheduler(workers, estimates, boot_seconds)` is swarmdrill's scheduler, and `load_scheduler` is xdist's own.
+An xdist worker starts an item only once it knows the next one, or has been told to shut down. So each worker first gets
+two items, and one that is `shutting_down` may still be running its last.
 """
 
 import cProfile
@@ -20,6 +24,7 @@ from fakes.workers import FakeWorker, HostLoss, SimulatedRun, by_node_id, load_s
 from swarmdrill._internal.pytestplugin.items import LAB_REPLACEMENT_SECONDS
 from swarmdrill._internal.reports.fleet.grouping import ScenarioEstimate
 
+DEFAULT_SHAPE = ""
 # Durations in a full drill on 2026-12-19 (26.1.5), by lab shape and including resets; eight scenarios were skipped. A
 # lab booted in 15 s, and in up to 57 s when ten booted at once.
 BOOT_SECONDS = 25.0
@@ -39,7 +44,7 @@ SECONDS_BY_SHAPE = {
     "engine=20.10.5 managers=1": [19],
     "engine=28.5.2": [100],
     "engine=28.5.2 managers=1": [26],
-    "": [*map(int, DEFAULT_SHAPE_SECONDS.split()), *[0] * 8],  # the skipped scenarios take no time
+    DEFAULT_SHAPE: [*map(int, DEFAULT_SHAPE_SECONDS.split()), *[0] * 8],  # the skipped scenarios take no time
 }
 
 
@@ -95,7 +100,9 @@ def test_advantage_holds_with_inaccurate_estimates(noise: float) -> None:
 def test_underestimated_special_shapes_hardly_delay_the_end() -> None:
     """Regression test: on 2026-12-19, two workers with five lab shapes finished 100 s after the other eight."""
     actual = full_drill()
-    estimates = [ScenarioEstimate(item.shape, item.seconds * (0.75 if item.shape else 1)) for item in actual]
+    estimates = [
+        item if item.shape == DEFAULT_SHAPE else ScenarioEstimate(item.shape, 0.75 * item.seconds) for item in actual
+    ]
     run = simulate_run(unit_scheduler(10, by_node_id(estimates), BOOT_SECONDS), actual, BOOT_SECONDS)
     assert run.seconds < 1.03 * simulate_unit_scheduler(actual, workers=10).seconds
 
@@ -116,16 +123,19 @@ def test_underestimated_boot_time_delays_the_end() -> None:
 def test_two_workers_boot_the_minimum_number_of_labs() -> None:
     """Each special shape is booted once, and the default shape once per worker."""
     booted = [worker.booted_shapes for worker in simulate_unit_scheduler(full_drill(), workers=2).workers]
-    special_shapes = [shape for shape in SECONDS_BY_SHAPE if shape]
-    assert sorted(shape for each in booted for shape in each) == sorted([*special_shapes, "", ""])
+    special_shapes = [shape for shape in SECONDS_BY_SHAPE if shape != DEFAULT_SHAPE]
+    assert sorted(shape for each in booted for shape in each) == sorted([*special_shapes, DEFAULT_SHAPE, DEFAULT_SHAPE])
 
 
 def test_workers_begin_with_the_lab_that_the_longest_units_need() -> None:
-    """The four "workers=2" scenarios take 473 s together, more than those of any other special shape."""
+    """The four "workers=2" scenarios take 473 s together, more than those of any other special shape.
+
+    The default shape has most of the work, so half of the workers begin with it.
+    """
     run = simulate_unit_scheduler(full_drill(), workers=10)
     initial_shapes = [worker.booted_shapes[0] for worker in run.workers]
     assert initial_shapes[0] == "workers=2"
-    assert initial_shapes.count("") == 5
+    assert initial_shapes.count(DEFAULT_SHAPE) == 5
 
 
 def test_repeated_trials_of_one_scenario_are_spread_over_all_workers() -> None:
@@ -138,8 +148,8 @@ def test_idle_worker_takes_the_tail_of_another_unit_if_that_is_faster() -> None:
     """The second worker was expected to be busy for 1,900 s, but finishes after 10 s. It then takes the last of the
     first worker's four scenarios, because a boot costs far less than waiting for the other three.
     """
-    estimates = [*[ScenarioEstimate("managers=5", 600)] * 4, ScenarioEstimate("", 1900)]
-    actual = [*[ScenarioEstimate("managers=5", 600)] * 4, ScenarioEstimate("", 10)]
+    estimates = [*[ScenarioEstimate("managers=5", 600)] * 4, ScenarioEstimate(DEFAULT_SHAPE, 1900)]
+    actual = [*[ScenarioEstimate("managers=5", 600)] * 4, ScenarioEstimate(DEFAULT_SHAPE, 10)]
     run = simulate_run(unit_scheduler(2, by_node_id(estimates), BOOT_SECONDS), actual, BOOT_SECONDS)
     assert [len(worker.run_indices) for worker in run.workers] == [3, 2]
     assert run.seconds < BOOT_SECONDS + 4 * 600
@@ -147,12 +157,15 @@ def test_idle_worker_takes_the_tail_of_another_unit_if_that_is_faster() -> None:
 
 def test_idle_worker_takes_nothing_if_that_is_not_faster() -> None:
     """The first worker is idle after 200 s, but the second has only the scenario that it is already running."""
-    run = simulate_unit_scheduler([*[ScenarioEstimate("managers=5", 50)] * 4, ScenarioEstimate("", 300)], workers=2)
-    assert [worker.booted_shapes for worker in run.workers] == [["managers=5"], [""]]
+    run = simulate_unit_scheduler(
+        [*[ScenarioEstimate("managers=5", 50)] * 4, ScenarioEstimate(DEFAULT_SHAPE, 300)], workers=2
+    )
+    assert [worker.booted_shapes for worker in run.workers] == [["managers=5"], [DEFAULT_SHAPE]]
 
 
 def test_a_worker_that_dies_leaves_its_unit_to_the_one_that_replaces_it() -> None:
-    items = [*[ScenarioEstimate("managers=5", 100)] * 3, *[ScenarioEstimate("", 100)] * 12]
+    """Item 0 kills the first worker. xdist starts a fourth, which takes the other two five-manager items."""
+    items = [*[ScenarioEstimate("managers=5", 100)] * 3, *[ScenarioEstimate(DEFAULT_SHAPE, 100)] * 12]
     five_manager_unit = [0, 1, 2]
     without_crash = simulate_unit_scheduler(items, workers=3)
     assert without_crash.workers[0].run_indices[:3] == five_manager_unit
@@ -162,14 +175,14 @@ def test_a_worker_that_dies_leaves_its_unit_to_the_one_that_replaces_it() -> Non
     crashed_worker, replacement = run.workers[0], run.workers[3]
     assert crashed_worker.run_indices == [0]
     assert replacement.run_indices[:2] == [1, 2]
-    assert [worker.booted_shapes for worker in run.workers[:3]] == [["managers=5"], [""], [""]]
+    assert [worker.booted_shapes for worker in run.workers[:3]] == [["managers=5"], [DEFAULT_SHAPE], [DEFAULT_SHAPE]]
 
 
 def test_requeued_item_goes_to_another_shape_if_its_worker_has_shut_down() -> None:
     """Another plugin can requeue a scenario with xdist's `mark_test_pending`. Here that is item 0, the only one of the
     default shape. Its worker is shutting down, so the five-manager worker must take it after its own items.
     """
-    items = [ScenarioEstimate("", 400), *[ScenarioEstimate("managers=5", 100)] * 3]
+    items = [ScenarioEstimate(DEFAULT_SHAPE, 400), *[ScenarioEstimate("managers=5", 100)] * 3]
     scheduler = unit_scheduler(2, by_node_id(items), BOOT_SECONDS)
     workers = [FakeWorker(SimpleNamespace(id=name)) for name in ("gw0", "gw1")]
     for worker in workers:
@@ -177,12 +190,14 @@ def test_requeued_item_goes_to_another_shape_if_its_worker_has_shut_down() -> No
     for worker in workers:
         scheduler.add_node_collection(worker, [*by_node_id(items)])
     scheduler.schedule()
-    # The worker with the default shape has only one item, so it is already shutting down, and sorts last.
-    five_manager_worker, default_worker = sorted(workers, key=lambda worker: worker.shutting_down)
-    # None in a queue is the order to shut down.
-    assert [*default_worker.queue] == [0, None]
+    # The worker with the default shape has only one item, so it has already been told to shut down.
+    (default_worker,) = (worker for worker in workers if worker.shutting_down)
+    (five_manager_worker,) = (worker for worker in workers if worker is not default_worker)
+    shutdown_order = None
+    assert [*default_worker.queue] == [0, shutdown_order]
+
     scheduler.mark_test_complete(default_worker, 0)
-    scheduler.mark_test_pending("0")
+    scheduler.mark_test_pending("0")  # requeue item 0, by its node id
     for index in (1, 2):
         scheduler.mark_test_complete(five_manager_worker, index)
     assert 0 in five_manager_worker.queue
@@ -207,7 +222,7 @@ def test_every_item_starts_once_for_any_number_of_items(workers: int, scenario_c
 
 def test_items_without_estimates_are_assigned_in_file_order() -> None:
     """The first item of each worker is dealt in the workers' order, and the second in reverse."""
-    items = [ScenarioEstimate("", 10)] * 9
+    items = [ScenarioEstimate(DEFAULT_SHAPE, 10)] * 9
     run = simulate_run(unit_scheduler(3, {}, BOOT_SECONDS), items)
     assert [worker.run_indices for worker in run.workers] == [[0, 5, 6], [1, 4, 7], [2, 3, 8]]
 
@@ -227,7 +242,7 @@ def mean_ratio_to_ideal(scenario_count: int, workers: int, *, has_estimates: boo
     for _ in range(60):
         # 15 s, plus 20 s for each restart of the managers, plus noise.
         durations = [15 + 20 * rng.choice([0, 0, 1, 1, 2, 2, 3, 6]) + rng.uniform(0, 15) for _ in range(scenario_count)]
-        items = [ScenarioEstimate("", each) for each in durations]
+        items = [ScenarioEstimate(DEFAULT_SHAPE, each) for each in durations]
         run = simulate_run(unit_scheduler(workers, by_node_id(items) if has_estimates else {}, BOOT_SECONDS), items)
         ratios.append(run.seconds / ideal_run_time(durations, workers))
     return sum(ratios) / len(ratios)
@@ -253,7 +268,7 @@ def test_file_order_is_clearly_worse_than_the_ideal() -> None:
 
 def test_very_long_items_are_spread_over_the_workers() -> None:
     """By default xdist gives each worker a quarter of its share at once, so the first would get three of the four."""
-    items = [*[ScenarioEstimate("", 400)] * 4, *[ScenarioEstimate("", 5)] * 76]
+    items = [*[ScenarioEstimate(DEFAULT_SHAPE, 400)] * 4, *[ScenarioEstimate(DEFAULT_SHAPE, 5)] * 76]
     xdist_default_run = simulate_run(load_scheduler(4, chunk=None), items)
     assert xdist_default_run.seconds > 3 * 400
     even_split_seconds = sum(item.seconds for item in items) / 4
@@ -277,7 +292,7 @@ def test_every_item_finishes_once_whenever_a_host_is_lost(lost_at: int) -> None:
 
 def test_late_host_loss_adds_detection_boot_and_rerun_time() -> None:
     """The host is lost at 110 s, during its 100 s scenario, and the loss is noticed 60 s later."""
-    items = [ScenarioEstimate("", 100)] * 2
+    items = [ScenarioEstimate(DEFAULT_SHAPE, 100)] * 2
     loss = HostLoss(worker_numbers=range(1), at=110)
     assert simulate_host_loss(items, workers=2, loss=loss).seconds == 110 + 60 + BOOT_SECONDS + 100
 
@@ -295,14 +310,15 @@ def test_spare_workers_share_the_unfinished_scenarios_of_a_lost_host(
     seconds: list[int], expected_by_spare: list[list[int]]
 ) -> None:
     """`seconds` has the scenarios' durations, and `expected_by_spare` the durations that each spare worker runs."""
-    items = [ScenarioEstimate("", each) for each in seconds]
+    items = [ScenarioEstimate(DEFAULT_SHAPE, each) for each in seconds]
     loss = HostLoss(worker_numbers=range(3), at=100)
     simulate_host_loss(items, workers=3, loss=loss)
     assert [[seconds[index] for index in spare.run_indices] for spare in loss.spare_workers] == expected_by_spare
 
 
 def test_no_work_is_reserved_for_a_spare_worker_that_has_exited() -> None:
-    items = [ScenarioEstimate("", 100)] * 2
+    """The only worker is lost. Its replacement must get both items, and not leave one for an earlier spare."""
+    items = [ScenarioEstimate(DEFAULT_SHAPE, 100)] * 2
     exited_spare = FakeWorker(gateway=None, shutting_down=True)
     loss = HostLoss(worker_numbers=range(1), at=10, spare_workers=[exited_spare])
     new_spare = simulate_host_loss(items, workers=1, loss=loss).workers[-1]
@@ -314,4 +330,5 @@ def test_scheduling_cost_is_not_quadratic_in_the_workers() -> None:
     items = full_drill() * 5
     with cProfile.Profile() as profile:
         simulate_unit_scheduler(items, workers=80)
-    assert sum(each.callcount for each in profile.getstats()) < 500 * len(items)
+    call_count = sum(each.callcount for each in profile.getstats())
+    assert call_count < 500 * len(items)

@@ -5,6 +5,9 @@ A claim is a statement about Docker, and a trial is one run of a scenario. `buil
 `trials` takes one tuple per scenario, with the outcome of claim D1 in each of its trials.
 `record` makes one trial: its verdicts, and in `claims` the ids that its scenario declares. The registry lists all
 claims with their expected outcomes. Intervals are 95 % Wilson intervals.
+
+Trials with the same `name` belong to the same scenario. A trial's `status` is "passed" by default, and "broken" if the
+lab failed. A cell's `finding` sums up its trials, and its `reason` says why the claim was not checked, if so.
 """
 
 import shlex
@@ -64,6 +67,7 @@ class TestCell:
     def test_trials_combine_into_a_finding(
         self, scenarios: list[tuple[Outcome, ...]], finding: CellFinding, depends_on_scenario: bool
     ) -> None:
+        """The result depends on the scenario if each scenario is consistent, but they disagree with each other."""
         cell = cell_for_trials(*trials(*scenarios))
         assert cell.finding == finding
         assert cell.depends_on_scenario == depends_on_scenario
@@ -84,14 +88,16 @@ class TestCell:
         assert two_trials.interval == pytest.approx((0.3424, 1), abs=1e-4)
 
     def test_varying_result_has_an_interval_only_for_a_single_scenario(self) -> None:
+        """Each scenario has its own chance that the claim holds, so a share over several would mean nothing."""
         one_scenario = cell_for_trials(*trials((HELD,) * 7 + (REFUTED,) * 5))
         assert one_scenario.interval == pytest.approx((0.3195, 0.8067), abs=1e-4)
         two_scenarios = cell_for_trials(*trials((HELD, REFUTED), (HELD,)))
         assert two_scenarios.interval is None
 
     def test_broken_and_unknown_trials_are_counted_but_are_not_evidence(self) -> None:
-        records = (*trials((HELD, UNKNOWN)), record(name="a-0", status="broken"))
-        cell = cell_for_trials(*records)
+        held, unknown = trials((HELD, UNKNOWN))
+        broken = record(name=held.name, status="broken")
+        cell = cell_for_trials(held, unknown, broken)
         assert cell.counts == TrialCounts(held=1, unknown=1, broken=1)
         assert cell.counts.evidence_count == 1
         assert cell.reason == ""
@@ -111,13 +117,15 @@ class TestCell:
 
     @pytest.mark.parametrize("status", ["failed", "broken", "skipped"])
     def test_scenario_that_once_passed_without_a_verdict_on_a_claim_does_not_count_for_it(self, status: str) -> None:
-        """A case that can pass without a verdict on D1 does not test D1, so its failed trials say nothing about it."""
-        without_verdict = [
-            record(claims=("D1",), status=status, reason="timed out"),
-            record(make_verdict("D2", HELD), claims=("D1",)),  # the same case passes with no verdict on D1
-        ]
-        with_verdict = record(make_verdict("D1", HELD), claims=("D1",), name="drill-a[other]")
-        cell = cell_for_trials(*without_verdict, with_verdict)
+        """A scenario may declare D1 although only some of its parameter sets check it.
+
+        "drill-a" once passed without a verdict on D1, so it does not check D1. Its unsuccessful trial must therefore
+        not count as an attempt at D1. Only "drill-a[other]" counts.
+        """
+        unsuccessful = record(name="drill-a", claims=("D1",), status=status, reason="timed out")
+        passed_without_verdict = record(make_verdict("D2", HELD), name="drill-a", claims=("D1",))
+        with_verdict = record(make_verdict("D1", HELD), name="drill-a[other]", claims=("D1",))
+        cell = cell_for_trials(unsuccessful, passed_without_verdict, with_verdict)
         assert cell.counts == TrialCounts(held=1)
         assert [each.name for each in cell.scenarios] == [with_verdict.name]
 
@@ -229,8 +237,8 @@ class TestOrder:
         assert build([], runs).columns == tuple(Column(*pair) for pair in reversed(pairs))
 
     def test_non_numeric_versions_can_be_sorted(self) -> None:
-        _, *middle, _ = sorted(["28.5.2", "28.5.2-rc1", "master", "9.0"], key=version_sort_key)
-        assert middle == ["9.0", "28.5.2"]
+        ordered = sorted(["28.5.2", "28.5.2-rc1", "master", "9.0"], key=version_sort_key)
+        assert ordered == ["master", "9.0", "28.5.2", "28.5.2-rc1"]
 
     def test_claims_precede_known_issues_in_registry_order(self) -> None:
         ids = [row.claim.id for row in sample_matrix().rows]
@@ -292,19 +300,20 @@ class TestCommand:
         ]
 
     def test_command_omits_default_options(self) -> None:
-        assert rerun_command(make_run().run, "a", "hot").endswith(" --engine=26.1.5 --procedure=hot")
+        assert rerun_command(make_run().run, "a", procedure="hot").endswith(" --engine=26.1.5 --procedure=hot")
         assert rerun_command(make_run().run, "a::b") == ".venv/bin/pytest scenarios --scenario=a::b --engine=26.1.5"
 
 
 class TestProcedure:
-    """A matrix covers one backup procedure. The default one is "document"."""
+    """A matrix covers one backup procedure. The default one is "document".
 
-    RUNS = (
-        make_run(
-            record(make_verdict("D1", HELD), procedure="document"), record(make_verdict("D1", HELD), name="drill-b")
-        ),
-        make_run(record(make_verdict("D1", REFUTED), procedure="nightly"), id=run_id(2)),
-    )
+    A scenario without a procedure, or with its own, counts for every procedure.
+    """
+
+    HELD_WITH_DEFAULT = record(make_verdict("D1", HELD), procedure="document")
+    HELD_WITHOUT_PROCEDURE = record(make_verdict("D1", HELD), name="drill-b")
+    REFUTED_WITH_NIGHTLY = record(make_verdict("D1", REFUTED), procedure="nightly")
+    RUNS = (make_run(HELD_WITH_DEFAULT, HELD_WITHOUT_PROCEDURE), make_run(REFUTED_WITH_NIGHTLY, id=run_id(2)))
 
     def test_other_procedure_is_not_evidence_for_the_default_one(self) -> None:
         matrix = build([make_claim()], self.RUNS)
@@ -313,7 +322,6 @@ class TestProcedure:
         assert [stored.run.id for stored in matrix.runs] == [run_id(1)]
 
     def test_selected_procedure_uses_its_own_results(self) -> None:
-        # A scenario without a procedure, or with its own, counts for every procedure.
         counts = only_cell(build([make_claim()], self.RUNS, procedure="nightly")).counts
-        assert counts.held == 1
-        assert counts.refuted == 1
+        assert counts.held == 1  # HELD_WITHOUT_PROCEDURE
+        assert counts.refuted == 1  # REFUTED_WITH_NIGHTLY
