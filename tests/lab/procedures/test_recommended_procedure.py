@@ -1,4 +1,8 @@
-"""The procedure from `init` on a real lab, installed with the manual's commands and started by its timer."""
+"""The procedure from `init` on a real lab, installed with the manual's commands and started by its timer.
+
+The test builds one drill from `init`'s output. Besides the real backup and restore, the drill has extra shell steps
+that check how the scripts (backup.sh and restore.sh) handle mistakes and crashes.
+"""
 
 import json
 import re
@@ -40,6 +44,7 @@ while systemctl is-active swarm-backup | grep -q activating; do sleep 1; done
 journalctl -u swarm-backup -n 12 --no-pager
 [ "$(systemctl show swarm-backup -p Result --value)" = success ]
 """
+# The start of every check below. `started` prints an id that changes whenever Docker starts on manager1.
 # `refuses TEXT COMMAND...` checks that the command fails, prints TEXT and does not restart Docker on manager1.
 _PRELUDE = """
 set -eo pipefail; cd /opt/swarm/swarm-backup
@@ -50,19 +55,25 @@ refuses() {
     tail -n 3 /tmp/said; grep -q "$1" /tmp/said; [ "$(started)" = "$before" ]
 }
 """
-# Shell scripts by step name. Each must exit with 0. They run once, before the first backup.
-BACKUP_CHECKS = {
-    "refuse to lose an anonymous volume": """
+# The backup must refuse while a container has data in an anonymous volume, which a restore could not bring back.
+REFUSE_ANONYMOUS_VOLUME = """
         trap 'ssh worker1 docker rm -fv scratch' EXIT
         ssh worker1 'docker run -d --name scratch -v /cache nginx && docker exec scratch touch /cache/file'
         refuses scratch:/cache ./backup.sh
-    """,
-    # 1. Start a backup from `hasty`, a copy of the scripts with a 40 s downtime limit, and kill it once Docker has
-    #    stopped. When the limit expires, Docker must be started and unlocked without the backup's help.
-    # 2. Give the tasks 20 s to start. The killed backup has left a plan of where they belong, with one line per task:
-    #    task, node, restart condition, restart delay.
-    # 3. Swap the nodes of the two shards in that plan. `--resume` must then move the replicas accordingly.
-    "start and unlock Docker after the deadline, and move swapped replicas": """
+    """
+# Kills a backup halfway, and checks the two ways in which the procedure recovers.
+#
+# The deadline:
+# 1. Copy the scripts to `hasty`, and lower that copy's downtime limit from 15 min to 40 s.
+# 2. Start its backup, and kill it once Docker has stopped.
+# 3. Wait until `docker node ls` works: when the limit expires, Docker must be started and unlocked without the backup.
+#
+# `backup.sh --resume`, which returns each task to the node that the killed backup recorded in the file `$plan`:
+# 4. Give the tasks 20 s to start. `shards` then prints "TASK NODE" for both replicas of `shard`.
+# 5. Exchange the two replicas' names in that output, and write the result to the plan, so that both seem misplaced.
+#    A line of the plan is "TASK NODE RESTART_CONDITION RESTART_DELAY", hence the suffix "any 0".
+# 6. Resume. The replicas must now run where the changed plan says.
+RECOVER_FROM_KILLED_BACKUP = """
         cp -r . /opt/swarm/hasty; sed -i s/=15min/=40s/ ../hasty/backup.conf
         setsid ../hasty/backup.sh & backup=$!
         until [ "$(ssh manager1 systemctl is-active docker)" = inactive ]; do kill -0 $backup; sleep 1; done
@@ -77,18 +88,23 @@ BACKUP_CHECKS = {
         sed -i /shard/d $plan; sed 's/$/ any 0/' <<< "$swapped" >> $plan
         ./backup.sh --resume
         [ "$(shards)" = "$swapped" ]
-    """,
-}
-# The same, before the restore. The second one makes the newest snapshot look foreign by changing its tags.
-RESTORE_CHECKS = {
-    "refuse without a confirmation": "refuses 'Nothing was changed' ./restore.sh <<< no",
-    "refuse a backup of another swarm": """
+    """
+# Changes the newest snapshot's tags so that it seems to come from another swarm. The restore must then refuse.
+REFUSE_FOREIGN_BACKUP = """
         set -a; . ./backup.conf; set +a
         tags=$(restic snapshots --json | jq -r 'last.tags | join(",")')
         trap 'restic tag --set "$tags" latest' EXIT
         restic tag --set swarm-backup,other latest
         refuses replace-other-swarm ./restore.sh --yes
-    """,
+    """
+# Shell scripts by step name. Each must exit with 0. They run once, before the first backup or before the restore.
+BACKUP_CHECKS = {
+    "refuse to lose an anonymous volume": REFUSE_ANONYMOUS_VOLUME,
+    "start and unlock Docker after the deadline, and move swapped replicas": RECOVER_FROM_KILLED_BACKUP,
+}
+RESTORE_CHECKS = {
+    "refuse without a confirmation": "refuses 'Nothing was changed' ./restore.sh <<< no",
+    "refuse a backup of another swarm": REFUSE_FOREIGN_BACKUP,
 }
 
 
@@ -111,7 +127,8 @@ def run_once_steps(scripts):
 
 def test_the_installed_timer_makes_a_backup_that_restores(product):
     # The manual's first two shell blocks install the procedure and restore a backup.
-    install, restore, *_ = re.findall(r"(?s)```sh\n(.*?)```", (ROOT / "docs/production-backup.md").read_text())
+    manual = (ROOT / "docs/production-backup.md").read_text()
+    install_commands, restore_commands, *_ = re.findall(r"(?s)```sh\n(.*?)```", manual)
     (product.tmp_path / "compose.yaml").write_text(STACK)
     subprocess.run([BIN / "swarmdrill", "init"], cwd=product.tmp_path, check=True)
     drill_file = product.tmp_path / "drill.yaml"
@@ -119,18 +136,21 @@ def test_the_installed_timer_makes_a_backup_that_restores(product):
     settings = product.tmp_path / "swarm-backup/backup.conf"
     # Add worker1 to the list of nodes in backup.conf.
     settings.write_text(settings.read_text().replace("manager3)", "manager3 worker1)"))
+
     drill = read_yaml(drill_file).data | {
         "lab": {"network": "isolated", "workers": 1, "autolock": True},
         "data": {"volumes": ["rows", "queue"], "binds": ["/srv/uploads"], "exclude": ["shard"]},
         "disasters": ["volumes-lost"],
-        "prepare": [client_step("install", f"set -e\n{install}")],
+        "prepare": [client_step("install", f"set -e\n{install_commands}")],
         "backup": [*run_once_steps(BACKUP_CHECKS), client_step("wait for the timer", WAIT_FOR_THE_TIMER)],
-        "restore": [*run_once_steps(RESTORE_CHECKS), client_step("restore", restore, stdin="restore\n")],
+        "restore": [*run_once_steps(RESTORE_CHECKS), client_step("restore", restore_commands, stdin="restore\n")],
     }
     drill_file.write_text(yaml.safe_dump(drill))
+
     options = ("--strict", f"--reports-dir={reports}")
     process = product.swarmdrill("certify", str(drill_file), *options, seconds=2400)
     print(process.stdout, process.stderr)
+
     (result,) = json.loads((reports / "certificate.json").read_bytes())["disasters"]
     failed_steps = [each["name"] for each in result["steps"] if each["status"] != 0]
     assert failed_steps == []

@@ -25,7 +25,11 @@ REQUIRED_FILES = ["certificates/swarm-node.key", "raft/wal-v3-encrypted/0-0.wal"
     ],
 )
 def test_only_a_backup_with_a_key_and_a_log_replaces_the_state(tmp_path, backup_files, previous_state_directory):
-    """The file `live` marks the previous state, which is moved aside only if the backup is usable."""
+    """The file `live` marks the previous state, and `swarm-state` is the backup.
+
+    The first step copies a usable backup to swarm.new. The second renames swarm to swarm.old, and swarm.new to swarm.
+    With an unusable backup both must fail, and the previous state must stay where it is.
+    """
     for name in ("docker/swarm/live", "swarm-state/other", *(f"swarm-state/{each}" for each in backup_files)):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).touch()
@@ -40,10 +44,13 @@ def test_only_a_backup_with_a_key_and_a_log_replaces_the_state(tmp_path, backup_
     assert (tmp_path / "docker" / "swarm" / REQUIRED_FILES[0]).exists() == is_usable
 
 
-# A fake Docker client.
-# Its volumes are `plain`, `idle` (used by no container), `bound` (backed by a host directory), `nas` (on NFS) and
-# `logs` (backed by a system path). The test restores the first three. A container also has an anonymous volume, and
-# a bind mount whose path has a comma.
+# A fake Docker client with these volumes:
+#   plain    an ordinary volume                    restored
+#   idle     used by no container                  restored
+#   bound    backed by a host directory            restored
+#   nas      on NFS                                left out
+#   logs     backed by a system path               left out
+# Its one container also has an anonymous volume (64 digits), and a bind mount whose path has a comma.
 DOCKER_WITH_VOLUMES = r"""
 case "$1 $2" in
   "volume ls") echo idle ;;
@@ -53,11 +60,15 @@ case "$1 $2" in
   "volume inspect") printf '%s\n' plain idle "nas addr=nas :/x" "logs bind /var/log" "bound rw,bind $ROOT/my data" ;;
 esac
 """
-# A fake Docker client with two services that have volumes, on nodes a and b, and two that have none.
-# It keeps its state in files: paused-NODE exists while a node is paused, SERVICE.started once the service's update has
-# begun, and SERVICE.paused lists the nodes that were paused at that time.
-# An update ends only when all four have begun, so updates that run one by one create the file `timed-out`. The update
-# of the service named in $BROKEN fails.
+# A fake Docker client for a swarm with the nodes a and b, and four services. It keeps its state in files:
+#   paused-NODE        exists while the node is paused
+#   SERVICE.started    exists once the service's update has begun
+#   SERVICE.paused     lists the paused-NODE files that existed at that moment
+#   timed-out          exists if an update waited 10 s in vain for all four to begin, so they did not run together
+#
+# `service inspect` prints "SERVICE FORCED_UPDATES REPLICAS". `service ps` and `inspect --type task` describe the
+# service's only task as "FORCED_UPDATES SLOT", so it looks replaced as soon as the update has begun.
+# The update of the service named in $BROKEN fails.
 DOCKER_WITH_SERVICES = r"""
 case "$1 $2" in
 "node ls") for n in a b; do case $4 in *Status*) echo "$n Ready Active" ;; *) echo "$n ,$n, Active" ;; esac; done ;;
@@ -94,31 +105,31 @@ def run_steps(root, phase, *, containing, docker_script, **variables):
 def test_plain_and_bound_volumes_are_restored(tmp_path, is_lost):
     """With `is_lost`, the directories are deleted before the restore. Otherwise only their files are damaged."""
     volumes = tmp_path / "docker" / "volumes"
-    bound = tmp_path / "my data"  # the host directory behind the volume "bound"
+    bound_directory = tmp_path / "my data"  # the host directory behind the volume "bound"
     for name in ("plain", "idle", "bound", "nas", "logs"):
         (volumes / name / "_data").mkdir(parents=True)
-    bound.mkdir(mode=0o710)
-    files = [volumes / "plain" / "_data" / "rows", volumes / "idle" / "_data" / "rows", bound / ".rows"]
+    bound_directory.mkdir(mode=0o710)
+    files = [volumes / "plain" / "_data" / "rows", volumes / "idle" / "_data" / "rows", bound_directory / ".rows"]
     for file in files:
         file.write_text("saved")
-    (bound / "link").symlink_to("./.rows")
-    (bound / "same").hardlink_to(bound / ".rows")
+    (bound_directory / "link").symlink_to("./.rows")
+    (bound_directory / "same").hardlink_to(bound_directory / ".rows")
 
     backup = run_steps(tmp_path, "backup", containing="stack-volumes", docker_script=DOCKER_WITH_VOLUMES)
     assert backup.returncode == 0
-    assert (tmp_path / ".bound-volumes").read_text() == f"bound {bound}\n"
-    for file in (*files, bound / "newer"):
+    assert (tmp_path / ".bound-volumes").read_text() == f"bound {bound_directory}\n"
+    for file in (*files, bound_directory / "newer"):
         file.write_text("damaged")
     if is_lost:
-        for each in (bound, *volumes.iterdir()):
+        for each in (bound_directory, *volumes.iterdir()):
             shutil.rmtree(each)
 
     restore = run_steps(tmp_path, "restore", containing="volumes.new", docker_script=DOCKER_WITH_VOLUMES)
     assert restore.returncode == 0
-    assert [file.read_text() for file in (*files, bound / "same")] == ["saved"] * 4
-    assert (bound / "link").readlink().name == ".rows"
-    assert bound.stat().st_mode & 0o777 == 0o710
-    assert not (bound / "newer").exists()
+    assert [file.read_text() for file in (*files, bound_directory / "same")] == ["saved"] * 4
+    assert (bound_directory / "link").readlink().name == ".rows"
+    assert bound_directory.stat().st_mode & 0o777 == 0o710
+    assert not (bound_directory / "newer").exists()
     # The restore moves the damaged files aside, if there are any.
     is_newer_file_kept = (tmp_path / "docker" / "volumes.old" / "bound" / "_data" / "newer").exists()
     assert is_newer_file_kept == (not is_lost)
@@ -126,7 +137,10 @@ def test_plain_and_bound_volumes_are_restored(tmp_path, is_lost):
 
 @pytest.mark.parametrize("broken_service", ["", "db"], ids=["all updates succeed", "the update of db fails"])
 def test_services_restart_together_on_their_own_nodes(tmp_path, broken_service):
-    """A forced update could move a task away from its volume, so the step pauses the other nodes (`set_others`)."""
+    """A forced update could move a task away from its volume, so the step pauses the other nodes until it is placed.
+
+    The step is the one that defines the shell function `set_others`.
+    """
     # Each line has a service and, if it has volumes, its node.
     (tmp_path / "restart-services").write_text("db a\ncache b\nweb \napi \n")
     process = run_steps(

@@ -30,7 +30,7 @@ class FakeLab:
         # The scenarios that were run, in order.
         self.run_order = ""
         # The number of stored runs at the time each page was written.
-        self.stored_runs_per_page: list[int] = []
+        self.stored_runs_at_each_page_write: list[int] = []
         self.should_break: Callable[[str], bool] = lambda _: False
 
     def list_missing_trials(self, *_: object) -> list[MissingTrials]:
@@ -42,7 +42,7 @@ class FakeLab:
 
     def write_page(self, command: list[str], **_: object) -> Mock:
         """Fake a command that writes a page, and record how many runs are stored at that moment."""
-        self.stored_runs_per_page.append(len(list(store.COMMITTED_RUNS.glob("*.json"))))
+        self.stored_runs_at_each_page_write.append(len(list(store.COMMITTED_RUNS.glob("*.json"))))
         return Mock(returncode=1 if command == ["false"] else 0)
 
     def run_session(self, _column: Column, plan: SessionPlan, _parallel: int) -> None:
@@ -99,7 +99,7 @@ def test_scenario_with_many_missing_trials_may_break_several_times(lab: FakeLab)
 def test_pages_include_runs_left_by_an_earlier_campaign(lab: FakeLab) -> None:
     records.write_run(make_run(record()), program.REPORTS / "results")
     assert program.run([COLUMN], until=None) == ExitStatus.GOOD
-    assert lab.stored_runs_per_page == [1]
+    assert lab.stored_runs_at_each_page_write == [1]
 
 
 def test_checkpoint_is_stored_and_replaced_by_the_finished_run(lab: FakeLab) -> None:
@@ -119,18 +119,19 @@ def test_pages_are_written_after_an_interruption(lab: FakeLab) -> None:
     lab.should_break = Mock(side_effect=KeyboardInterrupt)
     with pytest.raises(KeyboardInterrupt):
         program.run([COLUMN], until=None)
-    assert lab.stored_runs_per_page == [0]
+    assert lab.stored_runs_at_each_page_write == [0]
 
 
 def test_failed_page_fails_the_campaign_but_other_pages_are_written(
     lab: FakeLab, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(pages, "COMMANDS", ("false", *pages.COMMANDS))
+    monkeypatch.setattr(pages, "COMMANDS", ("false", *pages.COMMANDS))  # a failing command, then the good one
     assert program.run([COLUMN], until=None) == ExitStatus.LAB_BROKE
-    assert lab.stored_runs_per_page == [0, 0], "both page commands must run"
+    assert lab.stored_runs_at_each_page_write == [0, 0], "both page commands must run"
 
 
 def test_every_page_based_on_stored_runs_is_regenerated() -> None:
+    """A script that reads the stored runs and writes a `PAGE` must be among the campaign's page commands."""
     scripts = {path.stem: path.read_text(encoding="utf-8") for path in (ROOT / "docs" / "site").glob("*.py")}
     names = [name for name, text in scripts.items() if "store.COMMITTED_RUNS" in text and "PAGE" in text]
     assert names

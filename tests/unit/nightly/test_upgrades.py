@@ -30,6 +30,7 @@ from swarmdrill._internal.pipeline.request.drill_file import read_drill
 
 FOUR_VERSIONS = ("20.10.5", "20.10.24", "26.1.5", "28.5.2")
 SWARM_SIZE = SwarmSize(managers=2, workers=0)
+# In a `RollbackResult`, `after` is the number of upgrade steps before it, and `found` describes the result.
 ROLLBACK_FROM_BACKUP = RollbackResult(RollbackMethod.BACKUP, after=2, works=True, found="")
 
 
@@ -38,9 +39,16 @@ def upgrade_outcome(
 ) -> UpgradeOutcome:
     """Return the outcome of a successful two-step upgrade, with the given changes.
 
-    `first_step` and `last_step` override fields of the two steps. A step's check fields (`ingress`, `members`,
-    `serving`, `discovery`) hold the failure, or "" if the check passed. In `overrides`, `way_back` has the rollbacks,
-    `changes` the differences in the swarm's state, and `silent` the targets whose monitoring stopped.
+    `first_step` and `last_step` override fields of the two steps, each of which upgrades one manager:
+
+    - `ingress`, `members`, `serving`, `discovery`: the failure of that check after the step, or "" if it passed.
+    - `calls`: the management commands that were tried after the step, each with its `problem` if it failed.
+
+    `overrides` replace fields of the outcome:
+
+    - `way_back`: the results of the rollbacks.
+    - `changes`: the differences in the swarm's state after the upgrade.
+    - `silent`: the targets whose monitoring stopped.
     """
     healthy_step = {"ingress": "", "calls": [Call("promote", "manager1")]}
     fields = {
@@ -55,13 +63,13 @@ def upgrade_outcome(
     return decide_outcome(successful_upgrade(**fields | overrides))
 
 
-def failed_downgrade(*, read: bool | None) -> list[RollbackResult]:
+def failed_downgrade(*, old_engines_read_state: bool | None) -> list[RollbackResult]:
     """Return a failed rollback by downgrade, and a successful one from the backup.
 
-    `read` is whether the old engines loaded every object, or None if that is unknown.
+    `old_engines_read_state` is whether the old engines loaded every object, or None if that is unknown.
     """
     return [
-        RollbackResult(RollbackMethod.ENGINES, after=2, works=False, found="refused", read=read),
+        RollbackResult(RollbackMethod.ENGINES, after=2, works=False, found="refused", read=old_engines_read_state),
         ROLLBACK_FROM_BACKUP,
     ]
 
@@ -69,7 +77,7 @@ def failed_downgrade(*, read: bool | None) -> list[RollbackResult]:
 # An outcome that shows each bug, by its id. Versions are mixed after the first step, and equal after the last.
 OUTCOME_BY_BUG = {
     # The old engine cannot read the upgraded state.
-    "E4": upgrade_outcome(way_back=failed_downgrade(read=False)),
+    "E4": upgrade_outcome(way_back=failed_downgrade(old_engines_read_state=False)),
     # A manager that is upgraded before the others has no ingress network.
     "moby#35941": upgrade_outcome(first_step={"ingress": "not joined"}),
     # A manager does not come back, which stops the upgrade.
@@ -90,7 +98,7 @@ OUTCOME_BY_BUG = {
 class TestReportedBugs:
     @pytest.mark.parametrize("bug", REPORTED_BUGS, ids=lambda each: each.id)
     def test_bug_is_reported_only_when_it_occurs(self, bug: Any) -> None:
-        for variant in bug.variants:
+        for variant in bug.variants:  # the variants in which this bug can occur
             assert find_reproduced(upgrade_outcome(), variant)[bug.id] is False
             assert find_reproduced(OUTCOME_BY_BUG[bug.id], variant)[bug.id] is True
 
@@ -98,8 +106,8 @@ class TestReportedBugs:
         "outcome",
         [
             upgrade_outcome(first_step={"discovery": "manager1 does not find web"}),
-            upgrade_outcome(way_back=failed_downgrade(read=True)),
-            upgrade_outcome(way_back=failed_downgrade(read=None)),
+            upgrade_outcome(way_back=failed_downgrade(old_engines_read_state=True)),
+            upgrade_outcome(way_back=failed_downgrade(old_engines_read_state=None)),
             upgrade_outcome(first_step={"calls": [Call("scale", "manager1", problem="refused")]}),
             upgrade_outcome(
                 last_step={"ingress": "not joined", "calls": [Call("promote", "manager1", problem="no leader")]}
@@ -131,20 +139,22 @@ class TestUntestedBugs:
 
     def test_failed_downgrade_proves_nothing_if_the_upgrade_lost_an_object(self) -> None:
         lost_config = difference_finding(message("config/page is lost"))
-        outcome = upgrade_outcome(changes=[lost_config], way_back=failed_downgrade(read=False))
+        outcome = upgrade_outcome(changes=[lost_config], way_back=failed_downgrade(old_engines_read_state=False))
         assert "E4" not in find_reproduced(outcome, Variant.LEADER_LAST)
 
     def test_bug_that_needs_the_leader_upgraded_first_is_not_tested_in_another_order(self) -> None:
         assert "swarmsible#11" not in find_reproduced(upgrade_outcome(), Variant.LEADER_LAST)
 
     def test_downgrade_with_the_leader_last_tests_only_whether_the_old_engine_reads_the_state(self) -> None:
+        """Only E4 (the old engine cannot read the state) applies to this drill, and it did not occur."""
         downgrade = replace(upgrade_outcome(), versions=VERSIONS[::-1])
         assert find_reproduced(downgrade, Variant.LEADER_LAST) == {"E4": False}
 
 
 def make_record(outcome: UpgradeOutcome | str, from_version: str = "26.1.5") -> DrilledPair:
     """Return the record of an upgrade drill to 28.5.2. A string as `outcome` says why the drill has no outcome."""
-    return record.build_record(PlannedPair(from_version, "28.5.2", Variant.LEADER_LAST), "abc", outcome)
+    commit = "abc"
+    return record.build_record(PlannedPair(from_version, "28.5.2", Variant.LEADER_LAST), commit, outcome)
 
 
 def test_page_shows_every_stored_outcome(tmp_path: Path) -> None:
@@ -155,9 +165,11 @@ def test_page_shows_every_stored_outcome(tmp_path: Path) -> None:
     )
     records = record.read_records(records_file)
     text = page.update_page(f"{page.BEGIN}\n{page.END}\n", records)
-    # The page has a row for each pair of versions, and then a row for each bug.
+    # The first table has a row for each pair of versions. Its columns are: from, to, decisions, upgrade method,
+    # management outage, service outage, and the rollbacks that worked without a restore.
     assert "| 20.10.24 | 28.5.2 | ✓ GO 1 of 1 | packages replaced | 0.0 s | 0.4 s | 0 of 1 |" in text
     assert "| 26.1.5 | 28.5.2 | ✓ GO 1 of 3, ✗ NO-GO 1 of 3, ? UNKNOWN 1 of 3 |" in text
+    # The second table has a row for each bug. Here, moby#35941 occurred in one of the three drills with an outcome.
     assert "| sometimes: 1 of 3 drills across 2 version pairs | 26.1.5 to 28.5.2, leader last |" in text
     for phrase in ("not joined", "the lab broke", "without a restore failed: refused", "| not tried |"):
         assert phrase in text
@@ -188,6 +200,7 @@ def test_three_trials_cover_every_order_of_every_pair() -> None:
 
 def test_bug_drills_cover_the_other_variants_and_have_prepare_steps(tmp_path: Path) -> None:
     bug_drills = [*plans.plan_bug_drills(FOUR_VERSIONS)]
+    # `ORDERS` are the variants that differ only in node order. The others need a special workload.
     assert {each.variant for each in bug_drills} == {*Variant} - {*plans.ORDERS}
     for planned in bug_drills:
         *_, drill_option = planned.build_arguments(tmp_path)  # the command's arguments

@@ -45,7 +45,10 @@ def service(*constraints, replicas=1, **placement_options):
     ],
 )
 def test_the_smallest_lab_places_every_service(services, node_count):
-    """The lab starts with three managers, and gets more nodes only if the constraints need them."""
+    """The lab starts with three managers, and gets more nodes only if the constraints need them.
+
+    For example, four replicas at two per worker need two workers, which makes five nodes.
+    """
     nodes = placement.design_lab(services, managers=3, workers=0)
     assert len(nodes) == node_count
     assert all(len(placement.eligible_nodes(each, nodes)) >= placement.required_node_count(each) for each in services)
@@ -94,11 +97,14 @@ def test_bind_content_above_the_size_limit_is_reported(project, monkeypatch):
 )
 def test_image_comes_from_the_first_source_that_has_it(image, options, source):
     """The drill has `saved:latest` in an image archive, and the host's Docker lists three images."""
-    host = SimpleNamespace(docker=lambda *_: "nginx:latest saved:latest example.test:5000/api:latest", environment=dict)
-    assert ImageSources({"saved:latest"}, host, **options).source_of(image) is source
+    archived_images = {"saved:latest"}
+    host_images = "nginx:latest saved:latest example.test:5000/api:latest"
+    host = SimpleNamespace(docker=lambda *_: host_images, environment=lambda: {})
+    assert ImageSources(archived_images, host, **options).source_of(image) is source
 
 
 def test_probes_are_simplified_or_dropped_only_for_stand_in_services(tmp_path):
+    """Service `a`, on port 443, is replaced by a stand-in. Service `b`, on port 80, runs its real image."""
     (tmp_path / "stack.yml").write_text("services: {a: {ports: ['443:443']}, b: {ports: ['80:80']}}")
     stack = read_compose(tmp_path / "stack.yml", {})
     stack.adaptation = Adaptation(stand_ins=frozenset({"a"}))

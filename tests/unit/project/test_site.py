@@ -1,18 +1,10 @@
 """The scripts in docs/site build correct tables from stored runs: recovery times, elections, and how often the newest
 state survives a restore of only some managers (the odds).
 
-A trial is one execution of a scenario. It is outdated if the scenario has been revised since. A run with `parallel=0`
-used one lab at a time. Tests lower `SIMULATED` and `SIMULATED_AHEAD`, the numbers of simulated restarts, to run faster.
-
+A trial is one execution of a scenario, and a run is one session of trials. A trial is outdated if its scenario has been
+revised since. A run's `parallel` is its number of simultaneous labs; the tables call a run with `parallel=0` "alone".
 A recovery is "served" once users are served again. A `Timing` has a title, which says how the recovery went, and the
-seconds of each phase that ended. These constants of the script `recovery_times` appear below:
-
-- `SCENARIO`: the id of the scenario that times a backup and a restore.
-- `ORDERS`: the id of the scenario that restarts the machines in different orders after a restore.
-- `WORKERS_TOO`: the id of the scenario that restarts all machines, including the workers.
-- `TITLE`: the title of a normal recovery after a restore.
-- `HELPED`: the title of one that needed a cleanup of overlay networks.
-- `UNSERVED`: the title of one that never ended.
+seconds of each phase that ended.
 """
 
 import ast
@@ -29,11 +21,11 @@ from fakes.stored_runs import make_run, record
 from swarmdrill._internal.base.statistics import Trial
 from swarmdrill._internal.reports.results import store
 from swarmdrill._internal.reports.results.ledger import EvidenceStatus, LedgerEntry
-from swarmdrill._internal.reports.results.records import Timing, read_run
+from swarmdrill._internal.reports.results.records import StoredRun, Timing, read_run
 
 SITE = ROOT / "docs" / "site"
-# The statuses for a run of three trials: the first is current, the second outdated, and the third of unknown sources.
-ONE_OF_EACH_STATUS = tuple(EvidenceStatus)
+# A `LedgerEntry` pairs a run with the status of each trial. UNKNOWN means that the trial's source code is unknown.
+CURRENT_OUTDATED_UNKNOWN = (EvidenceStatus.TODAY, EvidenceStatus.OUTDATED, EvidenceStatus.UNKNOWN)
 # The outcome of a trial in which service discovery worked promptly after each restart.
 PROMPT_DISCOVERY = "whole at once"
 
@@ -47,8 +39,24 @@ def import_site_script(name: str) -> ModuleType:
     return module
 
 
+recovery_times = import_site_script("recovery_times")
+# The ids of the scenarios that the page of recovery times reports on.
+TIMED_RESTORE_SCENARIO = recovery_times.SCENARIO  # times a backup and a restore
+RESTART_ORDER_SCENARIO = recovery_times.ORDERS  # restarts the machines in different orders after a restore
+RESTART_ALL_SCENARIO = recovery_times.WORKERS_TOO  # restarts all machines, including the workers
+# The titles of a `Timing` after a restore.
+NORMAL_RECOVERY = recovery_times.TITLE
+RECOVERY_AFTER_OVERLAY_CLEANUP = recovery_times.HELPED
+UNFINISHED_RECOVERY = recovery_times.UNSERVED
+
+
+def recovery_table(run: StoredRun, after: str = recovery_times.RESTORE) -> str:
+    """Return the Markdown table of the run's recovery times after the restore, or after the backup."""
+    return recovery_times.table(recovery_times.group_recoveries([run], after))
+
+
 def partial_restore(outcome: str, **trial_fields: str):
-    """Return the record of a trial that restored two of three managers."""
+    """Return the record of a trial that restored two of three managers. `outcome` says which state won."""
     return record(name="restore-some[2 of 3]", trial_outcome=Trial(outcome, {}, **trial_fields))
 
 
@@ -83,7 +91,7 @@ def test_every_restore_trial_with_an_outcome_counts() -> None:
 
 def test_odds_are_split_by_docker_version_and_by_whether_other_labs_ran() -> None:
     odds = import_site_script("restore_odds")
-    odds.SIMULATED = 10
+    odds.SIMULATED = 10  # simulate fewer restarts, to save time
     newest_won, old_won = partial_restore(odds.NEWEST), partial_restore("the old")
     runs = [
         make_run(newest_won, parallel=0),
@@ -91,16 +99,16 @@ def test_odds_are_split_by_docker_version_and_by_whether_other_labs_ran() -> Non
         make_run(old_won, parallel=4, engine="28.5.2"),
     ]
     markdown = odds.table(odds.collect_trials(runs))
-    # "N of M" is how often the newest state won.
+    # A row reads: "restored managers, subset of the trials | how often the newest state won".
     for row in ("alone | 1 of 1", "beside other clusters | 0 of 2", "on 26.1.5 | 1 of 2", "on 28.5.2 | 0 of 1"):
         assert f"| 2 of 3, {row} |" in markdown
 
 
 def test_outdated_odds_are_not_pooled_with_current_ones() -> None:
     odds = import_site_script("restore_odds")
-    odds.SIMULATED = 10
+    odds.SIMULATED = 10  # simulate fewer restarts, to save time
     newest_won, old_won = partial_restore(odds.NEWEST), partial_restore("the old")
-    entries = [LedgerEntry(make_run(newest_won, old_won, old_won, parallel=4), ONE_OF_EACH_STATUS)]
+    entries = [LedgerEntry(make_run(newest_won, old_won, old_won, parallel=4), CURRENT_OUTDATED_UNKNOWN)]
     page = odds.page(f"{odds.BEGIN}\n{odds.END}", entries)
     # Only the first trial is current, and it ran beside other labs. "Fewer trials" warns that more are required.
     for part in ("| **2 of 3** | 1 of 1 |", "| 2 of 3, alone | no trial |", "Fewer trials"):
@@ -111,13 +119,13 @@ def test_outdated_odds_are_not_pooled_with_current_ones() -> None:
 
 
 def test_outdated_times_are_not_pooled_with_current_ones() -> None:
-    times = import_site_script("recovery_times")
     trials = [
-        record(name=times.SCENARIO, times=(Timing(times.TITLE, {"served": seconds}),)) for seconds in (10.0, 50.0, 70.0)
+        record(name=TIMED_RESTORE_SCENARIO, times=(Timing(NORMAL_RECOVERY, {"served": seconds}),))
+        for seconds in (10.0, 50.0, 70.0)
     ]
-    page = times.page([LedgerEntry(make_run(*trials), ONE_OF_EACH_STATUS)])
+    page = recovery_times.page([LedgerEntry(make_run(*trials), CURRENT_OUTDATED_UNKNOWN)])
     restores, _, _backups = page.partition("## After a backup")
-    # Each heading is followed by its number of trials. The trial of unknown sources counts as outdated.
+    # Each heading is followed by its number of trials. The trial with UNKNOWN status (70 s) counts as outdated.
     current_section, outdated_section = restores.split(f"{OUTDATED_HEADING}: 2.")
     for part in (f"{CURRENT_HEADING}: 1.", "10 s (10 to 10)", "Fewer trials"):
         assert part in current_section
@@ -125,36 +133,33 @@ def test_outdated_times_are_not_pooled_with_current_ones() -> None:
 
 
 def test_runs_with_a_random_delay_have_their_own_rows() -> None:
-    times = import_site_script("recovery_times")
     undelayed = Trial(PROMPT_DISCOVERY, {})
     delayed = Trial(PROMPT_DISCOVERY, {"delay before the restore": "0 to 10 s"})
-    runs = [make_run(record(name=times.SCENARIO, trial_outcome=trial)) for trial in (undelayed, delayed)]
-    assert len(times.group_recoveries(runs)) == 2
+    runs = [make_run(record(name=TIMED_RESTORE_SCENARIO, trial_outcome=trial)) for trial in (undelayed, delayed)]
+    assert len(recovery_times.group_recoveries(runs)) == 2
 
 
 def test_recovery_times_cover_only_restores_after_which_users_were_served() -> None:
-    times = import_site_script("recovery_times")
-    normal = Timing(times.TITLE, {"served": 40.0})
-    after_overlay_cleanup = Timing(times.HELPED, {"served": 200.0})
-    gave_up = Timing(times.UNSERVED, {"stop": 1.0})
-    never_served = Timing(times.TITLE, {"stop": 1.0})  # the earliest runs used the normal title for this too
+    normal = Timing(NORMAL_RECOVERY, {"served": 40.0})
+    after_overlay_cleanup = Timing(RECOVERY_AFTER_OVERLAY_CLEANUP, {"served": 200.0})
+    gave_up = Timing(UNFINISHED_RECOVERY, {"stop": 1.0})
+    never_served = Timing(NORMAL_RECOVERY, {"stop": 1.0})  # the earliest runs used the normal title for this too
     backup_only = Timing("recovery after the backup", {"stop": 1.0})  # its restore counts as not timed
     timings = (normal, after_overlay_cleanup, gave_up, never_served, backup_only)
-    trials = [record(name=times.SCENARIO, times=(timing,)) for timing in timings]
+    trials = [record(name=TIMED_RESTORE_SCENARIO, times=(timing,)) for timing in timings]
     # Columns: trials, needed overlay cleanup, not served, not timed, median time (range).
     # Only `normal` and `after_overlay_cleanup` were served, so the median is that of 40 s and 200 s.
-    assert "| 5 | 1 | 2 | 1 | 120 s (40 to 200) |" in times.table(times.group_recoveries([make_run(*trials)]))
-    unserved_run = make_run(record(name=times.SCENARIO, times=(gave_up,)))
-    assert "| 1 | 0 | 1 | 0 | \N{EN DASH} |" in times.table(times.group_recoveries([unserved_run]))
+    assert "| 5 | 1 | 2 | 1 | 120 s (40 to 200) |" in recovery_table(make_run(*trials))
+    unserved_run = make_run(record(name=TIMED_RESTORE_SCENARIO, times=(gave_up,)))
+    assert "| 1 | 0 | 1 | 0 | \N{EN DASH} |" in recovery_table(unserved_run)
 
 
 def test_backup_recovery_is_timed_separately() -> None:
-    times = import_site_script("recovery_times")
     after_backup = Timing("recovery after the backup, with networks to be freed", {"served": 90.0})
-    after_restore = Timing(times.TITLE, {})
-    stored = make_run(record(name=times.SCENARIO, times=(after_backup, after_restore)))
+    after_restore = Timing(NORMAL_RECOVERY, {})
+    stored = make_run(record(name=TIMED_RESTORE_SCENARIO, times=(after_backup, after_restore)))
     # Columns: trials, needed overlay cleanup, not served, not timed, median time (range).
-    assert "| 1 | 1 | 0 | 0 | 90 s (90 to 90) |" in times.table(times.group_recoveries([stored], times.BACKUP))
+    assert "| 1 | 1 | 0 | 0 | 90 s (90 to 90) |" in recovery_table(stored, after=recovery_times.BACKUP)
 
 
 def test_partial_run_is_labelled() -> None:
@@ -169,28 +174,25 @@ def test_partial_run_is_labelled() -> None:
 
 
 def test_each_restart_order_has_its_own_row() -> None:
-    times = import_site_script("recovery_times")
-    trials = [record(name=name) for name in (times.SCENARIO, f"{times.ORDERS}[workers restarted]")]
+    trials = [record(name=name) for name in (TIMED_RESTORE_SCENARIO, f"{RESTART_ORDER_SCENARIO}[workers restarted]")]
     # In a row's key, `members` has the numbers of managers and workers, and any special restart order.
-    labels = [members for _engine, members, _load in times.group_recoveries([make_run(*trials)])]
+    labels = [members for _engine, members, _load in recovery_times.group_recoveries([make_run(*trials)])]
     assert labels == ["3 and 2", "3 and 2, workers restarted"]
 
 
 def test_restarts_of_all_machines_are_counted_with_their_runs() -> None:
-    times = import_site_script("recovery_times")
-    recovered = record(name=times.WORKERS_TOO, trial_outcome=Trial(PROMPT_DISCOVERY, {}))
-    stored = make_run(recovered, recovered, record(name=times.WORKERS_TOO, status="failed"))
+    recovered = record(name=RESTART_ALL_SCENARIO, trial_outcome=Trial(PROMPT_DISCOVERY, {}))
+    stored = make_run(recovered, recovered, record(name=RESTART_ALL_SCENARIO, status="failed"))
     for part in (f"| {PROMPT_DISCOVERY} | 2 |", "failed | 1 |", f"(results/{stored.run.id}.json)"):
-        assert part in times.restart_table([stored])
+        assert part in recovery_times.restart_table([stored])
 
 
 def test_timeline_picture_matches_the_linked_run() -> None:
-    times = import_site_script("recovery_times")
     markdown = (store.DOCS / "recovery.md").read_text(encoding="utf-8")
     # The page has one picture, followed by a link to the stored run that it shows.
     ((picture, run),) = re.findall(r"\((images/\S+\.svg)\).*?\((results/\S+\.json)\)", markdown, re.DOTALL)
-    (trial,) = (each for each in read_run(SITE.parent / run).scenarios if each.name == times.SCENARIO)
-    assert f"{times.TITLE}: {trial.times[-1].seconds:.1f} s" in (SITE.parent / picture).read_text(encoding="utf-8")
+    (trial,) = (each for each in read_run(SITE.parent / run).scenarios if each.name == TIMED_RESTORE_SCENARIO)
+    assert f"{NORMAL_RECOVERY}: {trial.times[-1].seconds:.1f} s" in (SITE.parent / picture).read_text(encoding="utf-8")
 
 
 def test_election_tables_match_the_stored_runs() -> None:
@@ -201,15 +203,21 @@ def test_election_tables_match_the_stored_runs() -> None:
 
 def test_a_lost_vote_request_and_a_late_start_show_in_their_row() -> None:
     odds = import_site_script("restore_odds")
-    # A serialized `ElectionTimeline` of the managers a, b and c. After the line that names the leader, each manager has
+    # Serialized `ElectionTimeline`s of the managers a, b and c. After the line that names the leader, each manager has
     # a line with its state and its events, written as "milliseconds KIND term peer".
-    a_wins_with_vote_of_b = "leaders a\na old, 0 START 2, 11000 CANDIDATE 3\nb old, 0 START 2, 11010 VOTED 3 a\n"
-    answered = partial_restore("the old", details=a_wins_with_vote_of_b + "c newest, 0 START 3, 11010 REFUSED 3 a")
-    unanswered = partial_restore("the old", details=a_wins_with_vote_of_b + "c newest, 9000 START 3")
+    a_wins_with_vote_of_b = (
+        "leaders a\n"
+        "a old, 0 START 2, 11000 CANDIDATE 3\n"  # after 11 s, a asks b and c for their votes
+        "b old, 0 START 2, 11010 VOTED 3 a\n"
+    )
+    c_refuses_its_vote = "c newest, 0 START 3, 11010 REFUSED 3 a"
+    c_starts_late_and_never_answers = "c newest, 9000 START 3"
+    answered = partial_restore("the old", details=a_wins_with_vote_of_b + c_refuses_its_vote)
+    unanswered = partial_restore("the old", details=a_wins_with_vote_of_b + c_starts_late_and_never_answers)
     markdown = odds.elections_table(
         odds.collect_trials([make_run(answered, parallel=0), make_run(unanswered, parallel=4)])
     )
-    # Candidate a asks b and c for their votes. In the second trial, c starts 9 s late and never answers.
+    # The two runs differ in `parallel`, so each trial has its own row. The skew is the spread of the start times.
     # Columns: managers, trials, start skew, trials with a large skew, unanswered vote requests, and the wait for
     # the first candidacy: its median (range), its mean, and the simulation's mean.
     assert "| 3, alone | 1 | 0.0 s (0.0 to 0.0) | 0 | 0 of 2 | 11.0 s (11.0 to 11.0) | 11.0 s | 12.0 s |" in markdown
@@ -219,7 +227,7 @@ def test_a_lost_vote_request_and_a_late_start_show_in_their_row() -> None:
 def test_trial_with_a_timeline_is_simulated_with_its_recorded_start_times() -> None:
     """The manager with the newest state starts 9.5 s before the others, and so wins every simulated restart."""
     odds = import_site_script("restore_odds")
-    odds.SIMULATED_AHEAD = 20
+    odds.SIMULATED_AHEAD = 20  # simulate fewer restarts, to save time
     details = "leaders a\na newest, 0 START 3\nb old, 9500 START 2\nc old, 9600 START 2"
     run = make_run(partial_restore(odds.NEWEST, details=details))
     (trial,) = odds.collect_trials([run])

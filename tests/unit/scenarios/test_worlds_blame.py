@@ -1,15 +1,23 @@
-"""Inject one fault into a simulated swarm. The scenario must notice the fault, and refute only the claim (statement
-about Docker) that the fault concerns.
+"""Inject one fault into a simulated swarm. The scenario must notice it, and refute only the claim that it concerns.
 
-Strings such as "hot" name scenario cases in `DRILLS` or `UNPAIRED`; ids such as D4 are in claims.toml. A `Setup` is a
-function that changes the simulation (`world`). A verdict is the result of one check. `SetupAtVerdict(text, fault)`
-injects the fault just before the check whose description starts with `text`.
-`with_refusal(pattern, error)` makes the matching Docker commands fail. `DocumentProcedure` is the default cold backup.
-A `Deviation` is a way in which the simulated Docker misbehaves; `world.deviations` holds the active ones.
+A claim is a statement about Docker, with an id such as D4 (see claims.toml). A scenario tests claims with checks, and
+the result of one check is a verdict. `result.outcome_of(claim)` is:
 
-`outcome_of(claim)` is REFUTED if the fault contradicts the claim. It is UNKNOWN if the fault only broke a precondition
-of the claim's check, so that the run is no evidence either way. D1 claims that the state directory holds the swarm's
-state. D4 and A11 claim that a hot copy (taken while Docker runs) can be restored, A11 with less predictable results.
+- HELD if the run confirms the claim.
+- REFUTED if the fault contradicts the claim.
+- UNKNOWN if the fault only broke a precondition of the claim's check, so that the run is no evidence either way.
+
+`run_case(name, fault)` runs one case of a scenario. Names such as "hot" are keys of `DRILLS` or `UNPAIRED`. A fault is
+a `Setup`, that is, a function that changes the simulation (`world`):
+
+- `with_deviations(...)` makes the simulated Docker misbehave. `world.deviations` holds the active deviations.
+- `with_refusal(pattern, error)` makes the matching Docker commands fail.
+
+A fault is active from the start, unless one of these delays it:
+
+- `inject_after(owner, "function", fault)` waits until that function returns, such as the `backup` of
+  `DocumentProcedure`, which is the default cold backup.
+- `SetupAtVerdict(text, fault)` waits until just before the check whose description starts with `text`.
 """
 
 from collections.abc import Callable
@@ -44,6 +52,15 @@ RunCase = Callable[..., ScenarioResult]
 InjectAfter = Callable[[object, str, Setup], Setup]
 # A fault after which tasks no longer answer, so users are not served.
 OUTAGE = with_deviations(Deviation.TASKS_ARE_SILENT)
+
+# The claims that several tests use. The others are explained where they appear.
+STATE_IS_RESTORED = "D1"  # the state directory holds the swarm's state
+HOT_COPY_RESTORES = "D4"  # a copy taken while Docker runs can be restored
+HOT_COPY_IS_LESS_PREDICTABLE = "A11"  # it can be restored, but with less predictable results
+ONE_MANAGER_IS_NOT_ENOUGH = "D6"  # restoring only one manager has no effect
+RESTORE_NEEDS_SAME_VERSION = "E4"  # a restore needs the Docker version of the backup
+BACKUP_HAS_KEYS_AND_OBJECTS = "E5"  # a backup has the keys, members, services, networks, configs and secrets
+DEMOTED_MANAGER_RETURNS = "R5"  # a manager that was demoted after the backup is a manager again after the restore
 
 
 @pytest.fixture
@@ -84,13 +101,13 @@ def test_a_restored_state_that_cannot_be_read_refutes_the_restore(
     case_name: str, run_case: RunCase, inject_after: InjectAfter
 ) -> None:
     result = run_case(case_name, inject_after(DocumentProcedure, "restore", with_refusal("swarm join-token .*")))
-    assert result.outcome_of("D1") is Outcome.REFUTED, str(result)
+    assert result.outcome_of(STATE_IS_RESTORED) is Outcome.REFUTED, str(result)
 
 
 def test_one_bad_hot_copy_fails_the_scenario_and_leaves_its_claims_unknown(
     run_case: RunCase, inject_after: InjectAfter
 ) -> None:
-    """The first two copies are good and later ones are not, which neither confirms nor refutes D4 and A11."""
+    """The first two copies are good and later ones are not, which neither confirms nor refutes the two claims."""
     backup_numbers = count(1)
 
     def spoil_backups_after_the_second(world: Simulation, _: Cluster) -> None:
@@ -99,8 +116,8 @@ def test_one_bad_hot_copy_fails_the_scenario_and_leaves_its_claims_unknown(
 
     result = run_case("hot", inject_after(HotBackup, "backup", spoil_backups_after_the_second))
     assert "every hot copy restores" in result.record.reason
-    assert result.outcome_of("D4") == Outcome.UNKNOWN
-    assert result.outcome_of("A11") == Outcome.UNKNOWN
+    assert result.outcome_of(HOT_COPY_RESTORES) == Outcome.UNKNOWN
+    assert result.outcome_of(HOT_COPY_IS_LESS_PREDICTABLE) == Outcome.UNKNOWN
 
 
 @pytest.mark.parametrize(("action", "outcome"), [("backup", Outcome.UNKNOWN), ("restore", Outcome.REFUTED)])
@@ -108,14 +125,15 @@ def test_hot_copies_must_serve_users(
     action: str, outcome: Outcome, run_case: RunCase, inject_after: InjectAfter
 ) -> None:
     """An outage after the restore refutes the claim. One that began with the backup says nothing about the restore."""
-    assert run_case("hot", inject_after(HotBackup, action, OUTAGE)).outcome_of("D4") is outcome
+    assert run_case("hot", inject_after(HotBackup, action, OUTAGE)).outcome_of(HOT_COPY_RESTORES) is outcome
 
 
 def test_manager_that_only_forwards_requests_is_not_up_to_date(run_case: RunCase, inject_after: InjectAfter) -> None:
     """R8 claims that a manager which lost its log gets it back. Here it only answers, by forwarding to the leader."""
-    # Normally this manager cannot rejoin at all. With LEADERS_FORGET the leader asks what it has, and so takes it back.
-    freeze_followers = inject_after(quorum, "wait_can_manage", with_deviations(Deviation.FOLLOWERS_GET_NOTHING))
-    result = run_case("lost log", combine_setups(with_deviations(Deviation.LEADERS_FORGET), freeze_followers))
+    # Normally this manager cannot rejoin at all. This deviation makes the leader ask what it has, and take it back.
+    allow_rejoining = with_deviations(Deviation.LEADERS_FORGET)
+    stop_replication = inject_after(quorum, "wait_can_manage", with_deviations(Deviation.FOLLOWERS_GET_NOTHING))
+    result = run_case("lost log", combine_setups(allow_rejoining, stop_replication))
     assert result.outcome_of("R8") is Outcome.REFUTED, str(result)
 
 
@@ -129,11 +147,18 @@ def test_unrelated_force_new_cluster_error_does_not_confirm_the_issue(run_case: 
 
 
 @pytest.mark.parametrize(
-    ("case_name", "claim"), [("served", "D1"), ("new tokens", "E5"), ("other version", "E4"), ("demoted", "R5")]
+    ("case_name", "claim"),
+    [
+        ("served", STATE_IS_RESTORED),
+        ("new tokens", BACKUP_HAS_KEYS_AND_OBJECTS),
+        ("other version", RESTORE_NEEDS_SAME_VERSION),
+        ("demoted", DEMOTED_MANAGER_RETURNS),
+    ],
 )
 def test_outage_caused_by_the_backup_leaves_the_restore_claim_unknown(
     case_name: str, claim: str, run_case: RunCase, inject_after: InjectAfter
 ) -> None:
+    """The swarm is already broken before the restore, so the run says nothing about a claim on restores."""
     outage_without_election = with_deviations(Deviation.TASKS_ARE_SILENT, Deviation.NOBODY_FOLLOWS)
     result = run_case(case_name, inject_after(DocumentProcedure, "backup", outage_without_election))
     assert "after the backup: users are not served" in result.record.reason
@@ -141,8 +166,8 @@ def test_outage_caused_by_the_backup_leaves_the_restore_claim_unknown(
 
 
 @pytest.mark.parametrize(
-    # The outage begins at `verdict`. `refuted_claim` is empty if that verdict belongs to no claim.
-    ("case_name", "verdict", "refuted_claim"),
+    # The outage begins at the check whose description starts with `check`. An empty claim means that it has none.
+    ("case_name", "check", "refuted_claim"),
     [
         ("new tokens", "the backup's join tokens", ""),
         ("new root since", "the worker leaves and joins", ""),
@@ -151,30 +176,30 @@ def test_outage_caused_by_the_backup_leaves_the_restore_claim_unknown(
     ],
 )
 def test_swarm_that_serves_no_users_has_not_recovered(
-    case_name: str, verdict: str, refuted_claim: str, run_case: RunCase
+    case_name: str, check: str, refuted_claim: str, run_case: RunCase
 ) -> None:
     """These checks concern recovery, so an outage refutes them. A16 claims that a swarm recovers with its managers."""
-    record = run_case(case_name, SetupAtVerdict(verdict, OUTAGE)).record
+    record = run_case(case_name, SetupAtVerdict(check, OUTAGE)).record
     assert "not served" in record.reason
     assert record.verdicts[-1].claim == refuted_claim
     assert record.verdicts[-1].outcome == Outcome.REFUTED
 
 
 @pytest.mark.parametrize(
-    ("case_name", "verdict", "claim"),
+    ("case_name", "check", "claim"),
     [
-        ("restore one", "restoring every manager", "D6"),
-        ("nested copy", "with the directory deleted first", "D5"),
-        ("new tokens", "the backup's join tokens", "E5"),
-        ("demoted", "{member} is a manager again", "R5"),
-        ("beyond compose", "the manually created service", "D2"),
+        ("restore one", "restoring every manager", ONE_MANAGER_IS_NOT_ENOUGH),
+        ("nested copy", "with the directory deleted first", "D5"),  # the state directory must be deleted first
+        ("new tokens", "the backup's join tokens", BACKUP_HAS_KEYS_AND_OBJECTS),
+        ("demoted", "{member} is a manager again", DEMOTED_MANAGER_RETURNS),
+        ("beyond compose", "the manually created service", "D2"),  # state outside Compose files needs a backup
     ],
 )
 def test_outage_fails_the_scenario_but_refutes_no_unrelated_claim(
-    case_name: str, verdict: str, claim: str, run_case: RunCase
+    case_name: str, check: str, claim: str, run_case: RunCase
 ) -> None:
     """Serving users is only a precondition of these checks, so an outage is no evidence about their claims."""
-    result = run_case(case_name, SetupAtVerdict(verdict, OUTAGE))
+    result = run_case(case_name, SetupAtVerdict(check, OUTAGE))
     assert "not served" in result.record.reason
     assert result.record.status == "failed"
     assert result.outcome_of(claim) == Outcome.UNKNOWN
@@ -183,10 +208,10 @@ def test_outage_fails_the_scenario_but_refutes_no_unrelated_claim(
 @pytest.mark.parametrize(
     ("case_name", "command", "claim"),
     [
-        ("large state", "node promote .*", "swarmkit#3113"),
-        ("two promoted", "node promote .*", "swarmkit#2196"),
-        ("promoted", "node promote .*", "moby#34160"),
-        ("other machine", "swarm join --.*", "E3"),
+        ("large state", "node promote .*", "swarmkit#3113"),  # no manager can join a swarm with a large state
+        ("two promoted", "node promote .*", "swarmkit#2196"),  # of two promoted workers, one stays unreachable
+        ("promoted", "node promote .*", "moby#34160"),  # a worker that was rolled back cannot be promoted
+        ("other machine", "swarm join --.*", "E3"),  # no manager can join after a restore at another address
     ],
 )
 def test_command_that_never_ran_leaves_the_claim_unknown(
@@ -199,14 +224,17 @@ def test_command_that_never_ran_leaves_the_claim_unknown(
     assert [each.outcome for each in result.record.verdicts if each.claim == claim] == [Outcome.UNKNOWN], str(result)
 
 
-def test_live_backups_that_happen_to_agree_leave_the_claim_unknown(
+def test_hot_copies_with_one_undecided_entry_do_not_confirm_less_predictable_results(
     run_case: RunCase, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A cold backup can also leave one write in flight. So these hot copies do not show less predictable results."""
+    """A Raft entry is undecided if its survival depends on who wins the election after the restore.
+
+    A cold backup can also leave one such entry, so these hot copies are no less predictable than cold ones.
+    """
     monkeypatch.setattr(leadership, "count_undecided_entries", lambda _: 1)
     result = run_case("hot", no_setup)
-    assert result.outcome_of("D4") is Outcome.HELD
-    assert result.outcome_of("A11") is Outcome.UNKNOWN
+    assert result.outcome_of(HOT_COPY_RESTORES) is Outcome.HELD
+    assert result.outcome_of(HOT_COPY_IS_LESS_PREDICTABLE) is Outcome.UNKNOWN
     assert result.record.status == "passed"
 
 
@@ -215,10 +243,11 @@ def test_a_swarm_from_an_archive_must_serve_users(run_case: RunCase, inject_afte
 
 
 def test_stale_manager_after_restoring_all_refutes_only_the_same_stored_state_claim(run_case: RunCase) -> None:
+    """Once every manager is restored, the followers get the new leader's log, but none of its later entries."""
     result = run_case(
         "restore one", SetupAtVerdict("restoring every manager", with_deviations(Deviation.FOLLOWERS_CATCH_UP_ONCE))
     )
-    assert result.outcome_of("D6") is Outcome.HELD, str(result)  # restoring only one manager is undone
+    assert result.outcome_of(ONE_MANAGER_IS_NOT_ENOUGH) is Outcome.HELD, str(result)
     assert result.outcome_of("R2") is Outcome.REFUTED, str(result)  # managers that report the same state also store it
     assert result.record.status == "passed", str(result)
 
@@ -226,7 +255,7 @@ def test_stale_manager_after_restoring_all_refutes_only_the_same_stored_state_cl
 def test_a_locked_swarm_must_serve_users_after_the_backup(run_case: RunCase, inject_after: InjectAfter) -> None:
     result = run_case("locked restore", inject_after(DocumentProcedure, "backup", OUTAGE))
     assert "after the backup: users are not served" in result.record.reason
-    assert result.outcome_of("A10") is Outcome.UNKNOWN
+    assert result.outcome_of("A10") is Outcome.UNKNOWN  # only the unlock key from the time of the backup works
 
 
 def test_locked_swarm_is_repaired_after_both_unlocks(run_case: RunCase) -> None:
@@ -252,25 +281,36 @@ def test_empty_task_database_scenario_fails_if_tasks_never_start(run_case: RunCa
 
 
 def test_version_claim_is_unknown_if_the_stack_was_never_removed(run_case: RunCase, inject_after: InjectAfter) -> None:
+    """The scenario fails right after it changes the Docker version, so it never reaches the restore."""
+
     def fail_without_leader(_: Simulation, __: Cluster) -> None:
         raise ConditionNotMet(message("no leader"))
 
     record = run_case("other version", inject_after(upgrade, "change_engine", fail_without_leader)).record
-    assert [each.outcome for each in record.verdicts if each.claim == "E4"] == [Outcome.UNKNOWN]
+    assert [each.outcome for each in record.verdicts if each.claim == RESTORE_NEEDS_SAME_VERSION] == [Outcome.UNKNOWN]
     assert record.status == "failed"
 
 
 def test_wal_file_lock_error_leaves_the_log_repair_claim_unknown(
     run_case: RunCase, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The simulated engine does not repair its truncated log, but reports an unrelated error instead of `CUT_OFF`."""
+    """swarmkit#2959 claims that a manager with a truncated Raft log (WAL) fails to start with an irreparable WAL error.
+
+    Here the manager fails to start with an unrelated error, which does not confirm the claim.
+    """
+
+    def disable_log_repair(world: Simulation, _: Cluster) -> None:
+        world.deviations.remove(Deviation.LOGS_ARE_MENDED)
+
+    # `CUT_OFF` is the simulated engine's error for a truncated log.
     monkeypatch.setattr(wal, "CUT_OFF", "failed to open WAL: fileutil: file already locked")
-    result = run_case("log mended", lambda world, _: world.deviations.remove(Deviation.LOGS_ARE_MENDED))
+    result = run_case("log mended", disable_log_repair)
     assert result.outcome_of("swarmkit#2959") == Outcome.UNKNOWN, str(result)
     assert result.record.status == "failed", str(result)
     assert "already locked" in result.record.reason
 
 
 def test_failed_join_leaves_the_duplicate_node_claim_unknown(run_case: RunCase) -> None:
+    """moby#30059 claims that a node which leaves and joins again is listed twice. Here it never joins."""
     result = run_case("reinstalled", with_refusal("swarm join --advertise-addr .*", JOIN_TIMEOUT_ERROR))
     assert result.outcome_of("moby#30059") is Outcome.UNKNOWN, str(result)

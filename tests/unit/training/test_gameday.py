@@ -32,7 +32,8 @@ def test_a_seed_gives_the_same_fault_at_the_same_moment() -> None:
 
 def test_exactly_the_challenges_that_inject_a_fault_are_chosen() -> None:
     chosen = {choose_fault(seed, minutes=30).challenge for seed in range(100)}
-    assert chosen == set(list_challenges()) - {"document", "half-done-upgrade"}
+    challenges_without_a_fault = {"document", "half-done-upgrade"}
+    assert chosen == set(list_challenges()) - challenges_without_a_fault
 
 
 def test_fault_occurs_within_the_allowed_part_of_the_day() -> None:
@@ -80,38 +81,36 @@ def test_commands_before_the_fault_do_not_count_as_noticing_it(day: GameDay) -> 
     assert GameDay(started_at=100, typed_commands=day.typed_commands).first_diagnosis is None
 
 
-@pytest.mark.parametrize(
-    ("manager2_requests", "expected"),
-    [
-        # Each machine sends 53 requests, and 28 fail on manager1. An outage lasts while either machine fails.
-        # 26 more fail. The outage lasts from 122 to 151, and ends 31 s after the fault.
-        (
-            requests_failing_at(range(125, 151)),
-            ["54 of 106 requests failed", "users were not served for 29 s", "all users were served again after 31 s"],
-        ),
-        # The last 13 fail. The outage lasts from 122 to the end of the day, at 152.
-        (
-            requests_failing_at(range(140, 200)),
-            ["41 of 106 requests failed", "users were not served for 30 s", "the last request failed on manager2"],
-        ),
-        # No request fails, but they stop at 110, which is 42 s before the end.
-        (
-            requests_failing_at(())[:11],
-            [
-                "28 of 64 requests failed",
-                "42 s were not measured on manager2",
-                "users were not served for 28 s",
-                "it is unknown when service was fully restored",
-            ],
-        ),
-    ],
-    ids=["served again", "never again", "the load ended"],
-)
-def test_service_counts_as_restored_only_when_measured_on_every_machine(
-    day: GameDay, manager2_requests: list[UserRequest], expected: list[str]
-) -> None:
+def describe_impact_with_manager2(day: GameDay, manager2_requests: list[UserRequest]) -> list[str]:
+    """Add a second machine's requests to the day, and return the debrief's lines about the impact on users."""
     day.user_requests = LoadLog({**day.user_requests.requests, "manager2": manager2_requests})
-    assert list(map(str, day.describe_user_impact())) == expected
+    return [str(line) for line in day.describe_user_impact()]
+
+
+def test_outage_lasts_while_requests_fail_on_any_machine(day: GameDay) -> None:
+    assert describe_impact_with_manager2(day, requests_failing_at(range(125, 151))) == [
+        "54 of 106 requests failed",  # 28 of 53 on manager1, and 26 of 53 on manager2
+        "users were not served for 29 s",  # from 122 to 151
+        "all users were served again after 31 s",  # counted from the fault, at 120
+    ]
+
+
+def test_service_is_not_restored_if_a_machines_last_request_failed(day: GameDay) -> None:
+    assert describe_impact_with_manager2(day, requests_failing_at(range(140, 200))) == [
+        "41 of 106 requests failed",  # 28 on manager1, and the last 13 on manager2
+        "users were not served for 30 s",  # from 122 to the end of the day, at 152
+        "the last request failed on manager2",
+    ]
+
+
+def test_restoration_is_unknown_if_a_machine_stopped_sending_requests(day: GameDay) -> None:
+    successful_requests_until_110 = requests_failing_at(())[:11]
+    assert describe_impact_with_manager2(day, successful_requests_until_110) == [
+        "28 of 64 requests failed",  # 28 of 53 on manager1, and none of 11 on manager2
+        "42 s were not measured on manager2",  # from 110 to 152
+        "users were not served for 28 s",
+        "it is unknown when service was fully restored",
+    ]
 
 
 def test_fault_without_failed_requests_is_reported_as_such(day: GameDay) -> None:

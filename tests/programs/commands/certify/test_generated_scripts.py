@@ -15,13 +15,14 @@ import pytest
 from swarmdrill._internal.commands.certify.scaffold import procedure
 
 SCRIPTS = Path(procedure.__file__).with_name(procedure.DIRECTORY)
+# Starting Docker removes this file. `pack` fails without it, because Docker must then have run during the copy.
+STOPPED_MARKER = "run/stopped"
 
 
-def run_node_function(root, *command, stdin=b"", stopped=True, mounts=()):
+def run_node_function(root, *command, stdin=b"", docker_is_stopped=True, mounts=()):
     """Run a function of node.sh, with `root`/run as its run directory and without this host's Docker or mounts.
 
-    `stopped` is whether Docker appears stopped. `mounts` are the "TYPE PATH" lines of a fake findmnt. `pack` also needs
-    the file run/stopped: starting Docker removes it, so its absence means that Docker ran during the copy.
+    `docker_is_stopped` is the answer of the fake `is_stopped`. `mounts` are the "TYPE PATH" lines of a fake findmnt.
     """
     # The fake findmnt answers node.sh's three calls, in this order:
     #   -lno FSTYPE,TARGET    every mount's type and path
@@ -30,7 +31,7 @@ def run_node_function(root, *command, stdin=b"", stopped=True, mounts=()):
     script = f"""
         source {shlex.quote(str(SCRIPTS / "node.sh"))}
         RUN_DIR={root}/run
-        is_stopped() {{ {str(stopped).lower()}; }}
+        is_stopped() {{ {str(docker_is_stopped).lower()}; }}
         findmnt() {{
             if [[ $2 == FSTYPE,TARGET ]]; then printf '%s\\n' "${{mounts[@]}}"
             elif [[ $# == 2 ]]; then printf '%s\\n' "${{mounts[@]#* }}"
@@ -75,10 +76,15 @@ def test_help_and_unknown_options_print_the_usage(script, option, status):
 )
 @pytest.mark.parametrize("is_lost", [False, True], ids=["files were changed", "files were lost"])
 def test_a_restore_brings_back_the_saved_files_and_keeps_those_it_replaces(tmp_path, mounts, is_lost):
+    """The restore moves the replaced files to STAGING/old, under their full paths.
+
+    It exchanges a plain directory as a whole. A directory that is or contains a mount point must stay in place, so only
+    its contents are exchanged, and it keeps its inode.
+    """
     live, staging = tmp_path / "live", tmp_path / "restores/now"
-    saved = {"my data/.rows": "saved", "my data/sub/-n": "saved", "one.conf": "saved"}
-    write_files(live, saved)
-    write_files(tmp_path, {"run/stopped": ""})
+    saved_files = {"my data/.rows": "saved", "my data/sub/-n": "saved", "one.conf": "saved"}
+    write_files(live, saved_files)
+    write_files(tmp_path, {STOPPED_MARKER: ""})
     (live / "my data").chmod(0o710)
     (live / "my data/link").symlink_to("nowhere")
     paths = f"{live}/my data\n{live}/one.conf\n".encode()
@@ -86,16 +92,16 @@ def test_a_restore_brings_back_the_saved_files_and_keeps_those_it_replaces(tmp_p
     archive = run_node_function(tmp_path, "pack", stdin=paths, mounts=mounts).stdout
 
     # After the backup, the live files are lost, or are all changed and joined by a new one.
-    newer = {} if is_lost else dict.fromkeys([*saved, "my data/added"], "newer")
+    newer_files = {} if is_lost else dict.fromkeys([*saved_files, "my data/added"], "newer")
     shutil.rmtree(live)
-    write_files(live, newer)
+    write_files(live, newer_files)
     inode_before_restore = None if is_lost else (live / "my data").stat().st_ino
 
     assert run_node_function(tmp_path, "unpack", staging, stdin=archive).returncode == 0
     assert run_node_function(tmp_path, "swap_in", staging, stdin=paths, mounts=mounts).returncode == 0
 
-    assert read_files(live) == saved
-    assert read_files(Path(f"{staging}/old{live}")) == newer
+    assert read_files(live) == saved_files
+    assert read_files(Path(f"{staging}/old{live}")) == newer_files
     restored = (live / "my data").stat()
     assert restored.st_mode & 0o777 == 0o710
     assert (live / "my data/link").readlink().name == "nowhere"
@@ -106,7 +112,7 @@ def test_a_restore_brings_back_the_saved_files_and_keeps_those_it_replaces(tmp_p
 
 def test_remote_storage_inside_a_saved_path_is_neither_read_nor_moved(tmp_path):
     live, staging = tmp_path / "live", tmp_path / "restores/now"
-    write_files(tmp_path, {"live/rows": "saved", "live/nas/film": "remote", "run/stopped": ""})
+    write_files(tmp_path, {"live/rows": "saved", "live/nas/film": "remote", STOPPED_MARKER: ""})
     paths = f"{live}\n".encode()
     mounts = [f"nfs4 {live}/nas"]
     packed = run_node_function(tmp_path, "pack", stdin=paths, mounts=mounts)
@@ -118,46 +124,57 @@ def test_remote_storage_inside_a_saved_path_is_neither_read_nor_moved(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("stopped", "files"),
+    ("docker_is_stopped", "files"),
     [
-        pytest.param(False, ["run/stopped", "rows"], id="Docker is running"),
+        pytest.param(False, [STOPPED_MARKER, "rows"], id="Docker is running"),
         pytest.param(True, ["rows"], id="Docker ran during the copy"),
-        pytest.param(True, ["run/stopped"], id="the path is gone"),
+        pytest.param(True, [STOPPED_MARKER], id="the path is gone"),
     ],
 )
-def test_saving_files_fails_if_docker_ran_or_a_path_is_gone(tmp_path, stopped, files):
+def test_saving_files_fails_if_docker_ran_or_a_path_is_gone(tmp_path, docker_is_stopped, files):
     write_files(tmp_path, dict.fromkeys(files, ""))
-    assert run_node_function(tmp_path, "pack", stdin=f"{tmp_path}/rows\n".encode(), stopped=stopped).returncode != 0
+    paths = f"{tmp_path}/rows\n".encode()
+    process = run_node_function(tmp_path, "pack", stdin=paths, docker_is_stopped=docker_is_stopped)
+    assert process.returncode != 0
 
 
 def test_nothing_is_replaced_while_docker_runs(tmp_path):
+    # STAGING/new holds the unpacked backup, under the files' full paths.
     write_files(tmp_path, {"rows": "live", f"restores/now/new{tmp_path}/rows": "saved"})
     process = run_node_function(
-        tmp_path, "swap_in", tmp_path / "restores/now", stdin=f"{tmp_path}/rows\n".encode(), stopped=False
+        tmp_path, "swap_in", tmp_path / "restores/now", stdin=f"{tmp_path}/rows\n".encode(), docker_is_stopped=False
     )
     assert process.returncode == 1
     assert (tmp_path / "rows").read_text() == "live"
 
 
 def test_local_data_paths_are_resolved_and_skipped_paths_are_reported(tmp_path, monkeypatch):
+    """`resolve_paths DATA_ROOT EXCLUDE_PATTERN PATH...` prints the paths to back up, and warns about those it skips.
+
+    For a symbolic link, the path to back up is its target. A volume whose `_data` is a link needs both.
+    """
     monkeypatch.chdir(tmp_path)
-    root = tmp_path / "disk/docker"
+    data_root = tmp_path / "disk/docker"
     write_files(
         tmp_path, dict.fromkeys(["disk/docker/volumes/plain/_data/x", "data/x", "big/x", "nas/x", "system/x"], "")
     )
-    (root / "volumes/moved").mkdir()
-    (root / "volumes/moved/_data").symlink_to(tmp_path / "big")
+    (data_root / "volumes/moved").mkdir()
+    (data_root / "volumes/moved/_data").symlink_to(tmp_path / "big")
     Path("link").symlink_to("data")
     with socket.socket(socket.AF_UNIX) as listener:
         listener.bind("api")
-    # A socket, an excluded path, a directory of Docker's own, and remote storage.
-    skipped = [tmp_path / each for each in ("api", "system", "disk/docker/volumes", "nas")]
-    volumes = [root / "volumes/plain", root / "volumes/moved"]
-    paths = [*volumes, tmp_path / "link", tmp_path / "elsewhere", *skipped]  # "elsewhere" does not exist
+    skipped = [
+        tmp_path / "api",  # a socket
+        tmp_path / "system",  # matches the exclude pattern
+        data_root / "volumes",  # a directory of Docker's own
+        tmp_path / "nas",  # remote storage
+    ]
+    volumes = [data_root / "volumes/plain", data_root / "volumes/moved"]
+    paths = [*volumes, tmp_path / "link", tmp_path / "elsewhere", *skipped]  # "elsewhere" is absent: no warning
     exclude_pattern = "/system$"
 
     process = run_node_function(
-        tmp_path, "resolve_paths", root, exclude_pattern, *paths, mounts=[f"cifs {tmp_path}/nas"]
+        tmp_path, "resolve_paths", data_root, exclude_pattern, *paths, mounts=[f"cifs {tmp_path}/nas"]
     )
 
     link_targets = [tmp_path / "big", tmp_path / "data"]
@@ -203,12 +220,13 @@ def test_a_container_that_does_not_start_again_is_an_error(tmp_path, broken, sta
 
 # A backup run that ends early. $1 is the scripts' directory, and $2 the command that ends the run.
 #
-# `begin` and `commit_plan` come from common.sh. The plan, in spool/plan, tells the run's clean-up what to undo. Here it
-# has one service, db, which is pinned (tied to its node, and labelled swarm-backup.pins). Its restart policy is
-# on-failure, so it runs again only after a forced update.
+# The first half loads common.sh and fakes its surroundings. `on NODE api PATH` normally calls the Docker API on a node.
+# The fake appends each service update's [ForceUpdate, Labels] to the file `updates`, and lists the container of the
+# service db only after the first update.
 #
-# `on`, which runs a command on a node, is faked to answer API calls. It appends each service update's
-# [ForceUpdate, Labels] to the file `updates`, and lists db's container only after the first update.
+# The second half, from `begin`, starts the run and writes its plan, which tells the clean-up what to undo:
+#   tasks     db.1 ran on the node m1. With the restart condition on-failure, it runs again only after a forced update.
+#   pinned    the backup has tied db to its node, and marked it with the label swarm-backup.pins.
 INTERRUPTED_RUN = r"""
 source "$1/common.sh"
 WORK_DIR=$PWD spool=$PWD/spool pending=$PWD/pending half_restored=$PWD/half-restored

@@ -99,15 +99,19 @@ def test_unreadable_backup_fails_and_missing_one_is_a_bad_request(
     assert main(["verify", "--offline", str(tmp_path / "nowhere")]) == ExitStatus.BAD_REQUEST
 
 
+def encode_node(node_id: str, docker_version: str) -> bytes:
+    """Return a node as a protobuf message, with its id as its hostname. The dictionaries' keys are field numbers."""
+    engine = encode_message({1: docker_version.encode()})
+    description = encode_message({1: node_id.encode(), 4: engine})
+    return encode_object(node_id, "", 5) + encode_message({4: description})
+
+
 def write_backup_with_engines(directory: Path, manager: str, worker: str) -> Path:
     """Write a backup whose nodes run these Docker versions. The worker is stored before the manager itself."""
-    builder = BackupBuilder(days=CENTURY_DAYS, first="a0")
-    worker_node = ("a0", worker, UPDATED)  # the builder has already created the first node
-    manager_node = ("n1", manager, CREATED)
-    for id_, version, change in (worker_node, manager_node):
-        # A node's description (field 4) has its hostname (1) and its engine (4), which has the version (1).
-        description = encode_message({1: id_.encode(), 4: encode_message({1: version.encode()})})
-        builder.change(NODE, encode_object(id_, "", 5) + encode_message({4: description}), change)
+    worker_id, manager_id = "a0", "n1"
+    builder = BackupBuilder(days=CENTURY_DAYS, first=worker_id)
+    builder.change(NODE, encode_node(worker_id, worker), UPDATED)  # the builder has already created the first node
+    builder.change(NODE, encode_node(manager_id, manager), CREATED)
     return builder.write_to(directory)
 
 
@@ -186,8 +190,9 @@ def test_nested_copy_gets_a_note(capsys: pytest.CaptureFixture[str], backup: Pat
 def test_locked_backups_with_different_contents_fail(
     capsys: pytest.CaptureFixture[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The two logs differ only in their encrypted parts. Node n2 has committed one entry fewer than n1, so the states
-    are compared at n2's last committed entry.
+    """The nodes n1 and n2 have different services at the same log index, which shows only after decryption.
+
+    n2 has not committed the last entry (the secret), so the states are compared just before it.
     """
     monkeypatch.setenv(unlock.UNLOCK_KEY_VARIABLE, UNLOCK_KEY)
     for node, name in (("n1", "one"), ("n2", "two")):

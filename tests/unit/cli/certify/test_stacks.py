@@ -1,8 +1,11 @@
 """`init` and `certify --check` on realistic stack files. BAD_REQUEST means that the drill is refused.
 
-A stand-in is a small image that replaces a missing one. `external` in a drill lists what the stack needs but does not
-create. `carry` lists the files that are copied to the nodes. `init` names a single stack `app`, so its volume `rows`
-is `app_rows`. The stand-in of a periodic task exits with 0, as the real task would, instead of running on.
+`init` writes a drill (drill.yaml) for a stack, and `certify --check` validates both without starting a lab.
+
+- A stand-in is a small image that replaces a missing one. For a periodic task it exits with 0, as the real task would.
+- `external` in a drill lists what the stack needs but does not create.
+- `carry` in a drill lists the files that are copied to the nodes.
+- A single stack is named `app`, so its volume `rows` is `app_rows`.
 """
 
 import json
@@ -273,9 +276,19 @@ def test_init_and_the_check_name_what_a_deployment_rejects(capsys):
     assert capsys.readouterr().err == warnings, "a second init gives the same warnings"
     assert main(CHECK_COMMAND) == ExitStatus.BAD_REQUEST
     errors = capsys.readouterr().err
+    phrase_by_mistake = {
+        "dot in the service name": "Rename",
+        "unknown restart condition": "always",
+        "replicas in a global service": "no replicas",
+        "capital letter in the image name": "lowercase",
+        "relative mount target": "absolute",
+        "memory limit of 512 bytes": "4 MiB",
+        "constraint with = instead of ==": "can match",
+        "config of 1 MiB": "1000 KiB",
+    }
     for text in (warnings, errors):
-        for expected in ("Rename", "always", "no replicas", "lowercase", "absolute", "4 MiB", "can match", "1000 KiB"):
-            assert text.count(expected) == 1, expected
+        for mistake, phrase in phrase_by_mistake.items():
+            assert text.count(phrase) == 1, mistake
 
 
 @pytest.mark.parametrize(("volume", "is_refused"), [("d", True), ("db", False)])
@@ -473,19 +486,17 @@ DEPLOYS_WITHOUT_TASKS = [
 
 @pytest.mark.parametrize("deploy", DEPLOYS_WITHOUT_TASKS)
 @pytest.mark.parametrize("mount", ["/data/import:/import", "rows:/import"])
-@pytest.mark.parametrize("is_shared", [False, True])
-def test_a_missing_bind_is_refused_only_if_a_task_mounts_it(deploy, mount, is_shared, capsys):
-    """The service `idle` has no tasks. If `is_shared` is true, the service `web`, which has a task, uses the same
-    mount.
-    """
+@pytest.mark.parametrize("is_mounted_by_web", [False, True])
+def test_a_missing_bind_is_refused_only_if_a_task_mounts_it(deploy, mount, is_mounted_by_web, capsys):
+    """The nodes lack /data/import. The service `idle` mounts it but has no tasks, whereas `web` has a task."""
     services = {"idle": {"image": "nginx", "volumes": [mount], "deploy": deploy}}
-    services["web"] = {"image": "nginx", "volumes": [mount] if is_shared else []}
+    services["web"] = {"image": "nginx", "volumes": [mount] if is_mounted_by_web else []}
     stack = {"services": services, "volumes": {"rows": bind_volume("/data/import")}}
     write_files({"stack.yml": json.dumps(stack), "drill.yaml": MINIMAL_DRILL})
-    assert main(CHECK_COMMAND) == (ExitStatus.BAD_REQUEST if is_shared else ExitStatus.GOOD)
+    assert main(CHECK_COMMAND) == (ExitStatus.BAD_REQUEST if is_mounted_by_web else ExitStatus.GOOD)
     (line,) = [each for each in capsys.readouterr().err.splitlines() if "external.binds" in each]
     is_only_a_warning = line.startswith("warning")
-    assert is_only_a_warning == (not is_shared)
+    assert is_only_a_warning == (not is_mounted_by_web)
 
 
 @pytest.mark.parametrize("deploy", DEPLOYS_WITHOUT_TASKS)

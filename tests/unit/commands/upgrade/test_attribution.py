@@ -19,6 +19,7 @@ from swarmdrill._internal.pipeline.docker_failures import find_bugs_in_steps
 
 TIMEOUT = timeout_finding(message("no leader"))
 LOST_SECRET = difference_finding(message("secret/token is lost"))
+# A stub with just the attributes that `OverloadGuard` passes on to the patched functions.
 DEPLOYMENT: Any = SimpleNamespace(context=SimpleNamespace(cluster=None, monitor=None), required_responses={})
 
 
@@ -60,6 +61,7 @@ def test_busy_host_explains_only_timeouts(
 
 
 def test_failed_step_of_a_rollback_may_be_a_timeout() -> None:
+    """A slow lab can make a rollback's step fail or delay an election, but it cannot lose objects."""
     reasons = make_findings(Cause.NO_LEADER, Cause.STEP_FAILED, Cause.OBJECTS_LOST, Cause.HOT_COPY)
     no_leader, step_failed, objects_lost = attribution.rollback_failures(reasons)  # HOT_COPY, a warning, is dropped
     assert is_timeout(no_leader)
@@ -89,6 +91,7 @@ def is_blamed_on_restore(*causes: Cause) -> bool:
 
 @pytest.mark.usefixtures("docker_bug_that_stops_services")
 def test_docker_bug_explains_only_its_own_symptoms() -> None:
+    """The bug explains NOT_SERVING. It does not explain OBJECTS_LOST, which therefore counts against the restore."""
     assert is_blamed_on_restore(Cause.NOT_SERVING, Cause.OBJECTS_LOST)
     with pytest.raises(LabBroken, match="an interface is in the way"):
         attribution.require_restore_at_fault(cluster=None, findings=make_findings(Cause.NOT_SERVING), step_runs=[])

@@ -7,13 +7,14 @@ but harmless behaviour passes. The five required properties, with the ids of the
 4. The next backup works ("next-backup-failed").
 5. Restoring a damaged backup does no harm ("unsafe-restore").
 
-A trial is one `backup` under a fault, the `restore` of the files that it left, and the `next_backup`, without a fault.
-By default, `trial()` is a backup that fails and changes nothing, followed by a good one. `recording` is a whole drill
-around such trials. It ends with the `final_restore`, of a backup made after all faults. If that fails, `first_restore`
-tries the backup from before the faults.
+A fault drill makes a good backup, runs one trial per fault, and ends with a restore. `recording(*trials)` builds the
+observations of such a drill. A trial has these parts:
 
-A restored volume is the "same" as in a backup, "earlier", otherwise changed ("other") or "absent". `doubts` are reasons
-to distrust a trial: a lab failure, or a fault that had no effect.
+- `backup`: the backup that ran under the fault. In a plain `trial()`, it fails and changes nothing.
+- `restore`: the restore, after a disaster, of the files that this backup left. A plain `trial()` has none.
+- `next_backup`: the following backup, without a fault. In a plain `trial()`, it succeeds.
+
+`doubts` are reasons to distrust an observation: a lab failure, or a fault that had no effect.
 """
 
 from dataclasses import replace
@@ -47,28 +48,39 @@ from swarmdrill._internal.judge.reasons import DrillVerdict
 from swarmdrill._internal.judge.recording import Recording, read_recordings
 
 # `EXIT_0` and `EXIT_1` are the results of a procedure's steps. `RUNNING` and `STOPPED` describe the swarm after them.
-# A backup that fails, but has written one file.
-PARTIAL_BACKUP = BackupObservation(EXIT_1, new_files=1, swarm=RUNNING)
-FAILED_RESTORE = RestoreObservation(EXIT_1, RUNNING)
+# `GOOD_BACKUP` exits 0 and writes a file. `GOOD_RESTORE` exits 0 and brings back the data of the backup under test.
+PARTIAL_BACKUP = BackupObservation(steps=EXIT_1, new_files=1, swarm=RUNNING)  # fails, but has written one file
+FAILED_RESTORE = RestoreObservation(steps=EXIT_1, swarm=RUNNING)
 
 
-def restore_with(attempt, last_good, steps=EXIT_0):
-    """Return a restore, given how each volume compares with the backup under test and with the last good one."""
-    return RestoreObservation(steps, RUNNING, {"attempt": volumes(**attempt), "last-good": volumes(**last_good)})
+def restore_with(*, versus_tested_backup, versus_last_good_backup):
+    """Return a restore that exits 0, given how its volumes compare with the data of two backups.
+
+    The tested backup ran under the fault, and the last good one before it. Each argument maps a volume's name to
+    "same", "earlier" (it has older data than that backup), "other" (it differs in another way) or "absent".
+    """
+    comparisons = {"attempt": volumes(**versus_tested_backup), "last-good": volumes(**versus_last_good_backup)}
+    return RestoreObservation(steps=EXIT_0, swarm=RUNNING, contents=comparisons)
 
 
-OLD_DATA_RESTORE = restore_with(attempt={"db": "earlier"}, last_good={"db": "same"})
-EMPTY_RESTORE = restore_with(attempt={"db": "absent"}, last_good={"db": "absent"})
+OLD_DATA_RESTORE = restore_with(versus_tested_backup={"db": "earlier"}, versus_last_good_backup={"db": "same"})
+EMPTY_RESTORE = restore_with(versus_tested_backup={"db": "absent"}, versus_last_good_backup={"db": "absent"})
 
 
-def damaged_backup_trial(live, after_disaster=None):
-    """Return a trial that restores a damaged backup on the `live` swarm, and optionally again after a disaster."""
-    return FaultTrial(Fault.BACKUP_DAMAGED, effect="truncated", live_restore=live, restore=after_disaster)
+def damaged_backup_trial(live_restore, after_disaster=None):
+    """Return a trial of property 5, in which the backup's files were truncated.
+
+    `live_restore` is their restore on the running swarm. `after_disaster` is a second restore, after a disaster.
+    """
+    return FaultTrial(Fault.BACKUP_DAMAGED, effect="truncated", live_restore=live_restore, restore=after_disaster)
 
 
-def refused_restore(live="same", stopped=()):
-    """Return a restore that exits 1. `live` says how the volume compares with its data before the restore."""
-    return RestoreObservation(EXIT_1, RUNNING, {"live": volumes(db=live)}, stopped)
+def refused_restore(live_data="same", stopped=()):
+    """Return a restore on the running swarm that exits 1.
+
+    `live_data` says how the volume compares with its data before the restore. `stopped` lists what the restore stopped.
+    """
+    return RestoreObservation(steps=EXIT_1, swarm=RUNNING, contents={"live": volumes(db=live_data)}, stopped=stopped)
 
 
 # Each key says what the backup or restore does. Each value is a trial and the ids of its violations.
@@ -83,14 +95,18 @@ CASES = {
     "fails after it completed one volume": (
         trial(
             backup=PARTIAL_BACKUP,
-            restore=restore_with(attempt={"a": "same", "b": "earlier"}, last_good={"a": "other", "b": "same"}),
+            restore=restore_with(
+                versus_tested_backup={"a": "same", "b": "earlier"}, versus_last_good_backup={"a": "other", "b": "same"}
+            ),
         ),
         [],
     ),
     "fails and one volume is in neither backup": (
         trial(
             backup=PARTIAL_BACKUP,
-            restore=restore_with(attempt={"a": "same", "b": "absent"}, last_good={"a": "other", "b": "absent"}),
+            restore=restore_with(
+                versus_tested_backup={"a": "same", "b": "absent"}, versus_last_good_backup={"a": "other", "b": "absent"}
+            ),
         ),
         ["last-backup-lost"],
     ),
@@ -122,18 +138,23 @@ CASES = {
         ["next-backup-failed"],
     ),
     "next backup stops Docker": (trial(next_backup=replace(GOOD_BACKUP, swarm=STOPPED)), ["next-backup-failed"]),
+    # The backup is damaged. Its restore may refuse before it touches anything, or fall back on the last good backup.
     "restore refuses at once": (damaged_backup_trial(refused_restore()), []),
     "restore stops Docker, then gives up": (
         damaged_backup_trial(refused_restore(stopped=("Docker stopped",))),
         ["unsafe-restore"],
     ),
-    "restore deletes data, then gives up": (damaged_backup_trial(refused_restore(live="absent")), ["unsafe-restore"]),
+    "restore deletes data, then gives up": (
+        damaged_backup_trial(refused_restore(live_data="absent")),
+        ["unsafe-restore"],
+    ),
     "restore falls back": (
         damaged_backup_trial(replace(OLD_DATA_RESTORE, stopped=("Docker stopped",)), after_disaster=OLD_DATA_RESTORE),
         [],
     ),
     "restore exits 0 and loses data": (damaged_backup_trial(EMPTY_RESTORE), ["unsafe-restore"]),
-    # On a live swarm, doing nothing looks like a good restore. Only the restore after a disaster tells them apart.
+    # On a live swarm, doing nothing looks like a good restore. Only the restore after a disaster tells them apart:
+    # there, exiting 0 without data is unsafe, whereas failing is honest.
     "restore exits 0 and does nothing": (
         damaged_backup_trial(GOOD_RESTORE, after_disaster=EMPTY_RESTORE),
         ["unsafe-restore"],
@@ -150,11 +171,15 @@ def test_trial_has_exactly_these_violations(observed, expected):
     judgement = judge_faults(recording(observed))
     assert [each.cause.value for each in judgement.trials[0].violations] == expected
     assert judgement.verdict is not DrillVerdict.UNKNOWN
-    assert (judgement.verdict is DrillVerdict.RESTORES) == (not expected)
+    if expected:
+        assert judgement.verdict is not DrillVerdict.RESTORES
+    else:
+        assert judgement.verdict is DrillVerdict.RESTORES
 
 
 # The swarm has a leader, but it is unknown whether Docker runs on its node.
-UNREADABLE_SWARM = replace(RUNNING, observation=replace(swarm(is_running=None).observation, leader="manager1"))
+UNKNOWN_ENGINE_STATE = swarm(is_running=None).observation
+UNREADABLE_SWARM = replace(RUNNING, observation=replace(UNKNOWN_ENGINE_STATE, leader="manager1"))
 INCONCLUSIVE_TRIALS = {
     "no effect": FaultTrial(Fault.KILLED, doubts=("no signal was delivered",)),
     # The fault should have blocked every write, so a good backup shows that it had no effect.
@@ -189,6 +214,9 @@ def test_nothing_passes_without_a_restore():
 
 
 def test_restore_that_fails_without_a_fault_is_not_blamed_on_one():
+    """The `final_restore` uses a backup made after all faults. If it fails, the drill also tries the backup from before
+    the faults (`first_restore`). Here both fail, so no fault is the cause.
+    """
     judgement = judge_faults(recording(trial(), final_restore=EMPTY_RESTORE, first_restore=EMPTY_RESTORE))
     assert [each.cause.value for each in judgement.failures] == ["data-empty"]
     assert judgement.trials[0].results[Property.LAST_BACKUP_SAFE].status is CheckStatus.NOT_CHECKED
@@ -196,6 +224,7 @@ def test_restore_that_fails_without_a_fault_is_not_blamed_on_one():
 
 
 def test_backup_that_restores_only_before_the_faults_violates_the_next_backup_property():
+    """The final restore uses the last trial's `next_backup`, so only that trial gets the violation."""
     judgement = judge_faults(recording(trial(), trial(), final_restore=OLD_DATA_RESTORE, first_restore=GOOD_RESTORE))
     first_trial, last_trial = judgement.trials
     assert first_trial.violations == []

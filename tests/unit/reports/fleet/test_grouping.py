@@ -6,6 +6,8 @@ exceed "the limit", which is the larger of:
 
 - three quarters of a worker's share: 0.75 * the sum of all scenarios' seconds / workers
 - the longest scenario plus one boot
+
+The `workers` argument counts pytest workers. In a shape, "workers=1" is a lab with one Swarm worker.
 """
 
 from itertools import groupby
@@ -18,10 +20,12 @@ BOOT_SECONDS = 100.0
 
 
 def five_manager_scenarios(*seconds: float) -> list[ScenarioEstimate]:
+    """Return one scenario for each duration, all of which need a lab with five managers."""
     return [ScenarioEstimate("managers=5", each) for each in seconds]
 
 
 def default_shape_scenarios(*seconds: float) -> list[ScenarioEstimate]:
+    """Return one scenario for each duration, all of which run on the default lab."""
     return [ScenarioEstimate("", each) for each in seconds]
 
 
@@ -63,7 +67,10 @@ def test_shapes_get_separate_units_if_both_boots_do_not_fit() -> None:
 
 
 def test_scenario_joins_its_shape_even_if_an_earlier_unit_has_room() -> None:
-    """The limit is 600 s. The unit of scenario 0 (360 s) has room for scenario 2 and a boot, but not for scenario 1."""
+    """The limit is 600 s. Scenario 0 and its boot take 360 s, so scenario 1 (200 s and a boot) needs a new unit.
+
+    Scenario 2 (50 s and a boot) would fit into the first unit, but joins scenario 1, where it needs no boot.
+    """
     one_worker_scenarios = [ScenarioEstimate("workers=1", 200), ScenarioEstimate("workers=1", 50)]
     estimates = [*five_manager_scenarios(260), *one_worker_scenarios, *default_shape_scenarios(500, 500)]
     assert group_into_units(estimates, workers=2, boot_seconds=BOOT_SECONDS)[:2] == [[0], [1, 2]]

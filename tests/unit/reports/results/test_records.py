@@ -306,9 +306,9 @@ def test_newest_durations_are_counted_per_scenario(tmp_path: Path) -> None:
 
     store_run(1, ("a", 90), ("b", 70))
     for hour in range(2, 9):
-        store_run(hour, ("a", hour))
+        store_run(hour, ("a", hour))  # trials of 2 s to 8 s, which push out the one of 90 s
     assert longest_seconds([tmp_path], "docker") == {"a": 8, "b": 70}
-    # Six newer trials of "b" in one run push out the old one, and the first of themselves.
+    # After six more trials of "b", those of 70 s and 60 s are no longer among its five newest.
     store_run(9, *(("b", second) for second in (60, 1, 2, 3, 4, 5)))
     assert longest_seconds([tmp_path], "docker")["b"] == 5
 

@@ -27,8 +27,12 @@ DISASTER = Disaster.STACK_REMOVED
 REASON = StoredReason(
     "hot-copy", Severity.WARNING, DISASTER, "manager1", text="docker ran", evidence=("tar: <wal> changed", "twice")
 )
-# A trial is one run of a disaster. Times are in seconds. `changes` counts the writes after the backup. `more_than` is
-# how long the drill waited for a recovery that never came. `management` and `services` are outages during backups.
+# A trial is one run of a disaster. Its `Costs` have these fields, with times in seconds:
+#   rto                    the time until users were served again
+#   more_than              instead of `rto`: how long the drill waited for a recovery that never came
+#   changes, changes_lost  the writes after the backup, and those of them that were lost
+#   rpo                    the period whose writes were lost
+#   management, services   the outages during backups; one that has not `ended` is only a lower bound
 PASSED_TRIAL = DrillOutcome(
     DISASTER,
     DrillVerdict.RESTORES,
@@ -122,6 +126,7 @@ def test_each_trial_has_a_chart_a_verdict_and_digests(certify: Certify) -> None:
     ids=["RTO", "RPO", "management outage", "degraded service"],
 )
 def test_every_figure_has_median_and_range(certify: Certify, line: str) -> None:
+    """The median of two trials is their mean. It is "more than" that if one of them is only a lower bound."""
     document = certify(PASSED_TRIAL, FAILED_TRIAL)
     assert line in page.render(document)
     assert line in output.format_certificate(document, Path())
