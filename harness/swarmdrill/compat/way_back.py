@@ -45,14 +45,15 @@ class WayBack:
     def reach(self, name: Message, wait: Callable[[], object]) -> bool:
         """Call `wait` for the phase `name`, and return whether it succeeded. If not, `problems` has the cause."""
         # A phase starts when the previous one ended. After a failed phase it starts now, to exclude the lost time.
-        since = time.time() if self.problems else max((span.ended for span in self.spans), default=self.began)
+        previous_phase_ended = max((span.ended for span in self.spans), default=self.began)
+        phase_began = time.time() if self.problems else previous_phase_ended
         try:
             wait()
         except ConditionNotMet as problem:
             self.problems[str(name)] = summarize_error(problem)
             return False
         if all(span.what != name for span in self.spans):  # if a phase is checked twice, keep its first span
-            self.spans.append(Span(name, since, max(time.time(), since)))
+            self.spans.append(Span(name, phase_began, max(time.time(), phase_began)))
         return True
 
     def managers(self) -> tuple[Machine, ...]:
@@ -82,10 +83,13 @@ class WayBack:
         return NotYet(why) if self._is_any_engine_joining(nodes) else Never(why)
 
     def _is_any_engine_joining(self, nodes: Sequence[NodeView]) -> bool:
+        """Return whether a running engine may still become a ready node: it is not one yet, nor outside the swarm."""
+
         def is_joining(machine: Machine) -> bool:
             if not dockerd_pids(machine):
                 return False
             listed = [node for node in nodes if node.hostname == machine.name]
+            # A worker's reachability is empty, as is the swarm state of an engine that does not answer yet.
             is_ready = any(node.state == "ready" and node.reachability in ("reachable", "") for node in listed)
             return not is_ready and swarm_state(machine.engine).state in ("", "active", "pending")
 

@@ -80,10 +80,7 @@ def frame_at(content: bytes, offset: int) -> Frame:
 
 def end_of_records(content: bytes | bytearray, offset: int = 0) -> int:
     """Return the end offset of the last record that starts in `content`. `offset` is as for `frames`."""
-    end = offset
-    for frame in frames(content, offset):
-        end = frame.end_offset
-    return end
+    return max((frame.end_offset for frame in frames(content, offset)), default=offset)
 
 
 def has_all_records(content: bytes) -> bool:
@@ -94,8 +91,8 @@ def has_all_records(content: bytes) -> bool:
 def next_record_offset(content: bytes, offset: int) -> int | None:
     """Return the offset of the first record at or after `offset`, skipping any garbage, or None if there is none.
 
-    A candidate must have a known type and be followed by zeros or by a record that continues its checksum, so neither
-    zeros nor payloads are mistaken for one. After `_MAX_PARSED_BYTES` (about 1 s), the current candidate is accepted.
+    Payload bytes can look like a record, so each candidate is confirmed, for up to `_MAX_PARSED_BYTES` (about 1 s).
+    After that, the current candidate is accepted unconfirmed.
     """
     nonzero = _NOT_ZERO.search(content, offset)
     if not nonzero:
@@ -113,17 +110,20 @@ def next_record_offset(content: bytes, offset: int) -> int | None:
         parsed_bytes += frame.size
         if parsed_bytes > _MAX_PARSED_BYTES:
             return position
-        record = _record_at(content, position)
-        if record is None:
-            continue
-        next_record = _record_at(content, frame.end_offset)
-        if next_record is not None:
-            is_confirmed = next_record.crc == google_crc32c.extend(record.crc, next_record.data)
-        else:
-            is_confirmed = not any(content[frame.end_offset : frame.end_offset + LENGTH_BYTES])  # zeros end a log
-        if is_confirmed:
+        if _is_confirmed_record(content, frame):
             return position
     return None
+
+
+def _is_confirmed_record(content: bytes, frame: Frame) -> bool:
+    """Return whether `frame` is a record that is followed by one that continues its checksum, or by the log's end."""
+    record = _record_at(content, frame.offset)
+    if record is None:
+        return False
+    next_record = _record_at(content, frame.end_offset)
+    if next_record is None:
+        return not any(content[frame.end_offset : frame.end_offset + LENGTH_BYTES])  # zeros end a log
+    return bool(next_record.crc == google_crc32c.extend(record.crc, next_record.data))
 
 
 def _record_at(content: bytes, offset: int) -> Any:
@@ -218,7 +218,7 @@ class RecordReader:
     def _read_segment(self, segment: Segment, *, is_last: bool) -> Iterator[Record]:
         end = 0
         for frame in frames(segment.content):
-            end = frame.end_offset
+            end = frame.end_offset  # after the loop, the end of the segment's last record
             payload = segment.content[frame.offset + LENGTH_BYTES : end]
             is_truncated = end > len(segment.content)
             try:
@@ -233,14 +233,14 @@ class RecordReader:
                 if record is not None:
                     yield record
                 continue
-            # Only the last segment can have a torn write (etcd's decoder.go, isTornEntry).
+            # The record is bad. Only the last segment can have a torn write (etcd's decoder.go, isTornEntry).
             if is_last and (is_truncated or _has_all_zero_sector(frame, payload)):
                 self.torn_write_location = f"{segment.name}, byte {frame.offset}: {problem}"
-                self._find_lost_records(segment, frame.offset + 1)
+                self._find_lost_records(segment, frame.offset + 1)  # + 1 skips the torn record itself
                 return
             raise DamagedLog(segment.name, frame.offset, problem)
         leftover_bytes = len(segment.content) - end
-        if 0 < leftover_bytes < LENGTH_BYTES:
+        if 0 < leftover_bytes < LENGTH_BYTES:  # too few for the next length field
             if not is_last:
                 raise DamagedLog(segment.name, end, _TRUNCATED_LENGTH_REASON)
             self.torn_write_location = f"{segment.name}, byte {end}: {_TRUNCATED_LENGTH_REASON}"

@@ -410,17 +410,15 @@ _ROOT_CAUSES = (
 # A failed step ends the procedure, so it can lead to any other finding.
 _STEP_FAILURES = frozenset({Cause.STEP_FAILED, Cause.STEP_TIMED_OUT})
 # Findings that usually follow from another one, such as a lost object or volume.
-_SYMPTOMS = frozenset(
-    {
-        Cause.NOT_SERVING,
-        Cause.SERVICE_DEGRADED,
-        Cause.DISCOVERY_SPLIT,
-        Cause.NETWORK_BROKEN,
-        Cause.SWARM_UNUSABLE,
-        Cause.QUERY_MISMATCH,
-        Cause.TARGET_MISSED,
-    }
-)
+_SYMPTOMS = {
+    Cause.NOT_SERVING,
+    Cause.SERVICE_DEGRADED,
+    Cause.DISCOVERY_SPLIT,
+    Cause.NETWORK_BROKEN,
+    Cause.SWARM_UNUSABLE,
+    Cause.QUERY_MISMATCH,
+    Cause.TARGET_MISSED,
+}
 
 
 def causal_rank(reason_id: str) -> int:

@@ -3,6 +3,7 @@
 A slot is the place of one replica, which successive tasks fill. A periodic service is one whose tasks exit 0 and are
 always restarted. A service's `wanted` is its replica count, and `scheduled` is how many tasks the managers still intend
 to run. Its `completed` tasks exited 0, and `rerun` has those of them that started after the backup, restore or upgrade.
+A one-shot task exits 0 and is not restarted. A server is a task that is meant to keep running.
 """
 
 from collections import Counter
@@ -71,17 +72,17 @@ def compare_service(
     if baseline_service.mode == "job":
         return
     finished_normally = _normally_finished_tasks(baseline_service, service)
-    if finished_normally and baseline_service.always_restarts:  # periodic
+    if finished_normally and baseline_service.always_restarts:  # a periodic service
         yield from _compare_periodic(name, baseline_service, service, baseline, observation)
         return
     finished_slots = {task.slot for task in finished_normally}
     expected = [task for task in stable_tasks(baseline_service, min_seconds=0) if task.slot not in finished_slots]
     should_have_tasks = baseline_service.wanted or baseline_service.mode == "global"
-    if should_have_tasks and not expected and not finished_normally:
+    if should_have_tasks and not expected and not finished_normally:  # it never worked, so nothing can be compared
         yield NotChecked(f"service/{name}", message("It had no stable task in the baseline"))
     stable = stable_tasks(service, baseline.stable_seconds)
     if shortfall := _find_shortfall(baseline_service, expected, stable, baseline, observation):
-        quit_early = bool(service.completed) and not finished_normally
+        quit_early = bool(service.completed) and not finished_normally  # a server exited 0
         yield _describe_shortfall(name, service, shortfall, quit_early=quit_early)
 
 
@@ -132,7 +133,7 @@ def _find_shortfall(
     if baseline_service.mode != "global":
         return _Shortfall(len(stable), len(expected)) if len(stable) < len(expected) else None
     # A global service needs a task on each machine that had one and can still run one.
-    former_hosts = {task.machine for task in expected}
+    former_hosts = {task.machine for task in expected}  # by their old names: a replacement machine may have a new one
     machines = [each for each in observation.eligible_machines if baseline.old_name(each) in former_hosts]
     missing_on = sorted({*machines} - {task.machine for task in stable})
     return _Shortfall(len(stable), len(machines), missing_on) if missing_on else None
@@ -152,7 +153,7 @@ def _describe_shortfall(name: str, service: Service, shortfall: _Shortfall, *, q
     has_stopped_restarting = not service.always_restarts and service.scheduled < expected
     swarm_gave_up = is_scaled_down or has_stopped_restarting
     is_between_crashes = bool(service.crashed) and not swarm_gave_up  # counts as degraded, even if no task runs now
-    is_down = not service.running and not stable and not is_between_crashes
+    is_down = not service.running and not stable and not is_between_crashes  # `stable` includes periodic reruns
     cause = Cause.NOT_SERVING if is_down else Cause.SERVICE_DEGRADED
     final_after = SETTLE_SECONDS if swarm_gave_up else None
     return Reason(cause, join_messages(parts), evidence=tuple(parts), subject=name, final_after=final_after)

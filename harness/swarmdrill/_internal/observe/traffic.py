@@ -43,9 +43,9 @@ def send_traffic(
         if not plan:
             return []
         request = json.dumps([(each.source_pid, each.path.kind, each.address, each.port) for each in plan])
-        command = f"python3 -ISc {program} {cluster.clock.seconds(_REPLY_SECONDS)}"
+        command = f"python3 -ISc {program} {cluster.clock.seconds(_REPLY_SECONDS)}"  # the argument is the timeout
         results = json.loads(machine.shell.quietly(command, stdin=request))
-        if None in results:
+        if None in results:  # one result per path: whether it works, or None if it could not be tested
             problem = message("A container's network namespace on {machine} could not be entered", machine=machine)
             raise LabBroken(problem)
         return [replace(planned.path, works=works) for planned, works in zip(plan, results, strict=True)]

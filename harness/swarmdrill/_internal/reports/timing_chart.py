@@ -114,12 +114,8 @@ def _colours(event: Timed) -> dict[str, str]:
 
 def tick_interval_seconds(seconds: float) -> int:
     """Return the interval between the ticks of the time axis, in whole seconds: 1, 2, 5, 10, 20, ..."""
-    step = 1
-    for factor in (2, 2.5, 2) * 9:  # each round multiplies the step by ten
-        if seconds / step <= MAX_TICKS:
-            break
-        step = round(step * factor)
-    return step
+    intervals: list[int] = [digit * 10**power for power in range(9) for digit in (1, 2, 5)]
+    return next((each for each in intervals if seconds / each <= MAX_TICKS), 10**9)
 
 
 @cache

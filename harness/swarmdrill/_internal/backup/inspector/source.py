@@ -2,6 +2,7 @@
 
 A state directory is a copy of /var/lib/docker/swarm. `StateFiles.location` is (backup, path inside the backup).
 A definite archive name, such as m.tar.gz, promises an archive. A possible one, such as m.tar.1, needs matching content.
+A file without state is `UnidentifiedFile` at first. It becomes a failed backup if it resembles a good one beside it.
 """
 
 import math
@@ -39,7 +40,7 @@ _SKIPPED_FOLDERS = {*_DOCKER_STORAGE_FOLDERS, "blobs"}
 _FIRST_SPLIT_PART = re.compile(r"(?P<prefix>.*(?:[._-]|part))(?:aa+|0+[01])", re.DOTALL)
 
 # A `ScanResult` is a state directory (`StateFiles`), an error (`UnreadableBackup`) or a note (`SkippedFile`).
-_Result = ScanResult | UnidentifiedFile  # an unidentified file has no state; `scan` decides whether that is an error
+_Result = ScanResult | UnidentifiedFile  # `scan` turns each unidentified file into an error, a note or nothing
 
 
 class Exclusions:
@@ -114,7 +115,7 @@ def scan(
                 series.add_unread(old_archive)
         classified = (_classify_stateless_file(each, series.find_similar_backup(each)) for each in unidentified)
         yield from filter(None, classified)
-    elif any(each.problem for each in unidentified):
+    elif any(each.problem for each in unidentified):  # no backup was found, so any unreadable file may have been one
         yield from (UnreadableBackup(one.path, one.problem, one.modified_at) for one in unidentified if one.problem)
     elif not has_failure:
         yield UnreadableBackup(str(backup), _no_state_error(backup))
@@ -246,7 +247,7 @@ class _Reader:
                 if not isinstance(each, UnidentifiedFile):
                     paths_with_backup.update((path, *path.parents))
                 yield each
-        state_roots = {PurePosixPath(each.location[1]) for each in states}  # relative to `top`
+        state_roots = {PurePosixPath(each.location[1]) for each in states}  # the paths inside the backup, `top`
         # A folder without any backup is a failed run if it is named like a sibling with state and is not older.
         for relative_folder, relative_sibling in find_stateless_siblings(state_roots, listing.folders).items():
             folder, sibling = top / relative_folder, top / relative_sibling
@@ -337,7 +338,7 @@ class _ArchiveContents:
 def _read_archive(
     source: archives.Archive, stream: BufferedReader, modified_at: float, budget: MemoryBudget, *, expect_archive: bool
 ) -> list[_Result]:
-    """Read an archive, and the archives directly inside it. If `expect_archive`, its name marks it as an archive."""
+    """Read an archive, and those directly inside it. Without `expect_archive`, it may be any other kind of file."""
     name = str(source)
     collector = StateFileCollector(source, budget)
     contents = _ArchiveContents()
@@ -366,12 +367,7 @@ def _read_archive(
     except UsageProblem as problem:
         return [UnreadableBackup(name, problem, modified_at)]
     results: list[_Result] = [replace(each, other_paths_checksum=contents.other_paths_checksum) for each in states]
-    encrypted_copies = {path + suffix for path in contents.inner_results for suffix in archives.ENCRYPTED_SUFFIXES}
-    for path, inner_results in contents.inner_results.items():
-        if path.startswith(storage_prefixes):
-            results += _note_unreadable_archives(inner_results)
-        elif path not in encrypted_copies:  # skip x.tar.gpg if x.tar is there too
-            results += inner_results
+    results += _select_inner_results(contents.inner_results, storage_prefixes)
     if not contents.file_count:  # an empty archive
         return [UnreadableBackup(name, _no_state_error(name), modified_at)] if expect_archive else non_archive_result
     if not _has_state(results):
@@ -379,11 +375,17 @@ def _read_archive(
     return results
 
 
-def _note_unreadable_archives(results_in_storage: Iterable[_Result]) -> Iterator[SkippedFile]:
-    for each in results_in_storage:
-        if isinstance(each, UnreadableBackup | UnidentifiedFile) and each.problem:
-            note = message("Skipped an unreadable archive in a volume or image: {file}", file=each.path)
-            yield SkippedFile(each.path, note)
+def _select_inner_results(by_path: dict[str, list[_Result]], storage_prefixes: tuple[str, ...]) -> Iterator[_Result]:
+    """Yield the inner archives' results. One in a volume or image is no backup: it only gets a note if unreadable."""
+    encrypted_copies = {path + suffix for path in by_path for suffix in archives.ENCRYPTED_SUFFIXES}
+    for path, results in by_path.items():
+        if path.startswith(storage_prefixes):
+            for each in results:
+                if isinstance(each, UnreadableBackup | UnidentifiedFile) and each.problem:
+                    note = message("Skipped an unreadable archive in a volume or image: {file}", file=each.path)
+                    yield SkippedFile(each.path, note)
+        elif path not in encrypted_copies:  # skip x.tar.gpg if x.tar is there too
+            yield from results
 
 
 def _has_state(results: Iterable[_Result]) -> bool:

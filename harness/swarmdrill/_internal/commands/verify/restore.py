@@ -67,10 +67,10 @@ class RestoredBackup:
         self.findings: list[Reason] = []
         self.notes: list[Message] = []
         self.objects: list[RestoredObject] = []
-        self.traffic = OutboundTraffic(attempted={}, leaked={})
+        self.traffic = OutboundTraffic(attempted={}, leaked={})  # the restored swarm's traffic to the outside
         self.not_checked: list[NotChecked] = []
-        self.advice: dict[str, str] = {}
-        self.recording = ""
+        self.advice: dict[str, str] = {}  # by the id of a finding's cause
+        self.recording = ""  # the serialized observation, from which the checks can be replayed
 
     @property
     def problems(self) -> list[Message]:
@@ -132,17 +132,17 @@ class RestoredBackup:
         return bool(checkpoint.observation.leader)
 
     def _record_checkpoint(self, checkpoint: Checkpoint) -> None:
-        """Store the checks' results. Raises LabBroken if the lab or Docker is to blame, or data is merely missing."""
+        """Store the checks' results. Raises LabBroken unless the backup is to blame for their problems."""
         assessment = checkpoint.assess()
         why = message("A backup does not record which network paths worked")
         self.not_checked += [*assessment.not_checked, NotChecked(message("Overlay traffic"), why)]
-        # `problems` are the failed checks, or else those that could not run. Only they need a health report.
         # `ISOLATION_FAULTS` are changes that `verify` itself made to the machines, so they are not lab failures.
-        health = read_drill_health(self._cluster, intended_faults=ISOLATION_FAULTS) if assessment.problems else None
+        has_problems = bool(assessment.problems)  # failed checks, or else ones that could not run
+        health = read_drill_health(self._cluster, intended_faults=ISOLATION_FAULTS) if has_problems else None
         self.recording = Recording((checkpoint,), health).dump()
         if health:
             lab_or_docker_faults = find_culprit([each.cause for each in assessment.failures], health).explanation
-            if lab_or_docker_faults or not assessment.failures:
+            if lab_or_docker_faults or not assessment.failures:  # without failures, a check could not read its input
                 raise LabBroken(join_messages([*lab_or_docker_faults, *assessment.problems]))
         self.findings += assessment.failures
         self.advice |= {each.cause.value: each.cause.advice for each in assessment.failures}
@@ -181,19 +181,19 @@ class RestoredBackup:
         should_run = {each.id: each for each in services if _should_have_tasks(each)}
         node_ids = [member.node_id for member in self._plan.members]
         blockers = find_startup_blockers(cluster, manager, self._plan.objects, node_ids)  # unmet needs by service id
-        startable = {
+        startable = {  # the services that have all they need, including an image or a stand-in
             id_: each for id_, each in should_run.items() if not blockers[id_] and image_name(each) not in images.absent
         }
         self.notes += filter(None, (unpin_image_digest(manager, each, images) for each in startable.values()))
         stand_in_ids = [id_ for id_, each in startable.items() if image_name(each) in images.stand_ins]
         names = {id_: each.name for id_, each in startable.items()}
         startup = ServiceStartup(names, stand_in_ids, restored_node_ids=node_ids, stale_task_ids=self._plan.task_ids)
-        failures = startup.find_idle_services(cluster, manager)  # why a service got no running task, by its id
+        startup_failures = startup.find_idle_services(cluster, manager)  # why a service has no task, by its id
         unmet_needs = {each.id: (*_unmet_image_needs(each, images), *blockers[each.id]) for each in services}
-        for id_, failure in failures.items():
+        for id_, failure in startup_failures.items():
             unmet_needs[id_] += (failure,)
-        is_running = {id_: id_ in startable and id_ not in failures for id_ in should_run}
-        self.objects = [
+        is_running = {id_: id_ in startable and id_ not in startup_failures for id_ in should_run}
+        self.objects = [  # `runs` is None for an object that is not a service that should run
             replace(each, runs=is_running.get(each.id), lacks=unmet_needs.get(each.id, ())) for each in self.objects
         ]
 

@@ -97,11 +97,12 @@ def _find_lab_problem(lab: str, path: Path, labs_fd: int) -> str:
     try:
         with directories.open_subdirectory(labs_fd, path) as lab_fd:
             return _find_contents_problem(lab, path, labs_fd, lab_fd)
-    except FileNotFoundError:
+    except FileNotFoundError:  # the lab's directory is already gone
         return _find_owner_problem(path.parent, labs_fd)
 
 
 def _find_contents_problem(lab: str, path: Path, labs_fd: int, lab_fd: int) -> str:
+    """Return why the open directory `lab_fd` does not hold the lab with the id `lab`, or "" if it does."""
     if reason := _find_owner_problem(path, lab_fd):
         return reason
     if directories.contains_mount(path):

@@ -79,20 +79,24 @@ def matches_template(name: str, template: str) -> bool:
 def list_mounts(stacks: Mapping[str, ComposeFile]) -> Iterator[Mount]:
     for stack, compose in stacks.items():
         for service, settings in compose.services.items():
-            for mount in (each for each in settings.get("volumes") or () if isinstance(each, dict)):
-                source, target = str(mount.get("source") or ""), os.path.normpath(mount.get("target") or "/")
-                full_name = f"{stack}_{service}"
-                make_mount = partial(Mount, service=full_name, target=target, read_only=bool(mount.get("read_only")))
-                if mount["type"] == "bind":
-                    why = why_bind_unsupported(source)
-                    yield make_mount("bind", os.path.normpath(source), unsupported_reason=why)
-                elif mount["type"] == "volume" and source:
-                    volume = section(compose.adaptation.model or compose.file.data, "volumes", source)
-                    name = str(volume.get("name") or (source if volume.get("external") else f"{stack}_{source}"))
-                    aliases = source, f"{stack}_{source}"
-                    yield make_mount("volume", name, aliases=aliases, unsupported_reason=why_volume_unsupported(volume))
-                elif mount["type"] == "volume":
-                    yield make_mount("volume", anonymous_volume_name(full_name, target))
+            for entry in settings.get("volumes") or ():
+                if isinstance(entry, dict) and entry["type"] in ("bind", "volume"):
+                    yield _parse_mount(entry, stack, f"{stack}_{service}", compose)
+
+
+def _parse_mount(entry: Model, stack: str, service: str, compose: ComposeFile) -> Mount:
+    """Parse an entry of a service's `volumes`: a bind mount, an anonymous volume or a named volume."""
+    source, target = str(entry.get("source") or ""), os.path.normpath(entry.get("target") or "/")
+    make_mount = partial(Mount, service=service, target=target, read_only=bool(entry.get("read_only")))
+    if entry["type"] == "bind":
+        return make_mount("bind", os.path.normpath(source), unsupported_reason=why_bind_unsupported(source))
+    if not source:
+        return make_mount("volume", anonymous_volume_name(service, target))
+    deployed_stack = compose.adaptation.model or compose.file.data  # as changed for the lab, or else as written
+    volume = section(deployed_stack, "volumes", source)
+    prefixed = f"{stack}_{source}"
+    name = str(volume.get("name") or (source if volume.get("external") else prefixed))
+    return make_mount("volume", name, aliases=(source, prefixed), unsupported_reason=why_volume_unsupported(volume))
 
 
 class DeclaredData:
@@ -100,7 +104,7 @@ class DeclaredData:
 
     def __init__(self, drill: LoadedDrill, stacks: Mapping[str, ComposeFile]) -> None:
         self.drill, self.stacks = drill, stacks
-        self.data = drill.drill.data
+        self.data = drill.drill.data  # `drill.drill` is the parsed content of drill.yaml, and `drill.file` its source
         self.mounts = [*list_mounts(stacks)]
         self._mounts_by_name = {each.name: each for each in self.mounts}
         self._mounts_by_service: dict[str, list[Mount]] = {}
@@ -125,10 +129,11 @@ class DeclaredData:
         """Return the `Mount.name`s that match `entries`: volume names or aliases, bind paths or SERVICE:/path."""
         names = set[str]()
         for entry in (interpolate(each, self._variables) for each in entries):
-            name = str(binds.entry_to_path(entry, self.drill.directory)) if entry.startswith(("/", ".")) else entry
+            is_bind_path = entry.startswith(("/", "."))
+            name = str(binds.entry_to_path(entry, self.drill.directory)) if is_bind_path else entry
             names |= {name} if name in self._mounts_by_name else self._names_by_alias.get(name, set())
             service, _, path = entry.partition(":/")
-            if path:
+            if path:  # the form SERVICE:/path
                 names |= {self._mount_name_at(each, f"/{path}") for each in self.resolve_services(service)}
         return names
 
@@ -149,7 +154,7 @@ class DeclaredData:
 
     def resolve_services(self, entry: str) -> set[str]:
         """Return the full names of the services that match `entry`, a name with or without its stack's prefix."""
-        services = self.images.keys()
+        services = self.images.keys()  # `images` has an entry for every service
         prefixed_names = {f"{stack}_{entry}" for stack in self.stacks}
         return {entry} if entry in services else prefixed_names & services
 
@@ -176,7 +181,7 @@ class DeclaredData:
         for name in sorted(listed_stores - self._mounts_by_name.keys()):
             yield message("The stacks mount nothing at {name}, so its image must declare that VOLUME.", name=name)
         without_volume = (each for each in self.data.queries if not each.volume)
-        # A valid query matches exactly one service, which `min` picks. `problems` reports the other queries.
+        # `min` picks a query's only service. If it matches none or several, `problems` reports that.
         queried_services = {min(self.resolve_services(each.service), default="") for each in without_volume}
         for service in sorted(queried_services):
             mounts = self._mounts_by_service.get(service, ())
@@ -208,7 +213,7 @@ class DeclaredData:
                     yield (list_name, number), error
 
     def _entry_problems(self, list_name: str, entry: str, stores: set[str], excluded: set[str]) -> Iterator[Message]:
-        """Yield the error, if any, for an entry of the list `data.<list_name>` that resolves to `stores`."""
+        """Yield at most one error: `entry` in `data.<list_name>` must resolve to one store that the list can take."""
         if list_name == "exclude" and canonical_image(entry) in map(canonical_image, self.images.values()):
             return  # `data.exclude` may also name an image
         # Accept a name that no stack mounts: it may be an image's VOLUME, which only a lab can confirm.
@@ -217,7 +222,7 @@ class DeclaredData:
         if stores and not matches:  # a volume is listed as a bind mount, or the reverse
             other_list = "binds" if list_name == "volumes" else "volumes"
             yield message("Move {name} to data.{key}.", name=entry, key=other_list)
-        elif len(matches) != 1:
+        elif len(matches) != 1:  # unknown or ambiguous
             excludable_images = self.images.values() if list_name == "exclude" else ()
             choices = {*_allowed_mounts(list_name, self._mounts_by_name), *excludable_images}
             yield _no_unique_match_error(entry, set(matches), choices)
@@ -245,8 +250,8 @@ class DeclaredData:
 
 def _allowed_mounts(list_name: str, mounts: Mapping[str, Mount]) -> dict[str, Mount]:
     """Return the mounts that a list may name: `data.volumes` takes only volumes, and `data.binds` only bind mounts."""
-    kind = {"volumes": "volume", "binds": "bind"}.get(list_name)
-    return {name: each for name, each in mounts.items() if kind in (None, each.kind)}
+    required_kind = {"volumes": "volume", "binds": "bind"}.get(list_name)  # None for `queries` and `exclude`
+    return {name: each for name, each in mounts.items() if required_kind is None or each.kind == required_kind}
 
 
 def _no_unique_match_error(entry: str, matches: set[str], choices: set[str]) -> Message:

@@ -48,35 +48,34 @@ def take_inventory(state: ClusterState, declared: DeclaredData, cluster: Cluster
         elif image := spec.get("Image", "").partition("@")[0]:  # without its digest
             services_by_image[image] = (*services_by_image.get(image, ()), service)
     # An entry of `data.exclude` that names no store is an image.
-    excluded = {canonical_image(each) for each in declared.data.exclude if not declared.resolve_stores(each)}
+    excluded_images = {canonical_image(each) for each in declared.data.exclude if not declared.resolve_stores(each)}
     return DataBaseline(
         tuple(sorted(stores, key=lambda each: (each.kind != "volume", each.name))),  # volumes first
         images=dict(sorted(services_by_image.items())),
-        excluded_images=tuple(each for each in services_by_image if canonical_image(each) in excluded),
+        excluded_images=tuple(each for each in services_by_image if canonical_image(each) in excluded_images),
     )
 
 
 def _find_stores(spec_mounts: Sequence[Model], running: Sequence[RunningContainer], cluster: Cluster) -> set[Store]:
     """Return the stores of the running containers, and those that the service specs name."""
-    # `mounted`, `in_specs`, `unmounted` and `named` hold (kind, source) pairs: a bind's path or a volume's name.
-    mounted = {(mount.kind, mount.source) for container in running for mount in container.mounts}
+    # Both sets hold (kind, source) pairs. A source is a bind's path or a volume's name.
+    in_containers = {(mount.kind, mount.source) for container in running for mount in container.mounts}
     in_specs = {("bind" if each["Type"] == "bind" else "volume", each["Source"]) for each in spec_mounts}
-    volumes: dict[str, Document] = {}
-    if any(kind == "volume" for kind, _ in mounted | in_specs):
+    volumes: dict[str, Document] = {}  # those of all machines, by name
+    if any(kind == "volume" for kind, _ in in_containers | in_specs):
         for machine in cluster.machines:
             documents = machine.engine.listed(VOLUMES, why=message("read the data")).documents()
             volumes |= {each["Name"]: each for each in documents}
-    # List a source such as `data-{{.Task.Slot}}` itself only if no container mounts an expansion of it.
-    unmounted = {
-        (kind, source) for kind, source in in_specs if not any(matches_template(name, source) for _, name in mounted)
-    }
-    # Anonymous volumes of swarm tasks need a stable name. Those of standalone containers keep Docker's name.
+    # A task's anonymous volume is named after its service. That of a standalone container keeps Docker's random name.
     tasks = [container for container in running if container.service]
-    anonymous = {name for _, name in mounted - in_specs if _ANONYMOUS_VOLUME_NAME.fullmatch(name)}
-    anonymous_in_tasks = anonymous & {mount.source for task in tasks for mount in task.mounts}
-    named = unmounted | {(kind, source) for kind, source in mounted if source not in anonymous_in_tasks}
-    named_stores = {store for kind, source in named for store in _stores_of_source(kind, source, volumes)}
-    return named_stores.union(_anonymous_stores(tasks, anonymous, volumes))
+    anonymous_names = {name for _, name in in_containers - in_specs if _ANONYMOUS_VOLUME_NAME.fullmatch(name)}
+    anonymous_in_tasks = anonymous_names & {mount.source for task in tasks for mount in task.mounts}
+    named_sources = {(kind, source) for kind, source in in_containers if source not in anonymous_in_tasks}
+    for kind, source in in_specs:  # add what no container mounts; `data-1` counts as mounting `data-{{.Task.Slot}}`
+        if not any(matches_template(mounted_source, source) for _, mounted_source in in_containers):
+            named_sources.add((kind, source))
+    named_stores = {store for kind, source in named_sources for store in _stores_of_source(kind, source, volumes)}
+    return named_stores.union(_anonymous_stores(tasks, anonymous_names, volumes))
 
 
 def _anonymous_stores(
@@ -194,8 +193,9 @@ def find_objects_only_in_state(state: ClusterState | None, stacks: Collection[st
     """Yield the objects and node labels that deploying the Compose files again would not bring back."""
     for each in state.objects if state else ():
         labels = section(each.fields, "Spec", "Labels") or section(each.fields, "Labels")
+        is_from_stack = labels.get("com.docker.stack.namespace") in stacks
         if each.kind == "node":
             if labels:
                 yield message("the labels of {node}", node=str(each))
-        elif each.name and not each.fields.get("Ingress") and labels.get("com.docker.stack.namespace") not in stacks:
+        elif each.name and not each.fields.get("Ingress") and not is_from_stack:
             yield str(each)

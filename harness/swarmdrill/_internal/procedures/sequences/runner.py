@@ -106,7 +106,7 @@ class _StepRunner:
         match step.kind:
             case ActionKind.CHANGE | ActionKind.DEPLOY:
                 subject.make(step)
-                expected.record_change(step.mark, subject.look())
+                expected.record_change(step.mark, subject.look())  # `look` waits for the leader and reads its state
             case ActionKind.BACK_UP:
                 expected.record_backup(step.managers)
                 subject.back_up(step.managers, self._is_running)

@@ -53,7 +53,7 @@ def build_matrix(claims: Iterable[Claim], ledger: Iterable[LedgerEntry], procedu
     entries = tuple(ledger)
     runs = _select_runs(entries, procedure, EvidenceStatus.TODAY)  # current evidence
     outdated_runs = _select_runs(entries, procedure, EvidenceStatus.OUTDATED, EvidenceStatus.UNKNOWN)
-    custom_procedure = procedure if procedure != PROCEDURES[0] else ""  # a column names no default procedure
+    custom_procedure = procedure if procedure != PROCEDURES[0] else ""  # columns show only a non-default one
     current_by_column = _records_by_column(runs, custom_procedure)
     outdated_by_column = _records_by_column(outdated_runs, custom_procedure)
     sorted_claims = sorted(claims, key=lambda claim: claim.kind != "claim")  # known issues last
@@ -83,7 +83,7 @@ def _records_by_column(runs: Iterable[StoredRun], procedure: str) -> Mapping[Col
 
 
 def _select_runs(entries: Iterable[LedgerEntry], procedure: str, *statuses: EvidenceStatus) -> tuple[StoredRun, ...]:
-    """Drop the records of other procedures or evidence statuses, and the runs that have no records left."""
+    """Keep the trials that have one of `statuses` and use `procedure` or none. Drop the runs that have none left."""
     selected = []
     for entry in entries:
         stored = entry.filter_by_evidence(*statuses)
@@ -96,18 +96,17 @@ def _scenarios_by_claim(records: Iterable[ScenarioRecord]) -> Mapping[str, set[s
     """Return the scenarios that check each claim: those with a verdict on it, and those that declare it but have
     never passed. Such a scenario may have ended before its check, whereas a pass without a verdict checked nothing.
     """
-    with_verdict: set[tuple[str, str]] = set()  # each of these sets has (claim id, scenario name) pairs
-    declared: set[tuple[str, str]] = set()
-    passed: set[tuple[str, str]] = set()
+    with_verdict: dict[str, set[str]] = defaultdict(set)  # each of these maps a claim id to scenario names
+    declaring: dict[str, set[str]] = defaultdict(set)
+    passed: dict[str, set[str]] = defaultdict(set)
     for record in records:
-        with_verdict.update((verdict.claim, record.name) for verdict in record.verdicts)
-        declared.update((claim_id, record.name) for claim_id in record.claims)
-        if record.status == "passed":
-            passed.update((claim_id, record.name) for claim_id in record.claims)
-    scenarios: dict[str, set[str]] = {claim_id: set() for claim_id, _ in with_verdict | declared}
-    for claim_id, scenario in with_verdict | (declared - passed):
-        scenarios[claim_id].add(scenario)
-    return scenarios
+        for verdict in record.verdicts:
+            with_verdict[verdict.claim].add(record.name)
+        for claim_id in record.claims:
+            declaring[claim_id].add(record.name)
+            if record.status == "passed":
+                passed[claim_id].add(record.name)
+    return {id_: with_verdict[id_] | (declaring[id_] - passed[id_]) for id_ in {*with_verdict, *declaring}}
 
 
 def _records_by_scenario(claim: Claim, records: RunRecordPairs) -> Mapping[str, RunRecordPairs]:
@@ -123,7 +122,7 @@ def _build_cell(claim: Claim, column: Column, current_trials: RunRecordPairs, ou
     """Build a cell from the column's trials of the scenarios that check the claim."""
     current = _records_by_scenario(claim, current_trials)
     outdated = _records_by_scenario(claim, outdated_trials)
-    reference_run_ids = claim.written.runs  # the runs on which the claim's expected outcome is based
+    reference_run_ids = claim.written.runs  # the runs, possibly outdated, on which the expected outcome is based
     # By scenario: whether the claim now holds more or less often than in those runs; None if trials are too few.
     rate_differs = {
         name: outcome_rate_differs(claim.id, records, [*outdated.get(name, ()), *records], reference_run_ids)

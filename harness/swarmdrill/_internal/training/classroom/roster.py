@@ -66,12 +66,11 @@ class ClassRoster:
         return next((each for each in self.seats if secrets.compare_digest(each.login.encode(), login.encode())), None)
 
     def environment_for(self, seat: Seat) -> dict[str, str]:
-        seat_variables = {
+        return dict(self.settings) | {
             locations.STATE_VARIABLE: str(locations.state_directory()),
             locations.TRAINEE_VARIABLE: seat.name,
             MARK_VARIABLE: self.mark,
         }
-        return {**self.settings, **seat_variables}
 
     def save(self) -> None:
         locations.state_directory().mkdir(parents=True, exist_ok=True)

@@ -103,7 +103,7 @@ class _PageBuilder:
         self._verdicts: list[VerdictGiven] = []
         self._pending_lines: list[str] = []  # output that is held back for the next page
         self._open_election_questions: dict[int, _ElectionQuestion] = {}  # by step id
-        self._last_shown_states: object = []  # the machines' roles and states in the latest table
+        self._last_shown_states: object = []  # each machine's role, state letter and backups in the latest table
         self._already_shown: set[object] = set()  # keys of trial outcomes, Raft events and legend entries
 
     def with_step_and_machines(self, page: Page) -> Page:
@@ -193,11 +193,9 @@ class _PageBuilder:
 
     def _collect_command(self, command: CommandFinished) -> None:
         """Keep a command for the result page of its phase or, outside all phases, for the next page."""
-        if command.step in self._commands_by_phase:
-            self._commands_by_phase[command.step].append(command)
-        elif self._commands_by_phase:  # it ran in a nested step
-            innermost_phase_id = max(self._commands_by_phase)
-            self._commands_by_phase[innermost_phase_id].append(command)
+        if self._commands_by_phase:  # a nested step's command goes to the innermost phase, which has the highest id
+            phase_id = command.step if command.step in self._commands_by_phase else max(self._commands_by_phase)
+            self._commands_by_phase[phase_id].append(command)
         else:
             self._pending_lines += self._format_commands([command])
 
@@ -250,7 +248,7 @@ class _PageBuilder:
         for machine, output in outputs.items():
             exit_status = runs[machine].exit_status
             if machine == most_verbose_machine or (outputs_differ and exit_status != 0):
-                if outputs_differ:
+                if outputs_differ:  # say whose output this is
                     yield f"  ({machine})"
                 yield from self._output_excerpt(output)
                 if exit_status:
@@ -356,11 +354,11 @@ def summarise_claims(
     tested_ids = dict.fromkeys(id_ for each in verdicts for id_ in each.claims)
     for claim in (claims[id_] for id_ in tested_ids if id_ in claims):
         claim_verdicts = [each for each in verdicts if claim.id in each.claims]
-        is_known_issue = claim.kind != "claim"
-        decisive_outcome = Outcome.HELD if is_known_issue else Outcome.REFUTED
+        is_known_issue = claim.kind != "claim"  # the registry lists Docker's known issues beside the claims
+        outcome_proven_by_one_verdict = Outcome.HELD if is_known_issue else Outcome.REFUTED
         outcomes = {each.outcome for each in claim_verdicts}
-        if decisive_outcome in outcomes:
-            outcome = decisive_outcome
+        if outcome_proven_by_one_verdict in outcomes:
+            outcome = outcome_proven_by_one_verdict
         elif has_passed and len(outcomes) == 1:
             (outcome,) = outcomes
         else:

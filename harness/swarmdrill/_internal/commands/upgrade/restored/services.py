@@ -42,8 +42,8 @@ def start_services(cluster: Cluster, swarm_copy: SwarmCopy) -> list[Message]:
             skip_reasons[name] = why
             _update_service(cluster, service, specs.spec_without_tasks)
         else:
-            _update_service(cluster, service, lambda current: specs.adapt_spec(current, resources)[0])  # the spec only
-            _, adaptation_notes = specs.adapt_spec(service, resources)
+            _update_service(cluster, service, lambda current: specs.adapt_spec(current, resources)[0])  # the new spec
+            _spec, adaptation_notes = specs.adapt_spec(service, resources)  # what the lab's spec leaves out
             for note in adaptation_notes:
                 services_by_note[note].append(name)
     if startup_errors := _wait_for_startup(cluster, services.keys() - skip_reasons.keys()):
@@ -99,11 +99,11 @@ def _read_lab_resources(cluster: Cluster, swarm_copy: SwarmCopy, services: Seque
     inspect_image = partial(manager.engine.docker, "image", "inspect", "--format={{.Id}}", "--", why=_TRACE_REASON)
     mounts = (mount for each in services for mount in lookup(each, "Spec.TaskTemplate.ContainerSpec.Mounts") or ())
     paths = {each["Source"] for each in mounts if each.get("Type", "bind") == "bind"}
-    list_existing = f'for path in {shlex.join(paths)}; do [ ! -e "$path" ] || printf "%s\\n" "$path"; done'
+    print_existing_paths = f'for path in {shlex.join(paths)}; do [ ! -e "$path" ] || printf "%s\\n" "$path"; done'
     return specs.LabResources(
         nodes=swarm_copy.nodes,
         images=[name for name in image_names if inspect_image(name).succeeded],
-        bind_paths=manager.shell.quietly(list_existing).splitlines(),
+        bind_paths=manager.shell.quietly(print_existing_paths).splitlines(),
         network_ids={each.id for each in swarm_copy.restore_plan.objects if each.details.get("driver") in _LAB_DRIVERS},
     )
 
@@ -111,13 +111,13 @@ def _read_lab_resources(cluster: Cluster, swarm_copy: SwarmCopy, services: Seque
 def _wait_for_startup(cluster: Cluster, names: Collection[str]) -> dict[str, str]:
     """Return the last task error of each service that does not start all its tasks."""
     observer = Observer(cluster, time.time(), read_only=True)
-    latest: dict[str, Service] = {}  # each service as last observed
+    last_observed: dict[str, Service] = {}  # by service name
 
     def is_settled(name: str, service: Service) -> bool:  # not awaited, finished, or running all its tasks
         return name not in names or bool(service.completed) or len(service.running) >= max(service.wanted, 1)
 
     with suppress(ConditionNotMet):
-        wait_for_services(observer, is_settled, PROBE_WAIT_SECONDS, on_poll=latest.update)
-    pending = sorted(name for name in names if name not in latest or not is_settled(name, latest[name]))
-    errors = {name: service.error for name, service in latest.items()}
+        wait_for_services(observer, is_settled, PROBE_WAIT_SECONDS, on_poll=last_observed.update)
+    pending = sorted(name for name in names if name not in last_observed or not is_settled(name, last_observed[name]))
+    errors = {name: service.error for name, service in last_observed.items()}
     return {name: errors.get(name) or TIMEOUT_WITHOUT_ERROR for name in pending}
