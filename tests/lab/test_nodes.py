@@ -95,10 +95,12 @@ def check_harness_does_not_start_the_engine(machine: Machine) -> None:
     machine.stop_docker()
     assert machine.run("docker version", check=False).exit_status != 0
     assert machine.run(show_unit_states, check=False).stdout.split() == ["inactive", "inactive"]
+    # With only the socket unit active, the harness's request fails and leaves the service stopped.
     machine.run("systemctl start docker.socket")
     with pytest.raises(EngineSilent):
         machine.engine.docker("version")
     assert machine.run(show_unit_states, check=False).stdout.split() == ["inactive", "active"]
+    # Control: the node's own client does start the engine through the socket.
     machine.run("docker version")
     assert machine.run(show_unit_states).stdout.split() == ["active", "active"]
     assert machine.engine.docker("version").or_raise()
@@ -113,7 +115,7 @@ def check_external_signal_counts_as_a_restart(machine: Machine) -> None:
     machine.run("systemctl restart docker && systemctl stop docker.socket && systemctl start docker")
     assert int(machine.run(count_restarts).stdout) == 0
     machine.run("pkill -TERM -x dockerd; until systemctl is-active docker | grep -x inactive; do sleep 0.05; done")
-    machine.run("docker version")
+    machine.run("docker version")  # starts the engine again, through its socket
     assert int(machine.run(count_restarts).stdout) == 1
 
 

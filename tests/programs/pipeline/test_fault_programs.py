@@ -93,11 +93,13 @@ def test_signal_follows_the_deletion_of_an_old_backup(machine, signal_number, st
 
 
 def test_exit_status_of_a_trap_that_hides_the_signal_is_recorded(machine):
+    """Writing `new` triggers SIGTERM, and the trap exits with 0. So the step never reaches `exit 9`."""
     with machine.watching(point="write", ordinal=1, signal=signal.SIGTERM):
         assert machine.run_step("trap 'exit 0' TERM; (echo data > new; exec sleep 60); exit 9") == 0
 
 
 def test_signal_is_sent_at_the_second_file_written(machine):
+    """`lock` is the first file. Renaming it and creating a directory do not count, so `day/new` is the second."""
     with machine.watching(point="write", ordinal=2, signal=signal.SIGKILL):
         status = machine.run_step("echo 1 > lock; mv lock log; mkdir day; echo data > day/new; sleep 60; true")
         assert status == KILLED_STATUS
@@ -110,6 +112,10 @@ def test_signal_is_sent_at_the_second_file_written(machine):
     ids=["overwritten in place", "replaced by a rename"],
 )
 def test_keep_path_that_is_a_single_file_is_watched_and_its_neighbours_are_not(machine, write, is_complete):
+    """The backup's destination (a `keep` path) is the file `old`, so writing `older` beside it must not trigger.
+
+    The event says that a file `is_complete` if it appeared all at once, by a rename.
+    """
     with machine.watching(only_file="old", point="write", ordinal=1, signal=signal.SIGKILL):
         assert machine.run_step(f"echo started > older; {write}; sleep 60; true") == KILLED_STATUS
         event = machine.next_event("triggered")
@@ -123,6 +129,7 @@ def test_directory_that_is_deleted_and_created_again_is_still_watched(machine):
 
 
 def test_replacing_a_backup_sends_no_signal_and_the_summary_names_the_largest_write(machine):
+    """Neither renaming a new file over `old` nor removing the step's own `lock` counts as deleting an old backup."""
     with machine.watching(point="delete", signal=signal.SIGKILL):
         assert machine.run_step("echo 1 > lock; seq 999 > partial; mv partial old; rm lock; sleep 0.3") == 0
         machine.watcher.send_signal(signal.SIGUSR1)  # asks for the summary

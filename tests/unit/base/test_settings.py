@@ -114,7 +114,7 @@ def name_in_source(option: Option, source: str) -> str:
 def as_user_text(settings: Settings, name: str) -> str:
     """Return a setting's value as a user would type it."""
     value = getattr(settings, name)
-    if name == "client":
+    if name == "client":  # None means no client machine; otherwise the value lists its extra packages
         if value is None:
             return "no"
         return ",".join(value) if value else "yes"
@@ -122,7 +122,7 @@ def as_user_text(settings: Settings, name: str) -> str:
         return {"shard": "all", "pause": "never"}.get(name, "none")
     if isinstance(value, Path):
         return str(value.relative_to(ROOT))
-    return f"{value:g}" if name == "timeout_scale" else value
+    return f"{value:g}" if name == "timeout_scale" else str(value)
 
 
 class TestPrecedence:
@@ -141,14 +141,14 @@ class TestPrecedence:
         sources = {"flag": {name: flag}, "environment": {name: environment}, "ini": {name: ini}}
         # Each source wins until it is removed.
         for source, value in zip(SOURCES, VALUES_BY_SOURCE[name], strict=True):
-            assert str(as_user_text(read(**sources), name)) == value
+            assert as_user_text(read(**sources), name) == value
             del sources[source]
         default = OPTIONS_BY_NAME[name].default or ".swarmdrill"  # only `state_dir` has no fixed default
-        assert str(as_user_text(read(), name)) == default
+        assert as_user_text(read(), name) == default
 
     @pytest.mark.parametrize("name", VALUES_BY_SOURCE)
     def test_settings_round_trip_through_pytest_options(self, read: Callable[..., Settings], name: str) -> None:
-        """`swarmdrill drill` reads the settings, and pytest reads them again."""
+        """`swarmdrill drill` passes its settings to pytest as `--swarmdrill-NAME=VALUE`, where they are read again."""
         for value in VALUES_BY_SOURCE[name]:
             settings = read(flag={name: value})
             flags = {}

@@ -1,10 +1,14 @@
-"""Legacy checks and waits, such as `WayBack` (the waits for each recovery phase), work on a simulated swarm.
+"""The checks and waits of earlier releases still work under their old names, on a simulated swarm.
 
-Old names: `said` is now `message`, and `doubts` are the causes of an unknown verdict. The fixture `course` is a drill's
-shared state, with its machines (`cast`), request (`order`), monitor (`pulse`) and findings (`found`).
+The fixture `course` is the old form of a drill's shared state. The old names mean:
 
-Each `WayBack` method waits for one phase, and returns whether it was reached: `led` (a leader), `complete` (all nodes
-ready), `served` (probes pass), `run` (services run) and `found` (service discovery works).
+    course.cast    the machines and their roles
+    course.order   the request; `order.drill` is the loaded drill file
+    course.pulse   the monitor, which probes the services
+    course.found   the findings
+    said(...)      a translatable text, now `message(...)`
+    doubts(...)    the causes of an unknown verdict
+    WayBack        the waits for the phases of a recovery; each method returns whether its phase was reached
 """
 
 import json
@@ -39,11 +43,11 @@ def cluster(course):
 def test_way_back_records_each_phase_that_it_reaches(course, cluster):
     phase_waits = WayBack(cluster, course.pulse, time.time())
     assert phase_waits.managers() == cluster.managers
-    assert phase_waits.led()
-    assert phase_waits.complete(problems=lambda _: [])
-    assert phase_waits.served(expected={}, lost=False)
-    assert phase_waits.run()
-    assert phase_waits.found(service=None)  # creates its own probe service
+    assert phase_waits.led()  # there is a leader
+    assert phase_waits.complete(problems=lambda _: [])  # all nodes are ready
+    assert phase_waits.served(expected={}, lost=False)  # the probes pass
+    assert phase_waits.run()  # the services run
+    assert phase_waits.found(service=None)  # service discovery works, checked with a new probe service
     phases = ["leader", "nodes ready", "users served", "services run", "discovery whole"]
     assert [span.what for span in phase_waits.spans] == phases  # a span is the time that one phase took
     assert phase_waits.problems == {}
@@ -70,12 +74,14 @@ def test_machine_list_helpers_omit_a_down_node_and_put_the_leader_first(cluster,
 
 
 def test_service_without_a_task_is_idle(cluster, monkeypatch):
+    """`all_run` and `none_idle` are conditions to wait for: each returns `Done` or `NotYet`."""
     services.create(cluster.managers[0], "web")
     cluster.wait(said("every service runs"), lambda: serving.all_run(cluster), seconds=60)
     assert isinstance(serving.none_idle(cluster), Done)
     # Make every service appear to have no task on any node.
     monkeypatch.setattr(services.Running, "placement", lambda *_: {})
-    assert all(isinstance(check(cluster), NotYet) for check in (serving.all_run, serving.none_idle))
+    assert isinstance(serving.all_run(cluster), NotYet)
+    assert isinstance(serving.none_idle(cluster), NotYet)
 
 
 @pytest.mark.parametrize(
@@ -93,25 +99,30 @@ def test_unavailable_image_is_rejected(course, service, error):
 
 
 def test_probe_of_an_unpublished_port_is_rejected(course):
-    drill = course.order.drill
-    # `{}` means that no stack publishes a port. `mesh` is the reason why the lab has no ingress mesh: "" if it has one.
-    serving.require_reachable(drill, {}, mesh="")
-    probed = ReadDrill(drill.file, drill.drill.model_copy(update={"probes": [Probe(http="http://{node}:81/")]}))
+    without_probes = course.order.drill
+    no_stacks = {}  # so no port is published
+    no_mesh_problem = ""  # the lab has an ingress mesh
+    serving.require_reachable(without_probes, no_stacks, mesh=no_mesh_problem)
+
+    content = without_probes.drill.model_copy(update={"probes": [Probe(http="http://{node}:81/")]})
+    with_probe = ReadDrill(without_probes.file, content)
     with pytest.raises(UsageProblem, match="port 81"):
-        serving.require_reachable(probed, {}, mesh="")
+        serving.require_reachable(with_probe, no_stacks, mesh=no_mesh_problem)
 
 
 def test_lost_nodes_names_a_node_that_is_not_listed(cluster):
     """`former={}` means that no machine was replaced."""
-    before = users_state(cluster.managers[0])  # the swarm's objects
+    swarm_objects = users_state(cluster.managers[0])
     nodes = members(cluster)
-    assert [*lost_nodes(before, nodes, cluster.machines, former={})] == []
-    others = [each for each in nodes if each.hostname != "manager3"]
-    assert [each.machine for each in lost_nodes(before, others, cluster.machines, former={})] == ["manager3"]
+    assert [*lost_nodes(swarm_objects, nodes, cluster.machines, former={})] == []
+    without_manager3 = [each for each in nodes if each.hostname != "manager3"]
+    findings = lost_nodes(swarm_objects, without_manager3, cluster.machines, former={})
+    assert [each.machine for each in findings] == ["manager3"]
 
 
 def test_secret_digests_has_only_mounted_secrets(cluster, monkeypatch):
     for name in ("mounted", "unused"):
+        # `typed(LINE)` runs `docker LINE`.
         cluster.client.typed(f"secret create {name} -", stdin="text", why=said("restore")).or_raise()
     monkeypatch.setattr("swarmdrill.compat.judging.hash_mounted_files", lambda *_: {"secret/mounted": ("digest",)})
     assert secret_digests(cluster, users_state(cluster.managers[0])) == {"mounted": "digest"}
@@ -126,6 +137,7 @@ def test_unreachable_machine_makes_the_verdict_unknown(course, monkeypatch):
 
 
 def test_outcomes_are_collected_from_reports():
+    """pytest repeats a test's properties in the report of each phase. The plugin must count the outcome once."""
     plugin = Outcomes()
     stored = json.dumps({"disaster": "bad-update", "verdict": "restores"})
     for when in ("setup", "call"):

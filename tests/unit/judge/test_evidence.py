@@ -1,17 +1,19 @@
-"""Test which evidence a drill needs before it reports a volume as "restored", and before it downgrades a suspected flaw
-of the backup to a warning. The coverage table lists the result for each volume.
+"""The evidence that a drill needs before it calls a volume "restored", or dismisses a suspected flaw of the backup.
 
-The marker is a file that the drill puts into a volume. A copy is `late` if its task started before its files were in
-place. A query is `trivial` if it gives the same output without the restored data.
+By default, `after_restore()` describes a perfect restore: the disaster destroyed the volume "db", and its files came
+back before its task started. Each test changes a part of that, and then reads one of two results:
 
-A checkpoint is an observation with its baseline. In its assessment, `failures` lists the checks that failed. `problems`
-is empty only if no check failed and every required check could be made.
+- The coverage table has a row for each volume, with a status such as "restored" or "not-checked".
+- `assess()` returns the failed checks as `failures`. Its `problems` also cover required checks that could not be made.
 
-A `FileGroup` has a kind ("file" or "marker") and says how the files' content compares with the baseline: "same",
-"absent" or "other" (changed). A store is a volume or bind mount.
+Terms:
 
-By default, `after_restore()` describes a perfect restore: the disaster destroyed the volume "db", and its marker and
-files came back before its task started. Each test changes a part of that.
+- A checkpoint is an observation of the swarm, together with the baseline from before the backup.
+- A store is a volume or bind mount, and a `NodeCopy` is its copy on one node.
+- The marker is a file with random content that the drill puts into a volume. Only a backup can bring it back.
+- A `FileGroup` has a kind ("file" or "marker") and content that is, compared with the baseline, the "same", "absent"
+  or "other" (changed).
+- A query is a command that prints a task's data.
 """
 
 from dataclasses import replace
@@ -32,6 +34,10 @@ MARKER = FileGroup(kind="marker", content="same")
 # `inherited` files existed before the tasks that mount them were created.
 FILES = FileGroup(kind="file", content="same", inherited=True)
 QUERY = QueryResult(store="db", service="db", machine="node", status=0, digest="rows", query="data.queries.0", slot="1")
+# A trivial query gives the same output without the restored data.
+TRIVIAL_QUERY = replace(QUERY, trivial=True)
+# Fields for a copy whose task started before the files were in place, and so may never have read them.
+RESTORED_LATE = {"late": True}
 # Values for `surviving_nodes`: the nodes on which the disaster left each store intact.
 NOTHING_SURVIVED = {}
 VOLUME_SURVIVED = {"db": ("node",)}
@@ -50,7 +56,7 @@ def after_restore(
     query=None,
     restored_digest=None,
     surviving_nodes=NOTHING_SURVIVED,
-    **data,
+    **baseline_fields,
 ):
     """Return the checkpoint after restoring one store on one node.
 
@@ -60,16 +66,18 @@ def after_restore(
         query: the result of a query in the baseline.
         restored_digest: the digest of that query's output after the restore, if it differs.
         surviving_nodes: `NOTHING_SURVIVED`, `VOLUME_SURVIVED` or `NO_DISASTER_YET`.
-        data: more fields of the `DataBaseline`. `probes` maps the passing probe "page" to the service behind it.
+        baseline_fields: more fields of the `DataBaseline`. `probes` maps the passing probe "page" to its service.
     """
     original = NodeCopy(store.name, "node", services=("db",), **(original_fields or {}))
     copy = NodeCopy(store.name, "node", services=("db",), files={"node": file_groups}, **(copy_fields or {}))
-    queries = {"data.queries.0": query} if query else {}
-    results = {key: replace(each, digest=restored_digest or each.digest) for key, each in queries.items()}
+    queries_before, queries_after = {}, {}
+    if query:
+        queries_before["data.queries.0"] = query
+        queries_after["data.queries.0"] = replace(query, digest=restored_digest or query.digest)
     passing_probes = {"page": ProbeResult(good=1, wanted=1)}
-    observation = Observation(hosts={}, data=DataState(copies=(copy,), queries=results), probes=passing_probes)
+    observation = Observation(hosts={}, data=DataState(copies=(copy,), queries=queries_after), probes=passing_probes)
     baseline_data = DataBaseline(
-        stores=(store,), originals=(original,), queries=queries, survived=surviving_nodes, **data
+        stores=(store,), originals=(original,), queries=queries_before, survived=surviving_nodes, **baseline_fields
     )
     baseline = Baseline(observation, data=baseline_data)
     return Checkpoint("restore", baseline, observation, ("check_data",), state_source="untouched")
@@ -79,18 +87,18 @@ def after_restore(
     ("checkpoint", "why"),
     [
         pytest.param(after_restore(), "", id="files restored before the task started"),
-        pytest.param(after_restore(copy_fields={"late": True}), "after the task had started", id="late"),
-        pytest.param(after_restore(copy_fields={"late": True}, query=QUERY), "", id="late, but a query matches"),
+        pytest.param(after_restore(copy_fields=RESTORED_LATE), "after the task had started", id="late"),
+        pytest.param(after_restore(copy_fields=RESTORED_LATE, query=QUERY), "", id="late, but a query matches"),
         pytest.param(
-            after_restore(copy_fields={"late": True}, query=replace(QUERY, trivial=True)),
+            after_restore(copy_fields=RESTORED_LATE, query=TRIVIAL_QUERY),
             "after the task",
             id="late, and only a trivial query matches",
         ),
         pytest.param(
-            after_restore(copy_fields={"late": True}, probes={"page": "db"}), "", id="late, but a probe passes"
+            after_restore(copy_fields=RESTORED_LATE, probes={"page": "db"}), "", id="late, but a probe passes"
         ),
         pytest.param(
-            after_restore(copy_fields={"late": True}, probes={"page": "web"}),
+            after_restore(copy_fields=RESTORED_LATE, probes={"page": "web"}),
             "after the task",
             id="late, and only another service's probe passes",
         ),
@@ -103,7 +111,10 @@ def after_restore(
     ],
 )
 def test_matching_files_need_evidence_that_they_were_read(checkpoint, why):
-    """`why` is part of the reason for "not-checked", or empty if the volume counts as restored."""
+    """Files that came back late count only if a real query, or a probe of their service, shows that they are in use.
+
+    `why` is part of the reason for "not-checked", or empty if the volume counts as restored.
+    """
     (row,) = build_coverage_table([checkpoint])
     assert row.status == ("not-checked" if why else "restored")
     assert why in row.detail
@@ -112,7 +123,7 @@ def test_matching_files_need_evidence_that_they_were_read(checkpoint, why):
 
 
 def test_data_that_survived_the_disaster_is_not_reported_as_unproven():
-    checkpoint = after_restore(copy_fields={"late": True}, surviving_nodes=VOLUME_SURVIVED)
+    checkpoint = after_restore(copy_fields=RESTORED_LATE, surviving_nodes=VOLUME_SURVIVED)
     assert [each.status for each in build_coverage_table([checkpoint])] == ["not-exercised"]
     assert list(find_unproven_data([checkpoint])) == []
 
@@ -123,7 +134,7 @@ def test_data_that_survived_the_disaster_is_not_reported_as_unproven():
         pytest.param(True, {"query": QUERY}, [], id="replaced, query matches"),
         pytest.param(False, {"query": QUERY}, ["data-missing"], id="not replaced"),
         pytest.param(True, {}, ["data-missing"], id="no query"),
-        pytest.param(True, {"query": replace(QUERY, trivial=True)}, ["data-missing"], id="trivial query"),
+        pytest.param(True, {"query": TRIVIAL_QUERY}, ["data-missing"], id="trivial query"),
         pytest.param(
             True, {"query": QUERY, "restored_digest": "other"}, ["query-mismatch", "data-missing"], id="query differs"
         ),
@@ -178,6 +189,8 @@ def test_application_may_change_the_anonymous_volume_that_it_still_has():
     assert not checkpoint.assess().problems
 
 
+# These flaws are suspected from the backup's files alone, before the restore.
+SUSPECTED_FLAWS = [Reason(cause, message("flaw")) for cause in BACKUP_FLAWS]
 CHECKPOINT_WITH_INTACT_DATA = after_restore(surviving_nodes=VOLUME_SURVIVED)
 CHECKED_ONLY_BY_QUERY = {"file_groups": (), "store": replace(VOLUME, policy="query")}
 
@@ -200,7 +213,7 @@ CHECKED_ONLY_BY_QUERY = {"file_groups": (), "store": replace(VOLUME, policy="que
         ),
         pytest.param(after_restore(), "unknown", ["incomplete-backup"], id="data from the backup, state from a rejoin"),
         pytest.param(
-            after_restore(**CHECKED_ONLY_BY_QUERY, query=replace(QUERY, trivial=True)),
+            after_restore(**CHECKED_ONLY_BY_QUERY, query=TRIVIAL_QUERY),
             "untouched",
             ["nothing-backed-up", "incomplete-backup"],
             id="a trivial query proves nothing",
@@ -214,26 +227,29 @@ CHECKED_ONLY_BY_QUERY = {"file_groups": (), "store": replace(VOLUME, policy="que
     ],
 )
 def test_suspected_backup_flaw_becomes_a_warning_if_the_restore_disproves_it(checkpoint, state_source, failing):
-    """`failing` lists the flaws that stay failures, besides stale-backup, which a restore never disproves.
+    """`failing` lists the flaws that stay failures, in addition to stale-backup.
 
-    nothing-backed-up is disproved if anything provably came back from the backup, and incomplete-backup if everything
-    that the disaster destroyed did. `state_source` says where the swarm's state came from: the "backup", an "unknown"
-    source such as a rejoin, or nowhere because the disaster left it "untouched".
+    - nothing-backed-up is disproved if anything provably came back from the backup.
+    - incomplete-backup is disproved if everything that the disaster destroyed came back from the backup.
+    - stale-backup is never disproved.
+
+    `state_source` is the origin of the swarm's state. "backup": it can only have come from there. "unknown": it may
+    have come from elsewhere, such as a manager that rejoined. "untouched": the disaster did not destroy it.
     """
-    flaws = [Reason(cause, message("flaw")) for cause in BACKUP_FLAWS]
-    reasons = downgrade_disproved_findings(flaws, [replace(checkpoint, state_source=state_source)])
+    reasons = downgrade_disproved_findings(SUSPECTED_FLAWS, [replace(checkpoint, state_source=state_source)])
     assert [each.cause for each in reasons if each.severity is not Severity.WARNING] == [*failing, "stale-backup"]
 
 
 def test_backup_that_restored_one_volume_is_not_called_empty():
     """The volume is restored but a query has no result, so the backup may be incomplete but is not empty."""
     checkpoint = after_restore()
-    # The query reads no known store, so it casts no doubt on the volume. Only the baseline gets a result for it.
+    # Add a query to the baseline only, so that its result after the restore is missing.
+    # It belongs to no store, so it casts no doubt on the volume.
     unrelated_query = replace(QUERY, store="")
     data_baseline = replace(checkpoint.baseline.data, queries={"data.queries.0": unrelated_query})
     checkpoint = replace(checkpoint, baseline=replace(checkpoint.baseline, data=data_baseline))
     assert checkpoint.assess().problems
-    reasons = downgrade_disproved_findings([Reason(cause, message("flaw")) for cause in BACKUP_FLAWS], [checkpoint])
+    reasons = downgrade_disproved_findings(SUSPECTED_FLAWS, [checkpoint])
     assert [each.cause for each in reasons if each.severity is Severity.WARNING] == ["nothing-backed-up"]
 
 

@@ -23,7 +23,7 @@ def query_results(*tasks, **fields):
     """Return query results by key. Each task is written `slot store machine output`, with `-` for an empty field."""
     by_key = {}
     for task in tasks:
-        slot, store, machine, output = (each.strip("-") for each in task.split())
+        slot, store, machine, output = ("" if word == "-" else word for word in task.split())
         by_key[f"{QUERY}@{slot or machine}"] = QueryResult(
             store=store, service="db", machine=machine, status=0, digest=output, query=QUERY, slot=slot, **fields
         )
@@ -32,9 +32,8 @@ def query_results(*tasks, **fields):
 
 def make_checkpoint(before, after, drained=()):
     """Return a checkpoint with the query results from `before` the backup and `after` the restore."""
-    stores = tuple(
-        {Store("volume", each.store, path="/path", policy="query") for each in before.values() if each.store}
-    )
+    volume_names = {each.store for each in before.values() if each.store}
+    stores = tuple(Store("volume", name, path="/path", policy="query") for name in volume_names)
     locations = {(each.store, each.machine) for each in before.values()}
     originals = tuple(NodeCopy(store, machine, services=("db",)) for store, machine in locations)
     members = tuple(
@@ -113,6 +112,7 @@ def test_each_copy_is_compared_with_its_own_baseline(before, after, failing):
     ],
 )
 def test_missing_task_blocks_a_pass_unless_its_node_is_drained(drained, blocks_pass):
+    """After the restore, worker1 has no task and so no output. That is no mismatch, but its copy is unchecked."""
     checkpoint = make_checkpoint(
         query_results("- db manager1 a", "- db worker1 b"), query_results("- db manager1 a"), drained
     )

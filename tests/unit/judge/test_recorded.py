@@ -1,9 +1,8 @@
 """Test a drill's checks and its wait for recovery by replaying observations from real labs.
 
-`python -m nightly.sabotage --fixtures` records the observations.
-
-A case lists the ids of the findings that must be reported (`expect`) and may be (`also`), and the `names` that they
-must mention. A checkpoint is the observation after a backup or the restore, with the baseline that it is compared with.
+`python -m nightly.sabotage --fixtures` records one drill for each case, which is a planted fault or a healthy control.
+A recording has a checkpoint after each backup and after the restore: an observation of the swarm, and the baseline that
+it is compared with. `baseline.seen` is the observation from before the first backup.
 
 Assessing a checkpoint gives `failures` (findings, each with a `cause`) and `not_checked` (items that could not be
 judged). `problems` has the texts of whatever prevents a pass: the failures, or else the required items not checked.
@@ -47,21 +46,31 @@ RECORDED_CASES = [*cases(sorted(path.name.removesuffix(".json.gz") for path in F
 
 
 def load_recording(name):
-    return read_recordings(gzip.decompress((FIXTURES / f"{name}.json.gz").read_bytes()))[0]
+    """Return the first recording in the file of the case `name`."""
+    recordings = read_recordings(gzip.decompress((FIXTURES / f"{name}.json.gz").read_bytes()))
+    return recordings[0]
+
+
+def replay_findings(recording):
+    """Return the findings that a drill would report for the recording's checkpoints."""
+    findings = []
+    for backup_number, checkpoint in enumerate(recording.checkpoints, 1):
+        if checkpoint.stage == "restore":
+            findings += checkpoint.assess().failures
+            continue
+        # Any other checkpoint follows a backup, which must also have left the swarm's objects unchanged.
+        findings += findings_after_backup(checkpoint, backup_number)
+        if checkpoint.observation.state:
+            objects_before = checkpoint.baseline.seen.state
+            findings += find_backup_side_effects(objects_before, checkpoint.observation.state, backup_number)
+    return findings
 
 
 @pytest.mark.parametrize("case", RECORDED_CASES, ids=lambda case: case.name)
 def test_replay_gives_the_expected_reasons(case):
+    """A case lists the causes that must be reported (`expect`), those that may be (`also`), and `names` to mention."""
     recording = load_recording(case.name)
-    reasons = []
-    for number, checkpoint in enumerate(recording.checkpoints, 1):
-        if checkpoint.stage == "restore":
-            reasons += checkpoint.assess().failures
-            continue
-        # Any other checkpoint follows a backup, which must also have left the swarm's objects unchanged.
-        reasons += findings_after_backup(checkpoint, number)
-        if checkpoint.observation.state:
-            reasons += find_backup_side_effects(checkpoint.baseline.seen.state, checkpoint.observation.state, number)
+    reasons = replay_findings(recording)
     causes = {each.cause for each in reasons}
     assert set(case.expect) - NOT_OBSERVED <= causes, "every expected cause is reported"
     assert causes <= {*case.expect, *case.also}, "no other cause is reported"
@@ -190,7 +199,7 @@ def test_server_that_exits_at_once_counts_as_not_serving(healthy):
 
 
 @pytest.mark.parametrize(
-    ("stopped_until", "down_until", "split_until", "causes", "ends_at"),
+    ("engine_starts_at", "web_serves_at", "discovery_heals_at", "causes", "ends_at"),
     [
         pytest.param(0, 170, 0, [], 170, id="slow but good"),
         pytest.param(6, 0, 0, [], 6, id="an engine started in the background"),
@@ -200,29 +209,34 @@ def test_server_that_exits_at_once_counts_as_not_serving(healthy):
     ],
 )
 def test_wait_ends_at_recovery_a_final_verdict_or_the_deadline(
-    healthy, clock, stopped_until, down_until, split_until, causes, ends_at
+    healthy, clock, engine_starts_at, web_serves_at, discovery_heals_at, causes, ends_at
 ):
-    """All numbers are seconds after the start of the wait.
+    """The wait ends early only if nothing that may still heal could make the verdict worse.
 
-    worker1's engine is stopped until `stopped_until`, the web service is down until `down_until`, and service discovery
-    is split until `split_until`. The wait must end at about `ends_at`.
+    Each of three faults lasts until the given second of the wait (0: the fault is absent):
 
-    A stopped engine needs an operator, so it is final after 10 s; one that starts after 6 s is no failure. The other
-    two faults may heal until the deadline. A final failure ends the wait unless a worse one is pending: split discovery
-    is only a loss, like the stopped engine, but a service that is down is fatal.
+        Fault                          Cause             Severity   Final after
+        worker1's engine is stopped    nodes-lost        loss       10 s, since it needs an operator
+        the web service is down        not-serving       fatal      the deadline
+        service discovery is split     discovery-split   loss       the deadline
+
+    So once the stopped engine is final, the wait continues for the web service, but not for discovery.
+    It must end at about `ends_at`, with `causes` as its failures.
     """
     began = clock.now
 
     def observe_basics():
         observation = healthy.observation
         elapsed = clock.now - began
-        worker = replace(observation.hosts["worker1"], running=elapsed >= stopped_until)
+        worker = replace(observation.hosts["worker1"], running=elapsed >= engine_starts_at)
         observation = replace(
             observation,
             hosts={**observation.hosts, "worker1": worker},
-            discovery="split" if elapsed < split_until else "",
+            discovery="split" if elapsed < discovery_heals_at else "",
         )
-        return with_web_service(observation, running=()) if elapsed < down_until else observation
+        if elapsed < web_serves_at:
+            return with_web_service(observation, running=())
+        return observation
 
     observer = fake_observer(observe_basics)
     assessment = wait_for_recovery(NO_MESSAGE, observer, healthy.baseline).assess()
@@ -243,7 +257,8 @@ def test_wait_ends_as_soon_as_the_tasks_are_stable_and_no_sooner(healthy, clock,
     observer = fake_observer(observe_basics)
     assert wait_for_recovery(NO_MESSAGE, observer, healthy.baseline).assess().problems == []
     # The wait ends within about half a second of the moment at which the tasks have run for `stable_seconds`.
-    assert 0 <= clock.now - started_at - healthy.baseline.stable_seconds <= 0.51  # simulated seconds
+    task_age = clock.now - started_at
+    assert 0 <= task_age - healthy.baseline.stable_seconds <= 0.51  # simulated seconds
 
 
 @pytest.mark.parametrize(
@@ -310,26 +325,26 @@ def test_tasks_must_stay_up_as_long_as_the_drill_says(healthy, fake_time, stable
 
 
 @pytest.mark.parametrize(
-    ("explains", "is_verdict_unknown"),
+    ("bug_symptom", "is_verdict_unknown"),
     [
         pytest.param(Cause.NOT_SERVING, True, id="bug explains the failure"),
         pytest.param(Cause.NODES_LOST, False, id="unrelated bug"),
     ],
 )
 def test_failure_after_a_backup_is_recorded_and_checked_against_docker_bugs(
-    healthy, monkeypatch, explains, is_verdict_unknown
+    healthy, monkeypatch, bug_symptom, is_verdict_unknown
 ):
-    """The web service is down (NOT_SERVING) after a backup, and the logs show a Docker bug that can cause `explains`.
+    """After a backup, the web service is down (NOT_SERVING), and the engine's log shows a known Docker bug.
 
-    The journal records a workload failure after a backup as CHANGED_THE_SWARM. The bug is compared with the original
-    cause, and makes the verdict unknown only if it explains that one.
+    The drill's journal records the outage as CHANGED_THE_SWARM, like any workload failure after a backup. But if the
+    bug's symptom is NOT_SERVING, Docker may be to blame instead of the backup, so the verdict becomes unknown.
     """
     monkeypatch.setattr(
         backup,
         "check_recovery",
         lambda *_: replace(healthy, observation=with_web_service(healthy.observation, running=())),
     )
-    docker_bug = DockerFailure(line="bug", explains=frozenset({explains}))
+    docker_bug = DockerFailure(line="bug", explains=frozenset({bug_symptom}))
     monkeypatch.setattr(backup, "read_drill_health", lambda *_: LabHealth(machines=(), docker=(docker_bug,)))
     journal = Journal()
     deployment = Deployment(Mock(journal=journal, request=Mock(stacks={})))

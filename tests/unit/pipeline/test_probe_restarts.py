@@ -47,25 +47,30 @@ class FakeSwarm(FakeEngine):
         self.second_node = "Ready Active"  # status and availability
         self._clock = clock
         self._restarter = ProbeRestarter()
-        self.service_commands = []
+        self.service_commands = []  # every `docker service` command that the restarter has run
 
     def listed(self, what, filters=None, **options):
-        """Answer a list request from the current attributes. A request with filters gets only the probe's tasks."""
+        """Answer the restarter's request for the nodes or the tasks, from this object's current attributes."""
         self.set_reply("node ls", f"one manager1 Ready Active\ntwo worker1 {self.second_node}")
-        self.set_reply("service ps", json.dumps(self.probe_tasks + ([] if filters else self.user_tasks)))
+        # The restarter's only filter selects the probe service.
+        tasks = self.probe_tasks if filters else self.probe_tasks + self.user_tasks
+        self.set_reply("service ps", json.dumps(tasks))
         return super().listed(what, filters or {}, **options)
 
     def poll_for_restarts(self, seconds):
         """Poll once a second, and return the seconds at which tasks were replaced, counted from 0 in each call."""
         manager = machine("manager1", self)
-        times = []
+        restart_seconds = []
         for second in range(seconds):
             self.client_calls.clear()  # `FakeEngine` records each request there, as a tuple of words
             self._restarter.poll(cluster(manager, machine("worker1"), clock=Clock()), manager)
-            times += [second for words in self.client_calls if words[:2] == ("service", "rollback")]
-            self.service_commands += [" ".join(words) for words in self.client_calls if words[0] == "service"]
+            for words in self.client_calls:
+                if words[0] == "service":
+                    self.service_commands.append(" ".join(words))
+                if words[:2] == ("service", "rollback"):
+                    restart_seconds.append(second)
             self._clock.now += 1
-        return times
+        return restart_seconds
 
 
 @pytest.fixture
@@ -88,9 +93,10 @@ def test_missing_task_on_an_unavailable_node_is_not_replaced(swarm, node):
 
 
 def test_rollback_lies_between_two_updates_that_change_nothing(swarm):
-    """The first update makes the rollback's target equal to the current spec.
+    """A rollback returns to the previous spec, so the first update makes that spec equal to the current one.
 
-    The second, once no task is missing, ends the rollback, during which Swarm would restart tasks by itself.
+    While the service is rolling back, Swarm restarts its tasks by itself. So once no task is missing, a second update
+    ends the rollback.
     """
     swarm.poll_for_restarts(seconds=3)
     swarm.probe_tasks = BOTH_RUNNING
@@ -134,7 +140,10 @@ def test_task_that_never_gets_its_network_only_delays_the_restart(swarm):
 
 
 def test_failing_task_is_restarted_less_and_less_often_until_it_runs(swarm):
-    """The pauses are 5, 10, 20 and 20 s, each plus one poll. Once the task has run, they start at 5 s again."""
+    """The pause after a restart doubles from 5 s up to 20 s, and is reset once the task has run.
+
+    After each pause, the second of the two required polls adds 1 s. So the restarts are 6, 11, 21 and 21 s apart.
+    """
     assert swarm.poll_for_restarts(seconds=62) == [1, 7, 18, 39, 60]
     swarm.probe_tasks = BOTH_RUNNING
     assert swarm.poll_for_restarts(seconds=20) == []

@@ -46,7 +46,7 @@ class OneManager:
         self.engine.set_reply("node ls", "id manager1 Ready Active Leader")
         monkeypatch.setattr(checker, "read_node_facts", lambda *_: self.facts)
         monkeypatch.setattr(checker, "read_cluster_state", lambda _: HEALTHY_STATE)
-        monkeypatch.setattr(checker.SwarmCheck, "_log_comparisons", {})
+        monkeypatch.setattr(checker.SwarmCheck, "_log_comparisons", {})  # skips comparing the managers' Raft logs
         monkeypatch.setattr(ProbeService, "find_network_problems", lambda *_: NO_MESSAGE)
 
     def check(self, expected_version: str = "") -> RepairCheckResult:
@@ -146,8 +146,11 @@ def test_repair_is_wrong_if_a_stale_node_is_still_listed(swarm: OneManager) -> N
 
 @pytest.mark.parametrize("text", [TIMEOUT_ERROR, "Error response from daemon: The swarm does not have a leader."])
 def test_missing_leader_mentions_timeout_scale_only_after_timeouts(swarm: OneManager, text: str) -> None:
+    """A timeout may only mean that the host is slow, which `--timeout-scale` allows for."""
     swarm.engine.set_reply("node ls", (1, text))
-    assert ("--timeout-scale" in str(swarm.check().findings[-1].impact)) is (text == TIMEOUT_ERROR)
+    no_leader_finding = swarm.check().findings[-1]
+    is_timeout = text == TIMEOUT_ERROR
+    assert ("--timeout-scale" in str(no_leader_finding.impact)) is is_timeout
 
 
 def test_lasting_timeouts_are_a_lab_failure(swarm: OneManager) -> None:

@@ -1,14 +1,19 @@
-"""The Raft simulation of a restore produces only outcomes that the Raft model's rules allow, and every outcome that the
-model calls usual. An outcome says whose state wins, and whether the managers' logs converge.
+"""The Raft simulation of a restore agrees with the rule-based model, `predict`, and gives the expected odds.
 
-By default, a `RestoreCase` has one election between backup and restore. `backup_length_step` is the number of entries
-by which the restored managers' backups differ. A `ReplicaFate` says how the followers' logs end up: ALIKE (the same as
-the leader's), DIVERGED (other content at the same index and term) or FROZEN (behind, or in another term).
-STUCK means that the leader can commit nothing. An `Entry` takes a term and its data. The state that wins is named
-BACKED_UP if it is the backup's, and NEWEST if it is that of a manager that was not restored.
+Some managers (the lowest-numbered ones) are restored from a backup, the others keep their newer logs, and all start
+again. By default, a `RestoreCase` has one election between the backup and the restore. A manager votes only for a
+candidate whose log is at least as recent as its own, and whose term is not behind its own.
 
-The odds follow from Raft's voting rule: a manager votes only for a candidate whose log is at least as recent as its
-own, and whose term is not behind its own. The lowest-numbered managers are the restored ones.
+The result is a `StartOutcome`. Its first part names the state that wins: BACKED_UP, or NEWEST for that of the managers
+that were not restored. Its second part, the `ReplicaFate`, says how the logs end up:
+
+    ALIKE       the followers have the leader's log
+    DIVERGED    a follower has other content at the same index and term
+    FROZEN      a follower stays behind, or has an entry of another term
+    STUCK       the leader can commit nothing
+    LEADERLESS  no leader is elected
+
+The model calls an outcome "usual" if it can occur under ideal timing. `Entry(term, data)` is an entry of a Raft log.
 """
 
 import random
@@ -30,7 +35,7 @@ from swarmdrill._internal.backup.raft.simulation import (
     simulate_restart,
 )
 
-# Ticks of different managers are further apart than a message takes: elections do not overlap.
+# Messages are much faster than the gaps between the managers' timers, so elections do not overlap.
 IDEAL_TIMING = SimulationTiming(start_skew_seconds=0.9, network_seconds=0.00001, disk_seconds=0.00002)
 
 
@@ -48,6 +53,12 @@ def count_outcomes(
     case: RestoreCase, trials: int, timing: SimulationTiming = DEFAULT_TIMING, seed: int = 1
 ) -> Counter[StartOutcome]:
     return Counter(run.outcome for run in simulate_restarts(case, trials, timing, seed))
+
+
+def run_for(cluster: SimulatedCluster, seconds: float) -> None:
+    """Advance the simulation by `seconds`."""
+    deadline = cluster.now + seconds
+    cluster.run(until=lambda: cluster.now > deadline)
 
 
 @st.composite
@@ -97,8 +108,12 @@ class TestAgainstTheModel:
         prediction = predict(logs)
         assert prediction.allows(run.outcome), prediction.reasoning
 
-    def test_a_committed_empty_entry_is_written_again_by_another_leader_of_its_term(self) -> None:
-        """The newest log has committed only a leader's empty entry beyond the backup, so the logs can converge."""
+    def test_logs_can_converge_on_the_backup_if_only_an_empty_entry_was_committed_since(self) -> None:
+        """A committed entry cannot be overwritten, which normally keeps a newer log from following a restored leader.
+
+        But every leader starts its term with an empty entry. A restored manager that wins the same term again writes
+        an identical entry at the same index, so there is no conflict.
+        """
         backed_up_entries = [Entry(1, f"entry {n}") for n in range(14)]
         # Entries 15 and 16 are the empty first entries of the leaders of terms 2 and 3. Entries 17 and 18 have data.
         entries = [*backed_up_entries, Entry(2), Entry(3), Entry(3, "a"), Entry(3, "b")]
@@ -127,6 +142,7 @@ class TestAgainstTheModel:
     def test_ideal_conditions_produce_exactly_the_usual_outcomes(
         self, managers: int, restored: int, elections: int, backup_length_step: int
     ) -> None:
+        """Each restored manager's backup has `backup_length_step` more entries than the previous one's."""
         case = RestoreCase(managers, restored, elections, backup_length_step=backup_length_step)
         assert set(count_outcomes(case, trials=40, timing=IDEAL_TIMING)) == predict(case.log_positions()).usual_outcomes
 
@@ -153,13 +169,19 @@ class TestOdds:
         assert counts[StartOutcome(NEWEST, ReplicaFate.ALIKE)] == pytest.approx(200, abs=40)
 
     def test_newest_state_always_wins_after_two_elections(self) -> None:
-        """The manager that was not restored is two terms ahead, which ends a restored one's candidacy."""
+        """The manager that was not restored is two terms ahead, and a restored candidate advances by only one.
+
+        The candidate therefore sees a higher term in that manager's reply, and steps down.
+        """
         counts = count_outcomes(RestoreCase(managers=3, restored=2, elections=2), trials=100, timing=IDEAL_TIMING)
         assert counts == Counter({StartOutcome(NEWEST, ReplicaFate.ALIKE): 100})
 
     @pytest.mark.nightly
     def test_newest_state_wins_two_thirds_of_trials_with_uneven_backups(self) -> None:
-        """The backup wins only if the longer backup's manager is the first candidate: the shorter gets no vote."""
+        """One backup is an entry longer, so the manager with the shorter one gets no vote.
+
+        The backed-up state then wins only if the first candidate has the longer backup, which is one trial in three.
+        """
         counts = count_outcomes(RestoreCase(managers=3, restored=2, backup_length_step=1), trials=600)
         assert counts[StartOutcome(NEWEST, ReplicaFate.ALIKE)] == pytest.approx(400, abs=40)
 
@@ -205,8 +227,7 @@ class TestTime:
         late = SimulationTiming(start_skew_seconds=300)  # the others start long after the first manager
         cluster = SimulatedCluster.from_logs(case.newest_entries(), case.log_positions(), random.Random(1), late)
         cluster.run(until=lambda: cluster.first_candidate != "")
-        deadline = cluster.now + 5
-        cluster.run(until=lambda: cluster.now > deadline)
+        run_for(cluster, seconds=5)
         # All start in term 2. A manager that had received the vote request would be in a higher term.
         assert [name for name, each in cluster.replicas.items() if each.term > 2] == [cluster.first_candidate]
 
@@ -256,8 +277,7 @@ class TestWhileTheOthersRun:
         """Keep a manager down for 3 s, so that its leader notices, then restart it with its log cut to `length`."""
         # The simulation treats a manager with a panic message as stopped.
         cluster.panic_messages[name] = "down"
-        deadline = cluster.now + 3
-        cluster.run(until=lambda: cluster.now > deadline)
+        run_for(cluster, seconds=3)
         del cluster.panic_messages[name]
         restored_log = ReplicatedLog(cluster.replicas[name].log.entries_from()[:length], commit_index=length)
         cluster.replicas[name] = Replica(
@@ -277,6 +297,7 @@ class TestWhileTheOthersRun:
         cluster, leader = self.start_cluster()
         follower = next(name for name in cluster.replicas if name != leader)
         self.restore(cluster, follower, length=20)
+        # Stop the leader, which the simulation does for any manager with a panic message.
         cluster.panic_messages[leader] = "stopped, before its heartbeat"
         cluster.run(until=lambda: cluster.leader() not in ("", leader))
         cluster.settle()

@@ -51,7 +51,13 @@ def run(tmp_path, monkeypatch, capsys):
     monkeypatch.setattr(tarfile, "pwd", None)
     monkeypatch.setattr(tarfile, "grp", None)
     Path("pytest.toml").write_text("[pytest]\n")  # ends the search for settings
-    return lambda command: Result(main(command.split()), "".join(capsys.readouterr()))
+
+    def run_command(command):
+        status = main(command.split())
+        captured = capsys.readouterr()
+        return Result(status, captured.out + captured.err)
+
+    return run_command
 
 
 FAILED_BACKUPS = {
@@ -98,6 +104,7 @@ def test_other_files_beside_a_backup_do_not_fail_it(run):
 
 
 def test_latest_selects_by_time_and_names_older_failures(run):
+    """`--latest` checks only the newest backup, and mentions the unusable and obsolete ones that it skips."""
     for name, day in (("mon", 2), ("fri", 6), ("wed", 4)):
         save(f"b/{name}.tar", tar(day=day), day)
     assert "--latest" in run("verify --offline b").output
@@ -128,6 +135,7 @@ def test_latest_does_not_hide_a_split_cluster(run):
 
 
 def test_latest_keeps_an_older_failure_while_a_manager_has_no_backup(run):
+    """The unusable file is older than manager1's backup, but it may be the only backup of the second manager."""
     backup = BackupBuilder(days=CENTURY_DAYS)
     # Add a second manager, n2, with Raft id 8. `kind=1` is a Raft configuration change.
     backup.write(encode_message({3: 8, 4: encode_member(8, "n2", "10.0.0.2:2377")}), kind=1)
@@ -196,6 +204,7 @@ def test_split_archive_error_suggests_cat(run):
 
 
 def test_only_the_swarm_directory_of_a_data_root_is_checked(run):
+    """`docker` is a data root. A swarm inside a volume, a damaged archive and links to outside must not fail it."""
     for folder in ("docker/swarm", "docker/volumes/dind/_data/swarm", "outside"):
         BackupBuilder(days=CENTURY_DAYS).write_to(Path(folder))
     save("docker/overlay2/a/diff/upload.tar.gz", FAILED_BACKUPS["truncated"])

@@ -2,9 +2,11 @@
 in one command; it can be split into shards, whose results are then merged.
 
 There are three drills (`DRILLS`): blog, shop and wiki. `run_shard(n)` runs shard n of 2 into the directory `n`, and
-returns its exit status. Shard 1 has shop, and shard 2 the others. The status LAB_BROKE stands for any lack of a
-verdict. `fake_pytest_main(verdict)` makes a fake lab session that gives this verdict. Setting `verdicts[drill]`
-changes the verdict that a drill gets in a shard. `DrillVerdict.DOES_NOT` means "does not restore".
+returns its exit status. Shard 1 has shop, and shard 2 the others. A merge writes to the directory `reports`.
+
+No lab is booted. In a shard, each drill passes unless a test sets `verdicts[drill]`. For other commands,
+`fake_pytest_main(verdict)` replaces the lab session. `DrillVerdict.DOES_NOT` means "does not restore", and the exit
+status LAB_BROKE stands for any lack of a verdict.
 """
 
 import argparse
@@ -38,7 +40,7 @@ def verdicts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Verdicts:
     return set_up_three_drills(tmp_path, monkeypatch)
 
 
-MERGE = ("merge", "1", "2")
+MERGE_BOTH_SHARDS = ("merge", "1", "2")
 HOST_WITHOUT_IMAGES = SimpleNamespace(uses_default_socket=False, docker=lambda *_, **__: "", environment=dict)
 CAPABLE_PROVIDER = SimpleNamespace(can=lambda _: (True, ""), pace=lambda: 1, host=HOST_WITHOUT_IMAGES)
 BLOG_DRILL, SHOP_DRILL, WIKI_DRILL = DRILLS
@@ -49,7 +51,7 @@ CHECK_AGE = ("certificates", "--max-age=26h")
 def run_and_merge_passing_shards() -> None:
     assert run_shard(1) == ExitStatus.GOOD
     assert run_shard(2) == ExitStatus.GOOD
-    assert main(MERGE) == ExitStatus.GOOD
+    assert main(MERGE_BOTH_SHARDS) == ExitStatus.GOOD
 
 
 def drop_a_disaster() -> None:
@@ -65,34 +67,37 @@ def reported_failures() -> list[str]:
     return messages
 
 
-# The earlier certificate is stored by its shard (in `1`) and by the merge (in `reports`). `removed` are the directories
-# that are deleted first. The merge must find the certificate in those that remain.
 @pytest.mark.parametrize(
-    "removed",
+    "deleted_directories",
     [["reports"], ["1", "2"], ["reports", "1/certificates"]],
     ids=["kept by the shards", "kept by the merge", "shard 1 has no history"],
 )
-def test_disaster_removed_from_a_drill_fails_the_merge_even_after_changing_shard(removed: list[str]) -> None:
-    """A drill that tests less than its last certificate did fails once.
+def test_disaster_removed_from_a_drill_fails_the_merge_even_after_changing_shard(
+    deleted_directories: list[str],
+) -> None:
+    """If a drill has fewer disasters than its last passing certificate, its next run fails, as a warning to the user.
 
     Shards are balanced by duration, so the shortened shop moves to shard 2. That shard has no earlier certificate of
     shop and passes, so only the merge can notice.
+
+    Both shard 1 and the merge have stored the earlier certificate. Whichever copy is deleted, the merge must find the
+    other one.
     """
     run_and_merge_passing_shards()
-    for directory in removed:
+    for directory in deleted_directories:
         shutil.rmtree(directory)
     drop_a_disaster()
     assert run_shard(1) == ExitStatus.GOOD
     assert run_shard(2) == ExitStatus.GOOD
-    assert main(MERGE) == ExitStatus.FAILED
-    assert main(MERGE) == ExitStatus.FAILED, "merging again must not clear the failure"
+    assert main(MERGE_BOTH_SHARDS) == ExitStatus.FAILED
+    assert main(MERGE_BOTH_SHARDS) == ExitStatus.FAILED, "merging again must not clear the failure"
     (failure,) = reported_failures()
     assert failure.startswith(
         "shop: disasters were removed from the drill since its last passing certificate: swarm-left"
     )
     # The next run accepts the smaller drill.
     assert run_shard(2) == ExitStatus.GOOD
-    assert main(MERGE) == ExitStatus.GOOD
+    assert main(MERGE_BOTH_SHARDS) == ExitStatus.GOOD
     assert reported_failures() == []
 
 
@@ -126,6 +131,7 @@ def test_rejected_or_interrupted_command_leaves_no_old_verdict(
     Path("reports/html/index.html").write_text("<title>swarmdrill</title>")
     Path("reports/junit/scenarios.xml").write_text('<testsuite name="swarmdrill"/>')
     Path("reports/junit/mine.xml").write_text('<testsuite name="pytest"/>')
+    # A command that gets as far as starting a job is interrupted there.
     monkeypatch.setattr(programs, "run_in_foreground", lambda _: ExitStatus.INTERRUPTED)
     assert main(argv) in (ExitStatus.BAD_REQUEST, ExitStatus.INTERRUPTED)
     patterns = ("jobs/*/*", "junit/*", "html/*", "allure-results/*-result.json")
@@ -142,12 +148,12 @@ def test_merge_removes_nothing_from_its_input() -> None:
 def test_merge_fails_on_an_argument_that_is_not_a_shard(capsys: Capture) -> None:
     assert run_shard(1) == ExitStatus.GOOD
     assert run_shard(2) == ExitStatus.GOOD
-    assert main([*MERGE, "typo"]) == ExitStatus.LAB_BROKE
+    assert main([*MERGE_BOTH_SHARDS, "typo"]) == ExitStatus.LAB_BROKE
     assert "typo: no shard is recorded" in capsys.readouterr().err
     # A directory that has results, but was not written by a shard.
     Path("3/jobs").mkdir(parents=True)
     write_run(make_run(record(status="failed")), Path("3/results"))
-    assert main([*MERGE, "3"]) == ExitStatus.BAD_REQUEST
+    assert main([*MERGE_BOTH_SHARDS, "3"]) == ExitStatus.BAD_REQUEST
     assert "3 is not a shard" in capsys.readouterr().err
 
 
@@ -165,7 +171,7 @@ def test_planned_drill_without_a_certificate_fails_max_age(capsys: Capture) -> N
     assert main(["merge", "typo"]) == ExitStatus.BAD_REQUEST
     assert main(CHECK_AGE) == ExitStatus.FAILED
     assert run_shard(2) == ExitStatus.GOOD
-    assert main(MERGE) == ExitStatus.GOOD
+    assert main(MERGE_BOTH_SHARDS) == ExitStatus.GOOD
     assert main(CHECK_AGE) == ExitStatus.GOOD
     # A profile lists the jobs that a batch must have. The job `gone` has no drill file, yet counts as planned.
     Path("nightly.toml").write_text('jobs = ["gone"]')
@@ -191,12 +197,15 @@ def test_docker_host_password_is_not_stored_or_printed(
     monkeypatch.setattr(programs, "run", lambda *_, **__: SimpleNamespace(exit_status=2, stderr=""))
     main(argv)
     output = "".join([*capsys.readouterr(), *(path.read_text() for path in Path("reports").glob("*.*"))])
-    assert f"swarmdrill {argv[0]} {argv[1]}" in output
+    assert f"swarmdrill {argv[0]} {argv[1]}" in output, "the command line itself is shown"
     assert "HUNTER2" not in output
 
 
 def fingerprints(*argv: str) -> object:
-    """Return the digests of the command's options and inputs. A shard records them, and the merge compares them."""
+    """Return the digests of the command's options and inputs.
+
+    A shard records them, so that the merge can tell whether all shards ran the same request.
+    """
     with pytest.MonkeyPatch.context() as patch:
         # The digests are recorded before any job runs, so interrupt the first job.
         patch.setattr(programs, "run_in_foreground", lambda _: ExitStatus.INTERRUPTED)
@@ -217,6 +226,7 @@ def test_preflight_options_change_the_fingerprint(option: str) -> None:
 def test_future_option_changes_the_fingerprint_but_host_specific_ones_do_not(
     argv: Sequence[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    """Options count by default, so one that is added later (`--new`) cannot be forgotten."""
     module = certify if argv[0] == "certify" else upgrade
     add_arguments = module.add_arguments
 
@@ -248,7 +258,7 @@ def test_interrupted_shard_fails_the_merge_although_its_jobs_passed() -> None:
     attempt = attempts.read_last_attempt(Path("2"))
     assert attempt is not None
     attempts.record_end(attempt, Path("2"), ExitStatus.INTERRUPTED)
-    assert main(MERGE) == ExitStatus.LAB_BROKE
+    assert main(MERGE_BOTH_SHARDS) == ExitStatus.LAB_BROKE
 
 
 def test_damaged_junit_file_fails_the_merge() -> None:
@@ -257,7 +267,7 @@ def test_damaged_junit_file_fails_the_merge() -> None:
     junit_dir = next(Path("1/jobs").iterdir()) / "junit"
     junit_dir.mkdir(exist_ok=True)
     (junit_dir / "scenarios.xml").write_text("<testsuites>")
-    assert main(MERGE) == ExitStatus.LAB_BROKE
+    assert main(MERGE_BOTH_SHARDS) == ExitStatus.LAB_BROKE
 
 
 @pytest.mark.parametrize("damaged", ["2/batch.json", "2/jobs/blog/results/*.json", "2/jobs/blog/allure-results/*.json"])

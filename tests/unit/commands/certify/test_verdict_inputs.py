@@ -66,12 +66,17 @@ def test_unmeasured_recovery_target_makes_the_verdict_unknown() -> None:
     assert [*find_unknown_causes(context, [], Costs(rpo=3), healthy_lab)] == []
 
 
-# The monitor polls every 0.5 s: the probe runs at 0.5, 2.5 and 4.5 s, or at all ten polls if it finds no container.
 @pytest.mark.parametrize(("finds_container", "attempts"), [(True, 3), (False, 10)], ids=["container", "no container"])
 def test_exec_probe_runs_every_two_seconds_but_retries_sooner_if_it_finds_no_container(
     finds_container: bool, attempts: int, fake_time: FakeClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    """An exec probe runs a command in a service's container. The monitor polls every 0.5 s, here for 5 s.
+
+    The probe runs at 0.5, 2.5 and 4.5 s. If it finds no container, it runs at all ten polls.
+    """
+
     def wait_and_stop_after_five_seconds(pause: float) -> bool:
+        """Replace the stop event's `wait`, which returns True when the monitor must stop."""
         fake_time.sleep(pause)
         return fake_time.now - began > 5.25  # between the polls at 5.0 and 5.5 s
 
@@ -89,6 +94,7 @@ def test_exec_probe_runs_every_two_seconds_but_retries_sooner_if_it_finds_no_con
 
 def test_exec_probe_without_a_recent_sample_is_a_lab_failure() -> None:
     monitor = Monitor(cluster(), machine("client"), [], resolve_service=lambda _: (), mark_file=Path())
+    # A probe is named "SERVICE: COMMAND". This one last ran an hour ago.
     monitor.exec_samples["web: true"] = [Sample(at=time.time() - 3600, error="")]
     with pytest.raises(LabBroken, match="web: true can no longer be probed"):
         monitor.fresh_samples()
@@ -108,6 +114,7 @@ def make_state(password: str, *, locked: bool = True) -> ClusterState:
 def test_changed_password_is_reported_without_its_value(monkeypatch: pytest.MonkeyPatch) -> None:
     states = iter([make_state("hunter2"), make_state("hunter2"), make_state("hunter3")])
     monkeypatch.setattr(observer, "read_cluster_state", lambda _: next(states))
+    # Each call reads the next of the three states.
     before = observer.read_user_objects(machine("manager1"))
     same = observer.read_user_objects(machine("manager1"))
     after = observer.read_user_objects(machine("manager1"))

@@ -26,13 +26,15 @@ from swarmdrill._internal.pipeline.request.compose_file import Adaptation
 from swarmdrill._internal.pipeline.stacks.substitutes import STAND_IN_IMAGE
 
 NODE = machine("manager1")
-# nginx is the lab's built-in image. The lab reloads it when Docker restarts, which hides its loss from a listing. The
-# loss then shows only as `builtin_image_reloaded`. OLD and NEW are listings before and after an upgrade.
+# nginx is the lab's built-in image. If it is missing when Docker restarts, the lab loads it again. The next listing
+# then has nginx, and shows its loss only by `builtin_image_reloaded`.
 BOTH_IMAGES = frozenset({"nginx:latest", "shop:1"})
+ONLY_NGINX = frozenset({"nginx:latest"})
+NO_IMAGES = frozenset[str]()
+# The listings before and after an upgrade.
 OLD = NodeImages(version="26.1.5", image_store="containerd", data_root="/var/lib/docker", names=BOTH_IMAGES)
 NEW = replace(OLD, version="28.5.2")
 NEW_WITH_OTHER_STORE = replace(NEW, image_store="overlay2")
-NO_IMAGES = frozenset[str]()
 
 
 def start_tracker(
@@ -54,54 +56,63 @@ def start_tracker(
 
 
 @pytest.mark.parametrize(
-    # The node's listing after the change (before it: OLD), whether it can pull from a registry, the images that count
-    # as lost, and part of the reported cause. With a registry, Swarm may already have pulled lost images again, so
-    # after a change of image store even the listed ones count as lost.
-    ("after", "registry", "lost", "cause"),
+    ("after", "lost", "cause"),
     [
-        pytest.param(NEW, True, NO_IMAGES, "", id="all-kept"),
         pytest.param(
             replace(NEW_WITH_OTHER_STORE, names=NO_IMAGES),
-            False,
             BOTH_IMAGES,
             "image store changed from containerd to overlay2",
             id="store-switched",
         ),
         pytest.param(
-            replace(NEW_WITH_OTHER_STORE, names=BOTH_IMAGES - {"shop:1"}, builtin_image_reloaded=True),
-            False,
+            replace(NEW_WITH_OTHER_STORE, names=ONLY_NGINX, builtin_image_reloaded=True),
             BOTH_IMAGES,
             "image store changed",
             id="store-switched-and-one-reloaded",
         ),
-        pytest.param(NEW_WITH_OTHER_STORE, True, BOTH_IMAGES, "image store changed", id="pulled-again"),
-        pytest.param(NEW_WITH_OTHER_STORE, False, NO_IMAGES, "", id="migrated-to-the-new-store"),
         pytest.param(
             replace(NEW, data_root="/srv/docker", names=NO_IMAGES),
-            False,
             BOTH_IMAGES,
             "from /var/lib/docker to /srv/docker",
             id="data-root-moved",
         ),
-        pytest.param(
-            replace(OLD, names=BOTH_IMAGES - {"shop:1"}), False, {"shop:1"}, "a restart of Docker 26.1.5", id="deleted"
-        ),
+        pytest.param(replace(OLD, names=ONLY_NGINX), {"shop:1"}, "a restart of Docker 26.1.5", id="deleted"),
         pytest.param(
             replace(NEW, builtin_image_reloaded=True),
-            False,
-            {"nginx:latest"},
+            ONLY_NGINX,
             "from Docker 26.1.5 to 28.5.2",
             id="deleted-and-reloaded",
         ),
     ],
 )
 def test_images_lost_in_an_engine_change_are_reported_with_the_cause(
-    monkeypatch: pytest.MonkeyPatch, after: NodeImages, registry: bool, lost: set[str], cause: str
+    monkeypatch: pytest.MonkeyPatch, after: NodeImages, lost: set[str], cause: str
 ) -> None:
-    tracker = start_tracker(monkeypatch, OLD, after, registry=registry)
+    """The node's listing changes from `OLD` to `after`. `cause` is part of the explanation in the report."""
+    tracker = start_tracker(monkeypatch, OLD, after)
     tracker.note_engine_change([NODE])
     assert {each.image for each in tracker.missing} == lost
     assert all(each.lost and cause in each.cause for each in tracker.missing)
+
+
+def test_upgrade_that_keeps_the_store_and_its_images_loses_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+    tracker = start_tracker(monkeypatch, OLD, NEW, registry=True)
+    tracker.note_engine_change([NODE])
+    assert tracker.missing == []
+
+
+def test_images_in_a_new_store_were_migrated_if_the_node_cannot_pull(monkeypatch: pytest.MonkeyPatch) -> None:
+    tracker = start_tracker(monkeypatch, OLD, NEW_WITH_OTHER_STORE, registry=False)
+    tracker.note_engine_change([NODE])
+    assert tracker.missing == []
+
+
+def test_images_in_a_new_store_count_as_lost_if_the_node_can_pull(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Swarm pulls as soon as the engine runs, so a listed image may have been lost and pulled again."""
+    tracker = start_tracker(monkeypatch, OLD, NEW_WITH_OTHER_STORE, registry=True)
+    tracker.note_engine_change([NODE])
+    assert {each.image for each in tracker.missing} == BOTH_IMAGES
+    assert all(each.lost and "image store changed" in each.cause for each in tracker.missing)
 
 
 def test_switching_back_to_the_earlier_image_store_loses_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -115,7 +126,7 @@ def test_switching_back_to_the_earlier_image_store_loses_nothing(monkeypatch: py
 def test_removed_image_counts_as_lost_only_if_the_engine_changed_since_the_last_listing(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    after_pruning = replace(OLD, names=BOTH_IMAGES - {"shop:1"})
+    after_pruning = replace(OLD, names=ONLY_NGINX)
     unreadable = None
     after_change = replace(NEW, names=NO_IMAGES)
     tracker = start_tracker(monkeypatch, OLD, after_pruning, unreadable, after_change)

@@ -1,6 +1,8 @@
 """The preflight checks of `upgrade` give the same results from a swarm's backup, API responses and Compose file.
 
 All three were recorded from one swarm, in which the Compose file was deployed as the stack "shop".
+A risk rule describes a known upgrade problem. It matches "subjects", such as services and networks, by their derived
+attributes (such as `pinned`) or by the fields of their specs.
 """
 
 import json
@@ -34,7 +36,8 @@ LIVE = SwarmFacts(
 @pytest.fixture(scope="module")
 def backup():
     """The swarm's facts, as read from its backup."""
-    return read_backups(read_all([RECORDED / "backup.tar.gz"])[0])
+    state_directories, _errors = read_all([RECORDED / "backup.tar.gz"])
+    return read_backups(state_directories)
 
 
 def attributes(facts):
@@ -99,9 +102,10 @@ def test_a_compose_file_has_the_fields_that_docker_deployed():
 def test_compose_file_differs_from_the_api_only_in_pinning_and_subnets():
     stack = attributes(read_stack(RECORDED / "compose.yaml", {}))
     live = attributes(LIVE)
-    differences = {
-        (name, key) for name in stack for key in stack[name] if stack[name][key] != live[f"shop_{name}"][key]
-    }
+    differences = set()
+    for name, stack_attributes in stack.items():
+        live_attributes = live[f"shop_{name}"]
+        differences |= {(name, key) for key, value in stack_attributes.items() if value != live_attributes[key]}
     # A Compose file has neither the nodes, on which pinning depends, nor the subnets that Docker allocates.
     # The pairs are (object, attribute); one of the services is itself named "pinned".
     assert differences == {("proxy", "pinned"), ("pinned", "pinned"), ("front", "subnet"), ("sealed", "subnet")}
@@ -127,6 +131,7 @@ def test_findings_name_the_affected_objects_but_no_secret(backup):
     assert "affects shop_proxy." in by_rule["traefik-api", "error"]
     assert "affects shop_six." in by_rule["overlay-ipv6-subnet", "error"]
     assert "may affect shop_db." in by_rule["local-volume-unpinned", "warning"]
+    # The recorded swarm has a password in a service's spec.
     assert "planted-password" in repr(backup.services)
     assert "planted-password" not in repr(results)
 

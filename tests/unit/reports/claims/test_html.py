@@ -1,8 +1,11 @@
 """Tests for the HTML claims page: it is complete and self-contained, and escapes recorded text.
 
-A claim is a statement about Docker, and a matrix has each claim's outcome (held, refuted...) on each Docker version.
-`sample_matrix` has four claims (D1 to D4) and four known issues (moby#1 to moby#4). `hostile_matrix` has markup in
-every text. `record` makes one trial, `make_run` a stored run, and `build` a matrix from claims and runs.
+A claim is a statement about Docker, and a trial is one execution of a scenario that tests it. The page shows a matrix:
+each cell has a claim's outcome (held, refuted...) on one Docker version. A claim's "evidence" gives the details behind
+its cells. Known Docker issues are listed like claims; an issue that "held" was reproduced.
+
+`sample_matrix` has four claims (D1 to D4) and four known issues (moby#1 to moby#4). `hostile_matrix` has the markup
+`HOSTILE` in every text. `record` makes one trial, `make_run` a stored run, and `build` a matrix from claims and runs.
 """
 
 import re
@@ -24,6 +27,7 @@ from fakes.stored_runs import (
     sample_matrix,
     two_procedure_matrix,
 )
+from swarmdrill._internal.base.events import Outcome
 from swarmdrill._internal.reports.claims.html import as_html
 
 
@@ -56,6 +60,12 @@ class Page(HTMLParser):
 
     def count_class(self, class_: str) -> int:
         return sum(class_ in attributes.get("class", "").split() for _, attributes in self.elements)
+
+
+def page_for_outcome(outcome: Outcome, **claim_fields: str) -> str:
+    """Return the page for one claim, D1, whose only trial has this outcome. D1 is expected to hold."""
+    run = make_run(record(make_verdict("D1", outcome)))
+    return as_html(build([make_claim(**claim_fields)], [run]))
 
 
 class TestHostileText:
@@ -100,7 +110,9 @@ class TestPage:
     def test_internal_links_have_targets(self) -> None:
         ids = self.parsed.attribute_values("id")
         assert len(ids) == len(set(ids))
-        assert {unquote(link[1:]) for link in self.parsed.attribute_values("href") if link.startswith("#")} <= set(ids)
+        internal_links = [link for link in self.parsed.attribute_values("href") if link.startswith("#")]
+        link_targets = {unquote(link.removeprefix("#")) for link in internal_links}
+        assert link_targets <= set(ids)
         assert {"D1", "moby-1", "D1-26.1.5-docker"} <= set(ids)
 
     def test_each_finding_has_a_text_label_beside_its_symbol(self) -> None:
@@ -117,10 +129,10 @@ class TestPage:
         assert "! unexpected (expected outcome: held)" in body
 
     def test_expected_result_is_not_marked(self) -> None:
-        held = build([make_claim()], [make_run(record(make_verdict("D1", HELD)))])
-        refuted = build([make_claim()], [make_run(record(make_verdict("D1", REFUTED)))])
-        # Compare two pages, because the legend uses the class too. The 3 marks: the summary, the cell and the evidence.
-        assert Page(as_html(refuted)).count_class("unexpected") - Page(as_html(held)).count_class("unexpected") == 3
+        # The legend uses the class too, so compare the two pages.
+        marks_if_held = Page(page_for_outcome(HELD)).count_class("unexpected")
+        marks_if_refuted = Page(page_for_outcome(REFUTED)).count_class("unexpected")
+        assert marks_if_refuted - marks_if_held == 3  # in the summary, the cell and the evidence
 
     def test_evidence_shows_observation_date_setup_and_command(self) -> None:
         """The texts come from `sample_matrix`. A label and its value ("observed", "oldest") have no space between."""
@@ -134,7 +146,10 @@ class TestPage:
             assert text in self.parsed.text
 
     def test_the_evidence_has_the_colours_of_the_matrix(self) -> None:
-        """A reproduced issue is not a success, so `.trouble.held` (an issue) has different colours from `.held`."""
+        """moby#1 was reproduced ("held"), which must not look like a success anywhere.
+
+        So each of its elements with the CSS class `held` also has `trouble`, which selects the colours for issues.
+        """
         (body,) = re.findall(r'<tbody class="claim" id="moby-1".*?</tbody>', self.page, re.DOTALL)
         classes = {each for each in Page(body).attribute_values("class") if "held" in each.split()}
         assert classes == {"mark trouble held", "verdict trouble held", "trouble held"}
@@ -153,9 +168,8 @@ class TestPage:
 
     def test_rationale_is_shown_only_if_the_result_confirms_it(self) -> None:
         """`because` explains why the claim holds. `out_of_reach` explains why a lab cannot check it."""
-        claim = make_claim(because="It is so.", out_of_reach="No such host.")
         for outcome, explanations in ((HELD, ["It is so."]), (REFUTED, []), (UNKNOWN, ["No such host."])):
-            page = as_html(build([claim], [make_run(record(make_verdict("D1", outcome)))]))
+            page = page_for_outcome(outcome, because="It is so.", out_of_reach="No such host.")
             assert re.findall('<p class="why">(.*?)</p>', page) == explanations
 
     def test_backticks_in_claim_text_become_code(self) -> None:
@@ -168,6 +182,7 @@ class TestPage:
         assert "4 claims: 2 held" in self.parsed.text
 
     def test_output_is_deterministic(self) -> None:
+        """The order of the input does not affect the page."""
         assert as_html(sample_matrix(backwards=True)) == self.page
 
     def test_outdated_evidence_is_separate_and_its_run_is_listed(self) -> None:
@@ -178,6 +193,7 @@ class TestPage:
         assert "<td>none: outdated</td>" in page
 
     def test_version_changes_share_one_column(self) -> None:
+        """A trial that upgrades Docker has a pair of versions as its engine."""
         pairs = ("20.10.5 to 26.1.5", "26.1.5 to 28.5.2")
         trials = [record(make_verdict("D1", HELD), engine=pair) for pair in pairs]
         page = as_html(build([make_claim()], [make_run(*trials)]))
@@ -186,6 +202,7 @@ class TestPage:
             assert f"<small>{pair}: 1 of 1</small>" in page
 
     def test_other_procedures_are_named_and_left_out(self) -> None:
+        """The runs cover two backup procedures, "document" (the default) and "hot". A page shows only one."""
         page = Page(as_html(two_procedure_matrix("document"))).text
         assert "Results for the procedure document only. Left out: 2 scenarios of procedure hot." in page
         assert f"{run_id(2)} (left out: 2 scenarios of procedure hot)" in page

@@ -1,6 +1,9 @@
 """Tests for splitting elapsed time into waiting for Docker (commands, polling pauses) and harness overhead.
 
 `pop_seconds(start, stop)` returns the time spent waiting for Docker in that period. All times are in seconds.
+
+A wait is a step that polls a condition and pauses between polls. A pause counts as waiting for Docker if the condition
+was still false afterwards. The last pause counts as overhead, because the harness noticed the change late.
 """
 
 from pathlib import Path

@@ -20,7 +20,11 @@ PRIVATE = "alice's card 4111"
 
 @pytest.fixture
 def log(tmp_path, monkeypatch):
-    """Yield a private log that conceals text other than the two given names, once `start_diverting` is called."""
+    """Yield a private log that filters all events.
+
+    After `start_diverting`, it stores the events' text, and hides it from subscribers. Only the names given to the
+    `Concealer` are public.
+    """
     monkeypatch.setattr("shutil.disk_usage", lambda _: SimpleNamespace(free=10**11))
     log = PrivateLog(tmp_path, Concealer(["manager1", "shop_db"]))
     with log.filtering_events():
@@ -61,7 +65,7 @@ def test_output_goes_only_to_the_private_log(log, published_events):
     waiting, _, step_finished = published_events
     assert waiting.what == "shop_db runs"
     assert step_finished.error.startswith("manager1: (see the private log)")
-    assert log.path.read_text().count(PRIVATE) == 6
+    assert log.path.read_text().count(PRIVATE) == 6  # the command 3 times, the observation once, the step twice
     assert stat.S_IMODE(log.path.stat().st_mode) == 0o600
 
 
@@ -84,6 +88,13 @@ def test_concealed_recording_has_no_private_text_and_can_still_be_replayed():
     assert replayed.services["shop_db"].error == "its program exited with an error"
 
 
+def restore_failing_with(fail, log, monkeypatch, tmp_path):
+    """Run a restore whose first action is replaced by the function `fail`, and return its outcome."""
+    monkeypatch.setattr(run.machines, "create_empty_machines", fail)
+    request = SimpleNamespace(private_log=log, storage=[tmp_path])
+    return run.restore_real_backup(request, cluster=None, client=None)
+
+
 @pytest.mark.parametrize(
     "error",
     [
@@ -96,21 +107,21 @@ def test_error_text_goes_to_the_private_log_and_not_into_the_outcome(log, monkey
     def fail(*_):
         raise error
 
-    monkeypatch.setattr(run.machines, "create_empty_machines", fail)
-    outcome = run.restore_real_backup(SimpleNamespace(private_log=log, storage=[tmp_path]), None, None)
+    outcome = restore_failing_with(fail, log, monkeypatch, tmp_path)
     assert outcome.judgement.verdict == "unknown"
     assert bool(outcome.bad_request) is isinstance(error, UsageProblem)
     assert "4111" not in repr(outcome)
     assert "4111" in log.path.read_text()
 
 
-def test_interruption_does_not_carry_the_error_that_it_interrupted(log, monkeypatch, tmp_path):
+def test_keyboard_interrupt_is_raised_without_its_chained_error(log, monkeypatch, tmp_path):
+    """A traceback would print the chained error, and with it the private data."""
+
     def fail(*_):
         raise KeyboardInterrupt from ValueError(PRIVATE)
 
-    monkeypatch.setattr(run.machines, "create_empty_machines", fail)
     with pytest.raises(KeyboardInterrupt) as raised:
-        run.restore_real_backup(SimpleNamespace(private_log=log, storage=[tmp_path]), None, None)
+        restore_failing_with(fail, log, monkeypatch, tmp_path)
     assert raised.value.__cause__ is None
     assert raised.value.__context__ is None
 

@@ -32,12 +32,14 @@ class FakeEngine:
         for path in (self._images, self._resources):
             path.mkdir()
         self._removal_log.touch()
-        # Each resource NAME is stored as files:
+        # The client is a shell script, so the engine's state is kept in files. For each resource NAME:
         # - NAME has its labels, and .rows/NAME the line that a listing prints for it.
         # - For an image, .rows/NAME.kind and .rows/NAME.history have the output of `image inspect` and `history`.
+        #
         # In the script:
         # - `shift 2` skips the client's global option and its value.
         # - `listed DIRECTORY ARGUMENTS` prints the rows that match every `label=KEY` and `label=KEY=VALUE` filter.
+        #   It pads a resource's labels with spaces to match whole words, and clears `fits` at a mismatch.
         # - `for last; do :; done` sets `last` to the last argument, which is the image's id.
         shim = only_shims(directory / "bin", monkeypatch)
         shim(
@@ -103,8 +105,8 @@ def engine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeEngine:
 class TestImages:
     def test_swarmdrill_images_are_removed_by_name(self, engine: FakeEngine) -> None:
         """Removal by name, without force, keeps any tag that the user added."""
-        engine.add_image(NODE_IMAGE, "sha256:1", "node", IMPORT_HISTORY)
-        engine.add_image(FRESH_IMAGE, "sha256:2", "fresh", IMPORT_HISTORY)
+        engine.add_image(NODE_IMAGE, "sha256:1", label="node", comments=IMPORT_HISTORY)
+        engine.add_image(FRESH_IMAGE, "sha256:2", label="fresh", comments=IMPORT_HISTORY)
         assert Containers(host()).remove_built() == []
         assert engine.removed() == [f"rmi {NODE_IMAGE}", f"rmi {FRESH_IMAGE}"]
 
@@ -119,16 +121,18 @@ class TestImages:
     )
     def test_users_derived_image_is_kept_and_reported(self, engine: FakeEngine, name: str) -> None:
         """A derived image inherits the label."""
-        engine.add_image(NODE_IMAGE, "sha256:1", "node", IMPORT_HISTORY)
-        engine.add_image(name, "sha256:2", "node", ["", *IMPORT_HISTORY])
+        engine.add_image(NODE_IMAGE, "sha256:1", label="node", comments=IMPORT_HISTORY)
+        engine.add_image(name, "sha256:2", label="node", comments=["", *IMPORT_HISTORY])
         (line,) = Containers(host()).remove_built()
         assert line.startswith(f"not removed: image {name}: it has the label swarmdrill.image")
         assert engine.removed() == [f"rmi {NODE_IMAGE}"]
 
     def test_untagged_image_is_removed_only_if_it_was_imported(self, engine: FakeEngine) -> None:
-        engine.add_image("<none>:<none>", "sha256:1", "node", IMPORT_HISTORY)
-        engine.add_image("<none>:<none>", "sha256:2", "node", ["buildkit.dockerfile.v0", *IMPORT_HISTORY])
-        engine.add_image("<none>:<none>", "sha256:3", "mine", IMPORT_HISTORY)
+        engine.add_image("<none>:<none>", "sha256:1", label="node", comments=IMPORT_HISTORY)
+        engine.add_image(
+            "<none>:<none>", "sha256:2", label="node", comments=["buildkit.dockerfile.v0", *IMPORT_HISTORY]
+        )
+        engine.add_image("<none>:<none>", "sha256:3", label="mine", comments=IMPORT_HISTORY)
         notes = Containers(host()).remove_built()
         derived_note, foreign_label_note = notes
         assert derived_note.startswith("not removed: image sha256:2: ")
@@ -144,8 +148,8 @@ class TestImages:
 
     def test_image_in_use_is_kept_and_the_others_are_removed(self, engine: FakeEngine) -> None:
         # The fake engine refuses to remove an image whose id contains "used".
-        engine.add_image("<none>:<none>", "sha256:1-used", "node", IMPORT_HISTORY)
-        engine.add_image(NODE_IMAGE, "sha256:2", "node", IMPORT_HISTORY)
+        engine.add_image("<none>:<none>", "sha256:1-used", label="node", comments=IMPORT_HISTORY)
+        engine.add_image(NODE_IMAGE, "sha256:2", label="node", comments=IMPORT_HISTORY)
         assert Containers(host()).remove_built() == [
             "not removed: image sha256:1-used: conflict: container 1 is using it"
         ]
@@ -156,7 +160,7 @@ class TestLab:
     @pytest.fixture
     def populated_engine(self, engine: FakeEngine) -> FakeEngine:
         """Resources of the lab, of the same id in another directory, and of another id in the same directory."""
-        # A container that has the lab's labels, but not the name of a node.
+        # A user's container that was made from a node's image. It inherits the lab's labels, but lacks a node's name.
         engine.add("container", "derived", lab="run-1", directory="/labs/run-1")
         for kind in ("container", "network", "volume"):
             engine.add(kind, NODE_CONTAINER, lab="run-1", directory="/labs/run-1")
