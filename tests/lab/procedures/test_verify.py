@@ -1,4 +1,9 @@
-"""`swarmdrill verify` restores backups of a real swarm, and no packet leaves its lab."""
+"""`swarmdrill verify` restores backups of a real swarm, and no packet leaves its lab.
+
+Each test has two labs. The default lab plays the production swarm that is backed up, and `verify` boots a lab of its
+own for the restore. A restored manager tries to reach its former peers at their original addresses, so a leak would
+reach the production swarm or the Internet.
+"""
 
 import json
 import subprocess
@@ -90,6 +95,19 @@ def gateway() -> str:
     return next((str(each["gateway"]) for each in default_routes if "gateway" in each), OTHER_PUBLIC_ADDRESS)
 
 
+def routing_commands(own_address: str, lab_addresses: Sequence[str], new_addresses: Sequence[str]) -> list[str]:
+    """Return the commands with which the manager at `own_address` takes its new address, and reaches the others'."""
+    commands = []
+    for lab_address, new_address in zip(lab_addresses, new_addresses, strict=True):
+        if lab_address == new_address:
+            continue
+        if lab_address == own_address:
+            commands.append(f"sudo ip address add {new_address}/32 dev lo")
+        else:
+            commands.append(f"sudo ip route add {new_address}/32 via {lab_address}")
+    return commands
+
+
 def recreate_swarm(product: Product) -> list[str]:
     """Recreate the swarm on a public address, this host's gateway and a lab address. Return these addresses.
 
@@ -99,15 +117,8 @@ def recreate_swarm(product: Product) -> list[str]:
     lab_addresses = [each.partition(":")[0] for each in listed.split()]
     addresses = [PUBLIC_ADDRESS, gateway(), lab_addresses[2]]
     for machine, own_address in zip(MANAGERS, lab_addresses, strict=True):
-        lines = []
-        for lab_address, new_address in zip(lab_addresses, addresses, strict=True):
-            if lab_address == new_address:
-                continue
-            if lab_address == own_address:
-                lines.append(f"sudo ip address add {new_address}/32 dev lo")
-            else:
-                lines.append(f"sudo ip route add {new_address}/32 via {lab_address}")
-        run_on(product, machine, "\n".join(["set -e", *lines, "docker swarm leave --force"]))
+        commands = routing_commands(own_address, lab_addresses, addresses)
+        run_on(product, machine, "\n".join(["set -e", *commands, "docker swarm leave --force"]))
     init = f"docker swarm init --advertise-addr {PUBLIC_ADDRESS} >/dev/null && docker swarm join-token --quiet manager"
     token = run_on(product, MANAGERS[0], init)
     for machine, address in zip(MANAGERS[1:], addresses[1:], strict=True):
@@ -193,6 +204,7 @@ def test_backup_is_restored_and_no_packet_leaves_the_lab(swarm: Product, backup_
     original_archives = [each.read_bytes() for each in archives]
 
     argv = ("verify", "--json", f"--reports-dir={reports}", f"--images={images}", *map(str, archives))
+    # The variable can list several keys, and `verify` must skip the wrong one.
     environment = {"SWARMDRILL_UNLOCK_KEY": f"{WRONG_KEY} {unlock_key}", "TMPDIR": str(scratch)}
     # While `verify` runs, keep sampling the host's routes, and note the name of its lab.
     host_routes = {routes_to(addresses)}
@@ -212,7 +224,8 @@ def test_backup_is_restored_and_no_packet_leaves_the_lab(swarm: Product, backup_
     check_restored_objects(report, cluster_id)
     assert any("forcing a new cluster" in note for note in report["notes"]) == (backup_count == 1)
     # `tried` lists the external addresses that the machines tried to reach, and `passed` counts those reached.
-    assert set(addresses[backup_count:]) <= set(report["tried"])
+    unrestored_peers = addresses[backup_count:]
+    assert set(unrestored_peers) <= set(report["tried"])
     assert report["passed"] == 0
 
     # No secret, and no copy of the state, is in the output or in any file that was written.

@@ -1,7 +1,7 @@
 """Adapting a stack for a lab changes only the expected keys, as `docker stack config` (which needs no engine) shows.
 
-Compose files are read by the Docker client or by swarmdrill's own fallback (`reader`). The option `as_host` publishes
-ports in host mode, and `stand_in` replaces each service's image with a stub.
+swarmdrill reads a Compose file with the Docker client if it can, and otherwise with its own fallback reader.
+It then rewrites the parsed file (the model) for the lab, and renders that as a new Compose file.
 """
 
 import subprocess
@@ -75,35 +75,43 @@ def stack(tmp_path):
     return tmp_path / "stack.yml"
 
 
-@pytest.mark.parametrize("reader", ["docker", "fallback"])
+@pytest.fixture(params=["docker", "fallback"])
+def each_reader(request, monkeypatch):
+    """Run the test twice: reading Compose files with the Docker client, and with the fallback reader."""
+    if request.param == "fallback":
+        monkeypatch.setattr(resolved, "_resolve_with_docker", lambda *_: None)
+
+
 @pytest.mark.parametrize(
-    ("option", "expected_keys"),
+    ("host_mode_ports", "use_stand_ins", "expected_keys"),
     [
-        pytest.param("", set(), id="no option"),
-        pytest.param("as_host", {"mode", "endpoint_mode", "replicas"}, id="host-mode ports"),
+        pytest.param(False, False, set(), id="no option"),
+        # The lab has no virtual IPs, so `endpoint_mode` becomes dnsrr. Its one node has ports for only one replica.
+        pytest.param(True, False, {"mode", "endpoint_mode", "replicas"}, id="host-mode ports"),
+        # A stand-in is a stub that replaces the image, along with the settings that only the real program needs.
+        # Local drivers replace the log driver and the NFS volume.
         pytest.param(
-            "stand_in",
+            False,
+            True,
             {"image", "entrypoint", "command", "healthcheck", "cap_add", "user", "driver", "driver_opts"},
             id="stand-in images",
         ),
     ],
 )
-def test_adaptation_changes_only_the_expected_keys(stack, reader, option, expected_keys, monkeypatch):
-    if reader == "fallback":
-        monkeypatch.setattr(resolved, "_resolve_with_docker", lambda *_: None)
-    images = ImageSources((), hosts.host(), use_stand_ins=option == "stand_in")
-    lab = LabTraits({"manager1": {}}, images, host_mode_ports=option == "as_host", has_vips=False)
+@pytest.mark.usefixtures("each_reader")
+def test_adaptation_changes_only_the_expected_keys(stack, host_mode_ports, use_stand_ins, expected_keys):
+    images = ImageSources((), hosts.host(), use_stand_ins=use_stand_ins)
+    lab = LabTraits({"manager1": {}}, images, host_mode_ports=host_mode_ports, has_vips=False)
     result = resolved.resolve([read_yaml(stack)], VARIABLES)
     assert not result.errors
     rewritten = stack.with_name("lab.yml")
-    rewritten.write_text(render(adapt("app", result, lab).model), encoding="utf-8")
+    adaptation = adapt("app", result, lab)
+    rewritten.write_text(render(adaptation.model), encoding="utf-8")
     assert changed_keys(docker_stack_config(stack), docker_stack_config(rewritten)) == expected_keys
 
 
-@pytest.mark.parametrize("reader", ["docker", "fallback"])
-def test_a_ports_mode_and_protocol_are_read_as_docker_does(stack, reader, monkeypatch):
-    if reader == "fallback":
-        monkeypatch.setattr(resolved, "_resolve_with_docker", lambda *_: None)
+@pytest.mark.usefixtures("each_reader")
+def test_a_ports_mode_and_protocol_are_read_as_docker_does(stack):
     ports = '["53:53/UDP", {target: 1, published: 1, mode: "$MODE", protocol: "$PROTOCOL"}]'
     stack.write_text(f"services:\n  web: {{image: nginx, ports: {ports}}}\n")
     read_ports = list(resolved.resolve([read_yaml(stack)], {"MODE": "host", "PROTOCOL": "udp"}).ports())
@@ -130,7 +138,10 @@ def test_a_forbidden_key_is_reported_with_its_replacement(stack):
 
 
 def test_a_missing_env_file_changes_nothing_else(stack):
-    """The files are read through a symbolic link, which must stay in the paths. Only `FROM_FILE` is lost."""
+    """Without web.env, the stack loses only `FROM_FILE`, the variable that this file defines.
+
+    The stack is read through a symbolic link. The link must stay in the resolved paths, with or without web.env.
+    """
     link = stack.with_name("link")
     link.symlink_to(".")
     override = link / "prod.yml"

@@ -90,6 +90,7 @@ def test_trials_on_another_engine_do_not_count() -> None:
 
 
 def test_varying_claim_needs_more_trials() -> None:
+    """drill-a alone judges the claim, and has given one of its 20 verdicts. drill-b needs only the usual 3 trials."""
     entries = ledger_of(make_run(trial_with_held_claim("drill-a", VARYING_CLAIM)))
     assert missing_trials(entries) == {"drill-a": COLUMN.varying - 1, "drill-b[leader]": 3}
 
@@ -175,8 +176,8 @@ def test_parallel_trials_do_not_count_for_a_column_that_must_run_alone() -> None
     alone = Column("docker", "26.1.5", trials=3, alone=True)
     trial = record(name="drill-a", source="new")
     entries = ledger_of(make_run(trial, id=run_id(1), parallel=1), make_run(trial, id=run_id(4), parallel=4))
-    assert missing_trials(entries, alone)["drill-a"] == 2
-    assert missing_trials(entries)["drill-a"] == 1
+    assert missing_trials(entries, alone)["drill-a"] == 2  # of 3, because only the run with one cluster counts
+    assert missing_trials(entries)["drill-a"] == 1  # an ordinary column counts both runs
 
 
 def test_failed_trial_without_a_verdict_counts() -> None:
@@ -186,7 +187,14 @@ def test_failed_trial_without_a_verdict_counts() -> None:
 @pytest.mark.parametrize(
     # The session's time limit, the trials that it takes (one letter each), and their total seconds.
     ("seconds", "trials", "planned_seconds"),
-    [(10, "a", 60), (99, "a", 60), (100, "ab", 100), (199, "abc", 140), (240, "abcab", 240), (9999, "abcaba", 300)],
+    [
+        pytest.param(10, "a", 60, id="nothing fits, so one trial is taken anyway"),
+        pytest.param(99, "a", 60, id="one second short of a second trial"),
+        pytest.param(100, "ab", 100, id="two trials fit exactly"),
+        pytest.param(199, "abc", 140, id="the second round must start with a, which does not fit"),
+        pytest.param(240, "abcab", 240, id="two rounds fit exactly"),
+        pytest.param(9999, "abcaba", 300, id="all missing trials fit"),
+    ],
 )
 def test_session_takes_the_trials_that_fit_but_at_least_one(seconds: int, trials: str, planned_seconds: int) -> None:
     """Trials are taken in rounds (abc, ab, a), so each scenario gets one before any gets a second."""

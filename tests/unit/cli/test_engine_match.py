@@ -1,6 +1,14 @@
 """Choosing the lab's engine for a real swarm's Docker version: the same version if possible, else the nearest one.
 
-Debian's builds of 20.10.5, 20.10.24, 26.1.5 and 28.5.2 are built in. Docker's repository has only 29.1.3 here.
+The nearest is the next higher version, or the newest if there is no higher one.
+
+An engine is a Docker build that the lab can run. Its name is its version, perhaps with a suffix for its source:
+
+- "26.1.5": Debian's build. Those of 20.10.5, 20.10.24, 26.1.5 and 28.5.2 are built in.
+- "26.1.5+docker": Docker's own build. A version that is not built in comes from Docker too, and needs no suffix.
+- "29.7.2+3fa9c1d2e4b7": a build that the user added from package files, with their digest.
+
+`match_engine` chooses an engine to run on this host now. `match_drill_engine` chooses one to write into a drill.yaml.
 """
 
 from contextlib import nullcontext
@@ -20,6 +28,8 @@ from swarmdrill._internal.lab.machines.build import releases, sandbox, sources
 
 @pytest.fixture(autouse=True)
 def repository_with_29_1_3(tmp_path, monkeypatch):
+    """Fake Docker's package repository, so that 29.1.3 is the only version that can be downloaded."""
+
     def open_repository(release, _):
         if release.version != "29.1.3":
             raise UsageProblem(quoted("it has no such version"))
@@ -32,27 +42,35 @@ def repository_with_29_1_3(tmp_path, monkeypatch):
 
 @pytest.mark.parametrize("version", ["26.1.5", "29.1.3"], ids=["built in", "in Docker's repository"])
 def test_available_version_is_used_without_a_warning(version):
-    assert match_engine(version, "20.10.24") == EngineMatch(version)
+    assert match_engine(version, default="20.10.24") == EngineMatch(version)
 
 
-def test_package_version_selects_dockers_build_or_says_that_debians_is_used(monkeypatch, capsys):
-    """The engine "26.1.5" is Debian's build, and "26.1.5+docker" is Docker's own, which the package version names."""
-    assert choose_engine_for_version("5:26.1.5-1~debian.12~bookworm") == "26.1.5"
+DOCKERS_PACKAGE_VERSION = "5:26.1.5-1~debian.12~bookworm"  # Docker's own build of 26.1.5, as apt names it
+
+
+def test_package_version_selects_dockers_build_if_it_can_be_downloaded(monkeypatch, capsys):
+    monkeypatch.setattr(sources, "open_repository_apt", lambda *_: None)  # the repository has every version
+    assert choose_engine_for_version(DOCKERS_PACKAGE_VERSION) == "26.1.5+docker"
+    assert not capsys.readouterr().err
+
+
+def test_package_version_falls_back_to_debians_build_with_a_warning(capsys):
+    assert choose_engine_for_version(DOCKERS_PACKAGE_VERSION) == "26.1.5"
     assert "26.1.5 (Debian trixie) is used instead" in capsys.readouterr().err
+
+
+def test_explicit_name_of_dockers_build_never_falls_back(capsys):
     assert choose_engine_for_version("26.1.5+docker") == "26.1.5+docker"
-    # From here on, Docker's repository has every version.
-    monkeypatch.setattr(sources, "open_repository_apt", lambda *_: None)
-    assert choose_engine_for_version("5:26.1.5-1~debian.12~bookworm") == "26.1.5+docker"
     assert not capsys.readouterr().err
 
 
 def test_engine_from_files_is_used_for_its_version_and_as_the_nearest():
-    """An engine that the user added from package files is named after its version and a digest."""
+    """A drill file still gets the plain version, because other hosts do not have the user's files."""
     directory = releases.engines_directory() / "29.7.2+3fa9c1d2e4b7"
     directory.mkdir(parents=True)
     (directory / "engines.toml").write_text(f'[engine."{directory.name}"]\nsuite = "trixie"\npackages = ["docker-ce"]')
-    assert match_engine("29.7.2", "") == EngineMatch(directory.name)
-    assert match_engine("29.2.0", "").name == directory.name
+    assert match_engine("29.7.2", default="") == EngineMatch(directory.name)
+    assert match_engine("29.2.0", default="").name == directory.name
     assert match_drill_engine("29.7.2").name == "29.7.2"
 
 
@@ -61,12 +79,12 @@ def test_engine_from_files_is_used_for_its_version_and_as_the_nearest():
     [
         ("29.7.2", "28.5.2", "no such version"),
         ("24.0.7", "26.1.5", "no such version"),
-        ("19.03.15", "20.10.5", "20.10"),
+        ("19.03.15", "20.10.5", "20.10"),  # only versions from 20.10 on can be downloaded
     ],
     ids=["newer than all", "between two", "older than all"],
 )
 def test_substitute_is_explained(version, engine, reason):
-    match = match_engine(version, "")
+    match = match_engine(version, default="")
     assert match.name == engine
     assert match.warning.startswith(f"Docker {engine} is used instead of the swarm's {version}: ")
     _, _, explanation = match.warning.partition(": ")
@@ -92,8 +110,9 @@ def test_drill_file_keeps_every_released_version(version, engine, warning):
     ids=["same version", "other version"],
 )
 def test_verdict_names_a_substitute(engine, ending):
+    """The last line of `verify` says so if the lab's `engine` had another version than the backup's, 29.7.2."""
     now = datetime.now(UTC)
-    # Only the engine matters.
+    # Of these fields, only `engine` matters.
     backup = InspectedBackup(
         backup="b",
         node="m1",

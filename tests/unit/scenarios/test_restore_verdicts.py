@@ -1,10 +1,13 @@
-"""How the scenario `test_restore_some`, which restores only some managers and then forces a leader change, judges two
-claims on a fake cluster. R1 says that the newest state wins. R2 says that managers that report the same state also
-store the same state.
+"""The verdicts of the scenario `test_restore_some`, run on a fake cluster whose readings each test chooses.
 
-The old state is the one in the backup. The newest state was written after it, and only the unrestored manager3 has it.
-The scenario raises ClaimRefuted for a result that it does not expect, and only records an expected refutation.
-It gives R1 two verdicts: one for electing a leader at all, and a last one for the state that won.
+The scenario backs up three managers (the old state), changes the swarm (the newest state), and restores only manager1
+and manager2. It then compares the managers' Raft logs, and forces a leader change. It judges two claims:
+
+- R1, "the newest state wins", gets two verdicts: first that a leader is elected at all, then that its state is newest.
+- R2, "managers that report the same state also store the same state", gets one.
+
+The old state is known to win at times, so that refutation is only recorded, as is R2's. Any other refuted check raises
+ClaimRefuted. A trial is one run of the scenario, whose outcome is recorded for the statistics across runs.
 """
 
 import importlib.util
@@ -71,6 +74,22 @@ def leader_reporting(name: str, state: ManagerState) -> NextLeader:
     return NextLeader(name, as_message(state))
 
 
+def start_positions() -> dict[str, StartPosition]:
+    """Return the end of each manager's log when its engine starts after the restore. Only manager3 has the newest."""
+    start_logs = {"manager1": OLD_LOG, "manager2": OLD_LOG, "manager3": NEWEST_LOG}
+    return {
+        name: StartPosition(
+            time=0,
+            raft_id=name,
+            term=log.last_term,
+            commit=log.last_index,
+            last_index=log.last_index,
+            last_term=log.last_term,
+        )
+        for name, log in start_logs.items()
+    }
+
+
 NO_NEXT_LEADER = NextLeader("", NO_LEADER)
 RunScenario = Callable[..., Mapping[str, list[Outcome]]]
 
@@ -110,25 +129,13 @@ def run_scenario(scenario: ModuleType, monkeypatch: pytest.MonkeyPatch, trial_ou
         """
         cluster = fake.cluster(*map(fake.machine, MANAGERS))
         replicated_logs = iter([OLD_LOG, NEWEST_LOG])  # the scenario reads the log once for each state
-        start_logs = {name: NEWEST_LOG if name == "manager3" else OLD_LOG for name in MANAGERS}
-        # The end of each manager's log when its engine starts after the restore.
-        positions = {
-            name: StartPosition(
-                time=0,
-                raft_id=name,
-                term=log.last_term,
-                commit=log.last_index,
-                last_index=log.last_index,
-                last_term=log.last_term,
-            )
-            for name, log in start_logs.items()
-        }
+        positions = start_positions()
         leader_log = logs["manager1"]
         comparisons = {name: compare_with_leader(log, leader_log, leader_log) for name, log in logs.items()}
         # Replace each action on the lab with nothing, and each reading with the values above.
         for name in ("make_old_state", "make_newest_state"):
             monkeypatch.setattr(scenario, name, lambda _: None)
-        monkeypatch.setattr(scenario, "chosen", lambda cluster, _: cluster.managers[:2])
+        monkeypatch.setattr(scenario, "chosen", lambda cluster, _: cluster.managers[:2])  # the managers to restore
         monkeypatch.setattr(Cluster, "wait_ready", lambda _: None)
         monkeypatch.setattr(Cluster, "leader", lambda cluster: cluster.managers[0])
         monkeypatch.setattr(Cluster, "views", lambda _: {})
@@ -194,7 +201,10 @@ def test_scenario_fails_if_the_next_leader_shows_another_state_than_its_log_hold
 
 
 def test_old_state_on_all_managers_contradicts_the_model(run_scenario: RunScenario) -> None:
-    """According to the Raft model, manager3 cannot have replaced its newer log with the restored managers' log."""
+    """The scenario also checks its result against a model of Raft, which predicts the possible outcomes of a restore.
+
+    In that model, manager3 cannot have replaced its newer log with the restored managers' log.
+    """
     with pytest.raises(ClaimRefuted, match="what the model allows"):
         run_scenario(
             dict.fromkeys(MANAGERS, OLD_LOG_CONTINUED),

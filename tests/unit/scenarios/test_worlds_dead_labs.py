@@ -1,12 +1,17 @@
 """If a simulated machine dies, a scenario reports a broken lab instead of a verdict on its claim.
 
-`MachineFailure` lists the ways to die. `VerdictHooks` calls back before each verdict and at the start of each phase.
-`outcome_of` returns a claim's reported outcome, or None if the run does not count as evidence.
+A scenario is a test that runs on a lab (a cluster of machines). It consists of phases, and gives verdicts on claims:
+statements about Docker, such as "D1". A case is a scenario with fixed parameters, and `DRILLS` has the cases by name.
+A setup is a function that prepares the simulated lab before a case runs.
+
+These tests kill a machine at a chosen moment. `MachineFailure` lists the ways to die, and `VerdictHooks` calls back
+before each verdict and at the start of each phase.
 """
 
 from collections.abc import Mapping, Sequence
 from itertools import cycle
 from pathlib import Path
+from typing import NamedTuple
 
 import pytest
 
@@ -22,9 +27,16 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import InjectedFault
 from swarmdrill._internal.reports.results.claims import all_claims
 
-# For each claim (statement about Docker), the scenario case that tests it and the setup that imitates real Docker.
-CLAIMS: Mapping[str, tuple[ScenarioCase, Setup]] = {
-    claim: (DRILLS[case.drill], case.usual) for claim, case in CASES.items()
+
+class ClaimCheck(NamedTuple):
+    """The case that tests a claim, and the setup under which the simulator behaves like real Docker."""
+
+    case: ScenarioCase
+    normal_setup: Setup
+
+
+CHECK_BY_CLAIM: Mapping[str, ClaimCheck] = {
+    claim: ClaimCheck(case=DRILLS[entry.drill], normal_setup=entry.usual) for claim, entry in CASES.items()
 }
 
 
@@ -39,56 +51,65 @@ class DyingLab:
         self.victim = ""
         self._failure = failure
         self._normal_setup = normal_setup
-        self._running: tuple[Simulation, Cluster] | None = None
+        self._lab: tuple[Simulation, Cluster] | None = None
 
-    def set_up(self, world: Simulation, cluster: Cluster) -> None:
+    def set_up(self, simulation: Simulation, cluster: Cluster) -> None:
         """Apply the normal setup, and remember the simulation so that `kill_machine` can kill one of its machines."""
-        self._normal_setup(world, cluster)
-        self._running = world, cluster
+        self._normal_setup(simulation, cluster)
+        self._lab = simulation, cluster
 
     def kill_machine(self) -> None:
         """Kill a machine, unless one has already died."""
-        assert self._running is not None
-        world, cluster = self._running
+        assert self._lab is not None
+        simulation, cluster = self._lab
         # `machine.taken` has the faults that the scenario injected. Of those, only a wrong clock does no damage.
         undamaged = [machine.name for machine in reversed(cluster.machines) if machine.taken <= {InjectedFault.CLOCK}]
         if undamaged and not self.victim:
             self.victim = undamaged[0]
-            world.inject_failure(self.victim, self._failure)
+            simulation.inject_failure(self.victim, self._failure)
 
 
 def run_dying_before_verdict(claim: str, failure: MachineFailure, time: FakeClock, scratch: Path) -> ScenarioResult:
     """Run the claim's scenario on a lab that dies just before the first verdict on that claim."""
-    drill, normal_setup = CLAIMS[claim]
+    case, normal_setup = CHECK_BY_CLAIM[claim]
     lab = DyingLab(failure, normal_setup)
-    hooks = VerdictHooks(before_verdict=lambda claims, _: lab.kill_machine() if claim in claims else None)
-    result = drill.run(time, scratch, setup=lab.set_up, hooks=hooks)
+
+    def kill_if_about_the_claim(claims_of_verdict: tuple[str, ...], _expectation: str) -> None:
+        if claim in claims_of_verdict:
+            lab.kill_machine()
+
+    result = case.run(time, scratch, setup=lab.set_up, hooks=VerdictHooks(before_verdict=kill_if_about_the_claim))
     assert lab.victim, "no verdict names the claim"
     return result
 
 
 def possible_failures(claim: str) -> tuple[MachineFailure, ...]:
     """Return the ways in which the claim's lab can die. A single machine cannot be cut off from others."""
-    drill, _ = CLAIMS[claim]
-    return tuple(
-        failure
-        for failure in MachineFailure
-        if failure is not MachineFailure.CUT_OFF or drill.managers + drill.workers > 1
-    )
+    case = CHECK_BY_CLAIM[claim].case
+    if case.managers + case.workers > 1:
+        return tuple(MachineFailure)
+    return tuple(failure for failure in MachineFailure if failure is not MachineFailure.CUT_OFF)
 
 
 def test_every_testable_claim_is_covered() -> None:
     """`out_of_reach` is set for a claim that no scenario can test."""
-    assert CLAIMS.keys() == {id_ for id_, claim in all_claims().items() if not claim.out_of_reach}
+    assert CHECK_BY_CLAIM.keys() == {id_ for id_, claim in all_claims().items() if not claim.out_of_reach}
 
 
 def failure_cases() -> list[object]:
-    """Return each claim with one kind of failure, in rotation, and then with all kinds for the nightly run."""
+    """Return the parameter rows (claim, failures to try).
+
+    Trying every failure on every claim is slow, so only the nightly run does that. The ordinary run tries one failure
+    per claim: the first kind on the first claim, the second kind on the second claim, and so on in rotation.
+    """
     quick_cases = []
-    for number, claim in enumerate(CLAIMS):
+    for number, claim in enumerate(CHECK_BY_CLAIM):
         failures = possible_failures(claim)
-        quick_cases.append((claim, [failures[number % len(failures)]]))
-    nightly_cases = [pytest.param(claim, possible_failures(claim), marks=pytest.mark.nightly) for claim in CLAIMS]
+        failure = failures[number % len(failures)]
+        quick_cases.append((claim, [failure]))
+    nightly_cases = [
+        pytest.param(claim, possible_failures(claim), marks=pytest.mark.nightly) for claim in CHECK_BY_CLAIM
+    ]
     return [*quick_cases, *nightly_cases]
 
 
@@ -104,31 +125,39 @@ def test_dead_lab_gives_no_verdict(
         result = run_dying_before_verdict(claim, failure, fake_time, tmp_path)
         details = f"{failure}: {result}"
         assert result.record.status == "broken", details
-        assert result.outcome_of(claim) is None, details
+        assert result.outcome_of(claim) is None, details  # the run does not count as evidence on the claim
+        # The interrupted check records either no verdict, or an unknown one as the last on this claim.
         outcomes = [verdict.outcome for verdict in result.record.verdicts if verdict.claim == claim]
         assert not outcomes or outcomes[-1] is Outcome.UNKNOWN, details
 
 
 def run_dying_at_phase(
-    drill: ScenarioCase, failure: MachineFailure, number: int, time: FakeClock, scratch: Path
+    case: ScenarioCase, failure: MachineFailure, fatal_phase: int, time: FakeClock, scratch: Path
 ) -> ScenarioResult:
-    """Run the scenario case `drill` on a lab that suffers `failure` at the start of phase `number`."""
+    """Run the case on a lab that suffers `failure` at the start of phase number `fatal_phase`, counted from 1."""
     lab = DyingLab(failure)
-    hooks = VerdictHooks(on_phase_start=lambda phase: lab.kill_machine() if phase == number else None)
-    return drill.run(time, scratch, setup=lab.set_up, hooks=hooks)
+
+    def kill_in_fatal_phase(phase: int) -> None:
+        if phase == fatal_phase:
+            lab.kill_machine()
+
+    return case.run(time, scratch, setup=lab.set_up, hooks=VerdictHooks(on_phase_start=kill_in_fatal_phase))
 
 
-# The kinds of death rotate over the scenarios, and each strikes at four points of its scenario.
-@pytest.mark.parametrize(("drill", "failure"), list(zip(DRILLS, cycle(MachineFailure), strict=False)))
+# Each case gets one kind of failure, in rotation.
+@pytest.mark.parametrize(("case_name", "failure"), list(zip(DRILLS, cycle(MachineFailure), strict=False)))
 def test_lab_death_in_any_phase_refutes_nothing(
-    drill: str, failure: MachineFailure, fake_time: FakeClock, tmp_path: Path
+    case_name: str, failure: MachineFailure, fake_time: FakeClock, tmp_path: Path
 ) -> None:
-    """The scenario ends as broken, or passes. It may pass if the lab dies after the last verdict, or if the scenario
-    itself had already stopped the engine that dies.
+    """The scenario ends as broken or passed, but never as failed, which would blame Docker for the lab's death.
+
+    It may pass if the lab dies after the last verdict, or if the scenario itself had stopped the engine that dies.
     """
-    # A first, healthy run counts the scenario's phases.
-    hooks = VerdictHooks()
-    DRILLS[drill].run(fake_time, tmp_path, hooks=hooks)
-    for number in {1, hooks.phase_count // 3, 2 * hooks.phase_count // 3, hooks.phase_count}:
-        result = run_dying_at_phase(DRILLS[drill], failure, number, fake_time, tmp_path)
-        assert result.record.status in ("broken", "passed"), f"{failure}, phase {number}: {result}"
+    case = DRILLS[case_name]
+    healthy_run = VerdictHooks()
+    case.run(fake_time, tmp_path, hooks=healthy_run)
+    last_phase = healthy_run.phase_count
+    # Kill a machine at the start, after one third, after two thirds, and at the end.
+    for phase in {1, last_phase // 3, 2 * last_phase // 3, last_phase}:
+        result = run_dying_at_phase(case, failure, phase, fake_time, tmp_path)
+        assert result.record.status in ("broken", "passed"), f"{failure}, phase {phase}: {result}"

@@ -17,19 +17,21 @@ import pytest
 
 from fakes import ROOT
 from fakes.clock import FakeClock
-from fakes.verdict_checks.claims import CASES
-from fakes.verdict_checks.drills import DRILLS
+from fakes.verdict_checks.claims import CASES as SETUP_PAIR_BY_CLAIM
+from fakes.verdict_checks.drills import DRILLS as PAIRED_CASES
 from fakes.verdict_checks.extra_setups import EXTRA_SETUPS, SetupAtVerdict
 from fakes.verdict_checks.runner import ScenarioResult, Setup, load_scenario_module, no_setup
-from fakes.verdict_checks.unpaired import EXCLUDED_SCENARIOS, UNPAIRED
+from fakes.verdict_checks.unpaired import EXCLUDED_SCENARIOS, UNPAIRED as UNPAIRED_CASES
 from fakes.verdict_checks.verdict_hooks import VerdictHooks
 from swarmdrill._internal.base.events import Outcome
 
-# The paired cases (`DRILLS`) and the unpaired ones, by name.
-ALL_CASES = {**DRILLS, **UNPAIRED}
+ALL_CASES = {**PAIRED_CASES, **UNPAIRED_CASES}  # by name
 # Claim A11 is a warning about hot copies (backups taken while Docker runs). Three copies that happen to agree cannot
 # refute a warning, so this verdict holds or is unknown. Another verdict can refute A11.
 IRREFUTABLE_VERDICT = "test_hot_copy: A11: the survival of more than one change depends on which manager is elected"
+# The results that `VerdictHooks` records for a verdict.
+HELD, REFUTED, UNKNOWN = True, False, None
+ResultsByVerdict = dict[str, set[bool | None]]
 
 
 class VerdictLocation(NamedTuple):
@@ -71,24 +73,32 @@ def tally(request: pytest.FixtureRequest) -> Iterator[Tally]:
 
 
 def setups_of(case_name: str) -> list[Setup]:
-    """Return a paired case's distinct usual setups, followed by its opposite ones. `CASES` has both for each claim."""
-    # A pair runs the case `drill` with the setup `usual`, and `other_drill` (by default the same case) with `other`.
-    usual = [pair.usual for pair in CASES.values() if pair.drill == case_name]
-    opposite = [pair.other for pair in CASES.values() if (pair.other_drill or pair.drill) == case_name]
-    return [*dict.fromkeys(usual), *opposite]
+    """Return a paired case's distinct usual setups, followed by its opposite ones."""
+    usual_setups, opposite_setups = [], []
+    for pair in SETUP_PAIR_BY_CLAIM.values():
+        usual_case_name = pair.drill
+        opposite_case_name = pair.other_drill or pair.drill  # most pairs run both setups on the same case
+        if usual_case_name == case_name:
+            usual_setups.append(pair.usual)
+        if opposite_case_name == case_name:
+            opposite_setups.append(pair.other)
+    return [*dict.fromkeys(usual_setups), *opposite_setups]
 
 
 def simulations_for(case_name: str) -> list[tuple[str, Setup]]:
     """Return the (case name, setup) pairs to try: this case's own, then those of its scenario's other cases."""
-    if case_name in UNPAIRED:
+    if case_name in UNPAIRED_CASES:
         return [(case_name, no_setup)]
-    scenario = DRILLS[case_name].scenario
-    siblings = [name for name, case in DRILLS.items() if name != case_name and case.scenario is scenario]
+    scenario = PAIRED_CASES[case_name].scenario
+    siblings = [name for name, case in PAIRED_CASES.items() if name != case_name and case.scenario is scenario]
     return [(name, setup) for name in (case_name, *siblings) for setup in setups_of(name)]
 
 
 def verdict_numbers(hooks: VerdictHooks) -> dict[VerdictLocation, int]:
-    """Return the sequence number, from 1, of each verdict that `hooks` has recorded."""
+    """Return the sequence number, from 1, of each verdict that `hooks` has recorded.
+
+    `VerdictHooks` negates a verdict by this number, but the same verdict can have another number in another simulation.
+    """
     number_by_location = {}
     for index, source_line in enumerate(hooks.verdict_locations):
         earlier_on_this_line = hooks.verdict_locations[:index].count(source_line)
@@ -112,15 +122,16 @@ def is_negation_detected(
 
 
 def test_every_scenario_is_mutation_tested_or_excluded_with_a_reason() -> None:
-    assert sorted([*{each.name for each in ALL_CASES.values()}, *EXCLUDED_SCENARIOS]) == scenario_names()
-    assert all(EXCLUDED_SCENARIOS.values())
-    assert DRILLS.keys().isdisjoint(UNPAIRED)
+    tested_scenarios = {case.name for case in ALL_CASES.values()}  # `name` is that of the scenario's function
+    assert sorted([*tested_scenarios, *EXCLUDED_SCENARIOS]) == scenario_names()
+    assert all(EXCLUDED_SCENARIOS.values()), "each exclusion needs a reason"
+    assert PAIRED_CASES.keys().isdisjoint(UNPAIRED_CASES)
 
 
-@pytest.mark.parametrize("case_name", UNPAIRED)
+@pytest.mark.parametrize("case_name", UNPAIRED_CASES)
 def test_unpaired_scenario_passes(case_name: str, fake_time: FakeClock, tmp_path: Path) -> None:
     """An unpaired scenario has no opposite simulation. If it failed, its later verdicts would not be counted."""
-    result = UNPAIRED[case_name].run(fake_time, tmp_path)
+    result = UNPAIRED_CASES[case_name].run(fake_time, tmp_path)
     assert result.record.status == "passed", str(result)
 
 
@@ -130,8 +141,8 @@ def test_negating_any_verdict_changes_the_reported_result(
 ) -> None:
     """Run the case once to list its verdicts, and then once more for each verdict, with that verdict negated.
 
-    A negation is detected if the status or a claim's outcome changes. One that the first simulation does not detect is
-    tried again in the following simulations, until one of them detects it.
+    A negation is detected if the scenario's status or a claim's outcome changes. A verdict may matter only under
+    another setup, so an undetected negation is tried again in the following simulations, until one of them detects it.
     """
     undetected: set[VerdictLocation] | None = None  # None until the first simulation has run
     for case, setup in simulations_for(case_name):
@@ -150,32 +161,42 @@ def test_negating_any_verdict_changes_the_reported_result(
     assert undetected == set(), "negating these verdicts changes no result"
 
 
+def record_simulation(case_name: str, setup: Setup | SetupAtVerdict, clock: FakeClock, directory: Path) -> VerdictHooks:
+    """Run one simulation, and return the hooks that have recorded its verdicts."""
+    hooks = VerdictHooks()
+    # A `SetupAtVerdict` changes the swarm only when the hooks report that the scenario has reached a certain verdict.
+    initial_setup = setup.begin(hooks) if isinstance(setup, SetupAtVerdict) else setup
+    ALL_CASES[case_name].run(clock, directory, setup=initial_setup, hooks=hooks)
+    return hooks
+
+
+def refutable_verdicts(case_name: str, hooks: VerdictHooks) -> ResultsByVerdict:
+    """Return the results of a simulation's verdicts that must be refutable, under keys of the form "GROUP: VERDICT".
+
+    The results within a group are pooled. The paired cases of one scenario file form a group, and only their verdicts
+    on claims count. An unpaired case is a group by itself, and its verdicts without claims count too.
+    """
+    if case_name in UNPAIRED_CASES:
+        group = case_name
+        results_by_verdict = hooks.results_with_claims | hooks.results_without_claims
+    else:
+        group = Path(PAIRED_CASES[case_name].file).stem
+        results_by_verdict = hooks.results_with_claims
+    return {f"{group}: {verdict}": results for verdict, results in results_by_verdict.items()}
+
+
 @pytest.mark.nightly
 def test_each_verdict_can_be_refuted(fake_time: FakeClock, tmp_path: Path) -> None:
-    """Every verdict that holds in some simulation is refuted in another, except `IRREFUTABLE_VERDICT`.
-
-    `EXTRA_SETUPS` adds simulations that provoke refutations. For paired cases, only verdicts on claims count, and any
-    case in the same scenario file may refute them. An unpaired case must refute all its verdicts itself, including
-    those without claims.
-    """
-    # The results of each verdict: True if it held, False if it was refuted, None if it was unknown.
-    results_by_verdict: dict[str, set[bool | None]] = {}
+    """Every verdict that holds in some simulation is refuted in another, except `IRREFUTABLE_VERDICT`."""
+    pooled_results: ResultsByVerdict = {}
     for case_name in ALL_CASES:
+        # The extra setups provoke the refutations that the opposite setups do not.
         extra_simulations = [(case_name, setup) for setup in EXTRA_SETUPS.get(case_name, ())]
-        for case, setup in [*simulations_for(case_name), *extra_simulations]:
-            hooks = VerdictHooks()
-            # A `SetupAtVerdict` changes the swarm only when the scenario reaches a certain verdict.
-            initial_setup = setup.begin(hooks) if isinstance(setup, SetupAtVerdict) else setup
-            ALL_CASES[case].run(fake_time, tmp_path, setup=initial_setup, hooks=hooks)
-            if case_name in UNPAIRED:
-                label = case_name
-                recorded_results = hooks.results_with_claims | hooks.results_without_claims
-            else:
-                label = Path(DRILLS[case].file).stem
-                recorded_results = hooks.results_with_claims
-            for verdict, results in recorded_results.items():
-                results_by_verdict.setdefault(f"{label}: {verdict}", set()).update(results)
+        for simulated_case, setup in [*simulations_for(case_name), *extra_simulations]:
+            hooks = record_simulation(simulated_case, setup, fake_time, tmp_path)
+            for verdict, results in refutable_verdicts(simulated_case, hooks).items():
+                pooled_results.setdefault(verdict, set()).update(results)
     never_refuted = {
-        verdict: results for verdict, results in results_by_verdict.items() if True in results and False not in results
+        verdict: results for verdict, results in pooled_results.items() if HELD in results and REFUTED not in results
     }
-    assert never_refuted == {IRREFUTABLE_VERDICT: {True, None}}, f"of {len(results_by_verdict)}"
+    assert never_refuted == {IRREFUTABLE_VERDICT: {HELD, UNKNOWN}}, f"of {len(pooled_results)}"

@@ -1,8 +1,8 @@
 """The output, exit status and scoreboard entries of `challenge check`, `challenge solve` and a game day.
 
-A game day is a team exercise with a surprise fault. "Healing" means that a problem may still clear up by itself.
-
-The score entry "shown" means that the trainee used `challenge solve`.
+A challenge is an exercise in which a trainee repairs a lab, in some cases in numbered steps. `challenge check` judges
+the repair as solved, wrong or healing (the remaining problems may still clear up by themselves). `challenge solve` runs
+the solution for the trainee. A game day is a timed team exercise with a surprise fault, and ends with a debrief.
 """
 
 import argparse
@@ -35,7 +35,8 @@ DONE_STEPS = 13  # the later steps of the challenge `document` remain to be done
 class HalfSolvedChallenge:
     """The challenge named `document`, with its first DONE_STEPS steps done and an engine that times out.
 
-    `calls` records the scripts that were run and the score entries.
+    `calls` records, in order, each script that was run and each entry on the scoreboard. `facts` is what a check reads
+    from the node, and a test may replace it.
     """
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
@@ -63,9 +64,10 @@ class HalfSolvedChallenge:
         monkeypatch.setattr(challenge_setup, "run_scripts", lambda _, scripts: self.calls.append(scripts[0].run))
         monkeypatch.setattr(scores, "record_score", lambda _lab, _state, event: self.calls.append(event))
 
-    def run(self, what: str, which: str | None = None) -> ExitStatus:
-        """Run `swarmdrill challenge WHAT [WHICH]`, and return its exit status."""
-        return challenge.run(argparse.Namespace(what=what, which=which, lang="en", brief=False), cast(Settings, None))
+    def run(self, subcommand: str, step_number: str | None = None) -> ExitStatus:
+        """Run `swarmdrill challenge SUBCOMMAND [STEP_NUMBER]`, and return its exit status."""
+        arguments = argparse.Namespace(what=subcommand, which=step_number, lang="en", brief=False)
+        return challenge.run(arguments, cast(Settings, None))
 
 
 @pytest.fixture
@@ -73,10 +75,15 @@ def half_solved(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> HalfSolvedCh
     return HalfSolvedChallenge(monkeypatch, tmp_path)
 
 
+def use_up_the_healing_time(lab: Lab) -> None:
+    """Backdate the first appearance of the problems that may heal (`passing_since`) to 1970."""
+    state = challenge_state.load_challenge_state(lab)
+    replace(state, passing_since=1).save(lab)
+
+
 def test_unanswered_step_is_healing_at_first_and_a_lab_failure_later(half_solved: HalfSolvedChallenge) -> None:
     assert half_solved.run("check") is ExitStatus.HEALING
-    # `passing_since` is when the transient finding first appeared. Backdate it, so that the time for healing is over.
-    replace(challenge_state.load_challenge_state(half_solved.lab), passing_since=1).save(half_solved.lab)
+    use_up_the_healing_time(half_solved.lab)
     with pytest.raises(LabBroken, match="does not answer"):
         half_solved.run("check")
 
@@ -99,8 +106,28 @@ def test_solve_is_recorded_first_and_runs_only_the_remaining_steps(
 ) -> None:
     half_solved.run("solve")
     remaining_scripts = [each.run for each in load_challenge("document").solve[DONE_STEPS:]]
-    assert half_solved.calls == ["shown", *remaining_scripts]
+    solution_shown = "shown"  # the scoreboard's entry for a trainee who used `challenge solve`
+    assert half_solved.calls == [solution_shown, *remaining_scripts]
     assert "`swarmdrill challenge check` once more" in capsys.readouterr().out
+
+
+def end_game_day(
+    half_solved: HalfSolvedChallenge, repair_status: RepairStatus, monkeypatch: pytest.MonkeyPatch
+) -> GameDay:
+    """Run the final check of a game day, faked to give `repair_status`, and return the record of the day."""
+    state = challenge_state.load_challenge_state(half_solved.lab)
+    day = GameDay(started_at=1, fault_at=2)
+    monkeypatch.setattr(trace.TRACE, "emit", day.record_event)  # `day` learns the result from the check's events
+    findings = (RepairFinding(machine="", problem=message("what"), impact=message("why")),)
+    verdict = judging.ChallengeVerdict(state, repair_status, findings, healing_seconds=0)
+    monkeypatch.setattr(gameday, "judge_challenge", lambda *_: verdict)
+    # `_GameDayOver` is the condition that a game day polls. With no minutes left, its first check is also the last.
+    plan = gameday.FaultPlan(challenge="", delay_seconds=0)
+    check_game_day_over = gameday._GameDayOver(
+        half_solved.cluster, half_solved.lab, state, plan, minutes=0, on_tick=lambda _: None, fault_injected=True
+    )
+    check_game_day_over()
+    return day
 
 
 @pytest.mark.parametrize(
@@ -119,19 +146,8 @@ def test_game_day_result_follows_its_last_check(
     exit_status: int,
     text: str,
 ) -> None:
-    """The last check is faked to end with `repair_status`. Only a repair is recorded on the scoreboard."""
-    state = challenge_state.load_challenge_state(half_solved.lab)
-    day = GameDay(started_at=1, fault_at=2)
-    monkeypatch.setattr(trace.TRACE, "emit", day.record_event)  # `day` learns the result from the check's events
-    findings = (RepairFinding(machine="", problem=message("what"), impact=message("why")),)
-    verdict = judging.ChallengeVerdict(state, repair_status, findings, healing_seconds=0)
-    monkeypatch.setattr(gameday, "judge_challenge", lambda *_: verdict)
-    # `_GameDayOver` is the condition that a game day polls. With no time left, its first check is also the last.
-    plan = gameday.FaultPlan(challenge="", delay_seconds=0)
-    check_game_day_over = gameday._GameDayOver(
-        half_solved.cluster, half_solved.lab, state, plan, minutes=0, on_tick=lambda _: None, fault_injected=True
-    )
-    check_game_day_over()
+    """The check decides the exit status and the debrief's result line. Only a repair is recorded on the scoreboard."""
+    day = end_game_day(half_solved, repair_status, monkeypatch)
     _print_debrief(day, title="", explanation="", language="en")
     assert EXIT_STATUSES[day.repair_status] == exit_status
     assert f"\n{text}" in capsys.readouterr().out

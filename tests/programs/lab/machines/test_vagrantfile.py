@@ -1,4 +1,8 @@
-"""The Vagrantfile's calls to `swarmdrill plan`, and the machines that it defines from that plan. Nothing is booted."""
+"""The Vagrantfile's calls to `swarmdrill plan`, and the machines that it defines from that plan. Nothing is booted.
+
+The plan is the file lab.json in the lab's directory. It names the provider and describes the machines. On `vagrant up`,
+the Vagrantfile calls `swarmdrill plan` to write it, unless it exists. Here, "x" is the value of each unimportant field.
+"""
 
 import json
 import os
@@ -161,8 +165,9 @@ def test_changing_a_machines_engine_changes_its_image_and_keeps_its_volume(lab: 
     )
     plan = json.loads((lab / "lab.json").read_text())
     # `made_from` is a node's own image. manager2 gets one, and manager3 gets explicit nulls.
-    plan["nodes"][1] |= {"engine": "28.5.2", "made_from": "node:28.5.2"}
-    plan["nodes"][2] |= {"engine": None, "made_from": None}
+    _, manager2_plan, manager3_plan = plan["nodes"]
+    manager2_plan |= {"engine": "28.5.2", "made_from": "node:28.5.2"}
+    manager3_plan |= {"engine": None, "made_from": None}
     (lab / "lab.json").write_text(json.dumps(plan))
     after = load_vagrantfile(lab, "status", program=PRINT_CONTAINERS).stdout.splitlines()
     assert after == [manager1, manager2.replace(" x ", " node:28.5.2 "), manager3]
@@ -189,6 +194,7 @@ def write_plan(lab: Path, **overrides: object) -> None:
 
 
 def test_plugin_provider_supplies_its_own_definition(lab: Path) -> None:
+    """The plan names no Docker engine, so the user's DOCKER_HOST stays in effect."""
     (lab / "paper.rb").write_text(PLUGIN_DEFINITION)
     write_plan(lab, provider="paper", definition=str(lab / "paper.rb"), machine={"sheet": "A4"}, docker_host="")
     result = load_vagrantfile(lab, "status", program=PRINT_CONTAINERS, DOCKER_HOST="unix:///of-the-user.sock")
@@ -196,6 +202,7 @@ def test_plugin_provider_supplies_its_own_definition(lab: Path) -> None:
 
 
 def test_vagrant_uses_the_engine_in_the_plan(lab: Path) -> None:
+    """The plan's `docker_host` overrides the user's DOCKER_HOST. The paper provider only makes the value visible."""
     (lab / "paper.rb").write_text(PLUGIN_DEFINITION)
     planned_engine = "unix:///made-on.sock"
     write_plan(

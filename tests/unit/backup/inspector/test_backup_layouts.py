@@ -11,10 +11,22 @@ from fakes.logs.backup_builder import BackupBuilder
 from swarmdrill._internal.backup.inspector.source import read_backup
 from swarmdrill._internal.base.errors import UsageProblem
 
+# The layout of a tar header, which is one block.
+BLOCK_SIZE = 512
+CHECKSUM_FIELD = slice(148, 156)
+MAGIC_OFFSET = 257  # "ustar" starts here. The old v7 format has only zeros from here on.
+ACCESS_TIME_FIELD = slice(345, 357)  # in GNU's format; ustar's path prefix starts at the same offset
+
+
+def update_checksum(header: bytearray) -> None:
+    """Recompute a tar header's checksum: the sum of its bytes, with the checksum field counted as spaces."""
+    header[CHECKSUM_FIELD] = b" " * 8
+    header[CHECKSUM_FIELD] = b"%06o\0 " % sum(header)
+
 
 @pytest.fixture
 def state_directory(tmp_path: Path) -> Path:
-    """A state directory."""
+    """A copy of a manager's /var/lib/docker/swarm, at `tmp_path / "swarm"`. `pack_state` makes a tar archive of it."""
     return BackupBuilder().write_to(tmp_path / "swarm")
 
 
@@ -47,12 +59,12 @@ def test_backups_are_found_at_any_depth_and_under_rotated_names(state_directory:
 
 def to_v7_format(archive: bytes) -> bytes:
     """Remove the magic from a tar archive's headers, as `tar --format=v7` writes them."""
-    blocks = [archive[at : at + 512] for at in range(0, len(archive), 512)]
-    for number, block in enumerate(blocks):
-        # In a tar header, bytes 148 to 155 hold the checksum, and the magic starts at 257.
-        if block[257:262] == b"ustar":
-            v7_header = block[:148] + b" " * 8 + block[156:257] + bytes(255)
-            blocks[number] = v7_header[:148] + b"%06o\0 " % sum(v7_header) + v7_header[156:]
+    blocks = [bytearray(archive[at : at + BLOCK_SIZE]) for at in range(0, len(archive), BLOCK_SIZE)]
+    for block in blocks:
+        is_header = block.startswith(b"ustar", MAGIC_OFFSET)
+        if is_header:
+            block[MAGIC_OFFSET:] = bytes(BLOCK_SIZE - MAGIC_OFFSET)
+            update_checksum(block)
     return b"".join(blocks)
 
 
@@ -103,10 +115,10 @@ def test_incremental_gnu_tar_archive_is_read(state_directory: Path) -> None:
             content = b"Nit\0\0" if path.is_dir() else path.read_bytes()  # a directory's content lists its files
             member.size = len(content)
             header = bytearray(member.tobuf(tarfile.GNU_FORMAT))
-            # Write an access time at the start of the prefix field, then recompute the header's checksum.
-            header[345:357] = b"%011o\0" % (1797835396 + number)
-            header[148:156] = b" " * 8  # the checksum field counts as spaces in the sum
-            header[148:156] = b"%06o\0 " % sum(header)
+            access_time = 1797835396 + number  # arbitrary, but different for each member
+            header[ACCESS_TIME_FIELD] = b"%011o\0" % access_time
+            update_checksum(header)
+            padding = bytes(-len(content) % BLOCK_SIZE)
             assert file.fileobj is not None
-            file.fileobj.write(bytes(header) + content + bytes(-len(content) % 512))
+            file.fileobj.write(bytes(header) + content + padding)
     assert read_backup(archive)[0].contents == read_backup(state_directory)[0].contents

@@ -1,7 +1,12 @@
 """The Raft simulation's manager follows the rules of etcd's raft library that decide a restore's outcome, including the
 two that make it panic.
 
-The manager under test is called "one". Its peers are "two" and "three".
+The manager under test is called "one". Its peers are "two" and "three". `step` delivers a message to it, `tick`
+advances its clock, and `outbox` has the messages that it has sent.
+
+A log is given by the terms of its entries, whose indexes start at 1. So `make_follower(1, 1, 2)` has two entries of
+term 1 and one of term 2. `make_leader(1, 1)` leads in term 2, and has appended an empty entry of that term at index 3.
+An append names the entry that precedes the new ones, by its index and term.
 """
 
 import random

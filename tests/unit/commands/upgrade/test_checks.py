@@ -51,11 +51,17 @@ def network(subnet: str) -> dict[str, Any]:
     return {"Name": "front", "IPAM": {"Config": [{"Subnet": subnet}]}}
 
 
-HEALTHY: dict[str, Any] = {
+HEALTHY_FIELDS: dict[str, Any] = {
     "nodes": [node(name) for name in MANAGERS],
     "services": [service({"Global": {}}), service({"Replicated": {"Replicas": 2}}, "node.role == manager")],
     "networks": [network("10.0.1.0/24"), network("fd00::/64"), {"Name": "host", "IPAM": {"Config": None}}],
 }
+
+
+def swarm_with_task_template(task_template: Mapping[str, object]) -> SwarmFacts:
+    """Return an otherwise healthy swarm whose only service has this task template."""
+    spec = {"Name": "web", "Mode": {"Global": {}}, "TaskTemplate": task_template}
+    return SwarmFacts(**HEALTHY_FIELDS | {"services": [{"Spec": spec}]})
 
 
 def results_by_id(facts: SwarmFacts, *targets: str) -> dict[str, str]:
@@ -65,15 +71,16 @@ def results_by_id(facts: SwarmFacts, *targets: str) -> dict[str, str]:
 
 class TestChecks:
     def test_a_good_swarm_passes_all(self) -> None:
-        assert {each.result for each in run_preflight_checks(SwarmFacts(**HEALTHY))} == {CheckResult.PASSING}
+        assert {each.result for each in run_preflight_checks(SwarmFacts(**HEALTHY_FIELDS))} == {CheckResult.PASSING}
 
     def test_running_swarm_also_gets_the_engine_checks(self) -> None:
-        results = results_by_id(SwarmFacts(**HEALTHY, docker_info={"LiveRestoreEnabled": True}))
+        """Only a running swarm has the output of `docker info`. Without a backup, no certificate can be checked."""
+        results = results_by_id(SwarmFacts(**HEALTHY_FIELDS, docker_info={"LiveRestoreEnabled": True}))
         assert results["live-restore"] == "error"
         assert results["certificates"] == "unknown"
 
     def test_healthy_running_swarm_has_only_passing_and_unknown_checks(self) -> None:
-        checks = run_preflight_checks(SwarmFacts(**HEALTHY, docker_info={"Name": "a"}))
+        checks = run_preflight_checks(SwarmFacts(**HEALTHY_FIELDS, docker_info={"Name": "a"}))
         assert {each.result for each in checks} == {CheckResult.PASSING, CheckResult.UNKNOWN}
 
     @pytest.mark.parametrize(
@@ -90,28 +97,28 @@ class TestChecks:
                 {"nodes": [node("a")], "services": []}, "quorum", "warning", "managers: 1", id="single-manager"
             ),
             pytest.param(
-                {"nodes": [*HEALTHY["nodes"], node("d", version="20.10.24")]},
+                {"nodes": [*HEALTHY_FIELDS["nodes"], node("d", version="20.10.24")]},
                 "engines-alike",
                 "warning",
                 "20.10.24, 26.1.5",
                 id="mixed-versions",
             ),
             pytest.param(
-                {"nodes": [*HEALTHY["nodes"], node("d", availability="drain")]},
+                {"nodes": [*HEALTHY_FIELDS["nodes"], node("d", availability="drain")]},
                 "availability",
                 "warning",
                 "d",
                 id="drained-node",
             ),
             pytest.param(
-                {"nodes": [*HEALTHY["nodes"], {**node("d"), "Description": {}}]},
+                {"nodes": [*HEALTHY_FIELDS["nodes"], {**node("d"), "Description": {}}]},
                 "engines-alike",
                 "warning",
                 "Docker , 26.1.5",
                 id="node-without-a-version",
             ),
             pytest.param(
-                {"nodes": [*HEALTHY["nodes"], {**node("d"), "Status": {"State": "down"}}]},
+                {"nodes": [*HEALTHY_FIELDS["nodes"], {**node("d"), "Status": {"State": "down"}}]},
                 "availability",
                 "warning",
                 "d",
@@ -150,7 +157,7 @@ class TestChecks:
     def test_each_check_detects_its_problem(
         self, overrides: dict[str, Any], check: str, result: str, text: str
     ) -> None:
-        checks = run_preflight_checks(SwarmFacts(**HEALTHY | overrides))
+        checks = run_preflight_checks(SwarmFacts(**HEALTHY_FIELDS | overrides))
         (failing,) = [each for each in checks if each.result is not CheckResult.PASSING]
         assert failing.id == check
         assert failing.result.value == result
@@ -169,20 +176,20 @@ class TestChecks:
     ids=["oom-score-adj", "volume-subpath", "tmpfs-options", "start-interval"],
 )
 def test_options_that_the_target_lacks_are_reported(container: object, last_without: str, first_with: str) -> None:
-    spec = {"Name": "web", "Mode": {"Global": {}}, "TaskTemplate": {"ContainerSpec": container}}
-    facts = SwarmFacts(**{**HEALTHY, "services": [{"Spec": spec}]})
+    facts = swarm_with_task_template({"ContainerSpec": container})
     assert results_by_id(facts, last_without)["known"] == "error"
     assert results_by_id(facts, first_with)["known"] == "passing"
 
 
 def test_every_intermediate_version_must_support_the_options() -> None:
-    facts = SwarmFacts(**HEALTHY, cluster_volume_names=["data"])  # Docker 20.10 has no cluster volumes
+    facts = SwarmFacts(**HEALTHY_FIELDS, cluster_volume_names=["data"])  # Docker 20.10 has no cluster volumes
     assert results_by_id(facts, "26.1.5")["known"] == "passing"
     assert results_by_id(facts, "20.10.24", "26.1.5")["known"] == "error"
 
 
 def test_host_bits_in_a_swarm_subnet_are_an_error_only_for_a_strict_engine() -> None:
-    with_host_bits = SwarmFacts(**{**HEALTHY, "networks": [network("10.11.0.1/16")]})
+    """10.11.0.1/16 has a host bit set: the proper form of this subnet is 10.11.0.0/16."""
+    with_host_bits = SwarmFacts(**{**HEALTHY_FIELDS, "networks": [network("10.11.0.1/16")]})
     assert results_by_id(with_host_bits, "20.10.24")["subnets"] == "warning"
     assert results_by_id(with_host_bits, "25.0.3+a1")["subnets"] == "error"  # this version rejects such a subnet
     assert results_by_id(with_host_bits, "25.0.4")["subnets"] == "warning"
@@ -201,12 +208,12 @@ def test_label_of_a_single_node_pins_a_service(labelled_node_count: int, result:
 
 def test_unset_options_are_supported_by_every_version() -> None:
     container = {"OomScoreAdj": 0, "Privileges": {"NoNewPrivileges": False, "Seccomp": None}}
-    spec = {"Name": "web", "Mode": {"Global": {}}, "TaskTemplate": {"ContainerSpec": container}}
-    assert results_by_id(SwarmFacts(**{**HEALTHY, "services": [{"Spec": spec}]}), "20.10.5")["known"] == "passing"
+    facts = swarm_with_task_template({"ContainerSpec": container})
+    assert results_by_id(facts, "20.10.5")["known"] == "passing"
 
 
 def test_cluster_volumes_are_not_supported_by_docker_20_10() -> None:
-    assert results_by_id(SwarmFacts(**HEALTHY, cluster_volume_names=["data"]), "20.10.24")["known"] == "error"
+    assert results_by_id(SwarmFacts(**HEALTHY_FIELDS, cluster_volume_names=["data"]), "20.10.24")["known"] == "error"
 
 
 def swarm_with_backup(*, hours: float = 1, days_left: float = 80, fatal: tuple[str, ...] = ()) -> SwarmFacts:
@@ -220,7 +227,7 @@ def swarm_with_backup(*, hours: float = 1, days_left: float = 80, fatal: tuple[s
         name="m1.tar", node="m1", fatal=fatal, locked=False, state="read", written=now - timedelta(hours=hours)
     )
     backup.identity = identity
-    return replace(SwarmFacts(**HEALTHY), backups=[backup])
+    return replace(SwarmFacts(**HEALTHY_FIELDS), backups=[backup])
 
 
 @pytest.mark.parametrize(
@@ -254,7 +261,7 @@ def test_a_downgrade_from_an_engine_newer_than_the_option_table_is_not_checked()
     """The table of options by version ends before Docker 30, so a downgrade from 30 might lose an unlisted option."""
 
     def result(current: str, target: str) -> str:
-        return results_by_id(SwarmFacts(**HEALTHY | {"nodes": [node("a", version=current)]}), target)["known"]
+        return results_by_id(SwarmFacts(**HEALTHY_FIELDS | {"nodes": [node("a", version=current)]}), target)["known"]
 
     assert result(current="30.1.0", target="29.1.3") == "unknown"
     assert result(current="30.1.0", target="30.2.0") == "passing"  # not a downgrade
@@ -262,8 +269,7 @@ def test_a_downgrade_from_an_engine_newer_than_the_option_table_is_not_checked()
 
 
 def test_zero_swap_is_an_option_that_needs_docker_29() -> None:
-    spec = {"Name": "web", "Mode": {"Global": {}}, "TaskTemplate": {"Resources": {"SwapBytes": 0}}}
-    facts = SwarmFacts(**HEALTHY | {"services": [{"Spec": spec}]})
+    facts = swarm_with_task_template({"Resources": {"SwapBytes": 0}})
     assert results_by_id(facts, "28.5.2")["known"] == "error"
     assert results_by_id(facts, "29.0.0")["known"] == "passing"
 
@@ -320,19 +326,20 @@ def test_start_version_that_the_nodes_do_not_run_is_listed_as_not_covered() -> N
 @pytest.mark.parametrize(
     ("backup_names", "omitted_suffix", "mark"),
     [
-        pytest.param(["a"], ".none", "✓", id="complete-backup-passes"),
+        pytest.param(["a"], None, "✓", id="complete-backup-passes"),
         pytest.param(["a"], ".wal", "✗", id="backup-without-a-log-is-an-error"),
-        pytest.param(["a", "b"], ".none", "!", id="two-backups-of-one-node-are-a-warning"),
+        pytest.param(["a", "b"], None, "!", id="two-backups-of-one-node-are-a-warning"),
     ],
 )
 def test_backups_are_judged_alone_and_together(
     backup_names: list[str],
-    omitted_suffix: str,
+    omitted_suffix: str | None,
     mark: str,
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
+    """Each name gets a copy of the same manager's backup, without the files that end in `omitted_suffix`."""
     monkeypatch.setenv(STATE_VARIABLE, str(tmp_path / "state"))
     for name in backup_names:
         for path, content in BackupBuilder().build_files().items():
@@ -346,7 +353,7 @@ def test_backups_are_judged_alone_and_together(
 
 
 def test_the_advice_for_a_single_replica_protects_local_data() -> None:
-    facts = SwarmFacts(**HEALTHY | {"services": [service({"Replicated": {"Replicas": 1}})]})
+    facts = SwarmFacts(**HEALTHY_FIELDS | {"services": [service({"Replicated": {"Replicas": 1}})]})
     (advice,) = (each.advice for each in run_preflight_checks(facts) if each.id == "replicas")
     assert "drain" not in advice
     assert "pin the service to its current node" in advice
@@ -355,4 +362,4 @@ def test_the_advice_for_a_single_replica_protects_local_data() -> None:
 @pytest.mark.parametrize(("target", "result"), [("26.1.4", "warning"), ("26", None), ("26.1.5", None), ("28", None)])
 def test_a_downgrade_is_pointed_out(target, result):
     """The nodes run 26.1.5. A `result` of None means that the check is not reported."""
-    assert results_by_id(SwarmFacts(**HEALTHY), target).get("downgrade") == result
+    assert results_by_id(SwarmFacts(**HEALTHY_FIELDS), target).get("downgrade") == result

@@ -1,7 +1,9 @@
 """`swarmdrill upgrade` without a lab: bad requests, and the result of several trials.
 
 A rehearsal performs the upgrade on a lab, and an offline check only reads files. A trial is one rehearsal in a random
-order, and its moves are the nodes that it upgrades, in that order.
+order, and its moves are the nodes that it upgrades, in that order. Its verdict is "go", "no-go" or "unknown".
+
+The command runs a rehearsal inside a pytest session, so tests replace `pytest.main` to keep a lab from booting.
 """
 
 import json
@@ -71,6 +73,7 @@ def test_bad_request_gives_a_one_line_error(
 def test_attempt_is_recorded_for_a_rehearsal_but_not_for_an_offline_check(
     options: list[str], is_rehearsal: bool, tmp_path: Path
 ) -> None:
+    """Even a refused rehearsal leaves a record in its reports directory, so that `merge` ignores older results."""
     (tmp_path / "results").mkdir()
     argv = ["upgrade", *options, "--to=28.5.2", "--daemon-json=daemon.json", f"--reports-dir={tmp_path}"]
     main.run_and_record_attempt(argv, lambda _: ExitStatus.BAD_REQUEST)
@@ -134,8 +137,19 @@ def test_failed_preflight_check_sets_the_exit_status_when_the_upgrade_cannot_sta
     assert ("live-restore: it is on" in printed) == (result is CheckResult.ERROR)
 
 
+def write_drill_with_sysctl(directory: Path, sysctl: str | None) -> Path:
+    """Write a drill whose only service, "app", sets `net.ipv4.SYSCTL=1`. Return the path of its drill.yaml."""
+    ports = [{"target": 80, "published": 80, "mode": "host"}]
+    # The sysctl is the default of an unset variable, so a rule matches only if the stack is interpolated.
+    interpolated_sysctl = f"${{UNSET:-{sysctl}}}"
+    service = {"image": "nginx", "ports": ports, "sysctls": [f"net.ipv4.{interpolated_sysctl}=1"]}
+    (directory / "compose.yaml").write_text(json.dumps({"services": {"app": service}}))
+    steps = "backup: [run: 'true']\nrestore: [run: 'true']\nprobes: [http: 'http://{node}:80/']"
+    (directory / "drill.yaml").write_text(f"version: 1\nstack: compose.yaml\n{steps}")
+    return directory / "drill.yaml"
+
+
 @pytest.mark.parametrize(
-    # `sysctl` is set by the stack's service. With None, no drill is passed, so there is no stack to check.
     ("sysctl", "expected"),
     [
         pytest.param(
@@ -152,18 +166,17 @@ def test_failed_preflight_check_sets_the_exit_status_when_the_upgrade_cannot_sta
     ],
 )
 def test_every_rehearsal_reports_the_known_risks(sysctl, expected, tmp_path, monkeypatch, capsys):
+    """A known risk is a rule about settings that a Docker version breaks: here, a sysctl that names an interface.
+
+    Without a `sysctl`, no drill is passed, so there is no stack to check.
+    """
     monkeypatch.setenv(STATE_VARIABLE, str(tmp_path / "state"))
     monkeypatch.setattr(pytest, "main", lambda *_, **__: pytest.ExitCode.INTERNAL_ERROR)
     # Disable the rules that do not depend on the sysctl.
     unrelated_rules = ("containerd-open-files", "iptables-raw-table")
     (tmp_path / "off.toml").write_text("".join(f'[[rule]]\nid = "{each}"\nwhen = false\n' for each in unrelated_rules))
-    ports = [{"target": 80, "published": 80, "mode": "host"}]
-    # The sysctl is the default of an unset variable, so a rule matches only if the stack is interpolated.
-    service = {"image": "nginx", "ports": ports, "sysctls": [f"net.ipv4.${{UNSET:-{sysctl}}}=1"]}
-    (tmp_path / "compose.yaml").write_text(json.dumps({"services": {"app": service}}))
-    steps = "backup: [run: 'true']\nrestore: [run: 'true']\nprobes: [http: 'http://{node}:80/']"
-    (tmp_path / "drill.yaml").write_text(f"version: 1\nstack: compose.yaml\n{steps}")
-    drill_option = [f"--drill={tmp_path / 'drill.yaml'}"] if sysctl else []
+    drill = write_drill_with_sysctl(tmp_path, sysctl)
+    drill_option = [f"--drill={drill}"] if sysctl else []
     main.main([*UPGRADE, f"--reports-dir={tmp_path}", f"--rules={tmp_path / 'off.toml'}", *drill_option])
     assert expected in "".join(capsys.readouterr())
 
@@ -189,6 +202,17 @@ def test_trials_exit_with_the_worst_result_and_shrink_a_no_go(
     """
     size = SwarmSize(managers=3, workers=0)
     directories: list[Path] = []
+    original_cause, other_cause = "changed", "check"  # two of the ids that explain a no-go
+
+    def random_trial_outcome(seed: int) -> SimpleNamespace:
+        moves = format_moves(size.generate_moves(MemberOrder.RANDOM, seed))
+        verdict = Decision(verdicts[seed])
+        return SimpleNamespace(verdict=verdict, moves=moves, causes=[original_cause], reasons=[], assumptions=[])
+
+    def shortened_trial_outcome(moves: str) -> SimpleNamespace:
+        """Fail in any case, but for the original cause only if the leader is upgraded."""
+        cause = original_cause if "leader" in moves else other_cause
+        return SimpleNamespace(steps=moves.split(","), causes=[cause])
 
     def fake_trial(options: Sequence[str], reports: Path) -> Any:
         """Stand in for one rehearsal. The last option is --seed for a random trial, and --moves while shrinking."""
@@ -198,19 +222,16 @@ def test_trials_exit_with_the_worst_result_and_shrink_a_no_go(
         assert options[:2] == ["upgrade", "--from=a"]
         assert "--trials" not in " ".join(options)
         option, _, value = options[-1].partition("=")
-        if option == "--seed":  # a random trial, whose verdict is `verdicts[seed]`
-            moves = format_moves(size.generate_moves(MemberOrder.RANDOM, int(value)))
-            return SimpleNamespace(
-                verdict=Decision(verdicts[int(value)]), moves=moves, causes=["changed"], reasons=[], assumptions=[]
-            )
-        # A shortened plan (--moves). It fails for the original cause, "changed", only if it includes the leader.
-        cause = "changed" if "leader" in value else "check"
-        return SimpleNamespace(steps=value.split(","), causes=[cause])
+        if option == "--seed":
+            return random_trial_outcome(seed=int(value))
+        return shortened_trial_outcome(moves=value)
 
     monkeypatch.setattr(trials, "_run_trial", fake_trial)
     settings: Any = SimpleNamespace(reports_dir=tmp_path)
     argv = ["upgrade", "--from=a", "--order", "random", "--trials=2", "--docker-host=ssh://anna:word@vault"]
     seeds = range(2)
     assert trials.run(argv, size, seeds, settings) == status
-    assert ("--from=a --moves=leader\n" in capsys.readouterr().out) == ("no-go" in verdicts)
+    # The printed command omits the per-trial options, and --docker-host with its password.
+    printed_shortest_plan = "--from=a --moves=leader\n" in capsys.readouterr().out
+    assert printed_shortest_plan == ("no-go" in verdicts)
     assert len(set(directories)) == len(directories), "each trial has its own reports directory"

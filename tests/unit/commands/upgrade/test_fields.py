@@ -2,7 +2,11 @@
 
 Each condition is the TOML of a rule's `when` table. Its keys are field paths in the Engine API's objects, to which the
 Compose file is converted: durations are in nanoseconds, sizes in bytes, and file modes are decimal (0400 is 256).
-In a value, `*` is a wildcard, `!` negates, and `<` and `>` compare numbers.
+In a value, `*` is a wildcard, `!` negates, and `<` and `>` compare numbers. A missing field equals false and 0.
+All keys of a condition must match, and keys that lead through one list must match the same item.
+
+A path starts with `spec` (the object itself), `container` (a service's ContainerSpec), `network` (a service's network)
+or `config` (daemon.json).
 
 In the stack, `app` sets many fields. `plain` sets only invalid ones, so it has Docker's defaults.
 """
@@ -69,9 +73,9 @@ def load_rule(tmp_path, monkeypatch):
         ("service", 'container.Secrets = {SecretName = "key", File = {Name = "tls.key", Mode = 256}}', ["app"]),
         ("service", 'container.Ulimits = {Name = "nofile", Hard = ">10"}', ["app"]),
         ("service", 'container.Mounts = {ReadOnly = true, BindOptions.Propagation = "rshared"}', ["app"]),
-        ("service", 'container.Mounts = {ReadOnly = true, Type = "volume"}', []),
-        ("service", 'container.Mounts.Target = ["!/data", "!/srv"]', []),
-        ("service", 'container.Mounts.Target = "!/data"', ["app"]),
+        ("service", 'container.Mounts = {ReadOnly = true, Type = "volume"}', []),  # the read-only mount is the bind
+        ("service", 'container.Mounts.Target = ["!/data", "!/srv"]', []),  # both mounts are excluded
+        ("service", 'container.Mounts.Target = "!/data"', ["app"]),  # /srv matches
         ("service", 'spec.EndpointSpec.Ports = {PublishedPort = 8001, TargetPort = 9001, Protocol = "udp"}', ["app"]),
         ("service", "spec.EndpointSpec.Ports = {PublishedPort = 0, TargetPort = 443}", ["app"]),
         ("service", 'spec.EndpointSpec.Mode = "vip"', ["plain"]),
@@ -84,8 +88,8 @@ def load_rule(tmp_path, monkeypatch):
         ("volume", 'spec.Driver = "local", spec.Options.o = "*vers=3*"', ["data"]),
         ("volume", 'spec.Options.o = "*vers=4*"', []),
         ("daemon", 'config.default-address-pools.base = "10.*"', ["all nodes"]),
-        ("daemon", 'config = "registry-mirrors"', ["all nodes"]),
-        ("daemon", 'config.registry-mirrors = "*"', []),
+        ("daemon", 'config = "registry-mirrors"', ["all nodes"]),  # a mapping matches by its keys
+        ("daemon", 'config.registry-mirrors = "*"', []),  # the list is empty
     ],
 )
 def test_a_condition_selects_objects_by_their_fields(load_rule, tmp_path, kind, condition, expected):

@@ -23,16 +23,31 @@ from swarmdrill._internal.judge.observation import PROBE_SERVICE, NetworkPath, O
 CENTURY_DAYS = 36500  # a certificate lifetime that outlasts these tests
 
 
+def write_inconsistent_locked_backups():
+    """Write the backups "n1" and "n2": two managers of one locked swarm, whose logs have conflicting entries."""
+    for name, uncommitted_entries in (("n1", 0), ("n2", 1)):
+        builder = BackupBuilder(name, days=CENTURY_DAYS, locked=True, first="n1")  # n1 created the swarm
+        # `encode_object` takes an id, a name and a version. The service differs between the logs; the secret does not.
+        builder.change(SERVICE, encode_object(f"of-{name}", name, 3))
+        builder.change(SECRET, encode_object("x1", "later", 4))
+        builder.write_to(Path(name), committed=builder.last_index - uncommitted_entries)
+
+
+def write_backup_without_raft_log(directory):
+    backup = BackupBuilder(days=CENTURY_DAYS).write_to(directory)
+    next(backup.rglob("*.wal")).unlink()
+
+
 @pytest.mark.parametrize(
     ("options", "error"),
     [
-        ("--from-backup=missing", "missing"),
-        ("--from-backup=n1", "give its unlock key"),
-        ("--from-backup=damaged", "A damaged backup"),
-        ("--from-backup=n1 --from-backup=n2 --unlock-key-file=key", "inconsistent"),
-        ("--from-backup=n1 --from-backup=n1 --unlock-key-file=key", "several backups"),
-        ("--from-backup=n1 --stack=compose.yaml", "cannot be combined with --stack"),
-        ("--backup=n1 --images=.", "require --from-backup"),
+        pytest.param("--from-backup=missing", "missing", id="no such backup"),
+        pytest.param("--from-backup=n1", "give its unlock key", id="locked without a key"),
+        pytest.param("--from-backup=damaged", "A damaged backup", id="no Raft log"),
+        pytest.param("--from-backup=n1 --from-backup=n2 --unlock-key-file=key", "inconsistent", id="conflicting logs"),
+        pytest.param("--from-backup=n1 --from-backup=n1 --unlock-key-file=key", "several backups", id="one node twice"),
+        pytest.param("--from-backup=n1 --stack=compose.yaml", "cannot be combined with --stack", id="with a stack"),
+        pytest.param("--backup=n1 --images=.", "require --from-backup", id="images without --from-backup"),
     ],
 )
 def test_unusable_input_is_refused(options, error, tmp_path, monkeypatch, capsys):
@@ -40,15 +55,8 @@ def test_unusable_input_is_refused(options, error, tmp_path, monkeypatch, capsys
     monkeypatch.setenv(STATE_VARIABLE, str(tmp_path / "state"))
     Path("pytest.ini").write_text("[pytest]")
     Path("key").write_text(UNLOCK_KEY)
-    # Two managers of a locked swarm, whose logs have different entries at the same index.
-    for name in ("n1", "n2"):
-        builder = BackupBuilder(name, days=CENTURY_DAYS, locked=True, first="n1")
-        builder.change(SERVICE, encode_object(f"of-{name}", name, 3))  # the entry in which the logs differ
-        builder.change(SECRET, encode_object("x1", "later", 4))
-        builder.write_to(Path(name), committed=builder.last_index if name == "n1" else builder.last_index - 1)
-    # A backup without its Raft log.
-    damaged_backup = BackupBuilder(days=CENTURY_DAYS).write_to(Path("damaged"))
-    next(damaged_backup.rglob("*.wal")).unlink()
+    write_inconsistent_locked_backups()
+    write_backup_without_raft_log(Path("damaged"))
     assert main.main(["upgrade", "--to=28.5.2", *options.split()]) == ExitStatus.BAD_REQUEST
     assert error in capsys.readouterr().err
 
@@ -83,25 +91,29 @@ LAB = specs.LabResources(
 
 
 @pytest.mark.parametrize(
-    # m2 is the restored manager. `workers` is the requested number of workers; None leaves the choice to the plan.
-    ("nodes", "constraints", "workers", "chosen"),
+    ("nodes", "constraints", "requested_workers", "expected_nodes"),
     [
+        # w1 and w3 each bring a new set of labels (none, and disk=ssd). w2 duplicates w1, and w4 is drained.
         pytest.param(BACKED_UP_NODES, (), None, "m2 m1 w1 w3", id="default"),
+        # The service needs w2, which then also represents the workers without labels.
         pytest.param(BACKED_UP_NODES, ("node.hostname==w2",), None, "m2 m1 w2 w3", id="pinned-to-a-worker"),
         pytest.param(BACKED_UP_NODES, ("node.labels.disk==ssd",), 1, "m2 m1 w3", id="label-decides-the-only-worker"),
         pytest.param(BACKED_UP_NODES, (), 8, "m2 m1 w1 w2 w3", id="more-requested-than-active"),
+        # The manager runs no tasks, so overlay traffic needs two workers.
         pytest.param(
             [node("m2", "drain"), node("w1"), node("w2"), node("w3")], (), None, "m2 w1 w2", id="drained-manager"
         ),
     ],
 )
-def test_lab_workers_are_chosen_to_suit_the_services_placement(nodes, constraints, workers, chosen):
-    """Every manager gets a lab machine. By default, an active worker gets one only if it lets another service run,
-    has labels that no chosen worker has (w1's empty set, w3's disk), or is needed as a second node for overlay traffic.
+def test_lab_workers_are_chosen_to_suit_the_services_placement(nodes, constraints, requested_workers, expected_nodes):
+    """Every manager gets a lab machine, starting with m2, whose backup is restored.
+
+    Unless a number of workers is requested, an active worker gets a machine only if it lets another service run, has
+    a set of labels that no chosen worker has, or is needed as a second node for overlay traffic.
     """
     facts = SwarmFacts(nodes, services=[service(*constraints)], networks=())
-    node_by_lab_machine = assign_nodes(facts, restored_manager_ids=["m2"], workers=workers)
-    assert " ".join(map(hostname, node_by_lab_machine.values())) == chosen
+    node_by_lab_machine = assign_nodes(facts, restored_manager_ids=["m2"], workers=requested_workers)
+    assert " ".join(map(hostname, node_by_lab_machine.values())) == expected_nodes
 
 
 def test_a_lab_that_could_run_nothing_is_refused():
@@ -113,6 +125,7 @@ def test_a_lab_that_could_run_nothing_is_refused():
 @pytest.mark.parametrize(
     ("constraints", "translated", "replicas"),
     [
+        # worker1 represents w2, so the other two machines are excluded.
         pytest.param(["node.hostname == w2"], ["node.hostname!=manager1", "node.hostname!=worker2"], 1, id="host name"),
         pytest.param(
             ["node.role==worker", "node.id!=w2"],
@@ -134,31 +147,41 @@ def test_placement_constraints_and_replicas_are_adapted_to_the_labs_nodes(constr
 
 
 def test_adapted_spec_drops_only_unsupported_settings_and_notes_omit_their_values():
-    # "planted" stands for a secret value.
-    usable = [{"Type": "bind", "Source": "/run/docker.sock"}, {"Type": "volume", "Source": "data"}]
-    remote = {"Type": "volume", "VolumeOptions": {"DriverConfig": {"Options": {"o": "password=planted"}}}}
-    container = {"Mounts": [*usable, remote, {"Type": "bind", "Source": "/mnt"}], "User": "app", "Env": ["A=planted"]}
+    """The lab lacks the remote volume, the host path /mnt, the log driver, and the image, which defines the user.
+
+    The notes tell the operator what was dropped. "planted" stands for a secret value, which they must not reveal.
+    """
+    usable_mounts = [{"Type": "bind", "Source": "/run/docker.sock"}, {"Type": "volume", "Source": "data"}]
+    remote_volume = {"Type": "volume", "VolumeOptions": {"DriverConfig": {"Options": {"o": "password=planted"}}}}
+    container = {
+        "Mounts": [*usable_mounts, remote_volume, {"Type": "bind", "Source": "/mnt"}],
+        "User": "app",
+        "Env": ["A=planted"],
+    }
     original = service(container=container, LogDriver={"Name": "splunk", "Options": {"token": "planted"}})
     untouched = deepcopy(original)
     spec, notes = specs.adapt_spec(original, LAB)
     adapted_container = spec["TaskTemplate"]["ContainerSpec"]
-    assert adapted_container["Mounts"] == usable
+    assert adapted_container["Mounts"] == usable_mounts
     assert adapted_container["Env"] == ["A=planted"]
     assert adapted_container["Image"] == "nginx:latest"  # the lab's own image replaces the missing one
-    assert not {"User", "LogDriver"} & {*adapted_container, *spec["TaskTemplate"]}
+    remaining_keys = {*adapted_container, *spec["TaskTemplate"]}
+    assert remaining_keys.isdisjoint({"User", "LogDriver"})
     assert {"host paths and remote volumes", "the splunk log driver"} <= {*notes}
     assert "planted" not in json.dumps(notes)
     assert original == untouched
 
 
 def test_restored_swarm_without_overlay_traffic_is_a_broken_lab():
-    def observation_with_broken(network):
-        return Observation({}, paths=(NetworkPath(network, "ping", "manager1", "worker1", "app", works=False),))
+    """swarmdrill deploys its own probe service, on a network of the same name. Only that network has to work."""
 
-    # Only the probe service's own network has to work.
-    require_overlay_traffic(observation_with_broken("encrypted"))
+    def observation_with_failed_ping(network):
+        ping = NetworkPath(network, kind="ping", source="manager1", target="worker1", service="app", works=False)
+        return Observation({}, paths=(ping,))
+
+    require_overlay_traffic(observation_with_failed_ping("encrypted"))  # another network, so this does not raise
     with pytest.raises(LabBroken, match="manager1 -> worker1"):
-        require_overlay_traffic(observation_with_broken(PROBE_SERVICE))
+        require_overlay_traffic(observation_with_failed_ping(PROBE_SERVICE))
 
 
 def test_a_supplied_image_keeps_its_command():

@@ -1,7 +1,10 @@
-"""Random sequences of operator actions, such as backups and restores: converting them into steps, tracking the expected
-state, and running them. Each change creates a named object (a mark), by which states are told apart.
+"""Random sequences of operator actions, such as backups and restores: planning them, predicting them and running them.
 
-A state is described by its marks, or as "nothing" if it has none.
+An action is what the random generator asks for. `plan_steps` turns actions into steps that can really be run: it drops
+pointless actions, and stops or starts the managers where an action needs that.
+
+Each change or deployment creates a named object, a mark, such as "change-1". A swarm's state is identified by its
+marks, and is called "nothing" if it has none.
 """
 
 import random
@@ -10,7 +13,7 @@ from collections.abc import Mapping
 import pytest
 
 from fakes.simulated_subject import SimulatedSubject
-from swarmdrill._internal.backup.raft.model import LogPosition, Prediction, predict
+from swarmdrill._internal.backup.raft.model import LogPosition, Prediction, predict as raft_model
 from swarmdrill._internal.base.errors import ClaimRefuted
 from swarmdrill._internal.procedures.sequences.actions import (
     Action,
@@ -23,9 +26,10 @@ from swarmdrill._internal.procedures.sequences.expected_state import ExpectedSta
 from swarmdrill._internal.procedures.sequences.runner import Contradiction, run_sequence
 
 MANAGERS = ("manager1", "manager2", "manager3")
-# The Raft logs of a restored manager and of one that was not restored.
+# The Raft logs of a restored manager and of one that was not restored. The tracker fills in `state_name`.
 OLD_LOG = LogPosition(term=2, last_term=2, last_index=24, commit=24, state_name="")
 NEW_LOG = LogPosition(term=3, last_term=3, last_index=46, commit=46, state_name="")
+TWO_OLD_LOGS = {"manager1": OLD_LOG, "manager2": OLD_LOG, "manager3": NEW_LOG}
 
 
 def action(kind: ActionKind, *numbers: int) -> Action:
@@ -41,6 +45,11 @@ def describe_plan(*actions: Action, names: tuple[str, ...] = MANAGERS) -> str:
 def leader_state(leader: str, *marks: str) -> LeaderState:
     """Return the state in which `leader` leads and shows these marks."""
     return LeaderState(leader, frozenset(marks))
+
+
+def leader_without_marks(leader: str) -> LeaderState:
+    """Return the state in which `leader` leads and shows no mark, as in a backup from before the first change."""
+    return leader_state(leader)
 
 
 class TestSteps:
@@ -127,15 +136,21 @@ class TestSteps:
 
 
 class TestExpectedStates:
-    """The Raft model (`predict`) says which states a leader may show. Any other state raises ClaimRefuted.
+    """An `ExpectedStates` (the tracker) follows a sequence, and raises ClaimRefuted if a leader shows impossible marks.
 
-    The tracker keeps bounds on each manager's marks: those that it must have, and those that it may have. It is
-    consistent while every manager's state is certain. A test without an assertion passes if no call raises.
-    `tracker.directories` has what is known about each manager's state directory, by the manager's name.
+    For each manager, `tracker.directories[name].mark_bounds` has the marks that it must have and those that it may
+    have. The tracker `is_consistent` while every manager's marks are known exactly. When all managers start,
+    `tracker.predict` asks the Raft model which manager's state can win the election.
+
+    `record_change` and the `check_after_*` methods take the state that the leader was then observed to have.
+    A test without an assertion passes if none of them raises.
     """
 
     def after_majority_restore(self) -> ExpectedStates:
-        """Return the states after two of three managers were restored to before a change. None has started yet."""
+        """Return a tracker in which only manager3 has change-1, because the other two were restored to before it.
+
+        No manager has started yet.
+        """
         tracker = ExpectedStates(MANAGERS, leader="manager1")
         tracker.record_backup(MANAGERS[:2])
         tracker.record_change("change-1", leader_state("manager1", "change-1"))
@@ -144,22 +159,22 @@ class TestExpectedStates:
 
     def start_with_two_old_logs(self, tracker: ExpectedStates, observed: LeaderState) -> None:
         """Start two managers on the old log and one on the new. Raise ClaimRefuted if the model forbids `observed`."""
-        logs = {"manager1": OLD_LOG, "manager2": OLD_LOG, "manager3": NEW_LOG}
-        tracker.check_after_start(tracker.predict(logs, predict), observed)
+        prediction = tracker.predict(TWO_OLD_LOGS, raft_model)
+        tracker.check_after_start(prediction, observed)
 
     def test_model_receives_the_state_of_each_log(self) -> None:
         state_names: dict[str, str] = {}
 
         def model(logs: Mapping[str, LogPosition]) -> Prediction:
             state_names.update({name: log.state_name for name, log in logs.items()})
-            return predict(logs)
+            return raft_model(logs)
 
-        self.after_majority_restore().predict({"manager1": OLD_LOG, "manager2": OLD_LOG, "manager3": NEW_LOG}, model)
+        self.after_majority_restore().predict(TWO_OLD_LOGS, model)
         assert state_names == {"manager1": "nothing", "manager2": "nothing", "manager3": "change-1"}
 
     @pytest.mark.parametrize(
         "observed",
-        [leader_state("manager1"), leader_state("manager3", "change-1")],
+        [leader_without_marks("manager1"), leader_state("manager3", "change-1")],
         ids=["restored state", "newer state"],
     )
     def test_either_state_may_win(self, observed: LeaderState) -> None:
@@ -171,16 +186,17 @@ class TestExpectedStates:
             self.start_with_two_old_logs(self.after_majority_restore(), leader_state("manager3", "change-2"))
 
     def test_win_by_a_minority_of_old_logs_is_refuted(self) -> None:
+        """Managers with a newer log do not vote for an older one, so a single restored manager cannot be elected."""
         tracker = self.after_majority_restore()
         tracker.directories["manager2"] = tracker.directories["manager3"]  # now only manager1 has the old state
-        prediction = tracker.predict({"manager1": OLD_LOG, "manager2": NEW_LOG, "manager3": NEW_LOG}, predict)
+        prediction = tracker.predict({"manager1": OLD_LOG, "manager2": NEW_LOG, "manager3": NEW_LOG}, raft_model)
         with pytest.raises(ClaimRefuted, match=r"shows nothing; the model allows change-1$"):
-            tracker.check_after_start(prediction, leader_state("manager1"))
+            tracker.check_after_start(prediction, leader_without_marks("manager1"))
 
     def test_followers_states_are_uncertain_after_the_old_state_wins(self) -> None:
         """manager3 has entries that the new leader lacks, and Raft may leave them in its log."""
         tracker = self.after_majority_restore()
-        self.start_with_two_old_logs(tracker, leader_state("manager1"))
+        self.start_with_two_old_logs(tracker, leader_without_marks("manager1"))
         assert not tracker.is_consistent
         assert tracker.directories["manager1"].mark_bounds == MarkBounds.exactly(())
         assert tracker.directories["manager3"].mark_bounds.describe() == "nothing, and possibly change-1"
@@ -191,7 +207,7 @@ class TestExpectedStates:
     def test_leaders_state_stays_certain_after_the_old_state_wins(self) -> None:
         """manager1 won without change-1, so it cannot show that mark later while it still leads."""
         tracker = self.after_majority_restore()
-        self.start_with_two_old_logs(tracker, leader_state("manager1"))
+        self.start_with_two_old_logs(tracker, leader_without_marks("manager1"))
         with pytest.raises(ClaimRefuted):
             tracker.record_change("change-2", leader_state("manager1", "change-1", "change-2"))
 
@@ -206,22 +222,24 @@ class TestExpectedStates:
         tracker.record_backup(MANAGERS)
         tracker.record_change("change-1", leader_state("manager1", "change-1"))
         tracker.record_restore(MANAGERS[:2])
-        self.start_with_two_old_logs(tracker, leader_state("manager1"))
+        # The old state wins, which makes the followers' states uncertain.
+        self.start_with_two_old_logs(tracker, leader_without_marks("manager1"))
         tracker.record_restore(MANAGERS)
         assert tracker.is_consistent
-        tracker.check_after_start(tracker.predict(dict.fromkeys(MANAGERS, OLD_LOG), predict), leader_state("manager2"))
+        prediction = tracker.predict(dict.fromkeys(MANAGERS, OLD_LOG), raft_model)
+        tracker.check_after_start(prediction, leader_without_marks("manager2"))
         assert tracker.is_consistent
 
     def test_lost_change_is_refuted(self) -> None:
         with pytest.raises(ClaimRefuted, match=r"shows nothing; the model allows change-1"):
-            ExpectedStates(MANAGERS, leader="manager1").record_change("change-1", leader_state("manager1"))
+            ExpectedStates(MANAGERS, leader="manager1").record_change("change-1", leader_without_marks("manager1"))
 
     def test_new_leader_must_show_the_same_state(self) -> None:
         tracker = ExpectedStates(MANAGERS, leader="manager1")
         tracker.record_change("change-1", leader_state("manager1", "change-1"))
         tracker.check_after_election(leader_state("manager2", "change-1"), stopped_manager="manager1")
         with pytest.raises(ClaimRefuted):
-            tracker.check_after_election(leader_state("manager3"), stopped_manager="manager2")
+            tracker.check_after_election(leader_without_marks("manager3"), stopped_manager="manager2")
 
 
 class TestRunSequence:
@@ -230,12 +248,14 @@ class TestRunSequence:
         return SimulatedSubject(MANAGERS, random.Random(seed))
 
     def test_contradiction_lists_the_steps_that_led_to_it(self) -> None:
+        """The model allows no state, so the run fails at the first "start all", the third of its four steps."""
+
         def nothing_is_allowed(logs: Mapping[str, LogPosition]) -> Prediction:
             return Prediction(usual_outcomes=frozenset(), possible_outcomes=frozenset(), reasoning="")
 
         steps = plan_steps([action(ActionKind.CHANGE), action(ActionKind.STOP), action(ActionKind.CHANGE)], MANAGERS)
         with pytest.raises(Contradiction) as raised:
-            run_sequence(steps, self.subject(1), nothing_is_allowed)
+            run_sequence(steps, self.subject(seed=1), nothing_is_allowed)
         assert str(raised.value).startswith("change (change-1); stop all; start all: the leader, manager")
         assert raised.value.steps == steps[:3]
 
@@ -247,4 +267,4 @@ class TestRunSequence:
             action(ActionKind.RESTORE, 1, 2),
             action(ActionKind.RESTART_LEADER),
         ]
-        run_sequence(plan_steps(actions, MANAGERS), self.subject(seed), predict)
+        run_sequence(plan_steps(actions, MANAGERS), self.subject(seed), raft_model)

@@ -1,6 +1,10 @@
 """A scenario's events (steps, commands, observations and verdicts) appear in the results of real allure-pytest runs.
 
 Names such as `test_tree` are the sample tests in fakes/reporting/scenarios.py, which emit the events checked here.
+All of them use the session fixture `lab`, which fakes three managers.
+
+Allure writes one JSON result per test. A result has a tree of `steps`, and each step can have `attachments`.
+A step's status is "failed" for an unmet expectation, and "broken" for any other error, such as a lab failure.
 """
 
 import json
@@ -109,6 +113,7 @@ def test_commands_of_parallel_threads_are_under_their_step(results: Path) -> Non
 
 
 def test_command_has_one_attachment_with_all_details(results: Path) -> None:
+    """The attachment has the machine, the command line, its purpose ("rest"), exit status, duration and output."""
     restore = first_step(result_of_test(results, "test_tree"))
     stop = first_step(restore)
     command = first_step(stop)
@@ -144,6 +149,7 @@ def test_observations_are_attachments_and_waits_are_left_out(results: Path) -> N
 
 
 def test_verdicts_are_steps_with_a_status(results: Path) -> None:
+    """The sample gives one verdict with each possible outcome, on the claims (statements about Docker) D6 and D7."""
     verdicts = child_steps(result_of_test(results, "test_verdicts"))
     assert [(step["name"].split(" — ")[0], step["status"]) for step in verdicts] == [
         ("D6, D7 held", "passed"),
@@ -155,19 +161,23 @@ def test_verdicts_are_steps_with_a_status(results: Path) -> None:
 
 
 def test_a_trial_is_a_step_with_its_factors_and_a_tag_of_the_test(results: Path) -> None:
-    """A trial event names an outcome that varies between runs, and the factors that may explain it."""
+    """A trial event names an outcome that varies between runs, and the factors that may explain it.
+
+    The sample has one step, in which it emits a trial with two factors, a trial without any, and a timing.
+    """
     test = result_of_test(results, "test_trial")
     (step,) = child_steps(test)
     assert step_names(step)[:2] == ["trial: old state", "trial: nothing more to say"]
-    first, second, _ = child_steps(step)
-    assert read_attachment(results, first) == "first candidate: manager2\nterms: 2,2,4\n"
-    assert "attachments" not in second
+    with_factors, without_factors, _timing = child_steps(step)
+    assert read_attachment(results, with_factors) == "first candidate: manager2\nterms: 2,2,4\n"
+    assert "attachments" not in without_factors
     tags = [label["value"] for label in test["labels"] if label["name"] == "tag"]
     assert tags == ["old state", "nothing more to say"]
     assert "parameters" not in test, "Allure would count each outcome as a separate test"
 
 
 def test_timing_is_a_step_with_a_chart_and_a_table(results: Path) -> None:
+    """The sample's timing, "recovery", has a span "stop" from second 1 to 3.5, and a shorter one for manager1."""
     (step,) = child_steps(result_of_test(results, "test_trial"))
     timed = child_steps(step)[-1]
     assert timed["name"] == "recovery: 2.5 s"
@@ -177,6 +187,7 @@ def test_timing_is_a_step_with_a_chart_and_a_table(results: Path) -> None:
 
 
 def test_a_refuted_claim_is_failed_and_a_broken_lab_is_broken(results: Path) -> None:
+    """Each sample runs a failing command inside a phase (a top-level step), and raises ClaimRefuted or LabBroken."""
     refuted, broken = result_of_test(results, "test_refuted"), result_of_test(results, "test_broken")
     for test, status in ((refuted, "failed"), (broken, "broken")):
         (phase,) = child_steps(test)
@@ -188,6 +199,7 @@ def test_a_refuted_claim_is_failed_and_a_broken_lab_is_broken(results: Path) -> 
 
 
 def test_accepted_exit_status_is_shown_but_passes(results: Path) -> None:
+    """The sample's command exits with status 1, but the sample raises nothing."""
     (command,) = child_steps(first_step(result_of_test(results, "test_accepted_exit_status")))
     assert command["name"] == "manager1 $ docker service inspect web (exit 1)"
     assert command["status"] == "passed"
@@ -207,9 +219,10 @@ def test_repeated_identical_commands_become_one_step(results: Path) -> None:
 
 
 def test_a_passing_test_shows_the_procedure_and_the_last_attempt_of_a_wait(results: Path) -> None:
-    """The sample copies a directory, polls in a health check, and waits. The wait's first curl on manager1 fails.
+    """The sample copies a directory, polls in a health check, and waits. The wait makes two attempts.
 
-    Since the test passes, the health check and the failed curl are omitted.
+    Each attempt runs curl on manager1 and manager2, and only the first curl on manager1 fails. Since the test passes,
+    the health check and the failed curl are omitted, while manager2's two identical commands are merged.
     """
     (restore,) = child_steps(result_of_test(results, "test_polling_passes"))
     assert step_names(restore) == ["manager1 $ cp -r swarm-bk swarm", "wait"]
@@ -240,6 +253,7 @@ def test_omitted_commands_leave_no_attachment_files(results: Path) -> None:
 
 
 def test_multiline_undecodable_and_long_commands_are_readable(results: Path) -> None:
+    """The sample runs a two-line command whose output is invalid UTF-8, and then a command of 500 characters."""
     test = result_of_test(results, "test_odd_text")
     multiline, long = child_steps(test)
     assert multiline["name"] == "manager1 $ first ⏎ second"
@@ -309,6 +323,7 @@ def test_no_secret_is_in_the_results(results: Path) -> None:
 
 
 def test_leak_check_detects_unredacted_secrets(results: Path) -> None:
+    """As a control for the previous test, this sample emits the secrets in raw events, which bypass the redaction."""
     assert find_leaked_secrets(results, result_of_test(results, "test_not_redacted")) == list(SECRETS)
 
 

@@ -1,5 +1,9 @@
 """Every recorded demo has a story: an introduction and multiple-choice questions. Each question is asked before the
 replay reveals its answer.
+
+A demo replays the recorded events of a scenario as a series of pages: the introduction, a glossary, and then steps,
+questions and answers. A question names one of the scenario's checks, whose verdict (held, refuted or unknown) decides
+the correct choice. Questions and choices are numbered from 1.
 """
 
 from collections import Counter
@@ -19,7 +23,10 @@ from swarmdrill._internal.training.demo.pages import Page, PageKind
 from swarmdrill._internal.training.demo.player import PageCursor
 from swarmdrill._internal.training.demo.story import STORIES_DIR, load_story
 
+# This demo restores only one of three managers. Question 1 asks which managers will then list the restored stack
+# (correct choice: 3, "None of them."). Question 2 asks what the restored manager will store (correct choice: 2).
 RESTORE_ONE_EVENTS = recordings.load_recording("restore-only-one-manager-leader").events
+NO_CHOICE = 0
 STORY_IDS = [file.stem for file in STORIES_DIR.iterdir()]
 
 
@@ -40,13 +47,15 @@ def test_replay_opens_with_its_story_and_answers_every_question_after_a_later_st
     pages = pages_of(events)
     assert story, f"write its story in {STORIES_DIR}"
     assert story.questions
-    assert pages[0].prose == (story.story.en,)
-    assert pages[1].kind is PageKind.TERMS
+    introduction, glossary = pages[:2]
+    assert introduction.prose == (story.story.en,)  # the English text of the introduction
+    assert glossary.kind is PageKind.TERMS
     for question in story.questions:
         (asked_at,) = (index for index, page in enumerate(pages) if page.heading == question.ask.en)
         answer = answer_to(pages[asked_at].question_number, pages)
         assert answer.correct_choice
-        assert PageKind.STEP in [page.kind for page in pages[asked_at : pages.index(answer)]]
+        pages_before_answer = pages[asked_at : pages.index(answer)]
+        assert PageKind.STEP in [page.kind for page in pages_before_answer]
 
 
 def test_glossary_explains_every_column_of_the_table() -> None:
@@ -58,15 +67,16 @@ def test_glossary_explains_every_column_of_the_table() -> None:
 
 @pytest.mark.nightly
 def test_every_question_names_an_expectation_that_still_exists() -> None:
+    """A question names its check by the check's English text. `current_wording` maps a former text to today's."""
     source_files = [*(ROOT / "scenarios").rglob("*.py"), *(ROOT / "harness").rglob("*.py")]
     message_keys = {current_wording(key) for key in keys_of(source_files)}
     scenarios = [recordings.load_recording(name).events[0].name for name in recordings.list_recordings()]
-    # A question's `verdict` is the message key of the expectation that decides it.
     cited_keys = {current_wording(question.verdict) for name in scenarios for question in load_story(name).questions}
     assert cited_keys - message_keys == set()
 
 
 def test_right_answers_are_spread_over_the_choice_numbers() -> None:
+    """Always picking the same number must be right for fewer than half of all questions."""
     positions = Counter(
         each.correct_choice_for(Outcome.HELD) for name in STORY_IDS for each in load_story(name).questions
     )
@@ -77,8 +87,8 @@ def test_right_answers_are_spread_over_the_choice_numbers() -> None:
     ("outcome", "heading", "correct_choice"),
     [
         (Outcome.HELD, "3) None of them.", 3),
-        (Outcome.REFUTED, "The run did not go as this question expects.", 0),
-        (Outcome.UNKNOWN, "The result is unknown.", 0),  # 0 means that no choice is correct
+        (Outcome.REFUTED, "The run did not go as this question expects.", NO_CHOICE),
+        (Outcome.UNKNOWN, "The result is unknown.", NO_CHOICE),
     ],
     ids=["held", "refuted", "unknown"],
 )
@@ -88,11 +98,12 @@ def test_answer_comes_from_the_runs_verdict(outcome: Outcome, heading: str, corr
     assert answer.heading == heading
     assert answer.correct_choice == correct_choice
     # The explanation is shown only with a right choice.
-    assert ("wins the election" in " ".join(answer.prose)) is bool(correct_choice)
+    assert ("wins the election" in " ".join(answer.prose)) is (correct_choice != NO_CHOICE)
 
 
 @pytest.mark.parametrize(("case", "correct_choice"), [("leader", 1), ("second-follower", 2)])
 def test_varying_answer_follows_the_run_and_shows_its_frequency(case: str, correct_choice: int) -> None:
+    """After restoring two of three managers, either state can win. These two recordings have different winners."""
     answer = answer_to(1, pages_of(recordings.load_recording(f"restore-some-managers-2-of-3-not-the-{case}").events))
     assert answer.correct_choice == correct_choice
     assert answer.prose[-1].startswith("This varies: it was the answer in")
@@ -111,7 +122,7 @@ def test_each_of_two_open_questions_gets_feedback_on_its_own_choice() -> None:
     viewers_choices = {1: 3, 2: 1}  # by question number; the other questions stay unanswered
     feedback = {}
     while cursor.advance():
-        cursor.choose(viewers_choices.get(cursor.page.question_number, 0))
+        cursor.choose(viewers_choices.get(cursor.page.question_number, NO_CHOICE))
         if cursor.page.kind is PageKind.ANSWER:
             feedback[cursor.page.question_number] = cursor.render_page(cursor.position, width=100)[-1].strip()
     assert feedback[1] == "You chose 3, which is correct."

@@ -1,6 +1,8 @@
 """Custom engines from the user's files: content-addressed names, and rejection of invalid input.
 
 `register_engine` copies the files and returns a name, by which `find_release` then finds the engine.
+The files are .deb packages or static binaries. The catalogue lists the built-in engines. An engine's suite is the
+Debian release on which it is installed, such as "bookworm".
 """
 
 import platform
@@ -92,11 +94,11 @@ def test_archive_of_binaries_is_flattened(tmp_path: Path) -> None:
 
 def test_different_base_image_gives_a_different_engine() -> None:
     # The same base image name with two different image ids.
-    first = custom_engines.register_engine("26.1.5", "debian:13", "sha256:1")
-    second = custom_engines.register_engine("26.1.5", "debian:13", "sha256:2")
+    first = custom_engines.register_engine("26.1.5", base="debian:13", base_id="sha256:1")
+    second = custom_engines.register_engine("26.1.5", base="debian:13", base_id="sha256:2")
     assert image.node_image_tag(releases.find_release(first)) != image.node_image_tag(releases.find_release(second))
     assert releases.find_release(first).source == "Debian trixie, on debian:13"
-    assert custom_engines.register_engine(first, "debian:13", "sha256:1") == first
+    assert custom_engines.register_engine(first, base="debian:13", base_id="sha256:1") == first, "already on this base"
 
 
 @pytest.mark.parametrize(
