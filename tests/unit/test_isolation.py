@@ -16,15 +16,17 @@ from pathlib import Path
 import pytest
 
 CHECKOUT = Path(__file__).resolve().parents[2]
-# Templates for the generated code. Each `{}` takes a statement. The generated fixture is called `made`.
+# Templates for the generated code. Each `{}` takes a statement. The first two define a fixture called `made`.
 IN_FIXTURE_SETUP = "import pytest\n@pytest.fixture\ndef made():\n    {}\n"
 IN_FIXTURE_TEARDOWN = "import pytest\n@pytest.fixture\ndef made():\n    yield\n    {}\n"
 IGNORING_ERRORS = "try:\n        {}\n    except Exception:\n        pass"
+TEST_USING_FIXTURE = "\ndef test_it(made):\n    pass"
 OPEN_HOST_FILE = "open('/etc/hostname').close()"
+OPEN_HOST_FILE_IGNORING_ERRORS = IGNORING_ERRORS.format(OPEN_HOST_FILE)
 # The bodies of tests that must fail.
 HOST_ACCESSES = {
     "a file": OPEN_HOST_FILE,
-    "a file, and the error is swallowed": IGNORING_ERRORS.format(OPEN_HOST_FILE),
+    "a file, and the error is swallowed": OPEN_HOST_FILE_IGNORING_ERRORS,
     "a file relative to a descriptor": "import os; at = os.open('/', os.O_PATH); os.open('etc/hostname', 0, dir_fd=at)",
     "a file through /proc/self/root": "open('/proc/self/root/etc/hostname').close()",
     "a file through /proc/self/cwd": "open('/proc/self/cwd/../../../../../../../../../../etc/hostname').close()",
@@ -71,10 +73,9 @@ HOST_ACCESSES = {
 }
 # Each is a separate module that breaks the isolation in a fixture, at import or at the end of `test_it`.
 OUTSIDE_TEST_BODY = {
-    "a fixture": f"{IN_FIXTURE_SETUP.format(OPEN_HOST_FILE)}\ndef test_it(made):\n    pass",
-    "a fixture that swallows the error": f"{IN_FIXTURE_SETUP.format(IGNORING_ERRORS.format(OPEN_HOST_FILE))}\n"
-    "def test_it(made):\n    pass",
-    "a fixture's end": f"{IN_FIXTURE_TEARDOWN.format(OPEN_HOST_FILE)}\ndef test_it(made):\n    pass",
+    "a fixture": IN_FIXTURE_SETUP.format(OPEN_HOST_FILE) + TEST_USING_FIXTURE,
+    "a fixture that swallows the error": IN_FIXTURE_SETUP.format(OPEN_HOST_FILE_IGNORING_ERRORS) + TEST_USING_FIXTURE,
+    "a fixture's end": IN_FIXTURE_TEARDOWN.format(OPEN_HOST_FILE) + TEST_USING_FIXTURE,
     "an import": f"{OPEN_HOST_FILE}\ndef test_it():\n    pass",
     "an existence check at import": "import os\nHAS = os.path.exists('/dev/kvm')\ndef test_it():\n    pass",
     "a leaked environment variable": "import os\ndef test_it():\n    os.environ['LEFT'] = 'x'",
@@ -113,12 +114,13 @@ def pytest_output(tmp_path_factory: pytest.TempPathFactory) -> str:
     for number, source in enumerate(OUTSIDE_TEST_BODY.values()):
         (suite / f"test_aside_{number}.py").write_text(source, encoding="utf-8")
     python_path = f"{CHECKOUT / 'tests'}:{CHECKOUT / 'harness'}"
+    # -rA lists every test's result in the summary, and -c /dev/null ignores the project's configuration.
     options = ("-q", "-rA", "-c", "/dev/null", "-p", "no:cacheprovider", "--continue-on-collection-errors")
     # The isolation must hide these variables from the generated tests.
-    variables = {"LANG": "C", "USER": "somebody", "DOCKER_HOST": "tcp://somewhere", "PATH": "/usr/bin:/bin"}
+    host_variables = {"LANG": "C", "USER": "somebody", "DOCKER_HOST": "tcp://somewhere", "PATH": "/usr/bin:/bin"}
     result = subprocess.run(
         [sys.executable, "-m", "pytest", *options, f"--rootdir={suite}", f"--basetemp={suite}/tmp", suite],
-        env={"PYTHONPATH": python_path, "PYTHONPYCACHEPREFIX": sys.pycache_prefix or "", **variables},
+        env={"PYTHONPATH": python_path, "PYTHONPYCACHEPREFIX": sys.pycache_prefix or "", **host_variables},
         cwd=suite,
         capture_output=True,
         text=True,

@@ -2,6 +2,9 @@
 
 The test builds one drill from `init`'s output. Besides the real backup and restore, the drill has extra shell steps
 that check how the scripts (backup.sh and restore.sh) handle mistakes and crashes.
+
+`swarmdrill certify` runs a drill: it prepares the lab, backs up twice, causes a disaster, restores, and writes the
+result to certificate.json. The constants below are the stack and the shell scripts of the drill's steps.
 """
 
 import json
@@ -46,7 +49,7 @@ journalctl -u swarm-backup -n 12 --no-pager
 """
 # The start of every check below. `started` prints an id that changes whenever Docker starts on manager1.
 # `refuses TEXT COMMAND...` checks that the command fails, prints TEXT and does not restart Docker on manager1.
-_PRELUDE = """
+CHECK_PRELUDE = """
 set -eo pipefail; cd /opt/swarm/swarm-backup
 started() { ssh manager1 systemctl show docker -p InvocationID; }
 refuses() {
@@ -119,10 +122,11 @@ def run_once_steps(scripts):
     A failure does not stop the drill, so that it still reaches a verdict. The test checks each step's status instead.
     """
     skip_if_run_before = '[ ! -e "/run/{name}" ] || exit 0; touch "/run/{name}"'
-    return [
-        client_step(name, skip_if_run_before.format(name=name) + _PRELUDE + script, allow_failure=True)
-        for name, script in scripts.items()
-    ]
+    steps = []
+    for name, script in scripts.items():
+        full_script = skip_if_run_before.format(name=name) + CHECK_PRELUDE + script
+        steps.append(client_step(name, full_script, allow_failure=True))
+    return steps
 
 
 def test_the_installed_timer_makes_a_backup_that_restores(product):
@@ -137,12 +141,14 @@ def test_the_installed_timer_makes_a_backup_that_restores(product):
     # Add worker1 to the list of nodes in backup.conf.
     settings.write_text(settings.read_text().replace("manager3)", "manager3 worker1)"))
 
+    # Keep the drill that `init` wrote, but replace these sections.
     drill = read_yaml(drill_file).data | {
         "lab": {"network": "isolated", "workers": 1, "autolock": True},
         "data": {"volumes": ["rows", "queue"], "binds": ["/srv/uploads"], "exclude": ["shard"]},
         "disasters": ["volumes-lost"],
         "prepare": [client_step("install", f"set -e\n{install_commands}")],
         "backup": [*run_once_steps(BACKUP_CHECKS), client_step("wait for the timer", WAIT_FOR_THE_TIMER)],
+        # restore.sh asks the operator to type "restore" as a confirmation.
         "restore": [*run_once_steps(RESTORE_CHECKS), client_step("restore", restore_commands, stdin="restore\n")],
     }
     drill_file.write_text(yaml.safe_dump(drill))
@@ -151,9 +157,9 @@ def test_the_installed_timer_makes_a_backup_that_restores(product):
     process = product.swarmdrill("certify", str(drill_file), *options, seconds=2400)
     print(process.stdout, process.stderr)
 
-    (result,) = json.loads((reports / "certificate.json").read_bytes())["disasters"]
-    failed_steps = [each["name"] for each in result["steps"] if each["status"] != 0]
+    (disaster_result,) = json.loads((reports / "certificate.json").read_bytes())["disasters"]
+    failed_steps = [each["name"] for each in disaster_result["steps"] if each["status"] != 0]
     assert failed_steps == []
     assert process.returncode == 0
-    restored = {each["name"] for each in result["coverage"] if each["status"] == "restored"}
-    assert restored >= {"app_rows", "app_queue", "/srv/uploads"}
+    restored_stores = {each["name"] for each in disaster_result["coverage"] if each["status"] == "restored"}
+    assert restored_stores >= {"app_rows", "app_queue", "/srv/uploads"}

@@ -19,7 +19,7 @@ from swarmdrill._internal.training.challenge import load_challenge
 
 TIMEOUT_SECONDS = 900
 Shell = Callable[[str], "subprocess.CompletedProcess[str]"]
-SSH = "ssh -oStrictHostKeyChecking=no -oLogLevel=ERROR"
+QUIET_SSH = "ssh -oStrictHostKeyChecking=no -oLogLevel=ERROR"
 
 
 @pytest.fixture
@@ -63,7 +63,7 @@ def test_class_runs_offline_from_a_bundle(offline_shell: Shell) -> None:
     end_class_while_trainees_are_busy(offline_shell, first_login, second_login)
 
 
-def output_of(shell: Shell, line: str, status: int = 0) -> str:
+def run_checked(shell: Shell, line: str, status: int = 0) -> str:
     """Run a command line on the offline machine, assert its exit status, and return its output."""
     result = shell(line)
     assert result.returncode == status, result.stdout
@@ -72,83 +72,87 @@ def output_of(shell: Shell, line: str, status: int = 0) -> str:
 
 def install_and_try_the_bundle(shell: Shell) -> None:
     """Check that the machine has no routes, Docker or Vagrant. Install the bundle, and try a demo and a challenge."""
-    assert (
-        output_of(shell, "tail -n +2 /proc/net/route; command -v docker || command -v vagrant || echo bare") == "bare\n"
-    )
-    output_of(shell, "python3 bundle")
-    assert "nothing to set up" in output_of(shell, "swarmdrill setup --bundle=bundle")
-    recording_name = output_of(shell, "swarmdrill demo --replay list").split()[0]
-    output_of(shell, f"swarmdrill demo --replay {recording_name} --auto 0 > /dev/null")
+    routes_and_programs = "tail -n +2 /proc/net/route; command -v docker || command -v vagrant || echo bare"
+    assert run_checked(shell, routes_and_programs) == "bare\n"
+    run_checked(shell, "python3 bundle")
+    assert "nothing to set up" in run_checked(shell, "swarmdrill setup --bundle=bundle")
+    recording_name = run_checked(shell, "swarmdrill demo --replay list").split()[0]
+    run_checked(shell, f"swarmdrill demo --replay {recording_name} --auto 0 > /dev/null")
 
-    output_of(shell, "swarmdrill challenge try half-done-upgrade")  # this challenge needs packages from the bundle
+    run_checked(shell, "swarmdrill challenge try half-done-upgrade")  # this challenge needs packages from the bundle
 
 
 def start_class_of_two(shell: Shell) -> tuple[str, str]:
     """Start a class, and return the two trainees' SSH commands. Words appended to one run as that trainee."""
-    output_of(shell, "swarmdrill class up --labs=2 --memory=400")
-    output_of(shell, "setsid swarmdrill class serve > logins 2>&1 &")
+    run_checked(shell, "swarmdrill class up --labs=2 --memory=400")
+    run_checked(shell, "setsid swarmdrill class serve > logins 2>&1 &")
+    # The server prints one SSH command per trainee, and then a line that mentions Ctrl-C.
     wait_until(lambda: shell("grep -q Ctrl-C logins").returncode == 0, "logins")
-    first_login, second_login = (
-        line.replace("ssh", SSH, 1) for line in output_of(shell, "head -2 logins").splitlines()
-    )
-    listening_sockets = output_of(shell, "ss -Hltn").splitlines()
+    printed_logins = run_checked(shell, "head -2 logins").splitlines()
+    first_login, second_login = (line.replace("ssh", QUIET_SSH, 1) for line in printed_logins)
+    listening_sockets = run_checked(shell, "ss -Hltn").splitlines()
     assert all(" 127.0.0.1:" in line for line in listening_sockets)
     return first_login, second_login
 
 
 def check_network_and_memory_limits(shell: Shell, first_login: str, second_login: str) -> None:
     """Check that only the second trainee can reach the second lab, and that a node cannot exceed its 400 MB."""
-    address = output_of(shell, f"{second_login} ssh manager1 docker info -f '{{{{.Swarm.NodeAddr}}}}'").strip()
+    address = run_checked(shell, f"{second_login} ssh manager1 docker info -f '{{{{.Swarm.NodeAddr}}}}'").strip()
+    # From the trainee's own manager2, open a connection to the Swarm port of the second lab's manager1.
     connect_to_second_lab = f"\"ssh manager2 timeout 3 bash -c ': < /dev/tcp/{address}/2377'\""
-    output_of(shell, f"{second_login} {connect_to_second_lab}")
-    output_of(shell, f"{first_login} {connect_to_second_lab}", status=124)  # the exit status of `timeout`
+    run_checked(shell, f"{second_login} {connect_to_second_lab}")
+    run_checked(shell, f"{first_login} {connect_to_second_lab}", status=124)  # the exit status of `timeout`
     # Status 137 means that the OOM killer ended dd.
-    assert "status 137" in output_of(
+    assert "status 137" in run_checked(
         shell, f"{second_login} 'ssh manager3 dd if=/dev/zero of=/dev/null bs=600M count=1; echo status $?'"
     )
 
 
 def solve_a_challenge(shell: Shell, first_login: str, second_login: str) -> None:
     """Let the first trainee take a hint and type the solution on a node, and the second run `challenge solve`."""
-    output_of(shell, "swarmdrill class start missing-manager")
-    output_of(shell, f"{first_login} challenge check", status=1)
-    output_of(shell, f"{first_login} challenge hint")
+    run_checked(shell, "swarmdrill class start missing-manager")
+    run_checked(shell, f"{first_login} challenge check", status=1)
+    run_checked(shell, f"{first_login} challenge hint")
     (solution,) = load_challenge("missing-manager").solve
-    output_of(shell, f"printf '%s\\nexit\\n' {shlex.quote(solution.run)} | {first_login} -tt ssh {solution.on}")
-    output_of(shell, f"{second_login} challenge solve")
+    # Type the solution's command (`run`), and then "exit", into a terminal on its node (`on`).
+    run_checked(shell, f"printf '%s\\nexit\\n' {shlex.quote(solution.run)} | {first_login} -tt ssh {solution.on}")
+    run_checked(shell, f"{second_login} challenge solve")
     for login in (first_login, second_login):
         wait_until(lambda login=login: shell(f"{login} challenge check").returncode == 0, "a repaired swarm")
 
 
 def check_board(shell: Shell) -> None:
     """Check that only the first trainee counts as solved. The board calls the use of `challenge solve` "shown"."""
-    _, first_row, second_row, total_row, *_ = map(str.split, output_of(shell, "swarmdrill class board").splitlines())
+    rows = [line.split() for line in run_checked(shell, "swarmdrill class board").splitlines()]
+    _header, first_row, second_row, total_row, *_ = rows
     # A trainee's row has the seat, the state, the time and a "?" for each hint. The last row is "solved by N/2".
-    assert first_row[1] == "solved"
-    assert first_row[3] == "?"
-    assert second_row[1] == "shown"
-    assert total_row[2] == "1/2"
+    state_column, hints_column, total_column = 1, 3, 2
+    assert first_row[state_column] == "solved"
+    assert first_row[hints_column] == "?"
+    assert second_row[state_column] == "shown"
+    assert total_row[total_column] == "1/2"
 
 
 def check_down_spares_other_labs(shell: Shell, second_login: str) -> None:
     """Check that neither the trainer's `down` nor the second trainee's removes the first trainee's lab."""
-    output_of(shell, f"swarmdrill down && {second_login} down")
-    container_names = output_of(shell, "docker ps --format '{{.Names}}'").split()
-    lab_names = [name.split("-")[1] for name in container_names]
+    run_checked(shell, f"swarmdrill down && {second_login} down")
+    container_names = run_checked(shell, "docker ps --format '{{.Names}}'").split()
+    lab_names = [name.split("-")[1] for name in container_names]  # a name's second part is its lab
     assert lab_names == ["trainee01"] * 3  # one container for each manager
 
 
 def end_class_while_trainees_are_busy(shell: Shell, first_login: str, second_login: str) -> None:
     """End the class while one trainee boots a lab and the other has a shell. Only the results may remain."""
-    output_of(
+    run_checked(
         shell,
         f"{second_login} challenge start missing-manager > /dev/null 2>&1 & "
         f"{first_login} ssh manager1 sleep 999 > /dev/null 2>&1 &",
     )
     wait_until(lambda: shell("docker ps | grep -q trainee02").returncode == 0, "a machine")
-    output_of(shell, "swarmdrill class down")
-    assert "trainee01,missing-manager" in output_of(shell, "cat reports/class-*.csv")
-    wait_until(lambda: not output_of(shell, "ss -Hltn"), "end of the logins")
-    assert not output_of(shell, "docker ps -aq; docker volume ls -q; docker network ls -qf label=swarmdrill.lab")
-    assert not output_of(shell, "find .local/state/swarmdrill /tmp -name '*trainee*'")
-    assert not output_of(shell, "grep -ls SWARMDRILL_SEAT= /proc/[0-9]*/environ || :")
+    run_checked(shell, "swarmdrill class down")
+    assert "trainee01,missing-manager" in run_checked(shell, "cat reports/class-*.csv")
+    wait_until(lambda: not run_checked(shell, "ss -Hltn"), "end of the logins")
+    # No Docker object, file or process of a trainee remains.
+    assert not run_checked(shell, "docker ps -aq; docker volume ls -q; docker network ls -qf label=swarmdrill.lab")
+    assert not run_checked(shell, "find .local/state/swarmdrill /tmp -name '*trainee*'")
+    assert not run_checked(shell, "grep -ls SWARMDRILL_SEAT= /proc/[0-9]*/environ || :")

@@ -9,6 +9,8 @@ An engine is a Docker build that the lab can run. Its name is its version, perha
 - "29.7.2+3fa9c1d2e4b7": a build that the user added from package files, with their digest.
 
 `match_engine` chooses an engine to run on this host now. `match_drill_engine` chooses one to write into a drill.yaml.
+Both return an `EngineMatch`: the engine's `name`, and any `warning`. `choose_engine_for_version` returns only the name,
+and prints the warning.
 """
 
 from contextlib import nullcontext
@@ -66,11 +68,12 @@ def test_explicit_name_of_dockers_build_never_falls_back(capsys):
 
 def test_engine_from_files_is_used_for_its_version_and_as_the_nearest():
     """A drill file still gets the plain version, because other hosts do not have the user's files."""
-    directory = releases.engines_directory() / "29.7.2+3fa9c1d2e4b7"
+    added_engine = "29.7.2+3fa9c1d2e4b7"
+    directory = releases.engines_directory() / added_engine
     directory.mkdir(parents=True)
-    (directory / "engines.toml").write_text(f'[engine."{directory.name}"]\nsuite = "trixie"\npackages = ["docker-ce"]')
-    assert match_engine("29.7.2", default="") == EngineMatch(directory.name)
-    assert match_engine("29.2.0", default="").name == directory.name
+    (directory / "engines.toml").write_text(f'[engine."{added_engine}"]\nsuite = "trixie"\npackages = ["docker-ce"]')
+    assert match_engine("29.7.2", default="") == EngineMatch(added_engine)
+    assert match_engine("29.2.0", default="").name == added_engine  # the next higher version
     assert match_drill_engine("29.7.2").name == "29.7.2"
 
 
@@ -83,7 +86,8 @@ def test_engine_from_files_is_used_for_its_version_and_as_the_nearest():
     ],
     ids=["newer than all", "between two", "older than all"],
 )
-def test_substitute_is_explained(version, engine, reason):
+def test_unavailable_version_gets_the_nearest_engine_and_a_warning(version, engine, reason):
+    """`reason` is part of the warning's explanation of why the version could not be downloaded."""
     match = match_engine(version, default="")
     assert match.name == engine
     assert match.warning.startswith(f"Docker {engine} is used instead of the swarm's {version}: ")
@@ -127,7 +131,8 @@ def test_verdict_names_a_substitute(engine, ending):
         certificate_until=None,
     )
     result = Verification(BackupVerdict.GOOD, offline=False, looked=now, engine=engine, backups=[backup])
-    assert list(format_result(result))[-1].endswith(ending)
+    *_, last_line = format_result(result)
+    assert last_line.endswith(ending)
 
 
 def test_drill_on_a_real_backup_warns_of_another_version():

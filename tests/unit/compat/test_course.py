@@ -9,6 +9,7 @@ The tests use the old names on purpose. The fields of a `Course` are:
     expected      the number of responses that each probe requires
     way_back      the recovery times of the restore
     struck        whether the disaster has started
+    watched       the times at which each machine's engine started or stopped
 
 `said` is now `message`. `state_goes_on` means that the managers still run on newer state when the restore starts.
 
@@ -91,7 +92,8 @@ def test_recover_records_a_checkpoint_with_an_observer_that_follows_the_course(c
     assert observer.probes()["page"].wanted == 2
     checkpoint = recover(course, said("restore"), observer, Baseline(course.baseline), [check_leader])
     assert course.checkpoints == [checkpoint]
-    assert checkpoint.assess().failures[0].cause == Cause.NO_LEADER
+    first_failure = checkpoint.assess().failures[0]
+    assert first_failure.cause == Cause.NO_LEADER
 
 
 @pytest.mark.usefixtures("leaderless")
@@ -115,11 +117,12 @@ def test_restore_stores_its_results_and_legacy_restore_returns_a_judge_that_can_
     course.found = []  # discards the backup's findings, so that only the restore's remain
     course.struck = True
     result = restore.restore(course, state_before_disaster, state_goes_on=False)
-    assert result.reasons
+    assert result.reasons, "a swarm without a leader must give findings"
     assert result.reasons == course.found
     assert isinstance(course.way_back, RecoveryTimes)
     assert course.way_back.led()  # this old method waits for a leader
 
+    # Restore again, through the second legacy entry point.
     # The older `restoring.restore` returns a `Judge` instead of a result. It holds the findings in `reasons`.
     judge = restoring.restore(course, state_before_disaster, state_goes_on=False)
     assert isinstance(judge, Judge)
@@ -131,11 +134,11 @@ def test_restore_stores_its_results_and_legacy_restore_returns_a_judge_that_can_
 
 @pytest.mark.usefixtures("leaderless")
 def test_recovery_times_are_stored_even_if_the_lab_fails_during_the_restore(course):
-    def fail(_):
+    def fail_with_broken_lab(_):
         raise LabBroken(said("no route"))
 
     take_backup_for_restore(course)
-    course.procedure = SimpleNamespace(restore=fail)
+    course.procedure = SimpleNamespace(restore=fail_with_broken_lab)
     restore_started_at = time.time()
     with pytest.raises(LabBroken, match="no route"):
         restore.restore(course, restore.record_restore_point(course), state_goes_on=False)
@@ -143,6 +146,7 @@ def test_recovery_times_are_stored_even_if_the_lab_fails_during_the_restore(cour
 
 
 def test_unreachable_machine_makes_the_verdict_unknown_only_if_there_are_findings(course):
+    """`unknown_causes` lists why the verdict is unknown. A lab problem matters only if it may have caused a finding."""
     health = LabHealth((MachineHealth("manager1", unreachable="no route"),))
     assert [*unknown_causes(course, Costs(), health)] == []
     course.found.append(LOST_SECRET_FINDING)

@@ -3,8 +3,10 @@
 By default, `after_restore()` describes a perfect restore: the disaster destroyed the volume "db", and its files came
 back before its task started. Each test changes a part of that, and then reads one of two results:
 
-- The coverage table has a row for each volume, with a status such as "restored" or "not-checked".
-- `assess()` returns the failed checks as `failures`. Its `problems` also cover required checks that could not be made.
+- The coverage table has a row for each volume. Its status is "restored", "not-checked" (too little evidence) or
+  "not-exercised" (the disaster left the volume intact).
+- `checkpoint.assess()` runs the checks. Its `failures` are the checks that failed. Its `problems` are empty only if
+  nothing failed and every required check could be made.
 
 Terms:
 
@@ -13,7 +15,8 @@ Terms:
 - The marker is a file with random content that the drill puts into a volume. Only a backup can bring it back.
 - A `FileGroup` has a kind ("file" or "marker") and content that is, compared with the baseline, the "same", "absent"
   or "other" (changed).
-- A query is a command that prints a task's data.
+- A query is a command that prints a task's data. A probe is an HTTP request to a service.
+- A volume is listed if the `data` section of the drill file names it, so that its files must be restored.
 """
 
 from dataclasses import replace
@@ -29,10 +32,10 @@ from swarmdrill._internal.judge.reasons import Reason, Severity
 from swarmdrill._internal.judge.recording import Checkpoint
 
 VOLUME = Store(kind="volume", name="db", path="/path", policy="files")
-ANONYMOUS = Store(kind="volume", name="db:/data", path="", service="db", slot="1", target="/data")
+ANONYMOUS_VOLUME = Store(kind="volume", name="db:/data", path="", service="db", slot="1", target="/data")
 MARKER = FileGroup(kind="marker", content="same")
 # `inherited` files existed before the tasks that mount them were created.
-FILES = FileGroup(kind="file", content="same", inherited=True)
+RESTORED_FILES = FileGroup(kind="file", content="same", inherited=True)
 QUERY = QueryResult(store="db", service="db", machine="node", status=0, digest="rows", query="data.queries.0", slot="1")
 # A trivial query gives the same output without the restored data.
 TRIVIAL_QUERY = replace(QUERY, trivial=True)
@@ -48,7 +51,7 @@ INSIDE_LISTED_VOLUME = {"policy": "files", "inside": "db"}
 
 
 def after_restore(
-    file_groups=(MARKER, FILES),
+    file_groups=(MARKER, RESTORED_FILES),
     *,
     store=VOLUME,
     original_fields=None,
@@ -68,8 +71,10 @@ def after_restore(
         surviving_nodes: `NOTHING_SURVIVED`, `VOLUME_SURVIVED` or `NO_DISASTER_YET`.
         baseline_fields: more fields of the `DataBaseline`. `probes` maps the passing probe "page" to its service.
     """
-    original = NodeCopy(store.name, "node", services=("db",), **(original_fields or {}))
-    copy = NodeCopy(store.name, "node", services=("db",), files={"node": file_groups}, **(copy_fields or {}))
+    original = NodeCopy(store=store.name, machine="node", services=("db",), **(original_fields or {}))
+    copy = NodeCopy(
+        store=store.name, machine="node", services=("db",), files={"node": file_groups}, **(copy_fields or {})
+    )
     queries_before, queries_after = {}, {}
     if query:
         queries_before["data.queries.0"] = query
@@ -84,7 +89,7 @@ def after_restore(
 
 
 @pytest.mark.parametrize(
-    ("checkpoint", "why"),
+    ("checkpoint", "missing_evidence"),
     [
         pytest.param(after_restore(), "", id="files restored before the task started"),
         pytest.param(after_restore(copy_fields=RESTORED_LATE), "after the task had started", id="late"),
@@ -102,23 +107,28 @@ def after_restore(
             "after the task",
             id="late, and only another service's probe passes",
         ),
-        pytest.param(after_restore((MARKER,)), "", id="only the marker"),
+        pytest.param(after_restore(file_groups=(MARKER,)), "", id="only the marker"),
         pytest.param(
-            after_restore((MARKER,), original_fields={"elsewhere": ("/db in its container",)}),
+            after_restore(file_groups=(MARKER,), original_fields={"elsewhere": ("/db in its container",)}),
             "data in /db",
             id="the service keeps its data elsewhere",
         ),
     ],
 )
-def test_matching_files_need_evidence_that_they_were_read(checkpoint, why):
+def test_matching_files_need_evidence_that_they_were_read(checkpoint, missing_evidence):
     """Files that came back late count only if a real query, or a probe of their service, shows that they are in use.
 
-    `why` is part of the reason for "not-checked", or empty if the volume counts as restored.
+    `missing_evidence` is part of the reason for "not-checked", or empty if the volume counts as restored.
     """
     (row,) = build_coverage_table([checkpoint])
-    assert row.status == ("not-checked" if why else "restored")
-    assert why in row.detail
-    assert [each.subject for each in find_unproven_data([checkpoint])] == (["volume db"] if why else [])
+    unproven_subjects = [each.subject for each in find_unproven_data([checkpoint])]
+    if missing_evidence:
+        assert row.status == "not-checked"
+        assert missing_evidence in row.detail
+        assert unproven_subjects == ["volume db"]
+    else:
+        assert row.status == "restored"
+        assert unproven_subjects == []
     assert not checkpoint.assess().problems
 
 
@@ -142,7 +152,9 @@ def test_data_that_survived_the_disaster_is_not_reported_as_unproven():
 )
 def test_matching_query_excuses_missing_files_only_if_they_were_replaced(replaced, options, causes):
     """`replaced` means that the application itself rewrote or rotated the files, as a database does with its logs."""
-    checkpoint = after_restore((MARKER, FileGroup("file", "absent", replaced=replaced)), **options)
+    checkpoint = after_restore(
+        file_groups=(MARKER, FileGroup(kind="file", content="absent", replaced=replaced)), **options
+    )
     assert [each.cause for each in checkpoint.assess().failures] == causes
 
 
@@ -165,8 +177,8 @@ def test_replaced_anonymous_volume_fails_only_if_listed_and_written(
     That is a failure if the drill lists the volume and the application had `written` to it. If the drill does not list
     it, the loss is only a warning.
     """
-    file_groups = (FileGroup("file", "same"), FileGroup("file", "other"))
-    store = replace(ANONYMOUS, **store_fields)
+    file_groups = (FileGroup(kind="file", content="same"), FileGroup(kind="file", content="other"))
+    store = replace(ANONYMOUS_VOLUME, **store_fields)
     checkpoint = after_restore(
         file_groups,
         store=store,
@@ -180,8 +192,8 @@ def test_replaced_anonymous_volume_fails_only_if_listed_and_written(
 
 def test_application_may_change_the_anonymous_volume_that_it_still_has():
     checkpoint = after_restore(
-        (FileGroup("file", "other"),),
-        store=replace(ANONYMOUS, **INSIDE_LISTED_VOLUME),
+        (FileGroup(kind="file", content="other"),),
+        store=replace(ANONYMOUS_VOLUME, **INSIDE_LISTED_VOLUME),
         original_fields={"volume": "a"},
         copy_fields={"volume": "a"},
         surviving_nodes=NO_DISASTER_YET,
@@ -189,14 +201,16 @@ def test_application_may_change_the_anonymous_volume_that_it_still_has():
     assert not checkpoint.assess().problems
 
 
-# These flaws are suspected from the backup's files alone, before the restore.
+# Flaws that a drill suspects from the backup's files alone, before the restore: nothing-backed-up, incomplete-backup
+# and stale-backup.
 SUSPECTED_FLAWS = [Reason(cause, message("flaw")) for cause in BACKUP_FLAWS]
 CHECKPOINT_WITH_INTACT_DATA = after_restore(surviving_nodes=VOLUME_SURVIVED)
+# Arguments of `after_restore` for a volume whose files are not compared, because a query checks it instead.
 CHECKED_ONLY_BY_QUERY = {"file_groups": (), "store": replace(VOLUME, policy="query")}
 
 
 @pytest.mark.parametrize(
-    ("checkpoint", "state_source", "failing"),
+    ("checkpoint", "state_source", "undisproved_flaws"),
     [
         pytest.param(
             CHECKPOINT_WITH_INTACT_DATA, "backup", [], id="only the state was destroyed, and came from the backup"
@@ -219,15 +233,17 @@ CHECKED_ONLY_BY_QUERY = {"file_groups": (), "store": replace(VOLUME, policy="que
             id="a trivial query proves nothing",
         ),
         pytest.param(
-            after_restore((FileGroup("marker", "absent"),)),
+            after_restore(file_groups=(FileGroup(kind="marker", content="absent"),)),
             "backup",
             ["nothing-backed-up", "incomplete-backup"],
             id="the restore failed",
         ),
     ],
 )
-def test_suspected_backup_flaw_becomes_a_warning_if_the_restore_disproves_it(checkpoint, state_source, failing):
-    """`failing` lists the flaws that stay failures, in addition to stale-backup.
+def test_suspected_backup_flaw_becomes_a_warning_if_the_restore_disproves_it(
+    checkpoint, state_source, undisproved_flaws
+):
+    """`undisproved_flaws` lists the flaws that stay failures, in addition to stale-backup.
 
     - nothing-backed-up is disproved if anything provably came back from the backup.
     - incomplete-backup is disproved if everything that the disaster destroyed came back from the backup.
@@ -237,7 +253,8 @@ def test_suspected_backup_flaw_becomes_a_warning_if_the_restore_disproves_it(che
     have come from elsewhere, such as a manager that rejoined. "untouched": the disaster did not destroy it.
     """
     reasons = downgrade_disproved_findings(SUSPECTED_FLAWS, [replace(checkpoint, state_source=state_source)])
-    assert [each.cause for each in reasons if each.severity is not Severity.WARNING] == [*failing, "stale-backup"]
+    failing_flaws = [each.cause for each in reasons if each.severity is not Severity.WARNING]
+    assert failing_flaws == [*undisproved_flaws, "stale-backup"]
 
 
 def test_backup_that_restored_one_volume_is_not_called_empty():
@@ -248,7 +265,7 @@ def test_backup_that_restored_one_volume_is_not_called_empty():
     unrelated_query = replace(QUERY, store="")
     data_baseline = replace(checkpoint.baseline.data, queries={"data.queries.0": unrelated_query})
     checkpoint = replace(checkpoint, baseline=replace(checkpoint.baseline, data=data_baseline))
-    assert checkpoint.assess().problems
+    assert checkpoint.assess().problems, "the query could not be checked"
     reasons = downgrade_disproved_findings(SUSPECTED_FLAWS, [checkpoint])
     assert [each.cause for each in reasons if each.severity is Severity.WARNING] == ["nothing-backed-up"]
 
@@ -256,15 +273,21 @@ def test_backup_that_restored_one_volume_is_not_called_empty():
 @pytest.mark.parametrize(
     ("files", "none_came_back"),
     [
-        pytest.param([FileGroup("file", "other")], True, id="all files are new"),
-        pytest.param([FileGroup("file", "other", inherited=True)], False, id="a changed file predates its task"),
-        pytest.param([FileGroup("file", "other"), FileGroup("file", "same")], False, id="one file is intact"),
+        pytest.param([FileGroup(kind="file", content="other")], True, id="all files are new"),
+        pytest.param(
+            [FileGroup(kind="file", content="other", inherited=True)], False, id="a changed file predates its task"
+        ),
+        pytest.param(
+            [FileGroup(kind="file", content="other"), FileGroup(kind="file", content="same")],
+            False,
+            id="one file is intact",
+        ),
     ],
 )
 def test_refilled_volume_is_told_apart_from_a_partial_restore(files, none_came_back):
     """The marker is missing. If all files are also changed and newer than their task, the application wrote them into
     an empty volume. An intact or older file shows that the restore brought something back.
     """
-    (failure,) = after_restore((FileGroup("marker", "absent"), *files)).assess().failures
+    (failure,) = after_restore(file_groups=(FileGroup(kind="marker", content="absent"), *files)).assess().failures
     assert failure.cause == "data-missing"
     assert failure.text.startswith("None of the files of volume db came back") is none_came_back

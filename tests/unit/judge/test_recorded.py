@@ -36,13 +36,14 @@ from swarmdrill._internal.pipeline.backup import findings_after_backup
 from swarmdrill._internal.pipeline.context import Deployment, Journal
 
 # These causes come from step results, backup files and timings, not from observations of the swarm.
-NOT_OBSERVED = {
+CAUSES_NOT_IN_RECORDINGS = {
     *(each for each in Cause if each.severity is Severity.WARNING),
     *("step-failed", "step-timed-out", "nothing-backed-up", "stale-backup", "incomplete-backup", "target-missed"),
 }
 # A number of seconds that no wait reaches.
 NEVER = 999
-RECORDED_CASES = [*cases(sorted(path.name.removesuffix(".json.gz") for path in FIXTURES.iterdir()))]
+RECORDED_CASE_NAMES = sorted(path.name.removesuffix(".json.gz") for path in FIXTURES.iterdir())
+RECORDED_CASES = list(cases(RECORDED_CASE_NAMES))
 
 
 def load_recording(name):
@@ -72,7 +73,7 @@ def test_replay_gives_the_expected_reasons(case):
     recording = load_recording(case.name)
     reasons = replay_findings(recording)
     causes = {each.cause for each in reasons}
-    assert set(case.expect) - NOT_OBSERVED <= causes, "every expected cause is reported"
+    assert set(case.expect) - CAUSES_NOT_IN_RECORDINGS <= causes, "every expected cause is reported"
     assert causes <= {*case.expect, *case.also}, "no other cause is reported"
     for name in case.names:
         assert any(name in each.text for each in reasons), f"no finding mentions {name}"
@@ -124,12 +125,14 @@ def test_unread_observation_section_neither_passes_nor_fails(healthy, section):
     ],
 )
 def test_an_unreadable_or_changed_secret_does_not_pass(healthy, content, causes):
+    """`contents` has what the tasks read from each secret and config. An empty string means that the read failed."""
     assessment = assess(healthy.baseline, replace(healthy.observation, contents={"secret/app_token": (content,)}))
     assert [each.cause for each in assessment.failures] == causes
     assert "secret/app_token" in assessment.problems[0]
 
 
 def test_saved_observation_holds_no_private_values(healthy):
+    """The word "planted" stands for a private value, in each place where one can occur."""
     spec = {"Env": ["A=planted"], "Data": "planted", "Args": ["-p", "planted"], "Labels": {"auth": "planted"}}
     state = ClusterState((SwarmObject("service", "db", "id", conceal_secrets({"Spec": spec})),))
     observation = replace(
@@ -168,9 +171,9 @@ def test_a_periodic_service_must_run_again_in_every_slot(healthy, slots_rerun, r
     At the baseline, both slots (replicas) have completed a run. Since then, `slots_rerun` of them have run again.
     A delay of an hour is too long to wait for, so the service is then not checked instead of failing.
     """
-    runs = healthy.observation.services["app_web"].running
-    before = with_web_service(healthy.observation, running=(), completed=runs, restart_delay=restart_delay)
-    assessment = assess(Baseline(before), with_web_service(before, rerun=runs[:slots_rerun]))
+    task_runs = healthy.observation.services["app_web"].running
+    before = with_web_service(healthy.observation, running=(), completed=task_runs, restart_delay=restart_delay)
+    assessment = assess(Baseline(before), with_web_service(before, rerun=task_runs[:slots_rerun]))
     assert [each.cause for each in assessment.failures] == causes
     is_not_checked = "service/app_web" in [each.what for each in assessment.not_checked]
     assert is_not_checked == (restart_delay > 60)
@@ -187,7 +190,8 @@ def test_traffic_that_worked_only_within_a_node_is_not_required_between_nodes(he
     """The baseline has only a ping from manager1 to itself. Later, a ping from manager1 to `target` fails."""
     path = NetworkPath(network="back", kind="ping", source="manager1", target="manager1", service="app_web", works=True)
     before = replace(healthy.observation, paths=(path,))
-    assessment = assess(Baseline(before), replace(before, paths=(replace(path, target=target, works=False),)))
+    failed_path = replace(path, target=target, works=False)
+    assessment = assess(Baseline(before), replace(before, paths=(failed_path,)))
     assert [each.cause for each in assessment.failures] == causes
 
 
@@ -223,11 +227,11 @@ def test_wait_ends_at_recovery_a_final_verdict_or_the_deadline(
     So once the stopped engine is final, the wait continues for the web service, but not for discovery.
     It must end at about `ends_at`, with `causes` as its failures.
     """
-    began = clock.now
+    began_at = clock.now
 
     def observe_basics():
         observation = healthy.observation
-        elapsed = clock.now - began
+        elapsed = clock.now - began_at
         worker = replace(observation.hosts["worker1"], running=elapsed >= engine_starts_at)
         observation = replace(
             observation,
@@ -241,7 +245,7 @@ def test_wait_ends_at_recovery_a_final_verdict_or_the_deadline(
     observer = fake_observer(observe_basics)
     assessment = wait_for_recovery(NO_MESSAGE, observer, healthy.baseline).assess()
     assert [each.cause for each in assessment.failures] == causes
-    assert ends_at <= clock.now - began < ends_at + 6  # simulated seconds
+    assert ends_at <= clock.now - began_at < ends_at + 6  # simulated seconds
 
 
 @pytest.mark.parametrize("starts_at", [3.3, 4.1, 45.2, 70.7])
@@ -262,27 +266,28 @@ def test_wait_ends_as_soon_as_the_tasks_are_stable_and_no_sooner(healthy, clock,
 
 
 @pytest.mark.parametrize(
-    ("tasks", "is_reported", "waits"),
+    ("task_count", "is_reported", "waits"),
     [
         pytest.param(1, True, False, id="degraded and reported"),
         pytest.param(1, False, True, id="degraded and new"),
         pytest.param(0, True, True, id="outage and reported"),
     ],
 )
-def test_already_reported_failure_is_not_waited_for_again(healthy, clock, tasks, is_reported, waits):
-    """Only `tasks` of the service's two tasks run. `is_reported` says whether an earlier check already reported that.
+def test_already_reported_failure_is_not_waited_for_again(healthy, clock, task_count, is_reported, waits):
+    """Only `task_count` of the service's two tasks run. `is_reported` says whether an earlier check reported that.
 
     A degraded service that was reported is listed as not checked, without a wait. A complete outage is fatal, so it is
     always waited for, and fails at the deadline.
     """
-    running_tasks = healthy.observation.services["app_web"].running[:tasks]
+    running_tasks = healthy.observation.services["app_web"].running[:task_count]
     observation = with_web_service(healthy.observation, running=running_tasks)
     failures = assess(healthy.baseline, observation).failures
     reported_keys = [each.key for each in failures] if is_reported else []
     observer = fake_observer(lambda: observation)
-    began = clock.now
+    began_at = clock.now
     assessment = wait_for_recovery(NO_MESSAGE, observer, healthy.baseline, reported_keys=reported_keys).assess()
-    assert (clock.now - began >= RECOVERY_SECONDS) == waits
+    reached_deadline = clock.now - began_at >= RECOVERY_SECONDS
+    assert reached_deadline == waits
     assert bool(assessment.failures) == waits
     if not waits:
         assert "service-degraded" in [each.what for each in assessment.not_checked]
@@ -295,12 +300,12 @@ def test_lasting_network_failure_is_reported_in_every_upgrade_step_but_waited_fo
     monkeypatch.setattr(comparison, "create_observer", lambda *_: fake_observer(lambda: no_traffic))
     context = Mock(journal=Journal(), data_tracker=Mock(baseline=healthy.baseline.data))
     deployment = Deployment(context, healthy.baseline.seen)
-    began = clock.now
+    began_at = clock.now
     for step in range(3):  # after the first step, the upgrade knows that a check has failed
         failures = comparison.check_workload(deployment, NO_MESSAGE, since=0, after_failure=step > 0)
         assert list(failures) == ["network-broken"]
     # Only the first of the three steps waits until the deadline.
-    assert RECOVERY_SECONDS <= clock.now - began < 2 * RECOVERY_SECONDS  # simulated seconds
+    assert RECOVERY_SECONDS <= clock.now - began_at < 2 * RECOVERY_SECONDS  # simulated seconds
 
 
 @pytest.mark.parametrize(
@@ -313,10 +318,10 @@ def test_lasting_network_failure_is_reported_in_every_upgrade_step_but_waited_fo
 )
 def test_tasks_must_stay_up_as_long_as_the_drill_says(healthy, fake_time, stable_for, causes):
     """Every task has run for 30 s. `stable_for` is the drill file's `judge.stable_for`."""
-    services = {
-        name: replace(each, running=tuple(replace(task, seconds=30) for task in each.running))
-        for name, each in healthy.observation.services.items()
-    }
+    services = {}
+    for name, service in healthy.observation.services.items():
+        tasks = tuple(replace(task, seconds=30) for task in service.running)
+        services[name] = replace(service, running=tasks)
     context = Mock()
     context.drill.judge.stable_for = stable_for
     observer = fake_observer(lambda: replace(healthy.observation, services=services))
@@ -339,11 +344,8 @@ def test_failure_after_a_backup_is_recorded_and_checked_against_docker_bugs(
     The drill's journal records the outage as CHANGED_THE_SWARM, like any workload failure after a backup. But if the
     bug's symptom is NOT_SERVING, Docker may be to blame instead of the backup, so the verdict becomes unknown.
     """
-    monkeypatch.setattr(
-        backup,
-        "check_recovery",
-        lambda *_: replace(healthy, observation=with_web_service(healthy.observation, running=())),
-    )
+    checkpoint_with_outage = replace(healthy, observation=with_web_service(healthy.observation, running=()))
+    monkeypatch.setattr(backup, "check_recovery", lambda *_: checkpoint_with_outage)
     docker_bug = DockerFailure(line="bug", explains=frozenset({bug_symptom}))
     monkeypatch.setattr(backup, "read_drill_health", lambda *_: LabHealth(machines=(), docker=(docker_bug,)))
     journal = Journal()
@@ -379,14 +381,15 @@ def test_unmanaged_container_fails_after_grace_period_and_deadline(healthy, cloc
 
     The container is a failure only once both its stop `grace` period and the deadline (RECOVERY_SECONDS) have passed.
     """
-    began = clock.now
+    began_at = clock.now
 
     def observe_basics():
-        container = UnmanagedContainer("worker1", "app_web", "task", seconds=clock.now - began, grace=grace)
-        return replace(healthy.observation, unmanaged=(container,) if container.seconds < stops_after else ())
+        container = UnmanagedContainer("worker1", "app_web", "task", seconds=clock.now - began_at, grace=grace)
+        is_running = container.seconds < stops_after
+        return replace(healthy.observation, unmanaged=(container,) if is_running else ())
 
     observer = fake_observer(observe_basics)
     assessment = wait_for_recovery(NO_MESSAGE, observer, healthy.baseline).assess()
     assert [each.cause for each in assessment.failures] == causes
     assert bool(assessment.problems) == bool(causes)
-    assert ends_at <= clock.now - began < ends_at + 10  # simulated seconds
+    assert ends_at <= clock.now - began_at < ends_at + 10  # simulated seconds

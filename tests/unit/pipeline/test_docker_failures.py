@@ -32,13 +32,14 @@ from swarmdrill._internal.pipeline.request.drill_file import Step, Targets
 
 # The Unix time at which every log is read. An error is recent for NETWORK_RECOVERY_SECONDS (30 s).
 READ_AT = 1000 + NETWORK_RECOVERY_SECONDS
-RECENT = 1001  # 29 s before READ_AT
-OLD = 900  # 130 s before READ_AT
-# A log has such times if the machine's clock was set back after the error.
-FUTURE, FAR_FUTURE = 2800, 4500
+RECENT = READ_AT - (NETWORK_RECOVERY_SECONDS - 1)
+OLD = READ_AT - (NETWORK_RECOVERY_SECONDS + 100)
+# A log has times after READ_AT if the machine's clock was set back after the error.
+FUTURE = 2800
+FAR_FUTURE = 4500
 # The times of the first and the last error. Both periods are old.
 LONG_PERIOD = (700, 825)  # longer than NETWORK_RECOVERY_SECONDS
-BRIEF_PERIOD = (900, 902)
+BRIEF_PERIOD = (900, 902)  # shorter than NETWORK_RECOVERY_SECONDS
 # The causes of a drill in which a service was down, and so missed its target for the outage.
 SERVICE_OUTAGE = {Cause.NOT_SERVING, Cause.TARGET_MISSED}
 
@@ -49,8 +50,10 @@ def engine_log(error: str, at: Sequence[int]) -> str:
     return "\n".join(f'time="{timestamp}" level=error msg="{error}"' for timestamp in timestamps)
 
 
-def logs_of_manager2(text: str) -> dict[str, EngineLog]:
-    return {"manager2": EngineLog(text, READ_AT)}
+def find_bugs_on_manager2(log_text: str, failed_phases: Sequence[str] = ()) -> list[DockerFailure]:
+    """Return the bugs in manager2's engine log, for a drill with one failed step in each of `failed_phases`."""
+    step_runs = [failed_step_run(phase, "no running task") for phase in failed_phases]
+    return list(find_bugs_in_logs({"manager2": EngineLog(log_text, READ_AT)}, step_runs))
 
 
 def machines_with_bugs(bugs: Sequence[DockerFailure]) -> list[str]:
@@ -77,7 +80,7 @@ def test_stale_interface_is_always_reported_but_explains_an_outage_only_if_recen
     error_times: list[int], explains: bool
 ) -> None:
     """A stale interface is soon removed, so an old error is not the reason why a service is still down."""
-    bugs = [*find_bugs_in_logs(logs_of_manager2(engine_log(STALE_INTERFACE_ERROR, at=error_times)))]
+    bugs = find_bugs_on_manager2(engine_log(STALE_INTERFACE_ERROR, at=error_times))
     assert machines_with_bugs(bugs) == ["manager2"]
     assert is_explained_by_docker(SERVICE_OUTAGE, bugs) is explains
     assert_explains_no_other_failures(bugs)
@@ -96,7 +99,7 @@ def test_lasting_inactive_swarm_explains_an_outage_at_any_age(error_times: Seque
 
     The engine then stays broken until it restarts, so the age of the errors does not matter.
     """
-    bugs = [*find_bugs_in_logs(logs_of_manager2(engine_log(SWARM_INACTIVE_ERROR, at=error_times)))]
+    bugs = find_bugs_on_manager2(engine_log(SWARM_INACTIVE_ERROR, at=error_times))
     assert machines_with_bugs(bugs) == ["manager2"]
     assert is_explained_by_docker(SERVICE_OUTAGE, bugs) is True
     assert_explains_no_other_failures(bugs)
@@ -112,7 +115,7 @@ def test_lasting_inactive_swarm_explains_an_outage_at_any_age(error_times: Seque
     ],
 )
 def test_temporary_or_unrelated_error_is_no_bug(log_text: str) -> None:
-    bugs = [*find_bugs_in_logs(logs_of_manager2(log_text))]
+    bugs = find_bugs_on_manager2(log_text)
     assert bugs == []
     assert is_explained_by_docker(SERVICE_OUTAGE, bugs) is False
     assert_explains_no_other_failures(bugs)
@@ -142,6 +145,7 @@ def test_lost_leadership_explains_a_restore_that_failed_on_it(runs: list[StepRun
     """Every failed step must be a restore step whose last line of output is that error."""
     bugs = [*find_bugs_in_steps(runs)]
     assert is_explained_by_docker({Cause.STEP_FAILED, Cause.NODES_LOST}, bugs) is explains
+    # A leader change during the restore cannot have made the backup stale.
     assert not is_explained_by_docker({Cause.STEP_FAILED, Cause.STALE_BACKUP}, bugs)
 
 
@@ -157,8 +161,7 @@ def test_lasting_inactive_swarm_explains_only_restore_steps(
     error_times: tuple[int, ...], failed_phases: list[str], explains: bool
 ) -> None:
     """A restore step may have waited for a task that the broken engine rejected."""
-    logs = logs_of_manager2(engine_log(SWARM_INACTIVE_ERROR, at=error_times))
-    bugs = [*find_bugs_in_logs(logs, [failed_step_run(each, "no running task") for each in failed_phases])]
+    bugs = find_bugs_on_manager2(engine_log(SWARM_INACTIVE_ERROR, at=error_times), failed_phases)
     assert is_explained_by_docker({Cause.STEP_FAILED, Cause.NOT_SERVING}, bugs) is explains
 
 
@@ -174,8 +177,7 @@ def test_lasting_inactive_swarm_explains_only_restore_steps(
 )
 def test_inactive_swarm_explains_what_an_aborted_restore_left_undone(failed_phases, cause, explains) -> None:
     """A restore that stops at a failed step skips the later ones, so nodes and data may be missing, but not damaged."""
-    logs = logs_of_manager2(engine_log(SWARM_INACTIVE_ERROR, at=LONG_PERIOD))
-    bugs = [*find_bugs_in_logs(logs, [failed_step_run(each, "no running task") for each in failed_phases])]
+    bugs = find_bugs_on_manager2(engine_log(SWARM_INACTIVE_ERROR, at=LONG_PERIOD), failed_phases)
     assert is_explained_by_docker({Cause.NOT_SERVING, cause}, bugs) is explains
 
 

@@ -34,31 +34,34 @@ def api_task(node, state, desired="running", driver="overlay", error=""):
 
 # The probe service is global, so it should have one task on each node.
 BOTH_RUNNING = [api_task("one", "running"), api_task("two", "running")]
-ONE_ENDED = [api_task("one", "running"), api_task("two", "failed", desired="shutdown")]
+ENDED_ON_NODE_TWO = [api_task("one", "running"), api_task("two", "failed", desired="shutdown")]
 
 
 class FakeSwarm(FakeEngine):
-    """A manager that lists `probe_tasks`, `user_tasks` and two nodes. `second_node` is the state of node "two"."""
+    """A manager that lists `probe_tasks`, `user_tasks` and two nodes. `node_two_state` describes node "two"."""
 
     def __init__(self, clock):
         super().__init__("manager1")
-        self.probe_tasks = ONE_ENDED
+        self.probe_tasks = ENDED_ON_NODE_TWO
         self.user_tasks = []
-        self.second_node = "Ready Active"  # status and availability
+        self.node_two_state = "Ready Active"  # status and availability
         self._clock = clock
         self._restarter = ProbeRestarter()
         self.service_commands = []  # every `docker service` command that the restarter has run
 
     def listed(self, what, filters=None, **options):
         """Answer the restarter's request for the nodes or the tasks, from this object's current attributes."""
-        self.set_reply("node ls", f"one manager1 Ready Active\ntwo worker1 {self.second_node}")
+        self.set_reply("node ls", f"one manager1 Ready Active\ntwo worker1 {self.node_two_state}")
         # The restarter's only filter selects the probe service.
         tasks = self.probe_tasks if filters else self.probe_tasks + self.user_tasks
         self.set_reply("service ps", json.dumps(tasks))
         return super().listed(what, filters or {}, **options)
 
     def poll_for_restarts(self, seconds):
-        """Poll once a second, and return the seconds at which tasks were replaced, counted from 0 in each call."""
+        """Poll once a second for `seconds`, and return the times of the restarts, counted from 0 in each call.
+
+        For example, [1, 7] means that the second and the eighth poll restarted the probe's missing tasks.
+        """
         manager = machine("manager1", self)
         restart_seconds = []
         for second in range(seconds):
@@ -88,11 +91,11 @@ def test_complete_service_is_left_alone_at_the_cost_of_one_request(swarm):
 
 @pytest.mark.parametrize("node", ["Down Active", "Ready Drain", "Ready Pause"])
 def test_missing_task_on_an_unavailable_node_is_not_replaced(swarm, node):
-    swarm.second_node = node
+    swarm.node_two_state = node
     assert swarm.poll_for_restarts(seconds=30) == []
 
 
-def test_rollback_lies_between_two_updates_that_change_nothing(swarm):
+def test_restart_is_a_rollback_between_two_updates_that_change_nothing(swarm):
     """A rollback returns to the previous spec, so the first update makes that spec equal to the current one.
 
     While the service is rolling back, Swarm restarts its tasks by itself. So once no task is missing, a second update
@@ -115,9 +118,9 @@ def test_restart_waits_until_the_users_task_has_joined_its_network(swarm):
 def test_restart_waits_for_a_node_that_has_not_reconnected(swarm):
     """After an election, a node is "Unknown" until it reconnects. Only then do its new tasks join their networks."""
     swarm.probe_tasks = [api_task("one", "failed", desired="shutdown"), api_task("two", "running")]
-    swarm.second_node = "Unknown Active"
+    swarm.node_two_state = "Unknown Active"
     assert swarm.poll_for_restarts(seconds=5) == []
-    swarm.second_node = "Ready Active"
+    swarm.node_two_state = "Ready Active"
     assert swarm.poll_for_restarts(seconds=3) == [1]
 
 
@@ -147,5 +150,5 @@ def test_failing_task_is_restarted_less_and_less_often_until_it_runs(swarm):
     assert swarm.poll_for_restarts(seconds=62) == [1, 7, 18, 39, 60]
     swarm.probe_tasks = BOTH_RUNNING
     assert swarm.poll_for_restarts(seconds=20) == []
-    swarm.probe_tasks = ONE_ENDED
+    swarm.probe_tasks = ENDED_ON_NODE_TWO
     assert swarm.poll_for_restarts(seconds=8) == [1, 7]

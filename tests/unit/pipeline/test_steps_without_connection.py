@@ -1,8 +1,11 @@
 """A step survives a lost connection, and its result is read when the machine answers again.
 
-A step is one of the user's shell scripts, which runs on a machine as a systemd unit. If it ends without an exit status,
-it counts as status 1. The script is stored in memory: if it is still "uploaded", its shell was killed, and otherwise
-the machine rebooted. A step that times out has the status None, and is killed.
+A step is one of the user's shell scripts, which runs on a machine as a systemd unit. `run_script` returns its exit
+status, what interrupted it (if anything), and its output:
+
+- A step that times out is killed, and has the status None.
+- A step that ends without an exit status counts as status 1. The uploaded script is stored only in memory, which shows
+  what happened: if it is still there, its shell was killed; if it is gone, the machine rebooted.
 """
 
 from collections.abc import Iterator
@@ -46,26 +49,26 @@ class FlakyMachine:
     def __init__(self, *answers: str | None) -> None:
         self._answers = iter(answers)
         self._last_answer = answers[-1]
-        self.killed = False
-        self.shell = SimpleNamespace(quietly=self._answer, clock=Clock())
-        self.remote = SimpleNamespace(ssh_config=Path(__file__))
+        self.step_was_killed = False
+        self.shell = SimpleNamespace(quietly=self._answer, clock=Clock())  # `quietly` runs a command
+        self.remote = SimpleNamespace(ssh_config=Path(__file__))  # any existing file shows that the lab still exists
 
     def _answer(self, line: str, timeout: float = 0) -> str:
         if line.startswith("tail"):  # reads the step's output
             return "printed"
         answer = next(self._answers, self._last_answer)
-        if answer is None:  # UNREACHABLE
+        if answer is None:  # that is, UNREACHABLE
             raise MachineUnreachable(message("no route to host"))
         return answer
 
     def run(self, line: str, *, check: bool) -> None:
         """Accept the command that kills a step after its timeout."""
         self._answer(line)
-        self.killed = True
+        self.step_was_killed = True
 
 
 @pytest.mark.parametrize(
-    ("answers", "status", "problem"),
+    ("answers", "status", "expected_interruption"),
     [
         pytest.param((STEP_EXITED_0,), 0, "", id="stays connected"),
         pytest.param(
@@ -106,15 +109,16 @@ class FlakyMachine:
     ],
 )
 def test_step_result_is_read_after_reconnecting(
-    answers: tuple[str | None, ...], status: int | None, problem: str
+    answers: tuple[str | None, ...], status: int | None, expected_interruption: str
 ) -> None:
+    """The machine gives `answers` in turn, one to each request for the step's state, and then repeats the last."""
     machine: Any = FlakyMachine(*answers)
     exit_status, interruption, output = run_script(machine, name="1", timeout=20)
     assert exit_status == status
-    assert str(interruption) == problem
+    assert str(interruption) == expected_interruption
     assert output == "printed"
     has_timed_out = status is None
-    assert machine.killed == has_timed_out
+    assert machine.step_was_killed == has_timed_out
 
 
 def test_step_that_never_began_is_a_lab_failure() -> None:

@@ -4,7 +4,10 @@ The key is the first argument of `message`, `phase` or `step`, such as "kill {na
 keys in the sources. `message` returns a `Message`: a string that keeps its key and arguments.
 
 The helpers below are a small linter. It reports a key that is not a literal or does not match its arguments, and a
-plain string passed where a `Message` is expected.
+plain string passed where a `Message` is expected. It works in two passes:
+
+1. `find_message_parameters` reads the annotations, to learn which parameters of which functions take a `Message`.
+2. `find_key_violations` checks each call in a file against those parameters, and checks each key.
 """
 
 import ast
@@ -31,12 +34,12 @@ from swarmdrill._internal.procedures.sequences.actions import Action, ActionKind
 from swarmdrill._internal.procedures.sequences.runner import run_sequence
 
 # The `phase` and `step` of these modules only forward their arguments.
-WRAPPERS = [ROOT / "harness/swarmdrill/_internal" / name for name in ("base/trace.py", "host/setup/steps.py")]
+FORWARDING_MODULES = [ROOT / "harness/swarmdrill/_internal" / name for name in ("base/trace.py", "host/setup/steps.py")]
 SOURCES = [
     path
     for folder in ("harness/swarmdrill", "scenarios")
     for path in sorted((ROOT / folder).rglob("*.py"))
-    if path not in WRAPPERS
+    if path not in FORWARDING_MODULES
 ]
 # Code that users copy: Python blocks in the docs, and examples in docstrings.
 PAGES = [*sorted((ROOT / "docs").glob("*.md")), ROOT / "README.md", ROOT / "CONTRIBUTING.md"]
@@ -64,36 +67,36 @@ def find_message_parameters(trees: Sequence[ast.Module]) -> MessageParameters:
     for node in nodes:
         if isinstance(node, ast.FunctionDef) and not node.name.startswith("__"):
             # Functions of the same name cannot be told apart at a call, so their positions are merged.
-            positions_by_name.setdefault(node.name, set()).update(function_positions(node))
+            positions_by_name.setdefault(node.name, set()).update(message_positions_of_function(node))
     classes = {node.name: node for node in nodes if isinstance(node, ast.ClassDef)}
-    positions_by_name |= {name: constructor_positions(name, classes) for name in classes}
+    positions_by_name |= {name: message_positions_of_constructor(name, classes) for name in classes}
     return {name: positions for name, positions in positions_by_name.items() if positions}
 
 
-def constructor_positions(name: str, classes: Mapping[str, ast.ClassDef]) -> set[int]:
+def message_positions_of_constructor(name: str, classes: Mapping[str, ast.ClassDef]) -> set[int]:
     """Return the positions of a class's Message constructor parameters."""
     body = classes[name].body
     for statement in body:
         if isinstance(statement, ast.FunctionDef) and statement.name == "__init__":
-            return function_positions(statement)
+            return message_positions_of_function(statement)
     bases = [base.id for base in classes[name].bases if isinstance(base, ast.Name) and base.id in classes]
     fields = [each.annotation for each in body if isinstance(each, ast.AnnAssign)]
-    if bases and not fields:
-        return constructor_positions(bases[0], classes)
+    if bases and not fields:  # the class inherits its constructor
+        return message_positions_of_constructor(bases[0], classes)
     return message_positions(fields)
 
 
-def function_positions(function: ast.FunctionDef) -> set[int]:
+def message_positions_of_function(function: ast.FunctionDef) -> set[int]:
     """Return the positions of a function's Message parameters, not counting `self` and `cls`."""
     return message_positions([each.annotation for each in function.args.args if each.arg not in ("self", "cls")])
 
 
 def message_positions(annotations: Sequence[ast.expr | None]) -> set[int]:
     """Return the positions of the Message annotations."""
-    return {number for number, each in enumerate(annotations) if is_message(each)}
+    return {number for number, each in enumerate(annotations) if is_message_annotation(each)}
 
 
-def is_message(annotation: ast.expr | None) -> bool:
+def is_message_annotation(annotation: ast.expr | None) -> bool:
     return isinstance(annotation, ast.Name) and annotation.id == "Message"
 
 
@@ -114,7 +117,7 @@ def creates_message(node: ast.Call) -> bool:
     if function_name(node) not in MESSAGE_FUNCTIONS:
         return False
     if isinstance(node.func, ast.Attribute):
-        return ast.unparse(node.func.value) in ("trace", "steps")  # the modules in `WRAPPERS`
+        return ast.unparse(node.func.value) in ("trace", "steps")  # the modules in `FORWARDING_MODULES`
     return True
 
 
@@ -235,7 +238,7 @@ class TestSources:
         assert problems == []
 
     def test_examples_in_pages_have_keys(self) -> None:
-        """Copying an example without one raises TypeError."""
+        """A user who copied an example with a plain string in place of a Message would get a TypeError."""
         assert violations(PAGES, lambda page: find_key_violations_in_examples(PYTHON_BLOCK.findall(page))) == {}
 
     def test_examples_in_docstrings_have_keys(self) -> None:
@@ -246,7 +249,7 @@ class TestSources:
                 examples.append(FENCE.sub("", within_docstring))
             return find_key_violations_in_examples(examples)
 
-        assert violations([*SOURCES, *WRAPPERS], check_docstring_examples) == {}
+        assert violations([*SOURCES, *FORWARDING_MODULES], check_docstring_examples) == {}
 
     def test_mypy_strictly_checks_all_sources(self) -> None:
         """Only mypy can tell whether a variable is a Message."""
@@ -288,7 +291,7 @@ class TestSources:
         ],
     )
     def test_plain_text_or_bad_key_is_detected(self, bad_code: str) -> None:
-        [violation] = find_key_violations(bad_code, "planted.py")
+        (violation,) = find_key_violations(bad_code, "planted.py")
         assert violation.startswith("planted.py:")
 
     @pytest.mark.parametrize(

@@ -1,5 +1,7 @@
 """A lint rule: scenarios pass command output to the report unchanged, and never inspect it.
 
+A scenario is a test under scenarios/ that runs on a lab. It must decide on structured data, not on Docker's wording.
+
 The rule looks for two kinds of output in a scenario's syntax tree:
 
 - raw output: an attribute such as `reply.stdout`;
@@ -39,9 +41,9 @@ def find_output_inspections(source: str) -> list[str]:
     inspections = []
     for node in ast.walk(tree):
         if is_raw_output(node):
-            is_allowed = is_allowed_use(node, parents)
+            is_allowed = is_reported_or_read_as_data(node, parents)
         elif is_converted_text(node):
-            is_allowed = is_allowed_use(node, parents) or is_collected_for_report(node, parents)
+            is_allowed = is_reported_or_read_as_data(node, parents) or is_collected_for_report(node, parents)
         else:
             continue
         if not is_allowed:
@@ -62,8 +64,9 @@ def is_converted_text(node: ast.AST) -> TypeGuard[ast.Call]:
     return builtin_name in ("repr", "format") or function_name(node) == "describe"
 
 
-def is_allowed_use(output: ast.AST, parents: Parents) -> bool:
+def is_reported_or_read_as_data(output: ast.AST, parents: Parents) -> bool:
     """Return whether the consumer is a reporting function, or only reads structured data from the output."""
+    # Walk outwards to the consumer. `value` is always the consumer's direct child that contains the output.
     value, consumer = output, parents[output]
     while isinstance(consumer, PASSES_OUTPUT_ON):
         if isinstance(consumer, ast.IfExp) and value is consumer.test:

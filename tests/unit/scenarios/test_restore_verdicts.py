@@ -69,7 +69,7 @@ class FakeProcedure:
             raise ConditionNotMet(message("every manager reports the same leader"))
 
 
-def leader_reporting(name: str, state: ManagerState) -> NextLeader:
+def next_leader_reporting(name: str, state: ManagerState) -> NextLeader:
     """Return the result of a forced leader change, after which `name` leads and the managers report `state`."""
     return NextLeader(name, as_message(state))
 
@@ -90,6 +90,8 @@ def start_positions() -> dict[str, StartPosition]:
     }
 
 
+NEWEST_STATE_WINS = "R1"
+STORED_STATES_AGREE = "R2"
 NO_NEXT_LEADER = NextLeader("", NO_LEADER)
 RunScenario = Callable[..., Mapping[str, list[Outcome]]]
 
@@ -154,26 +156,31 @@ def run_scenario(scenario: ModuleType, monkeypatch: pytest.MonkeyPatch, trial_ou
 
 def test_identical_logs_confirm_both_claims(run_scenario: RunScenario) -> None:
     outcomes = run_scenario(
-        dict.fromkeys(MANAGERS, NEWEST_LOG),
-        ManagerState.NEWEST,
-        leader_reporting("manager2", ManagerState.NEWEST),
+        logs=dict.fromkeys(MANAGERS, NEWEST_LOG),
+        reported_state=ManagerState.NEWEST,
+        next_leader=next_leader_reporting("manager2", ManagerState.NEWEST),
     )
-    assert outcomes["R1"][-1] == Outcome.HELD
-    assert outcomes["R2"] == [Outcome.HELD]
+    assert outcomes[NEWEST_STATE_WINS][-1] == Outcome.HELD
+    assert outcomes[STORED_STATES_AGREE] == [Outcome.HELD]
 
 
 def test_diverged_logs_refute_both_claims_even_if_every_leader_shows_the_same_state(run_scenario: RunScenario) -> None:
     """The next leader is a restored manager too, so the visible state never changes."""
-    outcomes = run_scenario(DIVERGED_LOGS, ManagerState.OLD, leader_reporting("manager2", ManagerState.OLD))
-    assert outcomes["R1"][-1] == Outcome.REFUTED
-    assert outcomes["R2"] == [Outcome.REFUTED]
+    outcomes = run_scenario(
+        logs=DIVERGED_LOGS,
+        reported_state=ManagerState.OLD,
+        next_leader=next_leader_reporting("manager2", ManagerState.OLD),
+    )
+    assert outcomes[NEWEST_STATE_WINS][-1] == Outcome.REFUTED
+    assert outcomes[STORED_STATES_AGREE] == [Outcome.REFUTED]
 
 
 def test_no_leader_after_the_forced_leader_change_is_recorded_as_the_trials_outcome(
     run_scenario: RunScenario, trial_outcomes: list[str]
 ) -> None:
-    outcomes = run_scenario(DIVERGED_LOGS, ManagerState.OLD, NO_NEXT_LEADER)
-    assert outcomes["R2"] == [Outcome.REFUTED]
+    outcomes = run_scenario(logs=DIVERGED_LOGS, reported_state=ManagerState.OLD, next_leader=NO_NEXT_LEADER)
+    assert outcomes[STORED_STATES_AGREE] == [Outcome.REFUTED]
+    # The scenario records the winning state first, and extends that outcome when the leader change fails.
     assert trial_outcomes[-2:] == ["the old state", "the old state, and nobody leads after the change of leader"]
 
 
@@ -181,7 +188,9 @@ def test_no_leader_after_the_restore_refutes_that_the_newest_state_wins(
     run_scenario: RunScenario, trial_outcomes: list[str]
 ) -> None:
     with pytest.raises(ClaimRefuted, match="R1 refuted"):
-        run_scenario(DIVERGED_LOGS, ManagerState.OLD, NO_NEXT_LEADER, elects_leader=False)
+        run_scenario(
+            logs=DIVERGED_LOGS, reported_state=ManagerState.OLD, next_leader=NO_NEXT_LEADER, elects_leader=False
+        )
     assert trial_outcomes[-1] == "nobody leads after the restore"
 
 
@@ -190,14 +199,18 @@ def test_broken_lab_records_no_trial(
 ) -> None:
     monkeypatch.setattr(FakeProcedure, "restore", Mock(side_effect=LabBroken(message("no answer"))))
     with pytest.raises(LabBroken):
-        run_scenario(DIVERGED_LOGS, ManagerState.OLD, NO_NEXT_LEADER)
+        run_scenario(logs=DIVERGED_LOGS, reported_state=ManagerState.OLD, next_leader=NO_NEXT_LEADER)
     assert trial_outcomes == []
 
 
 def test_scenario_fails_if_the_next_leader_shows_another_state_than_its_log_holds(run_scenario: RunScenario) -> None:
     """The log of manager3 has the newest state, so as the leader it must not report the old one."""
     with pytest.raises(ClaimRefuted, match="the next leader, manager3"):
-        run_scenario(DIVERGED_LOGS, ManagerState.OLD, leader_reporting("manager3", ManagerState.OLD))
+        run_scenario(
+            logs=DIVERGED_LOGS,
+            reported_state=ManagerState.OLD,
+            next_leader=next_leader_reporting("manager3", ManagerState.OLD),
+        )
 
 
 def test_old_state_on_all_managers_contradicts_the_model(run_scenario: RunScenario) -> None:
@@ -207,7 +220,7 @@ def test_old_state_on_all_managers_contradicts_the_model(run_scenario: RunScenar
     """
     with pytest.raises(ClaimRefuted, match="what the model allows"):
         run_scenario(
-            dict.fromkeys(MANAGERS, OLD_LOG_CONTINUED),
-            ManagerState.OLD,
-            leader_reporting("manager2", ManagerState.OLD),
+            logs=dict.fromkeys(MANAGERS, OLD_LOG_CONTINUED),
+            reported_state=ManagerState.OLD,
+            next_leader=next_leader_reporting("manager2", ManagerState.OLD),
         )

@@ -1,7 +1,7 @@
 """If a simulated machine dies, a scenario reports a broken lab instead of a verdict on its claim.
 
 A scenario is a test that runs on a lab (a cluster of machines). It consists of phases, and gives verdicts on claims:
-statements about Docker, such as "D1". A case is a scenario with fixed parameters, and `DRILLS` has the cases by name.
+statements about Docker, such as "D1". A case is a scenario with fixed parameters.
 A setup is a function that prepares the simulated lab before a case runs.
 
 These tests kill a machine at a chosen moment. `MachineFailure` lists the ways to die, and `VerdictHooks` calls back
@@ -18,8 +18,8 @@ import pytest
 from fakes.clock import FakeClock
 from fakes.simulator.machine_failures import MachineFailure
 from fakes.simulator.simulation import Simulation
-from fakes.verdict_checks.claims import CASES
-from fakes.verdict_checks.drills import DRILLS
+from fakes.verdict_checks.claims import CASES as SETUP_PAIR_BY_CLAIM
+from fakes.verdict_checks.drills import DRILLS as CASE_BY_NAME
 from fakes.verdict_checks.runner import ScenarioCase, ScenarioResult, Setup, no_setup
 from fakes.verdict_checks.verdict_hooks import VerdictHooks
 from swarmdrill._internal.base.events import Outcome
@@ -35,8 +35,10 @@ class ClaimCheck(NamedTuple):
     normal_setup: Setup
 
 
+# Of each claim's pair of setups, only the `usual` one is needed here. `drill` is the name of its case.
 CHECK_BY_CLAIM: Mapping[str, ClaimCheck] = {
-    claim: ClaimCheck(case=DRILLS[entry.drill], normal_setup=entry.usual) for claim, entry in CASES.items()
+    claim: ClaimCheck(case=CASE_BY_NAME[pair.drill], normal_setup=pair.usual)
+    for claim, pair in SETUP_PAIR_BY_CLAIM.items()
 }
 
 
@@ -69,7 +71,7 @@ class DyingLab:
             simulation.inject_failure(self.victim, self._failure)
 
 
-def run_dying_before_verdict(claim: str, failure: MachineFailure, time: FakeClock, scratch: Path) -> ScenarioResult:
+def run_dying_before_verdict(claim: str, failure: MachineFailure, clock: FakeClock, scratch: Path) -> ScenarioResult:
     """Run the claim's scenario on a lab that dies just before the first verdict on that claim."""
     case, normal_setup = CHECK_BY_CLAIM[claim]
     lab = DyingLab(failure, normal_setup)
@@ -78,7 +80,7 @@ def run_dying_before_verdict(claim: str, failure: MachineFailure, time: FakeCloc
         if claim in claims_of_verdict:
             lab.kill_machine()
 
-    result = case.run(time, scratch, setup=lab.set_up, hooks=VerdictHooks(before_verdict=kill_if_about_the_claim))
+    result = case.run(clock, scratch, setup=lab.set_up, hooks=VerdictHooks(before_verdict=kill_if_about_the_claim))
     assert lab.victim, "no verdict names the claim"
     return result
 
@@ -113,11 +115,13 @@ def failure_cases() -> list[object]:
     return [*quick_cases, *nightly_cases]
 
 
-@pytest.mark.parametrize(
-    ("claim", "failures"),
-    failure_cases(),
-    ids=lambda value: value if isinstance(value, str) else " ".join(failure.name for failure in value),
-)
+def parameter_id(claim_or_failures: str | Sequence[MachineFailure]) -> str:
+    if isinstance(claim_or_failures, str):
+        return claim_or_failures
+    return " ".join(failure.name for failure in claim_or_failures)
+
+
+@pytest.mark.parametrize(("claim", "failures"), failure_cases(), ids=parameter_id)
 def test_dead_lab_gives_no_verdict(
     claim: str, failures: Sequence[MachineFailure], fake_time: FakeClock, tmp_path: Path
 ) -> None:
@@ -128,11 +132,12 @@ def test_dead_lab_gives_no_verdict(
         assert result.outcome_of(claim) is None, details  # the run does not count as evidence on the claim
         # The interrupted check records either no verdict, or an unknown one as the last on this claim.
         outcomes = [verdict.outcome for verdict in result.record.verdicts if verdict.claim == claim]
-        assert not outcomes or outcomes[-1] is Outcome.UNKNOWN, details
+        if outcomes:
+            assert outcomes[-1] is Outcome.UNKNOWN, details
 
 
 def run_dying_at_phase(
-    case: ScenarioCase, failure: MachineFailure, fatal_phase: int, time: FakeClock, scratch: Path
+    case: ScenarioCase, failure: MachineFailure, fatal_phase: int, clock: FakeClock, scratch: Path
 ) -> ScenarioResult:
     """Run the case on a lab that suffers `failure` at the start of phase number `fatal_phase`, counted from 1."""
     lab = DyingLab(failure)
@@ -141,11 +146,11 @@ def run_dying_at_phase(
         if phase == fatal_phase:
             lab.kill_machine()
 
-    return case.run(time, scratch, setup=lab.set_up, hooks=VerdictHooks(on_phase_start=kill_in_fatal_phase))
+    return case.run(clock, scratch, setup=lab.set_up, hooks=VerdictHooks(on_phase_start=kill_in_fatal_phase))
 
 
 # Each case gets one kind of failure, in rotation.
-@pytest.mark.parametrize(("case_name", "failure"), list(zip(DRILLS, cycle(MachineFailure), strict=False)))
+@pytest.mark.parametrize(("case_name", "failure"), list(zip(CASE_BY_NAME, cycle(MachineFailure), strict=False)))
 def test_lab_death_in_any_phase_refutes_nothing(
     case_name: str, failure: MachineFailure, fake_time: FakeClock, tmp_path: Path
 ) -> None:
@@ -153,10 +158,10 @@ def test_lab_death_in_any_phase_refutes_nothing(
 
     It may pass if the lab dies after the last verdict, or if the scenario itself had stopped the engine that dies.
     """
-    case = DRILLS[case_name]
-    healthy_run = VerdictHooks()
-    case.run(fake_time, tmp_path, hooks=healthy_run)
-    last_phase = healthy_run.phase_count
+    case = CASE_BY_NAME[case_name]
+    phase_counter = VerdictHooks()
+    case.run(fake_time, tmp_path, hooks=phase_counter)  # a run without a failure, only to count the phases
+    last_phase = phase_counter.phase_count
     # Kill a machine at the start, after one third, after two thirds, and at the end.
     for phase in {1, last_phase // 3, 2 * last_phase // 3, last_phase}:
         result = run_dying_at_phase(case, failure, phase, fake_time, tmp_path)

@@ -7,6 +7,8 @@ A scenario that still reports the same result does not really depend on that ver
 - simulation: one case with one setup;
 - paired case: one that has a usual setup, and an opposite setup under which a claim gets the opposite verdict;
 - unpaired case: one that runs only on the unchanged simulator.
+
+A `VerdictHooks` object records the verdicts of one simulation. With `negated=N`, it also negates the Nth verdict.
 """
 
 from collections.abc import Iterator
@@ -38,7 +40,7 @@ class VerdictLocation(NamedTuple):
     """The identity of a verdict across simulations. One line can give several verdicts, as in a loop."""
 
     module_and_line: tuple[str, int]
-    earlier_on_this_line: int
+    repetition: int  # the number of verdicts that this line has given before
 
 
 def scenario_names() -> list[str]:
@@ -54,19 +56,20 @@ def scenario_names() -> list[str]:
 class Tally:
     """The numbers of negated verdicts and of detected negations."""
 
-    negated = caught = 0
+    negated_count = 0
+    detected_count = 0
 
 
 @pytest.fixture(scope="module")
 def tally(request: pytest.FixtureRequest) -> Iterator[Tally]:
     """Count the negations of this module's tests, and print the totals at the end."""
-    counted = Tally()
-    yield counted
+    totals = Tally()
+    yield totals
     capture = request.config.pluginmanager.getplugin("capturemanager")
     assert capture is not None
     with capture.global_and_fixture_disabled():
         print(
-            f"\n{counted.caught} of {counted.negated} verdicts were caught when they said the opposite; "
+            f"\n{totals.detected_count} of {totals.negated_count} verdicts were caught when they said the opposite; "
             f"{len(EXCLUDED_SCENARIOS)} of {len(scenario_names())} scenarios are left out "
             "(verdict_checks/unpaired.py says why)"
         )
@@ -82,7 +85,8 @@ def setups_of(case_name: str) -> list[Setup]:
             usual_setups.append(pair.usual)
         if opposite_case_name == case_name:
             opposite_setups.append(pair.other)
-    return [*dict.fromkeys(usual_setups), *opposite_setups]
+    distinct_usual_setups = dict.fromkeys(usual_setups)  # keeps their order
+    return [*distinct_usual_setups, *opposite_setups]
 
 
 def simulations_for(case_name: str) -> list[tuple[str, Setup]]:
@@ -91,7 +95,10 @@ def simulations_for(case_name: str) -> list[tuple[str, Setup]]:
         return [(case_name, no_setup)]
     scenario = PAIRED_CASES[case_name].scenario
     siblings = [name for name, case in PAIRED_CASES.items() if name != case_name and case.scenario is scenario]
-    return [(name, setup) for name in (case_name, *siblings) for setup in setups_of(name)]
+    simulations: list[tuple[str, Setup]] = []
+    for name in (case_name, *siblings):
+        simulations += [(name, setup) for setup in setups_of(name)]
+    return simulations
 
 
 def verdict_numbers(hooks: VerdictHooks) -> dict[VerdictLocation, int]:
@@ -101,8 +108,8 @@ def verdict_numbers(hooks: VerdictHooks) -> dict[VerdictLocation, int]:
     """
     number_by_location = {}
     for index, source_line in enumerate(hooks.verdict_locations):
-        earlier_on_this_line = hooks.verdict_locations[:index].count(source_line)
-        number_by_location[VerdictLocation(source_line, earlier_on_this_line)] = index + 1
+        repetition = hooks.verdict_locations[:index].count(source_line)
+        number_by_location[VerdictLocation(source_line, repetition)] = index + 1
     return number_by_location
 
 
@@ -144,18 +151,19 @@ def test_negating_any_verdict_changes_the_reported_result(
     A negation is detected if the scenario's status or a claim's outcome changes. A verdict may matter only under
     another setup, so an undetected negation is tried again in the following simulations, until one of them detects it.
     """
-    undetected: set[VerdictLocation] | None = None  # None until the first simulation has run
+    undetected: set[VerdictLocation] | None = None  # the verdicts still to test; None before the first simulation
     for case, setup in simulations_for(case_name):
         recorder = VerdictHooks()
         original = ALL_CASES[case].run(fake_time, tmp_path, setup=setup, hooks=recorder)
         number_by_location = verdict_numbers(recorder)
         if undetected is None:  # the first simulation decides which verdicts are tested
             undetected = set(number_by_location)
-            tally.negated += len(undetected)
-        for location in sorted(undetected & number_by_location.keys()):
+            tally.negated_count += len(undetected)
+        undetected_in_this_simulation = sorted(undetected & number_by_location.keys())
+        for location in undetected_in_this_simulation:
             if is_negation_detected(case, setup, number_by_location[location], original, fake_time, tmp_path):
                 undetected.remove(location)
-                tally.caught += 1
+                tally.detected_count += 1
         if not undetected:
             break
     assert undetected == set(), "negating these verdicts changes no result"

@@ -23,6 +23,7 @@ def run_node_function(root, *command, stdin=b"", docker_is_stopped=True, mounts=
     """Run a function of node.sh, with `root`/run as its run directory and without this host's Docker or mounts.
 
     `docker_is_stopped` is the answer of the fake `is_stopped`. `mounts` are the "TYPE PATH" lines of a fake findmnt.
+    `command` is the function's name and arguments. With "eval" and a script, a test can first fake more functions.
     """
     # The fake findmnt answers node.sh's three calls, in this order:
     #   -lno FSTYPE,TARGET    every mount's type and path
@@ -82,6 +83,7 @@ def test_a_restore_brings_back_the_saved_files_and_keeps_those_it_replaces(tmp_p
     its contents are exchanged, and it keeps its inode.
     """
     live, staging = tmp_path / "live", tmp_path / "restores/now"
+    # The names are awkward for shell scripts: they have a space, a leading dot and a leading dash.
     saved_files = {"my data/.rows": "saved", "my data/sub/-n": "saved", "one.conf": "saved"}
     write_files(live, saved_files)
     write_files(tmp_path, {STOPPED_MARKER: ""})
@@ -92,7 +94,8 @@ def test_a_restore_brings_back_the_saved_files_and_keeps_those_it_replaces(tmp_p
     archive = run_node_function(tmp_path, "pack", stdin=paths, mounts=mounts).stdout
 
     # After the backup, the live files are lost, or are all changed and joined by a new one.
-    newer_files = {} if is_lost else dict.fromkeys([*saved_files, "my data/added"], "newer")
+    changed_files = dict.fromkeys([*saved_files, "my data/added"], "newer")
+    newer_files = {} if is_lost else changed_files
     shutil.rmtree(live)
     write_files(live, newer_files)
     inode_before_restore = None if is_lost else (live / "my data").stat().st_ino
@@ -132,6 +135,7 @@ def test_remote_storage_inside_a_saved_path_is_neither_read_nor_moved(tmp_path):
     ],
 )
 def test_saving_files_fails_if_docker_ran_or_a_path_is_gone(tmp_path, docker_is_stopped, files):
+    """`pack` needs a stopped Docker, the STOPPED_MARKER and the file "rows". Each case lacks one of the three."""
     write_files(tmp_path, dict.fromkeys(files, ""))
     paths = f"{tmp_path}/rows\n".encode()
     process = run_node_function(tmp_path, "pack", stdin=paths, docker_is_stopped=docker_is_stopped)
@@ -178,14 +182,18 @@ def test_local_data_paths_are_resolved_and_skipped_paths_are_reported(tmp_path, 
     )
 
     link_targets = [tmp_path / "big", tmp_path / "data"]
-    assert [*map(Path, process.stdout.decode().splitlines())] == [*volumes, *link_targets]
+    resolved_paths = [Path(line) for line in process.stdout.decode().splitlines()]
+    assert resolved_paths == [*volumes, *link_targets]
     # The third word of each warning is the skipped path.
     warnings = process.stderr.decode().splitlines()
     assert [Path(warning.split()[2].rstrip(":")) for warning in warnings] == skipped
 
 
 def test_path_that_contains_the_data_root_is_refused_rather_than_skipped(tmp_path):
-    process = run_node_function(tmp_path, "resolve_paths", tmp_path / "docker", "/system$", tmp_path)
+    """The error mentions the setting EXCLUDE, with which the user can leave the path out on purpose."""
+    data_root = tmp_path / "docker"
+    exclude_pattern = "/system$"  # does not match
+    process = run_node_function(tmp_path, "resolve_paths", data_root, exclude_pattern, tmp_path)
     assert process.returncode == 1
     assert b"EXCLUDE" in process.stderr
 
@@ -258,6 +266,7 @@ def test_a_run_that_ends_early_restarts_and_unpins_its_services(tmp_path, ending
     process = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert process.returncode == 1
     assert process.stderr == "Starting Docker.\nRestarting db.\n"
-    forced_restart, unpinning = '[1,{"swarm-backup.pins":""}]', "[null,{}]"
+    forced_restart = '[1,{"swarm-backup.pins":""}]'  # ForceUpdate is raised, and the label is still there
+    unpinning = "[null,{}]"  # the label is removed
     assert (tmp_path / "updates").read_text().split() == [forced_restart, unpinning]
     assert not (tmp_path / "pending").exists()

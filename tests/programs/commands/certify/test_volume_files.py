@@ -1,7 +1,9 @@
 """The data checks tell a damaged restore from an application's own writes, on real scratch directories.
 
 A scan lists a volume's files with their checksums (a manifest). `compare` matches a scan after the restore against
-earlier ones, and returns groups of files that have the same result.
+earlier ones, and returns groups of files that have the same result. A group's `content` is "same" if its files are
+unchanged. `damage_kind(group)` names its damage, if any, such as "data-truncated".
+
 Files that were modified after the tasks were created may be the application's own writes.
 The marker is a file that the drill adds before each backup. Its content shows which backup was restored.
 """
@@ -42,7 +44,10 @@ class Volume:
         return tasks_created_at
 
     def scan(self, marker: str = "", **options: Any) -> Path:
-        """Return the path of a new manifest of the volume. Any `marker` is first written to .swarmdrill-marker."""
+        """Return the path of a new manifest of the volume. Any `marker` is first written to .swarmdrill-marker.
+
+        The `options` are `ignore_patterns` (files to leave out) and `wipe` (empty the volume, as a disaster does).
+        """
         this_host: Any = SimpleNamespace(name="node", shell=SimpleNamespace(stream=stream_locally))
         path = str(self.path)
         markers = {path: marker} if marker else {}
@@ -139,7 +144,9 @@ def test_damage_is_told_apart_from_the_applications_own_writes(volume, restore_c
     volume.run(restore_changes)
     tasks_created_at = volume.run_as_application(application_writes)
 
-    baseline, observation = observe_volume(compare(reference, volume.scan(), tasks_created_at))
+    after_restore = volume.scan()
+    file_groups = compare(reference, after_restore, tasks_created_at)
+    baseline, observation = observe_volume(file_groups)
     causes = [each.cause for each in check_data(baseline, observation) if isinstance(each, Reason)]
     assert causes == ([cause] if cause else [])
     # The files' names and contents must not appear in the results.
@@ -148,19 +155,25 @@ def test_damage_is_told_apart_from_the_applications_own_writes(volume, restore_c
 
 def test_growing_file_restored_from_the_previous_backup_counts_as_truncated(volume):
     """The file grows from scan to scan, and is then restored with the size that it had before the first backup."""
-    scans = []
-    for size in ("10K", "20K", "30K", "10K"):
+
+    def scan_with_ledger_of(size: str) -> Path:
         volume.run(f"truncate -s {size} ledger")
-        scans.append(volume.scan())
-    before_first_backup, before_backup, after_backup, restored = scans
+        return volume.scan()
+
+    before_first_backup = scan_with_ledger_of("10K")
+    before_backup = scan_with_ledger_of("20K")
+    after_backup = scan_with_ledger_of("30K")
+    restored = scan_with_ledger_of("10K")
     reference = ReferenceManifests(
         before_backup, before_previous_backup=before_first_backup, later_scans=(after_backup,)
     )
-    groups = compare(reference, restored, time.time())
+    tasks_created_at = time.time()  # after every write, so none can be the application's
+    groups = compare(reference, restored, tasks_created_at)
     assert [damage_kind(group) for group in groups if damage_kind(group)] == ["data-truncated"]
 
 
 def test_marking_and_wiping_follow_no_link(volume, tmp_path):
+    """Neither writing the marker nor emptying the volume may change a file outside it that a link points to."""
     volume.run("ln -s ../outside/file .swarmdrill-marker")
     volume.scan(marker="marker")
     volume.scan(wipe=True)
@@ -199,8 +212,10 @@ def test_disasters_writes_are_not_attributed_to_the_application(volume):
     """The file is newer than the tasks, like an application's write, but is still as the disaster left it."""
     before_backup = volume.scan()
     tasks_created_at = time.time()
-    volume.run("sleep 0.02; echo encrypted > planted")
-    groups = compare(ReferenceManifests(before_backup, after_damage=volume.scan()), volume.scan(), tasks_created_at)
+    volume.run("sleep 0.02; echo encrypted > planted")  # the disaster
+    after_disaster = volume.scan()
+    after_restore = volume.scan()  # the restore has changed nothing
+    groups = compare(ReferenceManifests(before_backup, after_damage=after_disaster), after_restore, tasks_created_at)
     (damaged,) = (each for each in groups if damage_kind(each))
     assert damage_kind(damaged) == "data-changed"
     assert damaged.replaced is False

@@ -4,9 +4,17 @@ A `BackupBuilder` writes one manager's state directory. That manager always has 
 higher ids. A new builder's log has three entries, and `write` and `change` each append one, all in term 2. `first` is
 the id of the swarm's first node, whose host name is manager1.
 
-Backups are consistent if restoring them gives the same state, whichever manager is elected. The result of
-`assess_backup_set` calls this `of_one_moment`. Its `twice` names the managers with several backups. For inconsistent
-backups, `outcomes` predicts the restore of all of them, and `of_majorities` that of each minimal majority.
+Backups are consistent if restoring them gives the same state, whichever manager is elected. `assess_backup_set` takes
+pairs of files and their inspection. The fields of its result are:
+
+    of_one_moment    whether the backups are consistent
+    compared         whether their contents could be compared, besides the logs' indexes and terms
+    managers         the number of managers in the swarm, or 0 if unknown
+    without_backup   the managers that have no good backup
+    twice            the managers that have several backups
+    outcomes         for inconsistent backups, the predicted results of restoring all of them
+    of_majorities    the same prediction for each minimal majority of the managers
+    differing        the objects in which each backup differs from the newest one
 """
 
 import re
@@ -170,14 +178,16 @@ class TestBackupSet:
         n2 does not know yet that all its entries are committed.
         """
 
-        def make_forced_backup(node: str, service: str, committed: int | None = None) -> InspectedBackup:
+        def make_diverged_backup(node: str, service: str, committed: int | None = None) -> InspectedBackup:
             """Return a backup whose entry 4 creates `service`. Its last entry, 5, is the same in both backups."""
             builder = BackupBuilder(node, first="n1")
             for name in (service, "same"):
                 builder.change(SERVICE, encode_object(f"s-{name}", name, version=4))
             return build_and_inspect(builder, node, committed=committed)
 
-        backup_set = assess_backup_set([make_forced_backup("n1", "shop"), make_forced_backup("n2", "blog", committed)])
+        backup_set = assess_backup_set(
+            [make_diverged_backup("n1", "shop"), make_diverged_backup("n2", "blog", committed)]
+        )
         assert backup_set is not None
         assert not backup_set.of_one_moment
         assert backup_set.differing["n2"] == differing
@@ -286,19 +296,18 @@ class TestPolicy:
         services = ["web0"]
     """
 
-    def violations(
+    def find_violations(
         self, tmp_path: Path, text: str, *backups: InspectedBackup, elapsed: timedelta = timedelta()
     ) -> list[str]:
         """Return the backups' violations of the policy `text`, checked at the time `NOW + elapsed`."""
         (tmp_path / "policy.toml").write_text(text)
         policy = read_policy(tmp_path / "policy.toml")
-        inspections = [each for _, each in backups]
-        return [
-            str(each) for each in find_policy_violations(policy, inspections, assess_backup_set(backups), NOW + elapsed)
-        ]
+        inspections = [inspection for _files, inspection in backups]
+        violations = find_policy_violations(policy, inspections, assess_backup_set(backups), NOW + elapsed)
+        return [str(violation) for violation in violations]
 
     def test_compliant_backups_have_no_violations(self, tmp_path: Path) -> None:
-        assert self.violations(tmp_path, self.FULL_POLICY, make_backup("n1"), make_backup("n2")) == []
+        assert self.find_violations(tmp_path, self.FULL_POLICY, make_backup("n1"), make_backup("n2")) == []
 
     @pytest.mark.parametrize(
         ("backups", "elapsed", "expected"),
@@ -339,10 +348,12 @@ class TestPolicy:
     def test_each_violation_is_reported(
         self, tmp_path: Path, backups: list[InspectedBackup], elapsed: timedelta, expected: str
     ) -> None:
-        assert expected in self.violations(tmp_path, self.FULL_POLICY, *backups, elapsed=elapsed)
+        assert expected in self.find_violations(tmp_path, self.FULL_POLICY, *backups, elapsed=elapsed)
 
     def test_locked_backup_violates_required_contents(self, tmp_path: Path) -> None:
-        violations = self.violations(tmp_path, self.FULL_POLICY, build_and_inspect(BackupBuilder(locked=True), "it"))
+        violations = self.find_violations(
+            tmp_path, self.FULL_POLICY, build_and_inspect(BackupBuilder(locked=True), "it")
+        )
         assert "it: cannot check for the required objects: its contents are unreadable" in violations
 
     @pytest.mark.parametrize(
@@ -373,7 +384,7 @@ class TestPolicy:
     )
     def test_invalid_policy_is_rejected(self, tmp_path: Path, text: str, expected: str) -> None:
         with pytest.raises(UsageProblem, match=expected):
-            self.violations(tmp_path, text)
+            self.find_violations(tmp_path, text)
 
 
 class TestSavedStatus:

@@ -4,6 +4,8 @@ in one command; it can be split into shards, whose results are then merged.
 There are three drills (`DRILLS`): blog, shop and wiki. `run_shard(n)` runs shard n of 2 into the directory `n`, and
 returns its exit status. Shard 1 has shop, and shard 2 the others. A merge writes to the directory `reports`.
 
+A drill tests a backup procedure against a list of disasters, and its result is a certificate.
+
 No lab is booted. In a shard, each drill passes unless a test sets `verdicts[drill]`. For other commands,
 `fake_pytest_main(verdict)` replaces the lab session. `DrillVerdict.DOES_NOT` means "does not restore", and the exit
 status LAB_BROKE stands for any lack of a verdict.
@@ -41,16 +43,21 @@ def verdicts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Verdicts:
 
 
 MERGE_BOTH_SHARDS = ("merge", "1", "2")
+# A provider of lab machines that `can` do whatever a command requires, at normal speed (`pace`).
 HOST_WITHOUT_IMAGES = SimpleNamespace(uses_default_socket=False, docker=lambda *_, **__: "", environment=dict)
 CAPABLE_PROVIDER = SimpleNamespace(can=lambda _: (True, ""), pace=lambda: 1, host=HOST_WITHOUT_IMAGES)
 BLOG_DRILL, SHOP_DRILL, WIKI_DRILL = DRILLS
 VERSION_PAIR_OPTION = PAIR_OPTIONS[0]  # --pair=FROM,TO
-CHECK_AGE = ("certificates", "--max-age=26h")
+CHECK_CERTIFICATE_AGE = ("certificates", "--max-age=26h")
+
+
+def run_passing_shards() -> None:
+    assert run_shard(1) == ExitStatus.GOOD
+    assert run_shard(2) == ExitStatus.GOOD
 
 
 def run_and_merge_passing_shards() -> None:
-    assert run_shard(1) == ExitStatus.GOOD
-    assert run_shard(2) == ExitStatus.GOOD
+    run_passing_shards()
     assert main(MERGE_BOTH_SHARDS) == ExitStatus.GOOD
 
 
@@ -63,7 +70,8 @@ def reported_failures() -> list[str]:
     """Return the messages of Allure's failed results, and check that JUnit has as many failures."""
     results = [json.loads(path.read_bytes()) for path in Path("reports/allure-results").glob("*-result.json")]
     messages = [each["statusDetails"]["message"] for each in results if each.get("status") == "failed"]
-    assert sum(path.read_text().count("<failure ") for path in Path("reports/junit").glob("*")) == len(messages)
+    junit_failure_count = sum(path.read_text().count("<failure ") for path in Path("reports/junit").glob("*"))
+    assert junit_failure_count == len(messages)
     return messages
 
 
@@ -87,8 +95,7 @@ def test_disaster_removed_from_a_drill_fails_the_merge_even_after_changing_shard
     for directory in deleted_directories:
         shutil.rmtree(directory)
     drop_a_disaster()
-    assert run_shard(1) == ExitStatus.GOOD
-    assert run_shard(2) == ExitStatus.GOOD
+    run_passing_shards()
     assert main(MERGE_BOTH_SHARDS) == ExitStatus.FAILED
     assert main(MERGE_BOTH_SHARDS) == ExitStatus.FAILED, "merging again must not clear the failure"
     (failure,) = reported_failures()
@@ -146,8 +153,7 @@ def test_merge_removes_nothing_from_its_input() -> None:
 
 
 def test_merge_fails_on_an_argument_that_is_not_a_shard(capsys: Capture) -> None:
-    assert run_shard(1) == ExitStatus.GOOD
-    assert run_shard(2) == ExitStatus.GOOD
+    run_passing_shards()
     assert main([*MERGE_BOTH_SHARDS, "typo"]) == ExitStatus.LAB_BROKE
     assert "typo: no shard is recorded" in capsys.readouterr().err
     # A directory that has results, but was not written by a shard.
@@ -163,20 +169,20 @@ def test_planned_drill_without_a_certificate_fails_max_age(capsys: Capture) -> N
     Path(WIKI_DRILL).write_text(Path(WIKI_DRILL).read_text().replace("name: wiki", "name: pages"))
     # Shard 1 passes on its own, but the merge knows that shard 2 was planned too.
     assert run_shard(1) == ExitStatus.GOOD
-    assert main([*CHECK_AGE, "--reports-dir=1"]) == ExitStatus.GOOD
+    assert main([*CHECK_CERTIFICATE_AGE, "--reports-dir=1"]) == ExitStatus.GOOD
     assert main(["merge", "1"]) == ExitStatus.LAB_BROKE
-    assert main(CHECK_AGE) == ExitStatus.FAILED
+    assert main(CHECK_CERTIFICATE_AGE) == ExitStatus.FAILED
     assert "pages: no drill has ever passed" in capsys.readouterr().out
     # A rejected merge does not forget the missing drill. Only running that drill clears the failure.
     assert main(["merge", "typo"]) == ExitStatus.BAD_REQUEST
-    assert main(CHECK_AGE) == ExitStatus.FAILED
+    assert main(CHECK_CERTIFICATE_AGE) == ExitStatus.FAILED
     assert run_shard(2) == ExitStatus.GOOD
     assert main(MERGE_BOTH_SHARDS) == ExitStatus.GOOD
-    assert main(CHECK_AGE) == ExitStatus.GOOD
+    assert main(CHECK_CERTIFICATE_AGE) == ExitStatus.GOOD
     # A profile lists the jobs that a batch must have. The job `gone` has no drill file, yet counts as planned.
     Path("nightly.toml").write_text('jobs = ["gone"]')
     assert main(["certify", BLOG_DRILL, "--profile=nightly.toml"]) == ExitStatus.BAD_REQUEST
-    assert main(CHECK_AGE) == ExitStatus.FAILED
+    assert main(CHECK_CERTIFICATE_AGE) == ExitStatus.FAILED
 
 
 @pytest.mark.parametrize(
@@ -196,8 +202,11 @@ def test_docker_host_password_is_not_stored_or_printed(
     monkeypatch.setattr("swarmdrill._internal.lab.machines.registry.selected_provider", lambda _: CAPABLE_PROVIDER)
     monkeypatch.setattr(programs, "run", lambda *_, **__: SimpleNamespace(exit_status=2, stderr=""))
     main(argv)
-    output = "".join([*capsys.readouterr(), *(path.read_text() for path in Path("reports").glob("*.*"))])
-    assert f"swarmdrill {argv[0]} {argv[1]}" in output, "the command line itself is shown"
+    stdout, stderr = capsys.readouterr()
+    report_texts = [path.read_text() for path in Path("reports").glob("*.*")]
+    output = "".join([stdout, stderr, *report_texts])
+    subcommand, first_argument, *_ = argv
+    assert f"swarmdrill {subcommand} {first_argument}" in output, "the command line itself is shown"
     assert "HUNTER2" not in output
 
 
@@ -244,13 +253,14 @@ def test_future_option_changes_the_fingerprint_but_host_specific_ones_do_not(
 
 @pytest.mark.parametrize("option", ["--backup={}", "--daemon-json={}/d.json", "--stack={}/compose.yaml"])
 def test_input_files_change_the_fingerprint_by_content_not_by_path(option: str) -> None:
+    """The input of each option includes d.json. A copy elsewhere has the same digests, but an edit changes them."""
     Path("blog/compose.yaml").write_text("services: {web: {image: nginx}}\nconfigs: {d: {file: d.json}}\n")
     Path("blog/d.json").write_text("{}")
     shutil.copytree("blog", "copy")
-    first = fingerprints("upgrade", VERSION_PAIR_OPTION, option.format("blog"))
-    assert fingerprints("upgrade", VERSION_PAIR_OPTION, option.format("copy")) == first
+    original_fingerprints = fingerprints("upgrade", VERSION_PAIR_OPTION, option.format("blog"))
+    assert fingerprints("upgrade", VERSION_PAIR_OPTION, option.format("copy")) == original_fingerprints
     Path("blog/d.json").write_text('{"debug": true}')
-    assert fingerprints("upgrade", VERSION_PAIR_OPTION, option.format("blog")) != first
+    assert fingerprints("upgrade", VERSION_PAIR_OPTION, option.format("blog")) != original_fingerprints
 
 
 def test_interrupted_shard_fails_the_merge_although_its_jobs_passed() -> None:
@@ -262,8 +272,7 @@ def test_interrupted_shard_fails_the_merge_although_its_jobs_passed() -> None:
 
 
 def test_damaged_junit_file_fails_the_merge() -> None:
-    assert run_shard(1) == ExitStatus.GOOD
-    assert run_shard(2) == ExitStatus.GOOD
+    run_passing_shards()
     junit_dir = next(Path("1/jobs").iterdir()) / "junit"
     junit_dir.mkdir(exist_ok=True)
     (junit_dir / "scenarios.xml").write_text("<testsuites>")
@@ -279,6 +288,7 @@ def test_damaged_junit_file_fails_the_merge() -> None:
 def test_a_damaged_shard_is_reported_and_hides_no_failure(
     damaged: str, verdict: DrillVerdict, status: int, verdicts: Verdicts, capsys: Capture
 ) -> None:
+    """A file of shard 2 is truncated. Shard 1 is intact, and its drill, shop, ends with `verdict`."""
     verdicts["shop"] = verdict
     run_shard(1)
     run_shard(2)
@@ -301,12 +311,12 @@ def test_certificates_reports_a_failed_merge(
     verdict: DrillVerdict, merged_shards: str, warning: str, verdicts: Verdicts, capsys: Capture
 ) -> None:
     """A recent pass satisfies `--max-age`, so a later failure is only a warning, unless `--require-latest` is set."""
-    check_age_and_latest = [*CHECK_AGE, "--require-latest"]
+    check_age_and_latest = [*CHECK_CERTIFICATE_AGE, "--require-latest"]
     run_and_merge_passing_shards()
     assert main(check_age_and_latest) == ExitStatus.GOOD
     verdicts["shop"] = verdict
     run_shard(1)
     assert main(["merge", *merged_shards.split()]) != ExitStatus.GOOD
-    assert main(CHECK_AGE) == ExitStatus.GOOD
+    assert main(CHECK_CERTIFICATE_AGE) == ExitStatus.GOOD
     assert f"warning: {warning}" in capsys.readouterr().err
     assert main(check_age_and_latest) == ExitStatus.FAILED

@@ -1,20 +1,31 @@
 """The decision of an upgrade rehearsal (go, no-go or unknown), and the reports that state it.
 
-`successful_upgrade(...)` builds the results of a successful one-step upgrade, `step(...)` one step, and
-`decide_outcome` their outcome. By default, 12 of 900 requests failed and the longest outage was 0.4 s. Times are in
-seconds.
+Most tests call `outcome_with(...)`, which decides on an upgrade that is successful except for the given results.
+The default upgrade has one step, which upgrades manager2 to 28.5.2. Of 900 requests, 12 failed, and the longest outage
+was 0.4 s. All times are in seconds.
 
-- `successful_upgrade`: `roster` is the swarm's size, `way_back` the rollback results, and `pace` the lab's slowdown
-  factor. `cut_short` is why the run ended early, `silent` lists unmonitored targets, and `untried` the cases not
-  tested. `compared` is whether the upgraded swarm was compared with the baseline.
-- `RollbackMethod`: `ENGINES` only downgrades Docker, and `BACKUP` restores the pre-upgrade backup.
-- `step`: `problem` (the node did not recover), `discovery`, `serving`, `members` and `ingress` hold failures.
-- `Requests`: `gap` is the longest interval between requests. `late` is the load generator's lag (99th percentile),
-  and `latest` its maximum. A `late` above 0.1 times `pace` means that the host is overloaded. Overload can cause
-  timeouts and outages, so these then make the decision unknown, not no-go.
-- An outcome's `reasons` explain its decision, `causes` are the ids of its failures, and `not_covered` lists what was
-  not tested.
-- `Call(command, manager, error)` is a management command that was tried after a step.
+The results that a test can change include:
+
+    steps       the steps, each made by `step(...)`. Its `problem` (the node did not recover), `discovery`, `serving`,
+                `members` and `ingress` are failure messages. Its `calls` are the management commands that were tried
+                afterwards, each a `Call(command, manager, error)`.
+    request     the user's options, such as limits
+    requests    the statistics of the load generator's HTTP requests (see below)
+    changes     the differences from the baseline after the upgrade
+    compared    whether the upgraded swarm was compared with the baseline
+    way_back    the rollback results. The method ENGINES only downgrades Docker; BACKUP also restores a backup.
+    roster      the swarm's size
+    pace        the lab's slowdown factor
+    cut_short   why the run ended early
+    silent      the targets whose monitoring stopped
+    untried     the cases that were not tested
+
+In `Requests`, `gap` is the longest interval between requests. `late` is the load generator's lag (99th percentile), and
+`latest` its maximum lag, called a stall. A `late` above 0.1 times `pace` means that the host is overloaded. Overload
+can cause timeouts and outages, so these then make the decision unknown, not no-go.
+
+An outcome's `verdict` is the decision, and `reasons` explain it. `causes` are the ids of its failures, and
+`not_covered` lists what was not tested.
 """
 
 from dataclasses import replace
@@ -50,9 +61,9 @@ from swarmdrill._internal.judge.attribution import difference_finding, timeout_f
 from swarmdrill._internal.pipeline import signature
 
 # An outage of 1 s was measured, but the load generator once stalled for 1.9 s.
-STALLED_LOAD = Requests(sent=900, failed=0, outages={"page": 1.0}, latest=1.9)
+REQUESTS_WITH_STALL = Requests(sent=900, failed=0, outages={"page": 1.0}, latest=1.9)
 # The load generator lagged by 9 s, which shows that the host was overloaded.
-OVERLOADED_LOAD = Requests(sent=900, late=9)
+REQUESTS_ON_OVERLOADED_HOST = Requests(sent=900, late=9)
 
 
 def request_with(**options: Any) -> UpgradeRequest:
@@ -197,17 +208,17 @@ class TestDecision:
                 id="overload-with-failed-step",
             ),
             pytest.param(
-                {"requests": STALLED_LOAD, "request": request_with(max_outage=0.5)},
+                {"requests": REQUESTS_WITH_STALL, "request": request_with(max_outage=0.5)},
                 "sent for 1.9 s",
                 id="stall-and-outage-over-limit",
             ),
             pytest.param(
-                {"requests": STALLED_LOAD, "request": request_with(max_outage=2.0)},
+                {"requests": REQUESTS_WITH_STALL, "request": request_with(max_outage=2.0)},
                 "sent for 1.9 s",
                 id="stall-and-outage-under-limit",
             ),
             pytest.param(
-                {"requests": STALLED_LOAD, "request": request_with(max_failed=0)},
+                {"requests": REQUESTS_WITH_STALL, "request": request_with(max_failed=0)},
                 "sent for 1.9 s",
                 id="stall-and-request-limit",
             ),
@@ -227,23 +238,23 @@ class TestDecision:
     def test_stalled_load_generator_matters_only_near_a_limit(self) -> None:
         """The stall of 1.9 s makes the outage uncertain by that much: 1 s stays under 3 s, and 5 s stays over it."""
         distant_limits = request_with(max_outage=3.0, max_failed=60)
-        assert outcome_with(requests=STALLED_LOAD, request=distant_limits).verdict is Decision.GO
-        long_outage = replace(STALLED_LOAD, outages={"page": 5.0})
+        assert outcome_with(requests=REQUESTS_WITH_STALL, request=distant_limits).verdict is Decision.GO
+        long_outage = replace(REQUESTS_WITH_STALL, outages={"page": 5.0})
         assert outcome_with(requests=long_outage, request=distant_limits).verdict is Decision.NO_GO
 
     def test_busy_host_explains_a_timeout_but_not_a_loss(self) -> None:
         timeout = timeout_finding(message("b does not run"))
-        only_timeout = outcome_with(requests=OVERLOADED_LOAD, changes=[timeout])
+        only_timeout = outcome_with(requests=REQUESTS_ON_OVERLOADED_HOST, changes=[timeout])
         assert only_timeout.verdict is Decision.UNKNOWN
         assert "b does not run" in only_timeout.reasons
 
         loss = difference_finding(message("a is lost"))
-        timeout_and_loss = outcome_with(requests=OVERLOADED_LOAD, changes=[timeout, loss])
+        timeout_and_loss = outcome_with(requests=REQUESTS_ON_OVERLOADED_HOST, changes=[timeout, loss])
         assert timeout_and_loss.verdict is Decision.NO_GO
         assert timeout_and_loss.reasons[0] == "a is lost"
 
     def test_busy_host_does_not_explain_a_changed_membership(self) -> None:
-        outcome = outcome_with(requests=OVERLOADED_LOAD, steps=[step(members="m is not a member")])
+        outcome = outcome_with(requests=REQUESTS_ON_OVERLOADED_HOST, steps=[step(members="m is not a member")])
         assert outcome.causes == ["members-changed"]
 
     @pytest.mark.parametrize(("late", "verdict"), [(0.3, Decision.GO), (0.5, Decision.UNKNOWN)])
@@ -268,7 +279,7 @@ class TestDecision:
 )
 def test_quorum_loss_is_excused_only_if_a_majority_is_upgraded(machines: str, causes: list[str]) -> None:
     """A step that stops most managers at once must lose the quorum, so its outage of 600 s is no regression."""
-    steps = [replace(step_with_outage(600.0), machines=machines.split())]
+    steps = [replace(step_with_outage(management_outage=600.0), machines=machines.split())]
     assert outcome_with(steps=steps, roster=SwarmSize(managers=5, workers=2)).causes == causes
 
 
@@ -301,9 +312,9 @@ def test_later_election_does_not_excuse_a_followers_quorum_loss() -> None:
 @pytest.mark.parametrize(("outage", "verdict"), [(0, Decision.UNKNOWN), (3.5, Decision.UNKNOWN), (6, Decision.NO_GO)])
 def test_outage_limit_is_undecided_if_requests_are_too_far_apart(outage: float, verdict: Decision) -> None:
     """Requests 3.5 s apart can miss an outage of 2 s. Only one of 6 s is sure to exceed that limit."""
-    limited = request_with(max_outage=2.0)
+    request_with_limit = request_with(max_outage=2.0)
     sparse_requests = Requests(sent=90, failed=0, outages={"page": outage}, gap=3.5)
-    assert outcome_with(requests=sparse_requests, request=limited).verdict is verdict
+    assert outcome_with(requests=sparse_requests, request=request_with_limit).verdict is verdict
 
 
 def test_point_of_no_return_requires_a_tested_restore() -> None:
@@ -338,7 +349,7 @@ def test_mixed_version_coverage_needs_calls_through_both_versions(
     outcome = outcome_with(steps=[step(calls=[Call("deploy", "manager1"), Call("deploy", second_manager)])])
     write_reports(outcome, tmp_path)
     is_listed_as_not_covered = "management commands on managers with different versions" in outcome.not_covered
-    assert is_listed_as_not_covered != is_covered
+    assert is_listed_as_not_covered == (not is_covered)
     markdown = (tmp_path / page.MARKDOWN_FILE).read_text()
     assert ("2 commands were run on managers of either version" in markdown) == is_covered
 
@@ -348,9 +359,10 @@ def test_default_depth_lists_the_full_depth_cases_as_not_covered() -> None:
 
 
 def test_full_depth_lists_an_early_end_and_untested_cases_as_not_covered() -> None:
-    full = request_with(depth=Depth.FULL)
-    assert "the drill ended early" in outcome_with(request=full).not_covered[0]
-    assert outcome_with(request=full, untried=[message("a power cut")]).not_covered[1] == "a power cut"
+    """A complete run at full depth ends by restoring a post-upgrade backup. These results have no such rollback."""
+    full_depth = request_with(depth=Depth.FULL)
+    assert "the drill ended early" in outcome_with(request=full_depth).not_covered[0]
+    assert outcome_with(request=full_depth, untried=[message("a power cut")]).not_covered[1] == "a power cut"
 
 
 BOTH_WORK = {RollbackMethod.ENGINES: True, RollbackMethod.BACKUP: True}
@@ -449,11 +461,12 @@ def test_decision_is_written_in_human_and_machine_readable_formats(tmp_path: Pat
 def test_lag_in_one_step_explains_its_timeouts_and_outages(late: float, verdict: Decision) -> None:
     """Above a lag of 0.1 s the host counts as overloaded, so the step's failures prove nothing about the upgrade."""
     requests = Requests(sent=90, late=late)
-    limited = request_with(max_outage=0)
+    request_with_limit = request_with(max_outage=0)
     assert outcome_with(steps=[step(serving="web is down", requests=requests)]).verdict is verdict
-    assert outcome_with(steps=[step(requests=requests)], request=limited).verdict is verdict
+    assert outcome_with(steps=[step(requests=requests)], request=request_with_limit).verdict is verdict
 
 
 @pytest.mark.parametrize(("call", "verdict"), [("deploy", Decision.UNKNOWN), ("join", Decision.GO)])
 def test_failed_deploy_after_the_last_step_is_unknown_but_a_failed_join_is_a_go(call: str, verdict: Decision) -> None:
+    """Only commands on services affect the decision, and one failed attempt is too little evidence for a no-go."""
     assert outcome_with(steps=[step(calls=[Call(call, "manager1", "an error")])]).verdict is verdict

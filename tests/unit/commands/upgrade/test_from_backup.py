@@ -69,9 +69,12 @@ def node(name, availability="active", **labels):
 
 def service(*constraints, mode=None, container=(), **task):
     """Return a service with nine replicas. `container` and `task` add fields to its container and task template."""
-    task |= {"ContainerSpec": {"Image": "app:1@sha256:ab", **dict(container)}}
-    task |= {"Placement": {"Constraints": list(constraints)}}
-    return {"Spec": {"Name": "app", "Mode": mode or {"Replicated": {"Replicas": 9}}, "TaskTemplate": task}}
+    task_template = {
+        **task,
+        "ContainerSpec": {"Image": "app:1@sha256:ab", **dict(container)},
+        "Placement": {"Constraints": list(constraints)},
+    }
+    return {"Spec": {"Name": "app", "Mode": mode or {"Replicated": {"Replicas": 9}}, "TaskTemplate": task_template}}
 
 
 BACKED_UP_NODES = [
@@ -133,6 +136,7 @@ def test_a_lab_that_could_run_nothing_is_refused():
             1,
             id="role and node id",
         ),
+        # Node labels are the same in the lab, where only worker2 has this one.
         pytest.param(["node.labels.disk==ssd"], ["node.labels.disk==ssd"], 1, id="label"),
         pytest.param(["node.platform.arch==aarch64"], [], 3, id="platform"),
     ],
@@ -159,7 +163,7 @@ def test_adapted_spec_drops_only_unsupported_settings_and_notes_omit_their_value
         "Env": ["A=planted"],
     }
     original = service(container=container, LogDriver={"Name": "splunk", "Options": {"token": "planted"}})
-    untouched = deepcopy(original)
+    copy_of_original = deepcopy(original)
     spec, notes = specs.adapt_spec(original, LAB)
     adapted_container = spec["TaskTemplate"]["ContainerSpec"]
     assert adapted_container["Mounts"] == usable_mounts
@@ -169,7 +173,7 @@ def test_adapted_spec_drops_only_unsupported_settings_and_notes_omit_their_value
     assert remaining_keys.isdisjoint({"User", "LogDriver"})
     assert {"host paths and remote volumes", "the splunk log driver"} <= {*notes}
     assert "planted" not in json.dumps(notes)
-    assert original == untouched
+    assert original == copy_of_original, "the input must not be modified"
 
 
 def test_restored_swarm_without_overlay_traffic_is_a_broken_lab():
@@ -185,12 +189,14 @@ def test_restored_swarm_without_overlay_traffic_is_a_broken_lab():
 
 
 def test_a_supplied_image_keeps_its_command():
-    spec, _ = specs.adapt_spec(service(container={"Args": ["serve"]}), specs.LabResources(LAB.nodes, images=["app:1"]))
+    """The user has supplied the service's image, so the service needs no replacement and only loses its digest."""
+    lab_with_image = specs.LabResources(LAB.nodes, images=["app:1"])
+    spec, _ = specs.adapt_spec(service(container={"Args": ["serve"]}), lab_with_image)
     assert spec["TaskTemplate"]["ContainerSpec"] == {"Image": "app:1", "Args": ["serve"]}
 
 
 @pytest.mark.parametrize(
-    ("document", "was_active", "skip_reason"),
+    ("backed_up_service", "was_active", "skip_reason"),
     [
         pytest.param(service(), False, "", id="always restarts"),
         pytest.param(service(RestartPolicy={"Condition": "on-failure"}), True, "", id="was running"),
@@ -209,6 +215,6 @@ def test_a_supplied_image_keeps_its_command():
         ),
     ],
 )
-def test_finished_and_scheduled_work_is_not_started(document, was_active, skip_reason):
+def test_finished_and_scheduled_work_is_not_started(backed_up_service, was_active, skip_reason):
     """`was_active` says whether the service had a task at backup time. An empty `skip_reason` means that it starts."""
-    assert specs.skip_reason(document, LAB, was_active=was_active) == skip_reason
+    assert specs.skip_reason(backed_up_service, LAB, was_active=was_active) == skip_reason

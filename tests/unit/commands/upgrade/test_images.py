@@ -3,6 +3,9 @@ verdict, the assumption that the node can pull them again.
 
 An `ImageTracker` compares each listing of a node's images with the previous one. Every call of `refresh`,
 `note_engine_change` or `note_replacement` takes one listing, and adds the images that the node must pull to `missing`.
+Each entry there has a `cause` (a sentence for the report), and is `lost` if the node had the image before.
+
+The image store is Docker's storage backend, such as containerd or overlay2. One store cannot see another's images.
 """
 
 import json
@@ -32,21 +35,21 @@ BOTH_IMAGES = frozenset({"nginx:latest", "shop:1"})
 ONLY_NGINX = frozenset({"nginx:latest"})
 NO_IMAGES = frozenset[str]()
 # The listings before and after an upgrade.
-OLD = NodeImages(version="26.1.5", image_store="containerd", data_root="/var/lib/docker", names=BOTH_IMAGES)
-NEW = replace(OLD, version="28.5.2")
-NEW_WITH_OTHER_STORE = replace(NEW, image_store="overlay2")
+BEFORE_UPGRADE = NodeImages(version="26.1.5", image_store="containerd", data_root="/var/lib/docker", names=BOTH_IMAGES)
+AFTER_UPGRADE = replace(BEFORE_UPGRADE, version="28.5.2")
+AFTER_STORE_SWITCH = replace(AFTER_UPGRADE, image_store="overlay2")
 
 
 def start_tracker(
-    monkeypatch: pytest.MonkeyPatch, *listings: NodeImages | None, registry: bool = False, **stacks: object
+    monkeypatch: pytest.MonkeyPatch, *listings: NodeImages | None, can_pull: bool = False, **stacks: object
 ) -> ImageTracker:
     """Return a tracker that has taken the first of `listings`, which the node gives in turn (None: no answer).
 
-    `registry` lets the lab pull from outside registries. `stacks` are the drill's stacks, by name.
+    `can_pull` lets the lab pull from outside registries. `stacks` are the drill's stacks, by name.
     """
     answers = iter(listings)
     monkeypatch.setattr(images, "read_images", lambda *_: next(answers))
-    lab = SimpleNamespace(plan=lambda: SimpleNamespace(registry=registry))
+    lab = SimpleNamespace(plan=lambda: SimpleNamespace(registry=can_pull))
     context: Any = SimpleNamespace(
         cluster=SimpleNamespace(on_each=on_each, lab=lab), request=SimpleNamespace(stacks=stacks)
     )
@@ -59,26 +62,26 @@ def start_tracker(
     ("after", "lost", "cause"),
     [
         pytest.param(
-            replace(NEW_WITH_OTHER_STORE, names=NO_IMAGES),
+            replace(AFTER_STORE_SWITCH, names=NO_IMAGES),
             BOTH_IMAGES,
             "image store changed from containerd to overlay2",
             id="store-switched",
         ),
         pytest.param(
-            replace(NEW_WITH_OTHER_STORE, names=ONLY_NGINX, builtin_image_reloaded=True),
+            replace(AFTER_STORE_SWITCH, names=ONLY_NGINX, builtin_image_reloaded=True),
             BOTH_IMAGES,
             "image store changed",
             id="store-switched-and-one-reloaded",
         ),
         pytest.param(
-            replace(NEW, data_root="/srv/docker", names=NO_IMAGES),
+            replace(AFTER_UPGRADE, data_root="/srv/docker", names=NO_IMAGES),
             BOTH_IMAGES,
             "from /var/lib/docker to /srv/docker",
             id="data-root-moved",
         ),
-        pytest.param(replace(OLD, names=ONLY_NGINX), {"shop:1"}, "a restart of Docker 26.1.5", id="deleted"),
+        pytest.param(replace(BEFORE_UPGRADE, names=ONLY_NGINX), {"shop:1"}, "a restart of Docker 26.1.5", id="deleted"),
         pytest.param(
-            replace(NEW, builtin_image_reloaded=True),
+            replace(AFTER_UPGRADE, builtin_image_reloaded=True),
             ONLY_NGINX,
             "from Docker 26.1.5 to 28.5.2",
             id="deleted-and-reloaded",
@@ -88,35 +91,36 @@ def start_tracker(
 def test_images_lost_in_an_engine_change_are_reported_with_the_cause(
     monkeypatch: pytest.MonkeyPatch, after: NodeImages, lost: set[str], cause: str
 ) -> None:
-    """The node's listing changes from `OLD` to `after`. `cause` is part of the explanation in the report."""
-    tracker = start_tracker(monkeypatch, OLD, after)
+    """The node's listing changes from `BEFORE_UPGRADE` to `after`. `cause` is part of the explanation in the report."""
+    tracker = start_tracker(monkeypatch, BEFORE_UPGRADE, after)
     tracker.note_engine_change([NODE])
     assert {each.image for each in tracker.missing} == lost
     assert all(each.lost and cause in each.cause for each in tracker.missing)
 
 
 def test_upgrade_that_keeps_the_store_and_its_images_loses_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
-    tracker = start_tracker(monkeypatch, OLD, NEW, registry=True)
+    tracker = start_tracker(monkeypatch, BEFORE_UPGRADE, AFTER_UPGRADE, can_pull=True)
     tracker.note_engine_change([NODE])
     assert tracker.missing == []
 
 
 def test_images_in_a_new_store_were_migrated_if_the_node_cannot_pull(monkeypatch: pytest.MonkeyPatch) -> None:
-    tracker = start_tracker(monkeypatch, OLD, NEW_WITH_OTHER_STORE, registry=False)
+    """The node still lists its images and cannot have pulled them again, so Docker must have moved them."""
+    tracker = start_tracker(monkeypatch, BEFORE_UPGRADE, AFTER_STORE_SWITCH, can_pull=False)
     tracker.note_engine_change([NODE])
     assert tracker.missing == []
 
 
 def test_images_in_a_new_store_count_as_lost_if_the_node_can_pull(monkeypatch: pytest.MonkeyPatch) -> None:
     """Swarm pulls as soon as the engine runs, so a listed image may have been lost and pulled again."""
-    tracker = start_tracker(monkeypatch, OLD, NEW_WITH_OTHER_STORE, registry=True)
+    tracker = start_tracker(monkeypatch, BEFORE_UPGRADE, AFTER_STORE_SWITCH, can_pull=True)
     tracker.note_engine_change([NODE])
     assert {each.image for each in tracker.missing} == BOTH_IMAGES
     assert all(each.lost and "image store changed" in each.cause for each in tracker.missing)
 
 
 def test_switching_back_to_the_earlier_image_store_loses_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
-    tracker = start_tracker(monkeypatch, OLD, NEW_WITH_OTHER_STORE, OLD, registry=True)
+    tracker = start_tracker(monkeypatch, BEFORE_UPGRADE, AFTER_STORE_SWITCH, BEFORE_UPGRADE, can_pull=True)
     tracker.note_engine_change([NODE])  # the upgrade, whose losses are not the subject here
     tracker.missing.clear()
     tracker.note_engine_change([NODE])  # the downgrade: the earlier store still has its images
@@ -126,10 +130,10 @@ def test_switching_back_to_the_earlier_image_store_loses_nothing(monkeypatch: py
 def test_removed_image_counts_as_lost_only_if_the_engine_changed_since_the_last_listing(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    after_pruning = replace(OLD, names=ONLY_NGINX)
+    after_pruning = replace(BEFORE_UPGRADE, names=ONLY_NGINX)
     unreadable = None
-    after_change = replace(NEW, names=NO_IMAGES)
-    tracker = start_tracker(monkeypatch, OLD, after_pruning, unreadable, after_change)
+    after_change = replace(AFTER_UPGRADE, names=NO_IMAGES)
+    tracker = start_tracker(monkeypatch, BEFORE_UPGRADE, after_pruning, unreadable, after_change)
     tracker.refresh([NODE])  # shop:1 was pruned before the change
     tracker.note_engine_change([NODE])  # the engine does not answer yet
     tracker.refresh([NODE])  # it comes back without nginx
@@ -140,7 +144,7 @@ def test_replacement_node_is_reported_to_need_the_stacks_original_images(monkeyp
     """The stack names postgres, but the lab runs a stand-in image in its place. The report must name postgres."""
     adaptation = Adaptation({"services": {"db": {"image": STAND_IN_IMAGE}}})
     stack = SimpleNamespace(services={"db": {"image": "postgres:16"}}, adaptation=adaptation)
-    only_stand_in = replace(OLD, names=frozenset({STAND_IN_IMAGE}))
+    only_stand_in = replace(BEFORE_UPGRADE, names=frozenset({STAND_IN_IMAGE}))
     tracker = start_tracker(monkeypatch, only_stand_in, only_stand_in, app=stack)
     tracker.note_replacement(NODE)
     (missing,) = tracker.missing
@@ -164,7 +168,7 @@ def test_an_untagged_image_is_named_by_its_digest() -> None:
 
 
 def test_machine_that_prints_nothing_has_no_listing() -> None:
-    assert read_images(NODE) is None
+    assert read_images(NODE) is None  # by default, a fake machine's commands have no output
 
 
 def test_every_report_states_the_assumption_beside_the_verdict(tmp_path: Path) -> None:
@@ -173,7 +177,9 @@ def test_every_report_states_the_assumption_beside_the_verdict(tmp_path: Path) -
     assumption = "assumes that manager1 and worker1 can pull shop:1 again."
     assert outcome.verdict is Decision.GO
     assert outcome.assumptions == [f"{assumption} It was lost."]
-    assert f"✓ GO, with assumptions\n  {assumption}" in "\n".join(page.terminal_summary(outcome, tmp_path))
+    terminal_output = "\n".join(page.terminal_summary(outcome, tmp_path))
+    assert f"✓ GO, with assumptions\n  {assumption}" in terminal_output
+
     key = tmp_path / "key"
     signature.generate_key_pair(key)
     page.write_report(outcome, tmp_path, key)
@@ -183,7 +189,8 @@ def test_every_report_states_the_assumption_beside_the_verdict(tmp_path: Path) -
         assert assumption in header
 
 
-def test_report_without_assumptions_and_missing_images_keys_is_a_plain_go() -> None:
+def test_stored_report_without_the_image_fields_is_a_plain_go() -> None:
+    """The keys "assumptions" and "missing_images" are optional in upgrade.json."""
     stored = json.loads(UPGRADE_ADAPTER.dump_json(decide_outcome(successful_upgrade())))
     assert stored.pop("assumptions") == []
     assert stored.pop("missing_images") == []

@@ -5,7 +5,7 @@ writes that were made since its backup began.
 `RollbackResult`, whose `found` describes what happened. The old version is simply called "old".
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any, NamedTuple
@@ -27,11 +27,15 @@ RESTORE_POINT: Any = SimpleNamespace(state=None)  # the state to recover; only s
 
 class Rollback(NamedTuple):
     result: RollbackResult  # of the downgrade with a restore
-    expected_writes: list[str]  # the canary writes that later checks will still look for
+    required_writes: list[str]  # the canary writes that later checks will still look for
 
 
 def fake_overload_guard(context: object = None) -> Any:
-    """Return a fake of the guard that decides whether an overloaded lab caused a problem. It never blames the lab."""
+    """Return a fake of the guard that decides whether an overloaded lab caused a problem.
+
+    It never blames the lab: `confirm_failures` returns the text of every problem. The tester also reaches the drill's
+    `context` through the guard.
+    """
     deployment = SimpleNamespace(context=context)
     return SimpleNamespace(
         deployment=deployment, confirm_failures=lambda problems, _: "; ".join(each.text for each in problems)
@@ -66,13 +70,14 @@ def roll_back_from_backup(monkeypatch: pytest.MonkeyPatch, engine_version: str, 
     tester = rollback.RollbackTester(installer, fake_overload_guard(context), original_engine="old", results=[])
     tester.test_rollback(step_number=1, restore_point=RESTORE_POINT)
     _downgrade_result, restore_result = tester.results
-    return Rollback(restore_result, expected_writes=[each.name for each in monitor.timed_writes])
+    return Rollback(restore_result, required_writes=[each.name for each in monitor.timed_writes])
 
 
 def test_writes_since_the_backup_began_may_be_lost(monkeypatch: pytest.MonkeyPatch) -> None:
-    result, expected_writes = roll_back_from_backup(monkeypatch, engine_version="old", restored_writes={"before"})
+    """Only the write "before" is restored. The rollback works, and later checks no longer require the other two."""
+    result, required_writes = roll_back_from_backup(monkeypatch, engine_version="old", restored_writes={"before"})
     assert result.works
-    assert expected_writes == ["before"]
+    assert required_writes == ["before"]
 
 
 @pytest.mark.parametrize(
@@ -98,9 +103,14 @@ def test_new_node_ids_are_reported_unless_replaced_on_purpose() -> None:
 
     before = state_with_nodes(a="1", b="2")
     now = state_with_nodes(a="1", b="3", client="4")
-    # Node b has a new id, and client has joined. Each message starts with the node's name.
-    assert [each.split()[0] for each in comparison.find_new_members(before, now)] == ["b", "client"]
-    assert [each.split()[0] for each in comparison.find_new_members(before, now, replaced_machines=["b"])] == ["client"]
+
+    def nodes_named_in(messages: Iterable[str]) -> list[str]:
+        """Return the first word of each message, which is a node's name."""
+        return [each.split()[0] for each in messages]
+
+    # Node b has a new id, and client has joined.
+    assert nodes_named_in(comparison.find_new_members(before, now)) == ["b", "client"]
+    assert nodes_named_in(comparison.find_new_members(before, now, replaced_machines=["b"])) == ["client"]
 
 
 def downgrade_manager(

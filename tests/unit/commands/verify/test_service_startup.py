@@ -1,6 +1,10 @@
 """`verify` distinguishes the reasons why a restored service cannot run in the lab.
 
-A stand-in is the lab's own image, which replaces a service's missing one.
+`verify` restores a real swarm's backup in a lab, and then tries to run its services. The tests cover, in this order:
+
+- requirements of a service that the lab does not meet, such as a plugin or a placement constraint;
+- task errors, which explain why a service is still idle (has no running task) although its requirements are met;
+- images. A stand-in is the lab's own image, which replaces a service's missing one.
 """
 
 import json
@@ -27,8 +31,8 @@ PLUGINS = {"Volume": ["local"], "Network": ["overlay"], "Log": ["json-file"]}
 LAB_RESOURCES = NodeResources(
     EngineTraits("linux", "x86_64", {}), PLUGINS, bind_paths=["/etc"], cpus=2, memory_bytes=1 << 30
 )
-EXITED = "task: non-zero exit (1)"
-NO_COMMAND = 'starting container failed: exec: "/serve": no such file or directory'
+EXIT_ERROR = "task: non-zero exit (1)"
+MISSING_COMMAND_ERROR = 'starting container failed: exec: "/serve": no such file or directory'
 
 
 def node(name: str, role: str, address: str, availability: str = "active", **labels: str) -> StoredObject:
@@ -49,14 +53,14 @@ NODES = BackedUpNodes(
 )
 
 
-def list_unmet(task: dict[str, Any]) -> list[tuple[str, str]]:
+def list_unmet_requirements(task: dict[str, Any]) -> list[tuple[str, str]]:
     """Return the kind and subject of each requirement of a task template that the lab does not meet.
 
     The network "o" has the overlay driver, and "w" a plugin that the lab lacks.
     """
-    unmet = unmet_requirements(
-        service_needs({"Spec": {"TaskTemplate": task}}), LAB_RESOURCES, NODES, {"o": "overlay", "w": "weave"}
-    )
+    needs = service_needs({"Spec": {"TaskTemplate": task}})
+    driver_by_network = {"o": "overlay", "w": "weave"}
+    unmet = unmet_requirements(needs, LAB_RESOURCES, NODES, driver_by_network)
     return [(each.kind, each.what) for each in unmet]
 
 
@@ -110,8 +114,9 @@ def with_reservation(**resources: object) -> dict[str, Any]:
 def test_each_unmet_requirement_gets_its_own_kind(
     kind: str, supported: dict[str, Any], unsupported: dict[str, Any]
 ) -> None:
-    assert list_unmet(supported) == []
-    assert [unmet_kind for unmet_kind, _ in list_unmet(unsupported)] == [kind]
+    """Both are task templates. LAB_RESOURCES suffices for `supported`, but lacks one thing for `unsupported`."""
+    assert list_unmet_requirements(supported) == []
+    assert [unmet_kind for unmet_kind, _ in list_unmet_requirements(unsupported)] == [kind]
 
 
 @pytest.mark.parametrize(
@@ -132,9 +137,20 @@ def test_each_unmet_requirement_gets_its_own_kind(
         (["node.labels.disk==ssd", "node.role==manager"], "constraint-in-backup", "no node in the backup"),
         (["node.colour!=red"], "constraint-in-backup", "no node in the backup"),
     ],
+    ids=[
+        "met-by-m1",
+        "only-the-drained-node",
+        "role-of-w1",
+        "address-of-w1",
+        "engine-of-w1",
+        "engine-label-that-a-manager-may-have-had",
+        "engine-label-that-no-worker-has",
+        "label-and-role-of-different-nodes",
+        "unknown-attribute",
+    ],
 )
 def test_unmet_constraint_names_the_matching_nodes(constraints: list[str], kind: str, expected: str) -> None:
-    unmet = list_unmet({"Placement": {"Constraints": constraints}})
+    unmet = list_unmet_requirements({"Placement": {"Constraints": constraints}})
     assert [unmet_kind for unmet_kind, _ in unmet] == ([kind] if kind else [])
     assert all(expected in subject for _, subject in unmet), unmet
 
@@ -155,7 +171,7 @@ def task(state: str, error: str = "", **others: str) -> dict[str, str]:
     return {**defaults, "CurrentState": state, "Error": error, **others}
 
 
-def idle_reasons(
+def find_idle_reasons(
     engine: FakeEngine, stand_ins: list[str], tasks_with_container: tuple[str, ...] = (NEW_TASK,)
 ) -> list[str]:
     """Return why the only service, s1, does not run: one kind of reason, or none if it runs.
@@ -175,11 +191,15 @@ def idle_reasons(
     ("row", "stand_ins", "kinds", "waits"),
     [
         pytest.param(task("Running"), USES_STAND_IN, [], False, id="running"),
-        pytest.param(task("Failed", NO_COMMAND), USES_STAND_IN, ["stand-in"], False, id="stand-in-lacks-the-command"),
-        pytest.param(task("Failed", EXITED), USES_STAND_IN, ["stand-in"], False, id="stand-in-exits"),
+        pytest.param(
+            task("Failed", MISSING_COMMAND_ERROR), USES_STAND_IN, ["stand-in"], False, id="stand-in-lacks-the-command"
+        ),
+        pytest.param(task("Failed", EXIT_ERROR), USES_STAND_IN, ["stand-in"], False, id="stand-in-exits"),
         pytest.param(task("Starting"), USES_STAND_IN, ["stand-in"], True, id="stand-in-never-starts"),
-        pytest.param(task("Failed", NO_COMMAND), USES_OWN_IMAGE, ["other"], False, id="own-image-lacks-the-command"),
-        pytest.param(task("Failed", EXITED), USES_OWN_IMAGE, ["other"], True, id="own-image-exits"),
+        pytest.param(
+            task("Failed", MISSING_COMMAND_ERROR), USES_OWN_IMAGE, ["other"], False, id="own-image-lacks-the-command"
+        ),
+        pytest.param(task("Failed", EXIT_ERROR), USES_OWN_IMAGE, ["other"], True, id="own-image-exits"),
         pytest.param(
             task("Failed", "failed to initialize logging driver: refused"),
             USES_STAND_IN,
@@ -191,7 +211,7 @@ def idle_reasons(
         # Task states from the backup say nothing about the lab's machines.
         pytest.param(task("Running", ID=BACKED_UP_TASK), USES_OWN_IMAGE, ["other"], True, id="running-in-the-backup"),
         pytest.param(
-            task("Failed", EXITED, ID=BACKED_UP_TASK), USES_STAND_IN, ["other"], True, id="failed-in-the-backup"
+            task("Failed", EXIT_ERROR, ID=BACKED_UP_TASK), USES_STAND_IN, ["other"], True, id="failed-in-the-backup"
         ),
         pytest.param(
             task("Running", ID="t3", NodeID="worker"), USES_OWN_IMAGE, ["other"], True, id="on-an-absent-node"
@@ -208,7 +228,7 @@ def test_task_errors_explain_the_remaining_idle_services(
     """
     engine = FakeEngine("manager1")
     engine.set_rows("service ps", row)
-    assert idle_reasons(engine, stand_ins) == kinds
+    assert find_idle_reasons(engine, stand_ins) == kinds
     has_waited = sum(fake_time.slept) > FAST_CLOCK.seconds(STARTUP_TIMEOUT_SECONDS) / 2
     assert has_waited == waits
 
@@ -225,7 +245,7 @@ def test_task_counts_as_running_only_if_its_node_has_a_container_for_it(
 ) -> None:
     engine = FakeEngine("manager1")
     engine.set_rows("service ps", task("Running", ID=task_id))
-    assert idle_reasons(engine, stand_ins=USES_OWN_IMAGE, tasks_with_container=tasks_with_container) == kinds
+    assert find_idle_reasons(engine, stand_ins=USES_OWN_IMAGE, tasks_with_container=tasks_with_container) == kinds
 
 
 def test_short_lived_task_does_not_count_as_running(fake_time: FakeClock) -> None:
@@ -233,10 +253,10 @@ def test_short_lived_task_does_not_count_as_running(fake_time: FakeClock) -> Non
 
     def list_tasks(_command_line: str) -> str:
         is_first_call = len(engine.client_calls) <= 1
-        return json.dumps(task("Running") if is_first_call else task("Failed", EXITED))
+        return json.dumps(task("Running") if is_first_call else task("Failed", EXIT_ERROR))
 
     engine.set_reply("service ps", list_tasks)
-    assert idle_reasons(engine, stand_ins=USES_STAND_IN) == ["stand-in"]
+    assert find_idle_reasons(engine, stand_ins=USES_STAND_IN) == ["stand-in"]
 
 
 @pytest.mark.parametrize(
@@ -251,7 +271,7 @@ def test_failure_to_list_tasks_is_raised(stderr: str, error: type[Exception]) ->
     engine = FakeEngine("manager1")
     engine.fail_with(stderr)
     with pytest.raises(error):
-        idle_reasons(engine, stand_ins=USES_OWN_IMAGE)
+        find_idle_reasons(engine, stand_ins=USES_OWN_IMAGE)
 
 
 def service(image: str) -> StoredObject:

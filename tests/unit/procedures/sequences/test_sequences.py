@@ -29,6 +29,7 @@ MANAGERS = ("manager1", "manager2", "manager3")
 # The Raft logs of a restored manager and of one that was not restored. The tracker fills in `state_name`.
 OLD_LOG = LogPosition(term=2, last_term=2, last_index=24, commit=24, state_name="")
 NEW_LOG = LogPosition(term=3, last_term=3, last_index=46, commit=46, state_name="")
+RESTORED_MAJORITY = MANAGERS[:2]
 TWO_OLD_LOGS = {"manager1": OLD_LOG, "manager2": OLD_LOG, "manager3": NEW_LOG}
 
 
@@ -96,9 +97,13 @@ class TestSteps:
             action(ActionKind.BACK_UP, 2, 3), action(ActionKind.CHANGE), action(ActionKind.RESTORE, 1, 2)
         )
 
-    @pytest.mark.parametrize(("managers", "steps"), [(1, ""), (2, ""), (3, "restart the leader")])
-    def test_leader_is_restarted_only_if_the_others_are_a_majority(self, managers: int, steps: str) -> None:
-        assert describe_plan(action(ActionKind.RESTART_LEADER), names=MANAGERS[:managers]) == steps
+    @pytest.mark.parametrize(
+        ("manager_count", "steps"),
+        [(1, ""), (2, ""), (3, "restart the leader")],
+        ids=["no other manager", "one of two is no majority", "two of three are a majority"],
+    )
+    def test_leader_is_restarted_only_if_the_others_are_a_majority(self, manager_count: int, steps: str) -> None:
+        assert describe_plan(action(ActionKind.RESTART_LEADER), names=MANAGERS[:manager_count]) == steps
 
     def test_each_change_gets_a_unique_mark(self) -> None:
         assert describe_plan(action(ActionKind.CHANGE), action(ActionKind.DEPLOY), action(ActionKind.CHANGE)) == (
@@ -146,15 +151,15 @@ class TestExpectedStates:
     A test without an assertion passes if none of them raises.
     """
 
-    def after_majority_restore(self) -> ExpectedStates:
+    def make_tracker_after_majority_restore(self) -> ExpectedStates:
         """Return a tracker in which only manager3 has change-1, because the other two were restored to before it.
 
         No manager has started yet.
         """
         tracker = ExpectedStates(MANAGERS, leader="manager1")
-        tracker.record_backup(MANAGERS[:2])
+        tracker.record_backup(RESTORED_MAJORITY)
         tracker.record_change("change-1", leader_state("manager1", "change-1"))
-        tracker.record_restore(MANAGERS[:2])
+        tracker.record_restore(RESTORED_MAJORITY)
         return tracker
 
     def start_with_two_old_logs(self, tracker: ExpectedStates, observed: LeaderState) -> None:
@@ -163,13 +168,14 @@ class TestExpectedStates:
         tracker.check_after_start(prediction, observed)
 
     def test_model_receives_the_state_of_each_log(self) -> None:
+        """The tracker names each manager's state after its marks, and passes that name to the Raft model."""
         state_names: dict[str, str] = {}
 
-        def model(logs: Mapping[str, LogPosition]) -> Prediction:
+        def recording_model(logs: Mapping[str, LogPosition]) -> Prediction:
             state_names.update({name: log.state_name for name, log in logs.items()})
             return raft_model(logs)
 
-        self.after_majority_restore().predict(TWO_OLD_LOGS, model)
+        self.make_tracker_after_majority_restore().predict(TWO_OLD_LOGS, recording_model)
         assert state_names == {"manager1": "nothing", "manager2": "nothing", "manager3": "change-1"}
 
     @pytest.mark.parametrize(
@@ -179,15 +185,17 @@ class TestExpectedStates:
     )
     def test_either_state_may_win(self, observed: LeaderState) -> None:
         """The two restored managers can elect each other, and can also vote for manager3's newer log."""
-        self.start_with_two_old_logs(self.after_majority_restore(), observed)
+        self.start_with_two_old_logs(self.make_tracker_after_majority_restore(), observed)
 
     def test_any_other_state_is_refuted(self) -> None:
         with pytest.raises(ClaimRefuted, match=r"shows change-2; the model allows change-1; or nothing"):
-            self.start_with_two_old_logs(self.after_majority_restore(), leader_state("manager3", "change-2"))
+            self.start_with_two_old_logs(
+                self.make_tracker_after_majority_restore(), leader_state("manager3", "change-2")
+            )
 
     def test_win_by_a_minority_of_old_logs_is_refuted(self) -> None:
         """Managers with a newer log do not vote for an older one, so a single restored manager cannot be elected."""
-        tracker = self.after_majority_restore()
+        tracker = self.make_tracker_after_majority_restore()
         tracker.directories["manager2"] = tracker.directories["manager3"]  # now only manager1 has the old state
         prediction = tracker.predict({"manager1": OLD_LOG, "manager2": NEW_LOG, "manager3": NEW_LOG}, raft_model)
         with pytest.raises(ClaimRefuted, match=r"shows nothing; the model allows change-1$"):
@@ -195,7 +203,7 @@ class TestExpectedStates:
 
     def test_followers_states_are_uncertain_after_the_old_state_wins(self) -> None:
         """manager3 has entries that the new leader lacks, and Raft may leave them in its log."""
-        tracker = self.after_majority_restore()
+        tracker = self.make_tracker_after_majority_restore()
         self.start_with_two_old_logs(tracker, leader_without_marks("manager1"))
         assert not tracker.is_consistent
         assert tracker.directories["manager1"].mark_bounds == MarkBounds.exactly(())
@@ -206,13 +214,13 @@ class TestExpectedStates:
 
     def test_leaders_state_stays_certain_after_the_old_state_wins(self) -> None:
         """manager1 won without change-1, so it cannot show that mark later while it still leads."""
-        tracker = self.after_majority_restore()
+        tracker = self.make_tracker_after_majority_restore()
         self.start_with_two_old_logs(tracker, leader_without_marks("manager1"))
         with pytest.raises(ClaimRefuted):
             tracker.record_change("change-2", leader_state("manager1", "change-1", "change-2"))
 
     def test_unknown_state_after_a_leader_restart_is_refuted(self) -> None:
-        tracker = self.after_majority_restore()
+        tracker = self.make_tracker_after_majority_restore()
         self.start_with_two_old_logs(tracker, leader_state("manager3", "change-1"))
         with pytest.raises(ClaimRefuted):
             tracker.check_after_election(leader_state("manager1", "change-9"), stopped_manager="manager3")
@@ -221,7 +229,7 @@ class TestExpectedStates:
         tracker = ExpectedStates(MANAGERS, leader="manager1")
         tracker.record_backup(MANAGERS)
         tracker.record_change("change-1", leader_state("manager1", "change-1"))
-        tracker.record_restore(MANAGERS[:2])
+        tracker.record_restore(RESTORED_MAJORITY)
         # The old state wins, which makes the followers' states uncertain.
         self.start_with_two_old_logs(tracker, leader_without_marks("manager1"))
         tracker.record_restore(MANAGERS)
@@ -243,7 +251,7 @@ class TestExpectedStates:
 
 
 class TestRunSequence:
-    def subject(self, seed: int) -> SimulatedSubject:
+    def make_simulated_swarm(self, seed: int) -> SimulatedSubject:
         """Return a simulated swarm on which to run the steps."""
         return SimulatedSubject(MANAGERS, random.Random(seed))
 
@@ -255,7 +263,7 @@ class TestRunSequence:
 
         steps = plan_steps([action(ActionKind.CHANGE), action(ActionKind.STOP), action(ActionKind.CHANGE)], MANAGERS)
         with pytest.raises(Contradiction) as raised:
-            run_sequence(steps, self.subject(seed=1), nothing_is_allowed)
+            run_sequence(steps, self.make_simulated_swarm(seed=1), nothing_is_allowed)
         assert str(raised.value).startswith("change (change-1); stop all; start all: the leader, manager")
         assert raised.value.steps == steps[:3]
 
@@ -267,4 +275,4 @@ class TestRunSequence:
             action(ActionKind.RESTORE, 1, 2),
             action(ActionKind.RESTART_LEADER),
         ]
-        run_sequence(plan_steps(actions, MANAGERS), self.subject(seed), raft_model)
+        run_sequence(plan_steps(actions, MANAGERS), self.make_simulated_swarm(seed), raft_model)

@@ -38,11 +38,11 @@ def run_pytest(directory: Path, *arguments: str) -> Path:
     shutil.copy(FAKE_SESSION / "scenarios.py", directory / "test_scenarios.py")
     (directory / "secrets").write_text("|".join((TOKEN, UNLOCK_KEY, PRIVATE_KEY)), encoding="utf-8")
     environ = {name: value for name, value in os.environ.items() if not name.startswith(("PYTEST_", "ALLURE_"))}
-    results = directory / "results"
+    results_dir = directory / "results"
     process = subprocess.run(
         [
             *(sys.executable, "-m", "pytest", "-c", os.devnull, "--rootdir", str(directory), "-q"),
-            *("-p", "no:cacheprovider", f"--alluredir={results}", str(directory / "test_scenarios.py")),
+            *("-p", "no:cacheprovider", f"--alluredir={results_dir}", str(directory / "test_scenarios.py")),
             *arguments,
         ],
         cwd=directory,
@@ -51,22 +51,23 @@ def run_pytest(directory: Path, *arguments: str) -> Path:
         text=True,
         timeout=120,
     )
+    # Some samples fail on purpose, to show how the report presents failures.
     assert "3 failed, 13 passed, 1 error" in process.stdout, process.stdout + process.stderr
-    return results
+    return results_dir
 
 
 @pytest.fixture(scope="module")
-def results(tmp_path_factory: pytest.TempPathFactory) -> Path:
+def results_dir(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return the Allure results directory of one serial run of the sample tests."""
     return run_pytest(tmp_path_factory.mktemp("allure"))
 
 
-def read_json_files(results: Path, pattern: str) -> list[dict[str, Any]]:
-    return [json.loads(path.read_text(encoding="utf-8")) for path in sorted(results.glob(pattern))]
+def read_json_files(results_dir: Path, pattern: str) -> list[dict[str, Any]]:
+    return [json.loads(path.read_text(encoding="utf-8")) for path in sorted(results_dir.glob(pattern))]
 
 
-def result_of_test(results: Path, name: str) -> dict[str, Any]:
-    (test,) = [result for result in read_json_files(results, "*-result.json") if result["name"] == name]
+def result_of_test(results_dir: Path, name: str) -> dict[str, Any]:
+    (test,) = [result for result in read_json_files(results_dir, "*-result.json") if result["name"] == name]
     return test
 
 
@@ -79,14 +80,14 @@ def first_step(item: dict[str, Any]) -> dict[str, Any]:
     return child_steps(item)[0]
 
 
-def lab_fixture_containers(results: Path) -> list[dict[str, Any]]:
+def lab_fixture_containers(results_dir: Path) -> list[dict[str, Any]]:
     """Return Allure's container for each instance of the fixture `lab`.
 
     A container has a fixture's set-up (`befores`), its tear-down (`afters`) and the tests that used it (`children`).
     """
     return [
         container
-        for container in read_json_files(results, "*-container.json")
+        for container in read_json_files(results_dir, "*-container.json")
         if any(fixture["name"] == "lab" for fixture in container.get("befores", []))
     ]
 
@@ -95,16 +96,16 @@ def step_names(item: dict[str, Any]) -> list[str]:
     return [step["name"] for step in child_steps(item)]
 
 
-def read_attachment(results: Path, item: dict[str, Any], index: int = 0) -> str:
+def read_attachment(results_dir: Path, item: dict[str, Any], index: int = 0) -> str:
     """Return the text of an attachment of `item`, which is a test or a step."""
-    path: Path = results / item["attachments"][index]["source"]
+    path: Path = results_dir / item["attachments"][index]["source"]
     return path.read_text(encoding="utf-8")
 
 
 @pytest.mark.session
-def test_commands_of_parallel_threads_are_under_their_step(results: Path) -> None:
+def test_commands_of_parallel_threads_are_under_their_step(results_dir: Path) -> None:
     """In `test_tree`, a procedure step contains the step "stop docker", which runs a command on three managers."""
-    (restore,) = child_steps(result_of_test(results, "test_tree"))
+    (restore,) = child_steps(result_of_test(results_dir, "test_tree"))
     (stop,) = child_steps(restore)
     assert restore["name"] == "all managers: stop the docker service (procedure step 12)"
     assert stop["name"] == "stop docker"
@@ -112,14 +113,14 @@ def test_commands_of_parallel_threads_are_under_their_step(results: Path) -> Non
     assert {step["status"] for step in child_steps(stop)} == {"passed"}
 
 
-def test_command_has_one_attachment_with_all_details(results: Path) -> None:
+def test_command_has_one_attachment_with_all_details(results_dir: Path) -> None:
     """The attachment has the machine, the command line, its purpose ("rest"), exit status, duration and output."""
-    restore = first_step(result_of_test(results, "test_tree"))
+    restore = first_step(result_of_test(results_dir, "test_tree"))
     stop = first_step(restore)
     command = first_step(stop)
     machine = command["name"].split()[0]
     assert len(command["attachments"]) == 1
-    text = read_attachment(results, command)
+    text = read_attachment(results_dir, command)
     for part in (
         machine,
         "service docker stop",
@@ -131,8 +132,8 @@ def test_command_has_one_attachment_with_all_details(results: Path) -> None:
         assert part in text
 
 
-def test_step_times_come_from_the_events(results: Path) -> None:
-    test = result_of_test(results, "test_tree")
+def test_step_times_come_from_the_events(results_dir: Path) -> None:
+    test = result_of_test(results_dir, "test_tree")
     (restore,) = child_steps(test)
     (stop,) = child_steps(restore)
     assert test["start"] <= restore["start"] <= stop["start"] <= stop["stop"] <= restore["stop"] <= test["stop"]
@@ -141,16 +142,16 @@ def test_step_times_come_from_the_events(results: Path) -> None:
         assert stop["start"] <= command["stop"] <= stop["stop"]
 
 
-def test_observations_are_attachments_and_waits_are_left_out(results: Path) -> None:
+def test_observations_are_attachments_and_waits_are_left_out(results_dir: Path) -> None:
     """`test_tree` also emits an observation and a waiting event."""
-    (restore,) = child_steps(result_of_test(results, "test_tree"))
+    (restore,) = child_steps(result_of_test(results_dir, "test_tree"))
     assert [item["name"] for item in restore["attachments"]] == ["manager1: docker service ls"]
-    assert read_attachment(results, restore) == "web 3/3"
+    assert read_attachment(results_dir, restore) == "web 3/3"
 
 
-def test_verdicts_are_steps_with_a_status(results: Path) -> None:
+def test_verdicts_are_steps_with_a_status(results_dir: Path) -> None:
     """The sample gives one verdict with each possible outcome, on the claims (statements about Docker) D6 and D7."""
-    verdicts = child_steps(result_of_test(results, "test_verdicts"))
+    verdicts = child_steps(result_of_test(results_dir, "test_verdicts"))
     assert [(step["name"].split(" — ")[0], step["status"]) for step in verdicts] == [
         ("D6, D7 held", "passed"),
         ("D6, D7 refuted", "failed"),
@@ -160,71 +161,73 @@ def test_verdicts_are_steps_with_a_status(results: Path) -> None:
     assert verdicts[0]["name"].endswith("expected: x; observed: y")
 
 
-def test_a_trial_is_a_step_with_its_factors_and_a_tag_of_the_test(results: Path) -> None:
+def test_a_trial_is_a_step_with_its_factors_and_a_tag_of_the_test(results_dir: Path) -> None:
     """A trial event names an outcome that varies between runs, and the factors that may explain it.
 
     The sample has one step, in which it emits a trial with two factors, a trial without any, and a timing.
     """
-    test = result_of_test(results, "test_trial")
+    test = result_of_test(results_dir, "test_trial")
     (step,) = child_steps(test)
     assert step_names(step)[:2] == ["trial: old state", "trial: nothing more to say"]
     with_factors, without_factors, _timing = child_steps(step)
-    assert read_attachment(results, with_factors) == "first candidate: manager2\nterms: 2,2,4\n"
+    assert read_attachment(results_dir, with_factors) == "first candidate: manager2\nterms: 2,2,4\n"
     assert "attachments" not in without_factors
     tags = [label["value"] for label in test["labels"] if label["name"] == "tag"]
     assert tags == ["old state", "nothing more to say"]
     assert "parameters" not in test, "Allure would count each outcome as a separate test"
 
 
-def test_timing_is_a_step_with_a_chart_and_a_table(results: Path) -> None:
+def test_timing_is_a_step_with_a_chart_and_a_table(results_dir: Path) -> None:
     """The sample's timing, "recovery", has a span "stop" from second 1 to 3.5, and a shorter one for manager1."""
-    (step,) = child_steps(result_of_test(results, "test_trial"))
-    timed = child_steps(step)[-1]
-    assert timed["name"] == "recovery: 2.5 s"
-    assert [each["type"] for each in timed["attachments"]] == ["image/svg+xml", "text/plain"]
-    assert "manager1" in read_attachment(results, timed)
-    assert read_attachment(results, timed, index=1) == "stop      2.5 s  at    2.5 s"
+    (step,) = child_steps(result_of_test(results_dir, "test_trial"))
+    timing_step = child_steps(step)[-1]
+    assert timing_step["name"] == "recovery: 2.5 s"
+    assert [each["type"] for each in timing_step["attachments"]] == ["image/svg+xml", "text/plain"]
+    assert "manager1" in read_attachment(results_dir, timing_step)
+    assert read_attachment(results_dir, timing_step, index=1) == "stop      2.5 s  at    2.5 s"
 
 
-def test_a_refuted_claim_is_failed_and_a_broken_lab_is_broken(results: Path) -> None:
+def test_a_refuted_claim_is_failed_and_a_broken_lab_is_broken(results_dir: Path) -> None:
     """Each sample runs a failing command inside a phase (a top-level step), and raises ClaimRefuted or LabBroken."""
-    refuted, broken = result_of_test(results, "test_refuted"), result_of_test(results, "test_broken")
+    refuted, broken = result_of_test(results_dir, "test_refuted"), result_of_test(results_dir, "test_broken")
     for test, status in ((refuted, "failed"), (broken, "broken")):
         (phase,) = child_steps(test)
         (command,) = child_steps(phase)
-        assert (test["status"], phase["status"], command["status"]) == (status,) * 3
+        assert test["status"] == status
+        assert phase["status"] == status
+        assert command["status"] == status
     assert first_step(refuted)["statusDetails"]["message"] == "the stack is back"
     assert step_names(first_step(refuted)) == ["manager1 $ docker node ls (exit 1)"]
     assert step_names(first_step(broken)) == ["manager1 $ service docker stop (no exit status)"]
 
 
-def test_accepted_exit_status_is_shown_but_passes(results: Path) -> None:
+def test_accepted_exit_status_is_shown_but_passes(results_dir: Path) -> None:
     """The sample's command exits with status 1, but the sample raises nothing."""
-    (command,) = child_steps(first_step(result_of_test(results, "test_accepted_exit_status")))
+    (command,) = child_steps(first_step(result_of_test(results_dir, "test_accepted_exit_status")))
     assert command["name"] == "manager1 $ docker service inspect web (exit 1)"
     assert command["status"] == "passed"
 
 
-def test_repeated_identical_commands_become_one_step(results: Path) -> None:
+def test_repeated_identical_commands_become_one_step(results_dir: Path) -> None:
     """`test_wait` polls three managers five times. Before and after that, it runs other commands on manager1."""
-    (wait,) = child_steps(result_of_test(results, "test_wait"))
-    of_manager1 = [name for name in step_names(wait) if name.startswith("manager1")]
-    assert of_manager1 == [
+    (wait,) = child_steps(result_of_test(results_dir, "test_wait"))
+    manager1_steps = [name for name in step_names(wait) if name.startswith("manager1")]
+    assert manager1_steps == [
         "manager1 $ docker info",
         "manager1 $ docker node ls (exit 1, 5 times)",
         "manager1 $ docker node ls",
         "manager1 $ docker info",
     ]
-    assert len(child_steps(wait)) == len(of_manager1) + 2  # one step each for the polls of manager2 and manager3
+    assert len(child_steps(wait)) == len(manager1_steps) + 2  # one step each for the polls of manager2 and manager3
 
 
-def test_a_passing_test_shows_the_procedure_and_the_last_attempt_of_a_wait(results: Path) -> None:
+def test_a_passing_test_shows_the_procedure_and_the_last_attempt_of_a_wait(results_dir: Path) -> None:
     """The sample copies a directory, polls in a health check, and waits. The wait makes two attempts.
 
     Each attempt runs curl on manager1 and manager2, and only the first curl on manager1 fails. Since the test passes,
     the health check and the failed curl are omitted, while manager2's two identical commands are merged.
     """
-    (restore,) = child_steps(result_of_test(results, "test_polling_passes"))
+    (restore,) = child_steps(result_of_test(results_dir, "test_polling_passes"))
     assert step_names(restore) == ["manager1 $ cp -r swarm-bk swarm", "wait"]
     _, wait = child_steps(restore)
     assert sorted(step_names(wait)) == [
@@ -233,52 +236,52 @@ def test_a_passing_test_shows_the_procedure_and_the_last_attempt_of_a_wait(resul
     ]
 
 
-def test_failed_tests_and_fixtures_keep_their_polling(results: Path) -> None:
+def test_failed_tests_and_fixtures_keep_their_polling(results_dir: Path) -> None:
     """These samples run the same commands as in the previous test, but then fail, so nothing is omitted."""
-    tests = [result_of_test(results, name) for name in ("test_polling_fails", "test_polling_then_teardown_breaks")]
-    containers = read_json_files(results, "*-container.json")
+    tests = [result_of_test(results_dir, name) for name in ("test_polling_fails", "test_polling_then_teardown_breaks")]
+    containers = read_json_files(results_dir, "*-container.json")
     fixture_setups = [each for container in containers for each in container.get("befores", [])]
     (fixture,) = [each for each in fixture_setups if each["name"] == "broken_teardown"]
     for item in (*tests, fixture):
         _, health_check, wait = child_steps(first_step(item))
         polls = child_steps(health_check)
         assert len(polls) == 3  # one per manager
-        assert all("polled output" in read_attachment(results, poll) for poll in polls)
+        assert all("polled output" in read_attachment(results_dir, poll) for poll in polls)
         assert "manager1 $ curl localhost (exit 7)" in step_names(wait)
 
 
-def test_omitted_commands_leave_no_attachment_files(results: Path) -> None:
-    referenced = "".join(path.read_text(encoding="utf-8") for path in results.glob("*.json"))
-    assert [path.name for path in results.glob("*-attachment.*") if path.name not in referenced] == []
+def test_omitted_commands_leave_no_attachment_files(results_dir: Path) -> None:
+    all_json = "".join(path.read_text(encoding="utf-8") for path in results_dir.glob("*.json"))
+    assert [path.name for path in results_dir.glob("*-attachment.*") if path.name not in all_json] == []
 
 
-def test_multiline_undecodable_and_long_commands_are_readable(results: Path) -> None:
+def test_multiline_undecodable_and_long_commands_are_readable(results_dir: Path) -> None:
     """The sample runs a two-line command whose output is invalid UTF-8, and then a command of 500 characters."""
-    test = result_of_test(results, "test_odd_text")
-    multiline, long = child_steps(test)
-    assert multiline["name"] == "manager1 $ first ⏎ second"
-    assert r"caf\udce9" in read_attachment(results, multiline)
-    assert len(long["name"]) < 140
-    assert long["name"].endswith("… (exit 3)")
-    assert "x" * 500 in read_attachment(results, long)
+    test = result_of_test(results_dir, "test_odd_text")
+    multiline_command, long_command = child_steps(test)
+    assert multiline_command["name"] == "manager1 $ first ⏎ second"
+    assert r"caf\udce9" in read_attachment(results_dir, multiline_command)
+    assert len(long_command["name"]) < 140
+    assert long_command["name"].endswith("… (exit 3)")
+    assert "x" * 500 in read_attachment(results_dir, long_command)
 
 
-def test_a_command_of_a_thread_without_a_step_belongs_to_the_test(results: Path) -> None:
+def test_a_command_of_a_thread_without_a_step_belongs_to_the_test(results_dir: Path) -> None:
     """Both samples run a command in the same pool thread, which has no current step."""
-    first = result_of_test(results, "test_outside_of_steps")
-    second = result_of_test(results, "test_outside_of_steps_in_the_same_thread")
+    first = result_of_test(results_dir, "test_outside_of_steps")
+    second = result_of_test(results_dir, "test_outside_of_steps_in_the_same_thread")
     assert step_names(first) == ["manager1 $ journalctl"]
     assert step_names(second) == ["manager1 $ dmesg"]
 
 
-def test_a_thread_that_outlives_its_step_still_reports_there(results: Path) -> None:
-    (outer,) = child_steps(result_of_test(results, "test_thread_that_outlives_its_step"))
+def test_a_thread_that_outlives_its_step_still_reports_there(results_dir: Path) -> None:
+    (outer,) = child_steps(result_of_test(results_dir, "test_thread_that_outlives_its_step"))
     (inner,) = child_steps(outer)
     assert step_names(inner) == ["manager1 $ late"]
 
 
-def test_a_session_fixture_shows_as_set_up_and_tear_down_of_every_test(results: Path) -> None:
-    (lab,) = lab_fixture_containers(results)
+def test_a_session_fixture_shows_as_set_up_and_tear_down_of_every_test(results_dir: Path) -> None:
+    (lab,) = lab_fixture_containers(results_dir)
     (before,) = lab["befores"]
     (after,) = lab["afters"]
     assert len(lab["children"]) == SAMPLE_TEST_COUNT
@@ -289,52 +292,52 @@ def test_a_session_fixture_shows_as_set_up_and_tear_down_of_every_test(results: 
     assert len(child_steps(first_step(before))) == 3  # one command per manager
 
 
-def test_empty_fixtures_are_omitted(results: Path) -> None:
+def test_empty_fixtures_are_omitted(results_dir: Path) -> None:
     """`tmp_path` emits no events. The other two fixtures each appear with a set-up and a tear-down."""
     fixtures = [
         fixture["name"]
-        for container in read_json_files(results, "*-container.json")
+        for container in read_json_files(results_dir, "*-container.json")
         for fixture in container.get("befores", []) + container.get("afters", [])
     ]
     assert sorted(fixtures) == ["broken_teardown", "broken_teardown", "lab", "lab"]
 
 
-def test_events_outside_any_test_are_omitted(results: Path) -> None:
-    written = "".join(path.read_text(encoding="utf-8") for path in results.glob("*.json"))
+def test_events_outside_any_test_are_omitted(results_dir: Path) -> None:
+    written = "".join(path.read_text(encoding="utf-8") for path in results_dir.glob("*.json"))
     assert "before every test" not in written
     assert "after every test" not in written
 
 
-def find_leaked_secrets(results: Path, test: dict[str, Any]) -> list[str]:
+def find_leaked_secrets(results_dir: Path, test: dict[str, Any]) -> list[str]:
     """Return the secrets found in a test's result and its attachments."""
     text = json.dumps(test)
-    for path in results.glob("*-attachment.txt"):
+    for path in results_dir.glob("*-attachment.txt"):
         if path.name in text:
             text += path.read_text(encoding="utf-8")
     return [secret for secret in SECRETS if secret in text]
 
 
-def test_no_secret_is_in_the_results(results: Path) -> None:
-    test = result_of_test(results, "test_secrets")
+def test_no_secret_is_in_the_results(results_dir: Path) -> None:
+    test = result_of_test(results_dir, "test_secrets")
     assert "[redacted]" in json.dumps(test)
     command = first_step(first_step(test))
-    assert "[redacted]" in read_attachment(results, command)
-    assert find_leaked_secrets(results, test) == []
+    assert "[redacted]" in read_attachment(results_dir, command)
+    assert find_leaked_secrets(results_dir, test) == []
 
 
-def test_leak_check_detects_unredacted_secrets(results: Path) -> None:
+def test_leak_check_detects_unredacted_secrets(results_dir: Path) -> None:
     """As a control for the previous test, this sample emits the secrets in raw events, which bypass the redaction."""
-    assert find_leaked_secrets(results, result_of_test(results, "test_not_redacted")) == list(SECRETS)
+    assert find_leaked_secrets(results_dir, result_of_test(results_dir, "test_not_redacted")) == list(SECRETS)
 
 
 @pytest.mark.session
 def test_xdist_workers_write_results(tmp_path: Path) -> None:
     pytest.importorskip("xdist")
-    results = run_pytest(tmp_path, "-n", "2")
-    (restore,) = child_steps(result_of_test(results, "test_tree"))
+    results_dir = run_pytest(tmp_path, "-n", "2")
+    (restore,) = child_steps(result_of_test(results_dir, "test_tree"))
     assert len(child_steps(first_step(restore))) == 3
-    assert len(read_json_files(results, "*-result.json")) == SAMPLE_TEST_COUNT
-    assert len(lab_fixture_containers(results)) == 2  # one lab per worker
+    assert len(read_json_files(results_dir, "*-result.json")) == SAMPLE_TEST_COUNT
+    assert len(lab_fixture_containers(results_dir)) == 2  # one lab per worker
 
 
 def test_without_alluredir_nothing_is_written_and_nothing_breaks(
