@@ -20,8 +20,7 @@ import google_crc32c
 from swarmdrill._internal.backup.protobuf import InvalidProtobuf, parse
 
 LENGTH_BYTES = 8
-# Disks write whole sectors, so an all-zero sector in a record means that its write was torn.
-_SECTOR_BYTES = 512
+_SECTOR_BYTES = 512  # a disk writes a sector completely or not at all
 _NOT_ZERO = re.compile(rb"[^\0]")
 # The distance past the log's end that is searched for records. SwarmKit writes no record larger than this.
 _MAX_SEARCH_DISTANCE = 4 << 20
@@ -91,10 +90,10 @@ def has_all_records(content: bytes) -> bool:
 def next_record_offset(content: bytes, offset: int) -> int | None:
     """Return the offset of the first record at or after `offset`, skipping any garbage, or None if there is none.
 
-    Payload bytes can look like a record, so each candidate is confirmed, for up to `_MAX_PARSED_BYTES` (about 1 s).
-    After that, the current candidate is accepted unconfirmed.
+    Payload bytes can look like a record, so each candidate must be confirmed. To limit the search to about 1 s, the
+    candidate that takes it past `_MAX_PARSED_BYTES` is accepted unconfirmed.
     """
-    nonzero = _NOT_ZERO.search(content, offset)
+    nonzero = _NOT_ZERO.search(content, offset)  # skip the preallocated zeros
     if not nonzero:
         return None
     nonzero_rounded_down = nonzero.start() - nonzero.start() % LENGTH_BYTES  # records start at multiples of 8
@@ -102,21 +101,19 @@ def next_record_offset(content: bytes, offset: int) -> int | None:
     start = max(nonzero_rounded_down, offset_rounded_up)
     parsed_bytes = 0
     for match in _RECORD_START.finditer(content, start + LENGTH_BYTES, start + _MAX_SEARCH_DISTANCE):
-        position = match.start() - LENGTH_BYTES
+        position = match.start() - LENGTH_BYTES  # of the length field before the match
         is_aligned = position % LENGTH_BYTES == 0
         frame = next(frames(content, position), None) if is_aligned else None
         if frame is None or frame.end_offset > len(content):
             continue
         parsed_bytes += frame.size
-        if parsed_bytes > _MAX_PARSED_BYTES:
-            return position
-        if _is_confirmed_record(content, frame):
+        if parsed_bytes > _MAX_PARSED_BYTES or _is_confirmed_record(content, frame):
             return position
     return None
 
 
 def _is_confirmed_record(content: bytes, frame: Frame) -> bool:
-    """Return whether `frame` is a record that is followed by one that continues its checksum, or by the log's end."""
+    """Return whether `frame` parses, and either the next record continues its checksum or the log ends there."""
     record = _record_at(content, frame.offset)
     if record is None:
         return False
@@ -135,7 +132,7 @@ def _record_at(content: bytes, offset: int) -> Any:
         record = parse("walpb.Record", content[offset + LENGTH_BYTES : offset + LENGTH_BYTES + frame.size])
     except InvalidProtobuf:
         return None
-    return record if record.type in _KINDS and record.crc else None
+    return record if record.type in _KIND_BY_NUMBER and record.crc else None
 
 
 class RecordKind(IntEnum):
@@ -148,7 +145,7 @@ class RecordKind(IntEnum):
     SNAPSHOT = 5
 
 
-_KINDS = {int(kind): kind for kind in RecordKind}
+_KIND_BY_NUMBER = {int(kind): kind for kind in RecordKind}
 
 
 @dataclass(frozen=True)
@@ -204,7 +201,7 @@ class RecordReader:
     def __init__(self, segments: Sequence[Segment]) -> None:
         self.torn_write_location = self.lost_records_location = ""
         self._segments = segments
-        self._checksum = 0
+        self._checksum = 0  # of all records read so far
 
     def __iter__(self) -> Iterator[Record]:
         ordered = sorted(self._segments, key=lambda segment: segment.sequence)
@@ -219,7 +216,7 @@ class RecordReader:
         end = 0
         for frame in frames(segment.content):
             end = frame.end_offset  # after the loop, the end of the segment's last record
-            payload = segment.content[frame.offset + LENGTH_BYTES : end]
+            payload = segment.content[frame.offset + LENGTH_BYTES : end]  # the record and its padding
             is_truncated = end > len(segment.content)
             try:
                 if is_truncated:
@@ -236,7 +233,7 @@ class RecordReader:
             # The record is bad. Only the last segment can have a torn write (etcd's decoder.go, isTornEntry).
             if is_last and (is_truncated or _has_all_zero_sector(frame, payload)):
                 self.torn_write_location = f"{segment.name}, byte {frame.offset}: {problem}"
-                self._find_lost_records(segment, frame.offset + 1)  # + 1 skips the torn record itself
+                self._note_lost_records(segment, frame.offset + 1)  # + 1 skips the torn record itself
                 return
             raise DamagedLog(segment.name, frame.offset, problem)
         leftover_bytes = len(segment.content) - end
@@ -245,9 +242,9 @@ class RecordReader:
                 raise DamagedLog(segment.name, end, _TRUNCATED_LENGTH_REASON)
             self.torn_write_location = f"{segment.name}, byte {end}: {_TRUNCATED_LENGTH_REASON}"
         elif is_last:
-            self._find_lost_records(segment, end)
+            self._note_lost_records(segment, end)
 
-    def _find_lost_records(self, segment: Segment, end: int) -> None:
+    def _note_lost_records(self, segment: Segment, end: int) -> None:
         """Set `lost_records_location` if records follow the point at which an engine would stop reading."""
         offset = next_record_offset(segment.content, end)
         if offset is not None:
@@ -258,17 +255,17 @@ class RecordReader:
         record = parse("walpb.Record", message)
         kind, checksum, data = record.type, record.crc, record.data
         if kind == RecordKind.CHECKSUM:
-            # The first remaining segment starts with the checksum of deleted ones, which cannot be verified.
-            if self._checksum not in (0, checksum):
+            # Each segment starts with the checksum so far. The first one's covers deleted segments, so it is trusted.
+            if self._checksum not in (0, checksum):  # 0: this is the first record
                 raise _InvalidRecord("the checksum is wrong")
             self._checksum = checksum
             return None
         self._checksum = google_crc32c.extend(self._checksum, data)
         if checksum != self._checksum:
             raise _InvalidRecord("the checksum is wrong")
-        if kind not in _KINDS:
+        if kind not in _KIND_BY_NUMBER:
             raise InvalidProtobuf(f"unknown record type {kind}")
-        return Record(_KINDS[kind], data, segment.name, frame.offset)
+        return Record(_KIND_BY_NUMBER[kind], data, segment.name, frame.offset)
 
 
 class _InvalidRecord(Exception):
@@ -276,6 +273,7 @@ class _InvalidRecord(Exception):
 
 
 def _has_all_zero_sector(frame: Frame, payload: bytes) -> bool:
+    """Whether the payload's part of any disk sector is all zeros, which is the sign of a torn write."""
     payload_offset = frame.offset + LENGTH_BYTES
     bytes_to_next_sector = -payload_offset % _SECTOR_BYTES
     boundaries = [0, *range(bytes_to_next_sector, len(payload), _SECTOR_BYTES), len(payload)]

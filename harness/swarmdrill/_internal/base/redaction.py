@@ -12,10 +12,9 @@ from pathlib import Path
 # or with JSON, HTML or URL escapes.
 _DASH = r"(?:-|&#45;|&#[xX]2[dD];|%2[dD]|\\u002[dD])"
 _BASE36 = "[0-9a-z]"
-_KEY_CHAR = r"(?:[0-9A-Za-z+/]|\\+/|%2[bBfF]|&#4[37];|&#[xX]2[bBfF];|\\u002[bBfF])"
-_BLANK = r"(?: |%20|\+|&#32;)"
-# A line break, literal or JSON-escaped, with the indentation that follows it.
-_LINE_BREAK = r"(?:\s*(?:\r?\n|\\+r\\+n|\\+n)[ \t]*)"
+_BASE64_CHAR = r"(?:[0-9A-Za-z+/]|\\+/|%2[bBfF]|&#4[37];|&#[xX]2[bBfF];|\\u002[bBfF])"
+_SPACE = r"(?: |%20|\+|&#32;)"
+_LINE_BREAK = r"(?:\s*(?:\r?\n|\\+r\\+n|\\+n)[ \t]*)"  # literal or JSON-escaped, with the indentation after it
 
 
 def _wrappable_run(character: str, times: int) -> str:
@@ -31,27 +30,28 @@ _WRAPPED_JOIN_TOKEN = re.compile(
     rf"{_LINE_BREAK}?{_DASH}{_LINE_BREAK}?{_wrappable_run(_BASE36, 25)}"
 )
 _JOIN_TOKEN = re.compile(rf"{_JOIN_TOKEN_PREFIX}{_BASE36}+{_DASH}{_BASE36}+")
-_WRAPPED_UNLOCK_KEY = re.compile(rf"{_UNLOCK_KEY_PREFIX}{_wrappable_run(_KEY_CHAR, 43)}(?:=|%3[dD]|&#61;)*")
-_UNLOCK_KEY = re.compile(rf"{_UNLOCK_KEY_PREFIX}{_KEY_CHAR}+=*")
+_WRAPPED_UNLOCK_KEY = re.compile(rf"{_UNLOCK_KEY_PREFIX}{_wrappable_run(_BASE64_CHAR, 43)}(?:=|%3[dD]|&#61;)*")
+_UNLOCK_KEY = re.compile(rf"{_UNLOCK_KEY_PREFIX}{_BASE64_CHAR}+=*")
 _PRIVATE_KEY = re.compile(
-    rf"{_DASH}{{5}}BEGIN{_BLANK}((?:[A-Z]+{_BLANK})*PRIVATE{_BLANK}KEY){_DASH}{{5}}"  # group 1 is the kind of key
-    rf"(?:.*?{_DASH}{{5}}END{_BLANK}\1{_DASH}{{5}}|.*\Z)",  # up to its END line, or all the rest if it is truncated
+    rf"{_DASH}{{5}}BEGIN{_SPACE}((?:[A-Z]+{_SPACE})*PRIVATE{_SPACE}KEY){_DASH}{{5}}"  # group 1: "EC PRIVATE KEY"
+    rf"(?:.*?{_DASH}{{5}}END{_SPACE}\1{_DASH}{{5}}|.*\Z)",  # up to its END line, or all the rest if it is truncated
     re.DOTALL,
 )
 # An engine logs its swarm's network keys: the gossip keys at each start, as byte lists (moby libnetwork/networkdb, "New
 # memberlist node"), and an encrypted overlay's key if the kernel rejects it (libnetwork/drivers/overlay, "Failed ...
 # rSA"). After a user's backup is restored, these are the keys of the user's own swarm.
-_GOSSIP_KEYS = re.compile(r"Keys:\[\[(?:(?!\]\])(?:[\d\[\]\s]|\\+[rn]))*(?:\]\])?")
+_GOSSIP_KEYS = re.compile(r"Keys:\[\[(?:(?!\]\])(?:[\d\[\]\s]|\\+[rn]))*(?:\]\])?")  # Keys:[[1 2] [3 4]] or its start
 _OVERLAY_KEY = re.compile(r"Key: 0x[0-9a-f]+")
 
 
 def _base64_fragment(text: bytes, offset: int) -> str:
-    """Return the base64 characters that appear whenever `text` starts `offset` bytes into a group of three bytes."""
+    """Return the part of `text`'s base64 that no adjacent byte affects, if it starts `offset` bytes into a group."""
     encoded = base64.b64encode(bytes(offset) + text).decode().rstrip("=")
     first = math.ceil(8 * offset / 6)  # a character holds 6 bits, and the earlier ones depend on the preceding bytes
     return encoded[first:-1]  # the last character may depend on the following byte
 
 
+# A secret may be inside base64, which encodes groups of three bytes. So each prefix has three possible encodings.
 _SECRET_PREFIXES = (b"-----BEGIN ", b"SWMTKN-1-", b"SWMKEY-1-")
 _BASE64_PREFIXES = [_base64_fragment(prefix, offset) for prefix in _SECRET_PREFIXES for offset in range(3)]
 _BASE64 = re.compile(rf"[A-Za-z0-9+/]{{16,}}(?:{_LINE_BREAK}[A-Za-z0-9+/]+)*={{0,2}}")
@@ -69,7 +69,7 @@ def redact(text: str) -> str:
             text = pattern.sub("SWMTKN-[redacted]", text)
         for pattern in (_WRAPPED_UNLOCK_KEY, _UNLOCK_KEY):
             text = pattern.sub("SWMKEY-[redacted]", text)
-        text = _PRIVATE_KEY.sub(r"\1 [redacted]", text)  # drop BEGIN: a second redaction would see a truncated key
+        text = _PRIVATE_KEY.sub(r"\1 [redacted]", text)  # a BEGIN line left here would match again later
     if any(prefix in text for prefix in _BASE64_PREFIXES):
         text = _BASE64.sub(_redact_base64_match, text)
     return text
@@ -81,9 +81,9 @@ def redact_json(text: str) -> str:
 
 
 def _redact_base64_match(match: re.Match[str]) -> str:
-    """Return a marker if the matched base64 contains a secret, else the match. All four alignments are tried."""
-    encoded = re.sub(r"\\+[rn]|\s|=", "", match[0])
-    for start in range(4):
+    """Return a marker if the matched base64 contains a secret, else the matched text."""
+    encoded = re.sub(r"\\+[rn]|\s|=", "", match[0])  # without line breaks and padding
+    for start in range(4):  # the match may begin with unrelated letters, or in the middle of a group
         usable = encoded[start:]
         usable = usable[: len(usable) // 4 * 4]  # base64 decodes in groups of four characters
         if _DECODED_SECRET.search(base64.b64decode(usable)):

@@ -73,7 +73,7 @@ def compare_store(store: Store, baseline: Baseline, now: Observation) -> Iterato
         if original.error or original.machine not in copy.files:  # the original or the copy could not be read
             yield NotChecked(str(store), original.error or copy.error, required=True)
         elif not _is_intact(copy, original, baseline):
-            # If a copy that the service does not mount has the data, the task has moved away from that node.
+            # If another node's copy, which the service does not mount, is intact, the task has moved off its data.
             unmounted = [each for each in current_copies if service not in each.services]
             if nodes_with_data := [each.machine for each in unmounted if _is_intact(each, original, baseline)]:
                 text = describe_task_move(store, service, copy.machine, nodes_with_data)
@@ -88,11 +88,12 @@ def copies_in_use(store: Store, baseline: Baseline, now: Observation) -> Iterato
     read_error = message("Its files could not be read on the node")
     if store.is_anonymous:
         read_error = message("No running task mounts it")
-    unread_placeholder = NodeCopy(store.name, machine="", error=read_error)
+    unread_placeholder = NodeCopy(store.name, machine="", error=read_error)  # stands in if no copy was observed
     for original in baseline.data.original_copies(store):
         # If a query proves that the data is back, files that the application has replaced since are not damage.
         if baseline.data.restore_has_begun and is_confirmed_by_query(store, original, baseline, now):
             copies = [_ignore_replaced_files(each, original) for each in copies]
+        # `old_name` maps a replacement machine to the machine that it replaced.
         on_original_node = [each for each in copies if baseline.old_name(each.machine) == original.machine]
         for service in original.services or [""]:  # "" if no service mounted it
             candidates = _find_candidate_copies(service, copies, on_original_node)
@@ -119,8 +120,8 @@ def _ignore_replaced_files(copy: NodeCopy, original: NodeCopy) -> NodeCopy:
 
 
 def files_in_use(store: Store, baseline: Baseline, now: Observation) -> list[FileGroup]:
-    """Return the files and markers of a store whose copies were all read."""
-    in_use = copies_in_use(store, baseline, now)
+    """Return the files and markers in the copies that tasks use now. An unread copy contributes none."""
+    in_use = copies_in_use(store, baseline, now)  # the dict keeps one per original, even if services share it
     groups_by_node = {original.machine: copy.files.get(original.machine, ()) for original, _service, copy in in_use}
     return [group for groups in groups_by_node.values() for group in groups if group.kind != "directory"]
 
@@ -147,18 +148,18 @@ def count_files(groups: Iterable[FileGroup]) -> int:
 
 
 def _is_intact(copy: NodeCopy, original: NodeCopy, baseline: Baseline) -> bool:
+    """Whether `copy` has the data of `original`. Before a restore, its files may differ if it is the same copy."""
     groups = copy.files.get(original.machine)
     if groups is None:  # the copy could not be read
         return False
-    if not baseline.data.restore_has_begun:
-        # After a backup, the running application may change any file. So only check that this is still the same copy.
+    if not baseline.data.restore_has_begun:  # the application is still running, and may have changed any file
         if markers := [each for each in groups if each.kind == "marker"]:
             return markers[0].content == "same"
-        if copy.volume != original.volume:  # a new anonymous volume, which is as good only if it has the same files
+        if copy.volume != original.volume:  # a new anonymous volume is intact only if it has the same files
             return all(each.content == "same" for each in groups if each.kind == "file")
         if copy.machine == original.machine:  # a copy on another node must pass the full comparison below
             return not _has_lost_all_files(groups)
-    return count_files(groups) == 0 or not any(map(damage_kind, groups))  # directories alone are not data
+    return count_files(groups) == 0 or not any(map(damage_kind, groups))  # an original without files has no data
 
 
 def _has_lost_all_files(groups: Sequence[FileGroup]) -> bool:
@@ -181,7 +182,7 @@ def _has_only_recreated_files(groups: Sequence[FileGroup]) -> bool:
 def _describe_damage(store: Store, copy: NodeCopy, original: NodeCopy) -> Reason:
     """Return the finding for a copy that is not intact, with the most specific cause that applies."""
     groups = copy.files[original.machine]
-    if copy.volume != original.volume:  # only anonymous volumes have this name, which changes with each task
+    if copy.volume != original.volume:  # `volume` is an anonymous volume's name, which is new for each task
         text = message(
             "The files that {service} wrote to {path} are lost. That is an anonymous volume, and the new task has "
             "a new one.",
@@ -196,8 +197,8 @@ def _describe_damage(store: Store, copy: NodeCopy, original: NodeCopy) -> Reason
     for cause in _DAMAGE_DESCRIPTIONS:
         if affected := [each for each in groups if damage_kind(each) is cause]:
             groups_by_cause[cause] = affected
-    is_only_missing = list(groups_by_cause) == [Cause.DATA_MISSING]
-    if is_only_missing and all(each.kind == "marker" for each in groups_by_cause[Cause.DATA_MISSING]):
+    is_missing_the_only_cause = list(groups_by_cause) == [Cause.DATA_MISSING]
+    if is_missing_the_only_cause and all(each.kind == "marker" for each in groups_by_cause[Cause.DATA_MISSING]):
         text = message(
             "{store} lacks the file {marker}, which the drill wrote before the backup. Either it was not restored "
             "and its image filled it again, or hidden files were skipped.",

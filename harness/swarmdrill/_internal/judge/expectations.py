@@ -1,7 +1,8 @@
 """Check a swarm that was restored from a real backup against the stacks, volumes and queries of its drill file.
 
 Unlike in a lab drill, the swarm was never observed before, so a `Baseline` supplies only settings, not a past state.
-A failure's `final_after` is how many seconds it must last to end the wait for recovery early.
+A failure's `final_after` is how many seconds it must last to end the wait for recovery early. A query is a command
+that prints application data, and its limits are `min` and `max_age`. A `required` `NotChecked` rules out a pass.
 """
 
 from collections.abc import Iterator
@@ -41,11 +42,11 @@ def _check_tasks(
 ) -> Iterator[Reason | NotChecked]:
     """Fail a service with too few stable tasks. A job, or a service too large for the lab, is "not checked"."""
     what = message("service {service}", service=name)
-    stable_count = len(stable_tasks(service, stable_seconds))
-    minimum = max(service.wanted, 1)  # `wanted` is the replica count
+    stable_count = len(stable_tasks(service, stable_seconds))  # the tasks that have been up for `stable_seconds`
+    minimum = max(service.wanted, 1)  # `wanted` is the restored replica count, which must not be 0
     if stable_count >= minimum:
         return
-    if _is_batch(expected, service):
+    if _is_batch_service(expected, service):
         yield NotChecked(what, message("It is a job, or its tasks finish by themselves"))
     elif stable_count > 0 and stable_count >= service.wanted - expected.unplaceable:  # the rest need a larger lab
         why = message("The lab has room for {now} of its {count} tasks", now=stable_count, count=service.wanted)
@@ -60,15 +61,16 @@ def _check_tasks(
         yield Reason(cause, join_messages([text, *errors]), subject=name)
 
 
-def _is_batch(expected: ExpectedService, service: Service) -> bool:
-    """Whether a service is a job, has finished its work, or waits for its next run, and no task has crashed."""
+def _is_batch_service(expected: ExpectedService, service: Service) -> bool:
+    """Whether a service needs no running task: it is a job or, without a crash, has finished or awaits its next run."""
     if service.mode == "job":
         return True
     if not expected.may_exit or service.wanted <= 0 or service.crashed:  # `may_exit`: no port and no health check
         return False
-    if service.completed:  # the tasks that exited 0 in the lab
+    if service.completed:  # a task has exited 0 in the lab
         return True
-    if service.running or not expected.has_completed:  # `has_completed`: a task exited 0, perhaps before the backup
+    # None has yet. So the service must be idle, and its restored task history must show an earlier exit code 0.
+    if service.running or not expected.has_completed:
         return False
     if service.scheduled:  # another run is planned: a long restart delay means that the service is periodic
         return service.restart_delay >= BATCH_DELAY_SECONDS
@@ -81,14 +83,14 @@ def check_expected_data(_: Baseline, now: Observation) -> Iterator[Reason | NotC
     if expectations is None or expectations.volumes is None or expectations.queries is None:
         yield _report_missing_observation(message("Data"), now)
         return
-    yield from filter(None, map(_volume_failure, expectations.volumes))
-    yield from filter(None, map(_query_failure, expectations.queries))
+    yield from filter(None, map(_find_volume_failure, expectations.volumes))
+    yield from filter(None, map(_find_query_failure, expectations.queries))
     for each in expectations.queries:
         if each.outcome is QueryOutcome.NO_EXPECTATION:
             yield NotChecked(_describe_query(each), message("It has neither min nor max_age, so any output passes"))
 
 
-def _volume_failure(volume: RestoredVolume) -> Reason | None:
+def _find_volume_failure(volume: RestoredVolume) -> Reason | None:
     if volume.content is VolumeContent.EMPTY:
         text = message(
             "{name} holds no data on {machine}, where {service} runs",
@@ -103,7 +105,7 @@ def _volume_failure(volume: RestoredVolume) -> Reason | None:
     return Reason(Cause.DATA_EMPTY, text, volume.machine, subject=volume.name, final_after=SETTLE_SECONDS)
 
 
-def _query_failure(query: RestoredQuery) -> Reason | None:
+def _find_query_failure(query: RestoredQuery) -> Reason | None:
     name = _describe_query(query)
     texts = {
         QueryOutcome.FAILED: message("{query} fails with exit code {status}", query=name, status=query.exit_code),
@@ -117,24 +119,24 @@ def _query_failure(query: RestoredQuery) -> Reason | None:
     if query.outcome not in texts:
         return None
     cause = Cause.DATA_STALE if query.outcome is QueryOutcome.TOO_OLD else Cause.QUERY_MISMATCH
-    # A failed query may still succeed (None), because a large database refuses queries while it replays its log.
+    # A non-zero exit code never ends the wait early, because a large database refuses queries while it replays its log.
     final_after = None if query.outcome is QueryOutcome.FAILED else QUERY_SETTLE_SECONDS
     return Reason(cause, texts[query.outcome], query.machine, subject=query.name, final_after=final_after)
 
 
 def find_unchecked_expectations(now: Observation) -> Iterator[NotChecked]:
-    """Yield each volume, query and probe that gave no evidence of a restore. Any of them rules out a pass."""
+    """Yield each volume, query and probe that gave no evidence of a restore."""
     expectations = now.expectations
     if expectations is None:
         return
 
-    def why_no_task(service: str) -> str:
+    def explain_missing_task(service: str) -> str:
         return expectations.services[service].lacks or message("{service} has no running task", service=service)
 
     volumes, queries = expectations.volumes or (), expectations.queries or ()
     for volume in volumes:
         if volume.content is VolumeContent.NO_TASK:
-            yield NotChecked(volume.name, why_no_task(volume.service), required=True)
+            yield NotChecked(volume.name, explain_missing_task(volume.service), required=True)
         elif volume.content is VolumeContent.OWN_FILES and not volume.is_queried:  # files of unknown origin
             why = message(
                 "Its files on {machine} may come from `provision` or from {service} itself, instead of the backup. "
@@ -145,7 +147,7 @@ def find_unchecked_expectations(now: Observation) -> Iterator[NotChecked]:
             yield NotChecked(volume.name, why, required=True)
     for query in queries:
         if query.outcome is QueryOutcome.NO_TASK:
-            yield NotChecked(_describe_query(query), why_no_task(query.service), required=True)
+            yield NotChecked(_describe_query(query), explain_missing_task(query.service), required=True)
         elif query.outcome is QueryOutcome.AFTER_RESTORE:
             why = message("Its time is later than the start of the restore. Print it with its zone, or in seconds.")
             yield NotChecked(_describe_query(query), why, required=True)
@@ -162,6 +164,6 @@ def _describe_query(query: RestoredQuery) -> Message:
     return message("{query} ({subject})", query=query.name, subject=query.service)
 
 
-def _report_missing_observation(what: Message, now: Observation) -> NotChecked:
+def _report_missing_observation(what: Message, now: Observation) -> NotChecked:  # gives the first read error, if any
     why = next(iter(now.unread.values()), message("The swarm had not recovered enough for this check"))
     return NotChecked(what, why, required=True)

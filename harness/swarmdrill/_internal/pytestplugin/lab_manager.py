@@ -58,14 +58,14 @@ class LabManager:
     def take_back(self, *, failed: bool, last: bool, since: LogMark, following: Settings | None = None) -> None:
         """Reset the cluster to an empty swarm after a scenario, or remove the lab so that a new one is booted.
 
-        The scenario may have `failed`, or be this process's `last`. `following` has the next one's settings, if known.
-        If the reset or check fails, collect the logs after position `since`, remove the lab and raise LabBroken, so
-        that the scenario that broke the lab is reported.
+        `failed`: the scenario failed. `last`: this process runs no other. `following`: the next one's lab settings.
+        If the scenario has broken the lab, collect the logs after the position `since`, remove the lab and raise
+        LabBroken, so that the error is reported for this scenario and not for the next.
         """
         current_lease = self._lease
         if current_lease is None:
             return
-        if failed and self._settings.keep == "failed":
+        if failed and self._settings.keep == "failed":  # `--keep=failed`: leave the lab for the user to inspect
             self._lease = None
             current_lease.leave_running()
             return

@@ -43,13 +43,14 @@ _ROTATION_WORDS = {
 _EXTENSIONS = re.compile(
     r"\.(?:tar|t?gz|t?bz2?|t?xz|t?zstd?|lz[4o]?|zip|7z|rar|gpg|pgp|age|enc)(?![^\W_])", re.IGNORECASE
 )
-# A UUID, the letters in 20261229T0300Z, 2026-W53 and 03h00, and a Japanese or Chinese date.
 _TIMESTAMPS = re.compile(
-    r"[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|(?<=\d\d)(?:[tzhms]|st|nd|rd|th)(?![a-z])|(?<=\d-)w(?=\d)"
-    r"|(?:星期|周).|[年月火水木金土日曜時分秒]",
+    r"[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}"  # a UUID
+    r"|(?<=\d\d)(?:[tzhms]|st|nd|rd|th)(?![a-z])"  # the letters in 20261229T0300Z, 03h00 and 29th
+    r"|(?<=\d-)w(?=\d)"  # the W in 2026-W53
+    r"|(?:星期|周).|[年月火水木金土日曜時分秒]",  # the words of a Chinese or Japanese date
     re.IGNORECASE,
 )
-_TOKEN = re.compile(r"[^\W_]+")
+_TOKEN = re.compile(r"[^\W_]+")  # a run of letters and digits
 # Six or more hex digits, or four or five in which a letter follows a digit (unlike "face" or "db01").
 _HASH = re.compile(r"[\da-f]{6,}|(?=.*\d[a-f])[\da-f]{4,5}", re.IGNORECASE)
 _VOLUME_ID = re.compile(r"[\da-f]{64}")  # the name that Docker gives an anonymous volume
@@ -72,10 +73,10 @@ def _split_words(text: str, keep_host_numbers: bool = False) -> Iterator[str]:
         text = _TIMESTAMPS.sub(" ", _VOLUME_ID.sub(" digest ", text))  # all volume ids become the same word
     for token in _TOKEN.findall(text):
         if not (_HASH.fullmatch(token) or _looks_random(token)):
-            for word, number in re.findall(r"(\D+)(\d*)", token.casefold()):
+            for word, number in re.findall(r"(\D+)(\d*)", token.casefold()):  # "node1" gives ("node", "1")
                 is_timestamp_letter = keep_host_numbers and word in ("t", "z")  # as in 20261229T0300Z
                 if word not in _DATE_WORDS and not is_timestamp_letter:
-                    yield word + number if keep_host_numbers else word
+                    yield (word + number) if keep_host_numbers else word
 
 
 def _looks_random(token: str) -> bool:
@@ -97,7 +98,7 @@ class BackupSeries:
         self._path_by_words = dict[Words, str]()
         self._path_by_words_and_extension = dict[Words, str]()  # only backups not named like archives, such as m1.bak
         self._paths_without_extension = set[str]()
-        # Groups names that differ in one word: swarm-* -> node id -> the word in the gap (red, green) -> path
+        # Names that differ in one word: name with a gap (swarm-*) -> node id -> word in the gap (red) -> backup's path
         self._paths_by_name_with_gap = defaultdict[_NameWithGap, dict[str, dict[str, str]]](dict)
         # A checksum of the names of an archive's non-state files -> the time and path of the newest such backup
         self._newest_by_checksum = dict[int, tuple[float, str]]()
@@ -111,7 +112,7 @@ class BackupSeries:
 
     def add(self, files: StateFiles) -> None:
         """Add a backup to the indexes. For an archive inside another, both names count."""
-        source, _ = files.location
+        source, _ = files.location  # the archive or directory that contains the swarm state
         paths = [str(source), str(source.outer)] if isinstance(source, InnerArchive) else [str(source)]
         for path in paths:
             self._paths_without_extension.add(_EXTENSIONS.sub("", path))
@@ -133,7 +134,7 @@ class BackupSeries:
     def find_similar_backup(self, file: UnidentifiedFile) -> str:
         """Return the path of a backup from another run of the job that wrote `file`, or "" if there is none."""
         name = file.path.removeprefix(self._location + "/")
-        if not file.is_archive:  # the extension must match too, so that m1.sha256 does not resemble m1.bak
+        if not file.is_archive:  # compare the extension too, so that m1.sha256 does not resemble the backup m1.bak
             if not self._path_by_words_and_extension or Path(name).name.startswith("."):
                 return ""
             return self._path_by_words_and_extension.get(tuple(_split_words(name)), "")
@@ -164,9 +165,9 @@ class BackupSeries:
 def find_stateless_siblings(
     roots: set[PurePosixPath], folders: set[PurePosixPath]
 ) -> dict[PurePosixPath, PurePosixPath]:
-    """Map each folder without a state directory to a similarly named sibling that contains one of the state `roots`."""
+    """Map each folder without swarm state to a similarly named sibling with it. `roots` are the state directories."""
     with_state = {folder for root in roots for folder in (root, *root.parents)}  # the roots and all folders above them
     by_parent_and_words = {(each.parent, name_words(each.name)): each for each in sorted(with_state) if each.name}
     stateless = [each for each in sorted(folders - with_state) if each.parent in with_state]
-    keys = {folder: (folder.parent, name_words(folder.name)) for folder in stateless}
-    return {folder: by_parent_and_words[key] for folder, key in keys.items() if key in by_parent_and_words}
+    siblings = {folder: by_parent_and_words.get((folder.parent, name_words(folder.name))) for folder in stateless}
+    return {folder: sibling for folder, sibling in siblings.items() if sibling is not None}

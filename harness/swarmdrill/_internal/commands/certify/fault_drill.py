@@ -7,7 +7,8 @@ oldest, each after the same disaster. A damaged backup comes last, because its r
 A "trial" is one backup under a fault, with the restore of what it left.
 A "generation" is a version of the data: at the start of the backup ("attempt"), at the last good backup before that
 ("last-good"), or just before the disaster ("live"). "Doubts" are the reasons for an unknown verdict.
-A restore may yield `NEW_BACKUP_GENERATIONS` (attempt or live), or sometimes `ANY_BACKUP_GENERATIONS` (all three).
+Each restore is judged against the generations that it may bring back: `NEW_BACKUP_GENERATIONS` (attempt or live) or
+`ANY_BACKUP_GENERATIONS` (all three). An "injector" causes a fault at one place or time, and gets a trial of its own.
 """
 
 import signal
@@ -136,14 +137,14 @@ class _FaultDrill:
         for fault in self._faults:
             if fault is not Fault.BACKUP_DAMAGED:
                 self._test_backup_under(fault)
-        if not self._backups.is_swarm_running:
+        if not self._backups.is_swarm_running:  # a fault broke the swarm beyond repair
             self.stop_reason = self._backups.blocked_reason
             return
-        good_backup = self._find_restorable_backup(pre_fault_backup)
+        good_backup = self._find_restorable_backup(pre_fault_backup)  # to recover from when a later restore fails
         if not good_backup:
             self.stop_reason = message("The backup does not restore even without a fault")
             return
-        for position, pending in reversed(self._pending_restores.items()):
+        for position, pending in reversed(self._pending_restores.items()):  # newest first
             if self._recover_if_needed(good_backup):
                 self._restore_after_fault(position, pending)
         if Fault.BACKUP_DAMAGED in self._faults and self._recover_if_needed(good_backup):
@@ -166,7 +167,7 @@ class _FaultDrill:
                 raise LabBroken(_REGISTRY_UNCHANGED)
             if assessment.failures:
                 return False
-            # Watch the next backup for triggers: the moments at which a later backup can be sent a signal.
+            # To signal a backup at the right moments (triggers), the drill first finds them by watching the next one.
             self._backups.needs_triggers = any(each in _SIGNAL_BY_FAULT for each in self._faults)
         return True
 
@@ -218,7 +219,7 @@ class _FaultDrill:
         except _FATAL_ERRORS as problem:
             self._add_trial(FaultTrial(fault, doubts=(summarize_error(problem),)))
             raise
-        if pending:
+        if pending:  # the trial left files that have to be restored once all backups have run
             self._pending_restores[len(self.recording.trials)] = pending
         self._add_trial(trial)
         self._backups.repair_swarm(trial)
@@ -267,7 +268,7 @@ class _FaultDrill:
         accepted = ANY_BACKUP_GENERATIONS if backup_failed and not trial.had_idle_backup else NEW_BACKUP_GENERATIONS
         generations = self._generations(pending.expected_contents) | {"last-good": pending.last_good.contents}
         with trace.phase("restore the files that {fault} left", fault=trial.fault.value):
-            stopped = pending.stopped_services  # down during the backup
+            stopped = pending.stopped_services  # the services that were down during the backup
             self._last_restore = self.restores.restore_after_disaster(pending.files, generations, accepted, stopped)
         self._update_trial(position, replace(trial, restore=self._last_restore))
 
@@ -291,13 +292,13 @@ class _FaultDrill:
 
     def _restore_damaged_backup(self, good_backup: GoodBackup, files: Sequence[StoredFile]) -> FaultTrial:
         """Truncate a backup's `files`. Restore it on the running swarm and, if that works, again after a disaster."""
-        self._destinations.put_back(good_backup.files)
-        effect = _describe_truncation(files, self._destinations.truncate(files))
+        self._destinations.put_back(good_backup.files)  # reset the destinations to their state after that backup
+        effect = _describe_truncation(files, new_sizes=self._destinations.truncate(files))
         trace.observe(message("the fault"), effect)
-        damaged_files = self._destinations.save(self._destinations.list_files())
+        damaged_files = self._destinations.save(self._destinations.list_files())  # a snapshot for the second restore
         position = len(self.recording.trials)
         trial = FaultTrial(Fault.BACKUP_DAMAGED, effect=effect)
-        self._add_trial(trial)
+        self._add_trial(trial)  # now, and updated after each restore, in case the lab fails
         self._backups.change_data()  # so that the live data differs from the backup's
         good_backups = self._backups.good_backups
         previous_backup = good_backups[max(good_backups.index(good_backup) - 1, 0)]  # the same one if it is the first

@@ -1,8 +1,8 @@
 """Derive the GO, NO-GO or UNKNOWN decision from the results of a rehearsal (a trial upgrade in a lab).
 
-A load generator sends requests on a fixed schedule, and its lag is how far it falls behind. `requests.late` is the
-lag's 99th percentile: a high one means an overloaded host. A stall is the maximum lag. `speed.pace` is the lab's
-slowdown factor. A doubt is a reason for UNKNOWN. An overloaded host can cause timeouts, so there they are only doubts.
+A finding is a reason for NO-GO, and a doubt is a reason for UNKNOWN. A load generator sends requests on a fixed
+schedule, and its lag is how far it falls behind. The maximum lag is a stall, and `requests.late` is the 99th
+percentile. If that is high for the lab's slowdown factor (`speed.pace`), the host is overloaded: timeouts are doubts.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -33,10 +33,9 @@ from swarmdrill._internal.lab.machines import daemon_json
 from swarmdrill._internal.pipeline.docker_failures import is_secrets_remount_race
 from swarmdrill._internal.pipeline.recovery import list_not_checked
 
-# The causes that an overloaded host cannot explain.
-_CONCLUSIVE_CAUSES = {"members-changed", *DATA_CAUSES}
+_CONCLUSIVE_CAUSES = {"members-changed", *DATA_CAUSES}  # an overloaded host cannot explain these
 # The verdict logic is shared with `certify`. Every other verdict is a NO-GO.
-_DECISIONS = {DrillVerdict.RESTORES: Decision.GO, DrillVerdict.UNKNOWN: Decision.UNKNOWN}
+_DECISION_BY_VERDICT = {DrillVerdict.RESTORES: Decision.GO, DrillVerdict.UNKNOWN: Decision.UNKNOWN}
 NEVER_COVERED = (
     message("outages of services without an HTTP probe"),
     message("the loss of volumes that the drill's data section does not list (only a warning)"),
@@ -97,7 +96,7 @@ def decide(results: UpgradeResults, lab_failure: Message = NO_MESSAGE) -> Upgrad
         else:
             findings.append(finding)
             causes.add(cause)
-    decision = _DECISIONS.get(derive_verdict(findings, doubts, failure_confirmed=True), Decision.NO_GO)
+    decision = _DECISION_BY_VERDICT.get(derive_verdict(findings, doubts, failure_confirmed=True), Decision.NO_GO)
     return UpgradeVerdict(decision, [*(each.text for each in findings), *doubts], sorted(causes))
 
 
@@ -126,7 +125,7 @@ def build_outcome(results: UpgradeResults, decision: UpgradeVerdict, metadata: R
         observations=metadata.observations,
         checks=[StoredCheck.from_check(each) for each in results.checks],
         steps=results.steps,
-        elections=sum(step.leaderless is not None for step in results.steps),
+        elections=sum(step.leaderless is not None for step in results.steps),  # `leaderless`: time without a leader
         requests=results.load.requests,
         compared=results.comparison.is_complete,
         changes=[each.text for each in results.changes],
@@ -134,7 +133,7 @@ def build_outcome(results: UpgradeResults, decision: UpgradeVerdict, metadata: R
         way_back=results.rollbacks,
         interruptions=results.interruptions,
         docker=list(notes.docker_failures),
-        not_covered=[*_coverage_gaps(results), *NEVER_COVERED],
+        not_covered=[*_find_coverage_gaps(results), *NEVER_COVERED],
         repeat=metadata.repeat,
         seconds=round(metadata.seconds, 1),
         unknown_causes=list(decision.reasons) if decision.verdict is Decision.UNKNOWN else [],
@@ -152,7 +151,7 @@ def _format_version_change(earlier: str, later: str) -> str:
     return message("{earlier} to {later}", earlier=earlier, later=later)
 
 
-def _coverage_gaps(results: UpgradeResults) -> Iterator[Message]:
+def _find_coverage_gaps(results: UpgradeResults) -> Iterator[Message]:
     request = results.plan.request
     # The last test at full depth restores a backup from after the last step. `after` is a step's number.
     steps_with_later_backup = [each.after for each in results.rollbacks if each.way is RollbackMethod.LATER_BACKUP]
@@ -188,9 +187,9 @@ def _find_no_go_reasons(results: UpgradeResults) -> Iterator[tuple[str, Reason, 
             text = message("{who}: management outage of {seconds:.0f} s", who=title, seconds=step.unmanaged)
             yield "quorum-lost", timeout_finding(text), lag_seconds
     # Skip timeouts that a step has already reported. Keep conclusive failures, which overload cannot excuse.
-    reported = {text for step in results.steps for text in step.findings.values()}
+    reported_by_steps = {text for step in results.steps for text in step.findings.values()}
     for change in results.changes:  # the differences from the baseline after the upgrade, including timeouts
-        if not (is_timeout(change) and change.text in reported):
+        if not (is_timeout(change) and change.text in reported_by_steps):
             yield "changed", change, 0
     # Failed rollbacks and repairs are conclusive: if the lab could explain one, the drill would have ended there.
     for rollback in results.rollbacks:
@@ -204,12 +203,12 @@ def _find_no_go_reasons(results: UpgradeResults) -> Iterator[tuple[str, Reason, 
             yield "not-repaired", difference_finding(text), 0
     if not results.load.unmonitored_targets and not _was_whole_run_overloaded(results):  # the measurements are reliable
         lag_seconds = max((step.requests.late for step in results.steps), default=0)
-        yield from (("over-limit", timeout_finding(each), lag_seconds) for each in _exceeded_limits(results))
+        yield from (("over-limit", timeout_finding(each), lag_seconds) for each in _find_exceeded_limits(results))
 
 
-def _exceeded_limits(results: UpgradeResults) -> Iterator[Message]:
-    limits, requests = results.plan.request, results.load.requests
-    proven_outage = requests.longest_outage_seconds - _outage_margin_seconds(results)  # while requests were sent
+def _find_exceeded_limits(results: UpgradeResults) -> Iterator[Message]:
+    limits, requests = results.plan.request, results.load.requests  # `limits` has --max-outage and --max-failed
+    proven_outage = requests.longest_outage_seconds - _outage_margin_seconds(results)  # its lower bound
     if limits.max_outage is not None and proven_outage > limits.max_outage:
         outage, limit = requests.longest_outage_seconds, limits.max_outage
         yield message("a service outage of {seconds:.1f} s exceeds the limit of {most:g} s", seconds=outage, most=limit)
@@ -253,7 +252,7 @@ def _overload_message(lag_seconds: float) -> Message:
 
 def _find_doubts(results: UpgradeResults) -> Iterator[Message]:
     """Yield each reason why the run cannot give a GO, even if nothing failed."""
-    moves = results.plan.request.moves
+    moves = results.plan.request.moves  # the planned steps
     if len(results.steps) < len(moves):
         yield message("only {number} of {planned} steps were completed", number=len(results.steps), planned=len(moves))
     if not results.plan.swarm_size.is_complete_plan(moves):
@@ -275,7 +274,7 @@ def _find_doubts(results: UpgradeResults) -> Iterator[Message]:
     if _was_whole_run_overloaded(results):
         yield _overload_message(results.load.requests.late)
     elif _is_near_a_limit(results):
-        gap = _outage_margin_seconds(results)
-        yield message("no request was sent for {seconds:.1f} s, so the limit could not be checked", seconds=gap)
-    unanswered = (each for each in results.checks if each.is_requested_but_unchecked)
-    yield from (message("{check}: {found}", check=each.id, found=each.finding) for each in unanswered)
+        margin = _outage_margin_seconds(results)
+        yield message("no request was sent for {seconds:.1f} s, so the limit could not be checked", seconds=margin)
+    unchecked = (each for each in results.checks if each.is_requested_but_unchecked)
+    yield from (message("{check}: {found}", check=each.id, found=each.finding) for each in unchecked)

@@ -23,8 +23,8 @@ from swarmdrill._internal.observe.observer import Observer
 
 RECOVERY_SECONDS = 210  # an election and node registration take about 30 s, which leaves services 180 s
 _LONGEST_GRACE_SECONDS = 900
-# Seconds between full observations: normally, and while the swarm is still starting up.
-_NORMAL_INTERVAL, _STARTUP_INTERVAL = 3, 15
+_NORMAL_FULL_INTERVAL = 3  # seconds between full observations
+_STARTUP_FULL_INTERVAL = 15  # the same, while the swarm is still starting up
 _SHORTEST_PAUSE, _LONGEST_PAUSE = 1, 4  # seconds between basic observations
 STABILITY_POLL_SECONDS = 2  # the pause while every task runs, and only has to stay up
 _NEVER = float("-inf")  # the time of something that has not happened yet
@@ -43,7 +43,7 @@ def wait_for_recovery(
     """Observe until every check passes, the verdict is decided, or `seconds` (more on a slow host) have passed.
 
     A failed recovery is not an error: see the checkpoint's `assess()`. `reported_keys` has the `Reason.key` of each
-    failure of severity LOSS that was reported earlier, and so is not waited for again.
+    failure of severity LOSS that an earlier stage reported. The wait ends if only such failures remain.
     """
     poller = _RecoveryPoller(observer, baseline, checks, on_observation, reported_keys, started_at=time.monotonic())
     try:
@@ -64,7 +64,7 @@ def wait_for_recovery(
 
 
 def _is_within_grace_period(container: UnmanagedContainer) -> bool:
-    return container.seconds < container.grace  # if so, it may still stop by itself and cannot be judged yet
+    return container.seconds < container.grace  # if so, Docker may still stop it, so it cannot be judged yet
 
 
 def _wait_out_grace_period(observer: Observer, observation: Observation) -> Observation:
@@ -114,7 +114,7 @@ class _RecoveryPoller:
         self.had_basic_failures = bool(failures)
         self.on_observation(observation)
         assessment = assess(self.baseline, observation, self.checks)
-        self.pending_reason = join_messages(assessment.problems)
+        self.pending_reason = join_messages(assessment.problems)  # failures, and required checks that could not run
         if not assessment.problems or self._is_verdict_decided(assessment) or self._has_only_known_losses(assessment):
             return Done(observation)
         return NotYet(self.pending_reason)
@@ -124,15 +124,16 @@ class _RecoveryPoller:
         scaled = self.observer.cluster.clock.seconds  # stretches a duration on a slow host
         self.last_basic_observation_at = time.monotonic()
         observation = self.observer.observe_basics()
-        duration = time.monotonic() - self.last_basic_observation_at
-        waited = self.last_basic_observation_at - self.started_at
-        wanted_pause = max(5 * duration, waited / 20)  # longer on a busy host, and late in a long wait
+        observation_seconds = time.monotonic() - self.last_basic_observation_at
+        total_wait_seconds = self.last_basic_observation_at - self.started_at
+        wanted_pause = max(5 * observation_seconds, total_wait_seconds / 20)  # longer on a busy host or in a long wait
         self.pause_seconds = min(max(wanted_pause, scaled(_SHORTEST_PAUSE)), scaled(_LONGEST_PAUSE))
         self.on_observation(observation)
         failures = assess(self.baseline, observation, self.checks).failures
         until_stable = self._remaining_stability_seconds(observation) if failures else 0
         if until_stable:  # the tasks only have to stay up, so poll slowly, but no later than when they become stable
-            self.pause_seconds = min(max(self.pause_seconds, STABILITY_POLL_SECONDS), duration + until_stable)
+            slow_pause = max(self.pause_seconds, STABILITY_POLL_SECONDS)
+            self.pause_seconds = min(slow_pause, observation_seconds + until_stable)
         return observation, failures
 
     def _is_full_observation_due(self, basic_failures: Sequence[Reason]) -> bool:
@@ -143,11 +144,11 @@ class _RecoveryPoller:
         needs_operator = bool(self.failing_since) or any(each.final_after for each in basic_failures)
         is_swarm_starting = bool(basic_failures) and not needs_operator  # every failure may still heal
         if is_swarm_starting and self.last_full_observation_at == _NEVER:
-            # Backdate the timer: the first full observation waits during startup, but is due as soon as that ends.
-            self.last_full_observation_at = self.last_basic_observation_at - scaled(_NORMAL_INTERVAL)
-        waited = self.last_basic_observation_at - self.started_at
-        base_interval = scaled(_STARTUP_INTERVAL if is_swarm_starting else _NORMAL_INTERVAL)
-        interval = max(base_interval, waited / 30)  # it grows in a long wait
+            # Pretend that one ran a normal interval ago. The first is then delayed only while the startup lasts.
+            self.last_full_observation_at = self.last_basic_observation_at - scaled(_NORMAL_FULL_INTERVAL)
+        total_wait_seconds = self.last_basic_observation_at - self.started_at
+        base_interval = scaled(_STARTUP_FULL_INTERVAL if is_swarm_starting else _NORMAL_FULL_INTERVAL)
+        interval = max(base_interval, total_wait_seconds / 30)  # it grows in a long wait
         return time.monotonic() - self.last_full_observation_at >= interval
 
     def _remaining_stability_seconds(self, observation: Observation) -> float:
@@ -169,8 +170,8 @@ class _RecoveryPoller:
         """Update `failing_since`, and return whether the conclusive failures give the same verdict as all failures."""
         scaled = self.observer.cluster.clock.seconds
         now = self.last_basic_observation_at
-        failures = assessment.failures
-        unhealable = [each for each in failures if each.final_after]  # only an operator can fix these
-        self.failing_since = {each.key: self.failing_since.get(each.key, now) for each in unhealable}
-        have_lasted = all(now - self.failing_since[each.key] >= scaled(each.final_after or 0) for each in unhealable)
-        return bool(unhealable) and have_lasted and derive_verdict(unhealable) is derive_verdict(failures)
+        needing_operator = [each for each in assessment.failures if each.final_after]
+        self.failing_since = {each.key: self.failing_since.get(each.key, now) for each in needing_operator}
+        if any(now - self.failing_since[each.key] < scaled(each.final_after or 0) for each in needing_operator):
+            return False  # one of them is not conclusive yet
+        return bool(needing_operator) and derive_verdict(needing_operator) is derive_verdict(assessment.failures)

@@ -70,7 +70,7 @@ def install_packages(names: Sequence[str], cluster: Cluster, nodes: Sequence[Mac
 def _binds_by_entry(
     drill: LoadedDrill, stacks: Mapping[str, ComposeFile], excluded_paths: Sequence[str]
 ) -> dict[str, Bind]:
-    """Return the bind mounts by their entry in drill.yaml. `content`, the paths to copy, omits `excluded_paths`."""
+    """Return a `Bind` per `external.binds` entry. Its `content` (the local paths to copy) omits `excluded_paths`."""
     binds = {}
     for entry in interpolated_externals(drill.drill, stacks).binds:
         bind = read_bind(entry, drill.directory)
@@ -89,7 +89,7 @@ def supplied_binds(
 ) -> dict[str, bool]:
     """Return each `external.binds` entry that `create_binds` creates, and whether it also gets files."""
     binds = _binds_by_entry(drill, stacks, excluded_paths)
-    # A directory's `content` includes the directory itself.
+    # A directory's `content` includes the directory itself, which does not count as a file.
     return {entry: len(bind.content) > (1 if bind.is_directory else 0) for entry, bind in binds.items()}
 
 
@@ -109,7 +109,7 @@ def create_binds(
         cluster.on_each(lambda node: node.run("mount --make-shared /"), nodes)
     if not binds:
         return
-    names_in_archive = {path: str(path) for bind in binds for path in bind.content}
+    names_in_archive = {path: str(path) for bind in binds for path in bind.content}  # each gets the same path on a node
     archive = pack_files(names_in_archive.items(), follow_links=False)
     lines = ["set -e"]  # a script that creates the paths which the archive lacks; `rm` removes a dangling link
     for bind in sorted(binds, key=lambda each: each.path):
@@ -135,10 +135,10 @@ def load_images_and_volumes(
     publisher: Machine | None = None,  # the only node to load the images that it will push to the lab's registry
 ) -> None:
     """Load the images and create the external volumes on each node. Raises UsageProblem if Docker refuses one."""
-    images = sorted({image for stack in stacks.values() for image in stack.adaptation.host_images})  # from this host
-    archive_by_image = {image: _export_image(image, cluster.lab, drill.drill) for image in images}
+    images_on_host = {image for stack in stacks.values() for image in stack.adaptation.host_images}
+    archive_by_image = {image: _export_image(image, cluster.lab, drill.drill) for image in sorted(images_on_host)}
     image_by_archive = {file: image for image, file in archive_by_image.items() if file}
-    image_by_archive |= {drill.resolve_path(each): "" for each in drill.drill.images}  # the user's files; names unknown
+    image_by_archive |= {drill.resolve_path(each): "" for each in drill.drill.images}  # user's archives: name unknown
     why = message("load the stack's images")
     # A stand-in is a service that runs the lab's built-in image in place of its own.
     has_stand_ins = any(stack.adaptation.stand_ins for stack in stacks.values())
@@ -146,7 +146,7 @@ def load_images_and_volumes(
     def load(node: Machine) -> None:
         # With --registry, a node boots without the built-in image. Stand-ins need it, and an isolated lab cannot pull.
         if (drill.drill.lab.is_isolated or has_stand_ins) and cluster.lab.plan().registry:
-            node.run("load-workload", why=why, timeout=LOAD_SECONDS)
+            node.run("load-workload", why=why, timeout=LOAD_SECONDS)  # loads the built-in image, WORKLOAD_IMAGE
         if has_stand_ins:
             node.engine.docker("tag", WORKLOAD_IMAGE, STAND_IN_IMAGE, why=why).or_raise()
         for file, image in image_by_archive.items():
@@ -199,11 +199,12 @@ def create_external_objects(drill: Drill, stacks: Mapping[str, ComposeFile], man
     """Label the nodes, and create external networks, secrets and configs. Raises UsageProblem if Docker refuses one."""
     external = interpolated_externals(drill, stacks)
     for name, node in interpolated_nodes(drill, stacks).items():
+        # A lab cannot set a node's attributes, so labels stand in for them.
         attribute_labels = {EMULATED_LABEL_PREFIX + key: value for key, value in node.attributes.items()}
         if labels := node.labels | attribute_labels:
             options = (f"--label-add={key}={value}" for key, value in labels.items())
             _run_docker(manager, "node", "update", *options, name)
-    for name in dict.fromkeys(external.networks):
+    for name in dict.fromkeys(external.networks):  # without duplicates
         _run_docker(manager, "network", "create", "--driver=overlay", "--attachable", "--", name)
     for kind, names in (("secret", external.secrets), ("config", external.configs)):
         for name in dict.fromkeys(names):

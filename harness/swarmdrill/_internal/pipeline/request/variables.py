@@ -16,7 +16,7 @@ _VARIABLE = re.compile(
 FREE_TEXT_KEYS = frozenset(
     {"environment", "labels", "command", "entrypoint", "test", "build", "options", "driver_opts"}
 )
-_FIRST_PORT = 18000
+_FIRST_PORT = 18000  # each placeholder for a port gets its own number, starting here
 
 
 @dataclass(frozen=True)
@@ -41,7 +41,7 @@ class VariableUse:
     @property
     def is_free_text(self) -> bool:
         keys_in_object = self.key_path[2:]  # after the section and the object's name, such as `services.web`
-        return not FREE_TEXT_KEYS.isdisjoint(keys_in_object) or str(self.key_path[0]).startswith("x-")
+        return not FREE_TEXT_KEYS.isdisjoint(keys_in_object) or str(self.key_path[0]).startswith("x-")  # x-: ignored
 
 
 def interpolate(text: str, values: Mapping[str, str]) -> str:
@@ -72,12 +72,12 @@ def find_uses(files: Iterable[YamlFile]) -> Iterator[VariableUse]:
 
 
 def _inherited_variable(key_path: tuple[str | int, ...], text: str) -> str:
-    """Return NAME for an `environment` entry without a value (`- NAME` or `NAME:`), which inherits it, if any."""
+    """Return NAME for an `environment` entry that takes its value from the shell (`- NAME` or `NAME:`), else ""."""
     if key_path[2:-1] != ("environment",):  # the path must be services.SERVICE.environment.KEY
         return ""
-    key = key_path[-1]
-    name = text if isinstance(key, int) else key  # an int is the index of a list entry
-    may_inherit = isinstance(key, int) or text in ("", "~", "null")
+    is_list_entry = isinstance(key_path[-1], int)
+    name = text if is_list_entry else str(key_path[-1])
+    may_inherit = is_list_entry or text in ("", "~", "null")  # a list entry `NAME=value` is not an identifier
     return name if may_inherit and name.isidentifier() and name.isascii() else ""
 
 
@@ -91,7 +91,7 @@ def choose_placeholders(files: Iterable[YamlFile], values: Mapping[str, str]) ->
     for each in needed:
         candidates[each.name] = each.candidates(values, port=next(unused_ports) if each.is_port else _FIRST_PORT)
         chosen[each.name] = SHORTEST_PLACEHOLDER if each.is_object_name else candidates[each.name][0]
-    # Revise each guess, in two passes: variables can form one value together, so each choice depends on the others.
+    # Revise each guess in two passes, because variables that share a value (`$IMAGE:$TAG`) depend on each other.
     for variable in [*needed, *needed]:
         chosen.pop(variable.name, None)
         other_values = {**values, **chosen}
@@ -104,7 +104,7 @@ def choose_placeholders(files: Iterable[YamlFile], values: Mapping[str, str]) ->
 class _Variable:
     name: str
     uses: Sequence[VariableUse]
-    restricted_uses: Sequence[tuple[VariableUse, Slot]]  # where Docker accepts only some values; `Slot` knows which
+    restricted_uses: Sequence[tuple[VariableUse, Slot]]  # the uses that Docker validates, each with its rules
 
     @property
     def is_port(self) -> bool:
@@ -122,8 +122,8 @@ class _Variable:
         return self.name not in values and has_use_without_default and self.count_invalid_uses(values) > 0
 
     def count_invalid_uses(self, values: Mapping[str, str]) -> int:
-        texts_and_slots = ((use.file.texts[use.key_path], slot) for use, slot in self.restricted_uses)
-        return sum(1 for text, slot in texts_and_slots if not slot.accepts(interpolate(text, values)))
+        results = ((interpolate(use.file.texts[use.key_path], values), slot) for use, slot in self.restricted_uses)
+        return sum(1 for interpolated, slot in results if not slot.accepts(interpolated))
 
     def choose_best(self, candidates: Sequence[str], values: Mapping[str, str]) -> str:
         """Return the first of the candidates that leave the fewest uses invalid."""

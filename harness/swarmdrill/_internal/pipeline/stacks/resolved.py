@@ -68,7 +68,7 @@ def resolve(sources: Sequence[YamlFile], variables: Mapping[str, str]) -> Resolv
     If the client is older than 23.0 or rejects the files, the first file is interpreted here, so that other problems
     can still be reported. Raises UsageProblem if it is too malformed for that.
     """
-    unset_variables = {use.name: use for use in find_uses(sources) if use.lacks_required_value(variables)}
+    unset_variables = {use.name: use for use in find_uses(sources) if use.lacks_required_value(variables)}  # ${NAME:?}
     errors = []
     for name, use in unset_variables.items():
         text = message("{name} is not set. Export it, or add it to `variables` in the drill file.", name=name)
@@ -81,7 +81,7 @@ def resolve(sources: Sequence[YamlFile], variables: Mapping[str, str]) -> Resolv
         model, errors = None, [*errors, problem.message]
     try:
         return ResolvedStack(sources, variables, model or _resolve_without_docker(sources[0], values), errors)
-    except (AttributeError, LookupError, TypeError, ValueError):
+    except (AttributeError, LookupError, TypeError, ValueError):  # the file lacks the structure that the code assumes
         text = message("This is not a valid stack file. Check it with `docker stack config`.")
         raise UsageProblem(message("{lines:lines}", lines=errors or [_locate(sources, (), text)])) from None
 
@@ -106,16 +106,16 @@ def _locate(sources: Sequence[YamlFile], key_path: KeyPath, problem: Message) ->
 def _resolve_with_docker(sources: Sequence[YamlFile], variables: Mapping[str, str]) -> Model | None:
     """Return the model from `docker stack config`; None if the client lacks it. Raises UsageProblem if it fails."""
     directory = sources[0].path.parent
-    absent_by_source = [_absent_env_files(each, variables, directory) for each in sources]
+    absent_env_files = [_find_absent_env_files(each, variables, directory) for each in sources]  # one dict per source
     if Path(hosts.host_without_engine().client).is_absolute():  # a Docker CLI was found
         # Docker reads env files at once, so /dev/null stands in for the absent ones, which the lab supplies later.
         texts = [
             source.render_with_changes(dict.fromkeys(absent, os.devnull)) if absent else read_text(source.path)
-            for source, absent in zip(sources, absent_by_source, strict=True)
+            for source, absent in zip(sources, absent_env_files, strict=True)
         ]
         result = _run_stack_config(texts, variables, directory)
         if result.ok and "services:" in result.stdout:
-            return _parse_docker_output(result.stdout, directory, absent_by_source)
+            return _parse_docker_output(result.stdout, directory, absent_env_files)
         # Either the stack is invalid or the client lacks `stack config`. Only a client that has it lists this option.
         if "--skip-interpolation" in _run_stack_config(texts, variables, directory, "--help").stdout:
             raise UsageProblem(_describe_rejection(sources, result.stderr))
@@ -127,7 +127,7 @@ def _resolve_with_docker(sources: Sequence[YamlFile], variables: Mapping[str, st
 
 def _describe_rejection(sources: Sequence[YamlFile], stderr: str) -> Message:
     why = " ".join(line for line in stderr.splitlines() if line and "level=warning" not in line)
-    key_errors = list(_forbidden_keys(sources)) if "forbidden properties" in why else []
+    key_errors = list(_locate_forbidden_keys(sources)) if "forbidden properties" in why else []
     if key_errors:
         return message("{lines:lines}", lines=key_errors)
     return _locate(sources, _deepest_key_in_error(sources, why), message("Docker rejects this stack: {why}", why=why))
@@ -143,14 +143,14 @@ def _run_stack_config(
             file.write_text(text, encoding="utf-8")
         command = hosts.host_without_engine().docker_command(f"--config={scratch}", "stack", "config", *options)
         command += [f"--compose-file={each}" for each in ("-", *map(quote_compose_path, files[1:]))]
-        # With PWD, Docker keeps the links in the directory's path.
+        # Without PWD, Docker would resolve the symbolic links in the directory's path.
         environment = {"HOME": _HOME, "PWD": _absolute_path(".", directory), **variables}
         return programs.run(
             command, timeout=programs.CALL_TIMEOUT_SECONDS, environment=environment, cwd=directory, stdin=files[0]
         )
 
 
-def _absent_env_files(source: YamlFile, variables: Mapping[str, str], directory: Path) -> dict[KeyPath, str]:
+def _find_absent_env_files(source: YamlFile, variables: Mapping[str, str], directory: Path) -> dict[KeyPath, str]:
     """Return the paths of the missing files under `services.NAME.env_file`, by key path."""
     paths = {}
     for key_path, text in source.texts.items():  # each scalar value, as written
@@ -160,7 +160,7 @@ def _absent_env_files(source: YamlFile, variables: Mapping[str, str], directory:
     return {key_path: path for key_path, path in paths.items() if not Path(path).is_file()}
 
 
-def _forbidden_keys(sources: Sequence[YamlFile]) -> Iterator[Message]:
+def _locate_forbidden_keys(sources: Sequence[YamlFile]) -> Iterator[Message]:
     """Locate the keys behind Docker's "forbidden properties" error, which names none."""
     for source in sources:
         for key_path in source.positions:
@@ -187,14 +187,14 @@ for _tag in ("value", "timestamp", "merge"):
     _DockerLoader.add_constructor(f"tag:yaml.org,2002:{_tag}", yaml.SafeLoader.construct_yaml_str)
 
 
-def _parse_docker_output(text: str, directory: Path, absent_by_source: Sequence[Mapping[KeyPath, str]]) -> Model:
+def _parse_docker_output(text: str, directory: Path, absent_env_files: Sequence[Mapping[KeyPath, str]]) -> Model:
     """Parse the model, and put the absent env files back in place of their stand-in, /dev/null."""
     model: Model = yaml.load(text, _DockerLoader)
     for service in model["services"].values():
         if "env_file" in service:
             real_files = (each for each in service["env_file"] if each != os.devnull)
             service["env_file"] = [_absolute_path(each, directory) for each in real_files]
-    for absent_files in absent_by_source:
+    for absent_files in absent_env_files:
         for (_services, service_name, *_), file in absent_files.items():
             model["services"][service_name].setdefault("env_file", []).append(file)
     return model
@@ -209,8 +209,8 @@ def _resolve_without_docker(file: YamlFile, variables: Mapping[str, str]) -> Mod
         if isinstance(value, list):
             return [convert(each, (*key_path, number)) for number, each in enumerate(value)]
         if not isinstance(value, str):
-            # Docker reads a number with a leading zero, such as the file mode 0440, as octal.
-            return int(file.texts[key_path], 8) if re.fullmatch("0[0-7]+", file.texts.get(key_path, "")) else value
+            as_written = file.texts.get(key_path, "")  # Docker reads a leading zero, as in the file mode 0440, as octal
+            return int(as_written, 8) if re.fullmatch("0[0-7]+", as_written) else value
         text = interpolate(value, variables)
         return text if text == value else _convert_interpolated(text, key_path)
 
@@ -262,9 +262,9 @@ def _expand_mount(mount: Any, directory: Path) -> Model:
         # An anonymous volume. Docker reads a single letter before the colon as a Windows drive.
         if ":" not in mount or re.fullmatch("[A-Za-z]:[^:]*", mount):
             return {"type": "volume", "target": mount}
-        source, target, *rest = mount.split(":")
+        source, target, *options = mount.split(":")
         mount = {"type": "bind" if source.startswith((".", "/", "~")) else "volume", "source": source, "target": target}
-        for option in ",".join(rest).split(","):
+        for option in ",".join(options).split(","):
             if option == "ro":
                 mount["read_only"] = True
             elif option == "nocopy":

@@ -51,7 +51,7 @@ class UnitScheduling(LoadScheduling):
         self._pending_by_unit: dict[int, list[int]] = {}
         self._pending_count = 0  # the number of items in `_pending_by_unit`
         self._owner_by_unit: dict[int, WorkerController] = {}  # for started units that have items left
-        self._shape_by_worker: dict[WorkerController, str] = {}
+        self._shape_by_worker: dict[WorkerController, str] = {}  # the shape of the last item sent to each worker
 
     def schedule(self) -> None:
         """Start scheduling once all workers have collected, or continue after another one has joined."""
@@ -66,7 +66,7 @@ class UnitScheduling(LoadScheduling):
         self._estimates = [estimates.get(nodeid, ScenarioEstimate()) for nodeid in collection]
         units = grouping.group_into_units(self._estimates, len(self.nodes), self._boot_seconds)
         self._unit_by_item = {index: number for number, unit in enumerate(units) for index in unit}
-        self.pending[:] = self._unit_by_item.keys()
+        self.pending[:] = self._unit_by_item.keys()  # reorder xdist's list by unit
         for node in self.nodes:
             self._send_next(node)
         # The first worker got the longest item. It chooses its second one last, because that one waits the longest.
@@ -101,12 +101,12 @@ class UnitScheduling(LoadScheduling):
         """Send the worker its next item. Return False if it should get none."""
         regular_workers = (each for each in self.nodes if not self._is_spare(each))
         if self._is_spare(node) and not all(each.shutting_down for each in regular_workers):
-            return False  # a spare's host is full, so it works only if no regular worker can
+            return False  # a spare would overload its host, so it works only if no regular worker can
         self._regroup_pending()
         index = self._choose_next_item(node)
         if index is None:
             return False
-        self._claim_item(node, index)
+        self._take_from_pending(node, index)
         self._shape_by_worker[node] = self._estimates[index].shape
         self.node2pending[node].append(index)
         node.send_runtest_some([index])
@@ -116,7 +116,7 @@ class UnitScheduling(LoadScheduling):
         """Return the worker's next item; None if it should get none."""
         waiting_spares = self._count_waiting_spares(node) if self._is_spare(node) else 0
         if waiting_spares:
-            # Spares join one by one. Each starts with the longest item, then leaves the longest to the later spares.
+            # Spares join one by one. Each takes the longest item first, then skips two for each spare still to come.
             longest_first = sorted(self.pending, key=lambda index: -self._estimates[index].seconds)
             reserved_count = _ITEMS_PER_WORKER * waiting_spares if self._has_started(node) else 0
             return longest_first[reserved_count] if reserved_count < len(longest_first) else None
@@ -145,7 +145,7 @@ class UnitScheduling(LoadScheduling):
                 if index in waiting:
                     self._pending_by_unit.setdefault(unit, []).append(index)
 
-    def _claim_item(self, node: WorkerController, index: int) -> None:
+    def _take_from_pending(self, node: WorkerController, index: int) -> None:
         """Remove the item from the pending ones, and make the worker its unit's owner if the unit has none."""
         unit = self._unit_by_item[index]
         self.pending.remove(index)
@@ -156,7 +156,7 @@ class UnitScheduling(LoadScheduling):
             del self._pending_by_unit[unit], self._owner_by_unit[unit]
 
     def _items_by_preference(self, node: WorkerController) -> Iterator[int]:
-        """Yield the items of the worker's own units, then of unstarted units, then of others' units from the end."""
+        """Yield the items of the worker's own units, then of unowned units, then of others' units, backwards."""
         for unit in sorted(unit for unit, owner in self._owner_by_unit.items() if owner is node):
             yield from self._pending_by_unit[unit]
         for unit, indices in self._pending_by_unit.items():
@@ -166,20 +166,20 @@ class UnitScheduling(LoadScheduling):
             yield from reversed(self._pending_by_unit[unit])
 
     def _should_take_item(self, node: WorkerController, index: int, get_backlogs: Callable[[], _Backlogs]) -> bool:
-        """Whether `node` owns the item's unit, can own it with no extra boot, or beats the item's group's backlog."""
+        """Whether `node` owns the item's unit, can own it with no extra boot, or would finish before its group does."""
         has_same_shape = self._shape_by_worker.get(node) == self._estimates[index].shape
         owner = self._owner_by_unit.get(self._unit_by_item[index])
         needs_extra_boot = self._has_started(node) and not has_same_shape  # a worker's first lab must boot anyway
         if owner is node or (owner is None and not needs_extra_boot):
             return True
-        group_backlog_seconds = get_backlogs().get(self._group_of(index))
+        group_backlog_seconds = get_backlogs().get(self._group_of_item(index))
         if group_backlog_seconds is None:  # no running worker has a suitable lab
             return True
         boot_seconds = 0.0 if has_same_shape else self._boot_seconds
         finish_seconds_on_node = self._estimated_seconds([*self.node2pending[node], index]) + boot_seconds
         return finish_seconds_on_node < group_backlog_seconds
 
-    def _group_of(self, index: int) -> _WorkerGroup:
+    def _group_of_item(self, index: int) -> _WorkerGroup:
         return self._owner_by_unit.get(self._unit_by_item[index]) or self._estimates[index].shape
 
     def _workers_by_group(self) -> dict[_WorkerGroup, tuple[WorkerController, ...]]:
@@ -197,7 +197,7 @@ class UnitScheduling(LoadScheduling):
         # Groups with the same workers share one backlog, such as a shape and the only worker that has such a lab.
         pending_by_workers: defaultdict[tuple[WorkerController, ...], list[int]] = defaultdict(list)
         for index in self.pending:
-            if workers := workers_by_group.get(self._group_of(index)):
+            if workers := workers_by_group.get(self._group_of_item(index)):
                 pending_by_workers[workers].append(index)
         backlogs = {}
         for group, workers in workers_by_group.items():

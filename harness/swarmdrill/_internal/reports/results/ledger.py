@@ -1,8 +1,8 @@
 """Classify stored trials (runs of a scenario) as current or outdated, never by their outcome.
 
-A trial is current (`TODAY`, whatever its date) while its scenario and the texts of its claims are unchanged. Scenarios
-are compared by revision number, or else by `record.source`, a digest of their code. The earliest runs stored neither,
-so their digests are looked up by commit. Outdated trials are kept and counted separately.
+A trial is current (the status `TODAY`, whatever its date) while its scenario and the claims about Docker that it tests
+are unchanged. Scenarios are compared by revision number, or else by `record.source`, a digest of their code. The
+earliest runs stored neither, so their digests are looked up by commit. Outdated trials are kept and counted separately.
 """
 
 import json
@@ -32,10 +32,10 @@ class EvidenceStatus(StrEnum):
 
 @dataclass(frozen=True)
 class CurrentSources:
-    """The present source digests, revisions and claim texts, by id, which stored records must match to be current."""
+    """The scenarios' present source digests and revisions, and the claims' present texts, each by id."""
 
     digests: Mapping[str, str]
-    digests_by_commit: Mapping[str, Mapping[str, str]]  # the digests at the earliest runs' commits
+    digests_by_commit: Mapping[str, Mapping[str, str]]  # commit -> scenario id -> digest, for the earliest runs
     claim_texts: Mapping[str, str] = field(default_factory=dict)
     revisions: Mapping[str, int] = field(default_factory=dict)
 
@@ -68,17 +68,18 @@ class CurrentSources:
 
 @dataclass(frozen=True)
 class LedgerEntry:
-    stored: StoredRun
+    stored: StoredRun  # a run (`run`) and the records of its trials (`scenarios`)
     evidence_statuses: tuple[EvidenceStatus, ...]  # one for each record in `stored.scenarios`, in the same order
 
     @cached_property
     def counts(self) -> Mapping[EvidenceStatus, int]:
         return Counter(self.evidence_statuses)
 
-    def count_with_status(self, status: str) -> int:
-        return sum(record.status == status for record in self.stored.scenarios)  # such as "passed" or "broken"
+    def count_with_status(self, status: str) -> int:  # a test status such as "passed", not an `EvidenceStatus`
+        return sum(1 for record in self.stored.scenarios if record.status == status)
 
     def count_other_procedures(self, procedure: str) -> Counter[str]:
+        """Count the trials of each backup procedure other than `procedure`."""
         procedures = (record.procedure for record in self.stored.scenarios)
         return Counter(each for each in procedures if each not in ("", procedure))
 
@@ -89,10 +90,10 @@ class LedgerEntry:
 
 def classify_runs(stored: Iterable[StoredRun], sources: CurrentSources) -> tuple[LedgerEntry, ...]:
     """Classify the records of every run, oldest run first. Runs with the same id appear once."""
-    unique = {each.run.id: each for each in stored}
+    runs_by_id = {each.run.id: each for each in stored}
     return tuple(
-        LedgerEntry(each, tuple(sources.classify(each.run, record) for record in each.scenarios))
-        for each in sorted(unique.values(), key=lambda each: (each.run.started, each.run.id))
+        LedgerEntry(each, evidence_statuses=tuple(sources.classify(each.run, record) for record in each.scenarios))
+        for each in sorted(runs_by_id.values(), key=lambda each: (each.run.started, each.run.id))
     )
 
 
@@ -112,7 +113,7 @@ def newest_revisions(stored: Iterable[StoredRun]) -> dict[str, int]:
 
 
 def _newest_records_with_digest(stored: Iterable[StoredRun]) -> dict[str, ScenarioRecord]:
-    oldest_first = sorted(stored, key=lambda each: each.run.started)
+    oldest_first = sorted(stored, key=lambda each: each.run.started)  # so that newer records overwrite older ones
     return {scenario_id_of(record.name): record for each in oldest_first for record in each.scenarios if record.source}
 
 

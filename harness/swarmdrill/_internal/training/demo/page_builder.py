@@ -45,8 +45,8 @@ from swarmdrill._internal.training.demo.quiz import UNKNOWN_RESULT, Quiz
 from swarmdrill._internal.training.demo.recordings import is_command_shown
 from swarmdrill._internal.training.demo.story import load_story
 
-# Prefixes of the message keys of the drill's own consistency checks.
-_CONSISTENCY_CHECKS = (
+# The drill's routine checks of its own consistency, by the start of their message keys.
+_CONSISTENCY_CHECK_PREFIXES = (
     "what the model allows",
     "inspection found nothing",
     "the restored state matches the backups",
@@ -57,8 +57,8 @@ _CONSISTENCY_CHECKS = (
 MAX_SHOWN_LINES = 8
 # Suffixes that the harness appends to a command to check its result.
 _HARNESS_SUFFIXES = (" && ! pgrep -x dockerd", " || systemctl is-failed --quiet docker")
-_RAFT_SCENE_KINDS = ("candidate", "voted", "refused", "leader", "conflict", "panic")
-_GENERAL_STORY = message(
+_RAFT_SCENE_KINDS = ("candidate", "voted", "refused", "leader", "conflict", "panic")  # the Raft events to show
+_DEFAULT_INTRODUCTION = message(
     "This drill runs on a disposable swarm. Each step shows its purpose, its commands and their effect on the nodes."
 )
 _ENDINGS = {
@@ -83,7 +83,7 @@ def build_pages(events: Iterable[Event], claims: Mapping[str, Claim], language: 
 
 
 class _ElectionQuestion(NamedTuple):
-    number: int
+    number: int  # its position in the quiz
     state_letters: list[str]  # the swarm states that may win the step's leader election
     machines_before: MachineStates
 
@@ -103,7 +103,7 @@ class _PageBuilder:
         self._verdicts: list[VerdictGiven] = []
         self._pending_lines: list[str] = []  # output that is held back for the next page
         self._open_election_questions: dict[int, _ElectionQuestion] = {}  # by step id
-        self._last_shown_states: object = []  # each machine's role, state letter and backups in the latest table
+        self._last_table_content: object = []  # each machine's role, state letter and backups in the latest table
         self._already_shown: set[object] = set()  # keys of trial outcomes, Raft events and legend entries
 
     def with_step_and_machines(self, page: Page) -> Page:
@@ -125,7 +125,7 @@ class _PageBuilder:
             case CommandFinished() if is_command_shown(event.command, in_phase=event.step in self._commands_by_phase):
                 self._collect_command(event)
             case Observation():
-                self._pending_lines += [f"{self._translate(event.title)}:", *self._output_excerpt(event.text)]
+                self._pending_lines += [f"{self._translate(event.title)}:", *self._excerpt_output(event.text)]
             case VerdictGiven():
                 yield from self._verdict_pages(event)
             # A trial's conditions are not shown: they are for statistics over many runs, and have no message keys.
@@ -147,7 +147,7 @@ class _PageBuilder:
         self._scenario_name = event.name
         story = load_story(event.name)
         self._quiz = Quiz(event.name, story.questions if story else (), self._language)
-        text = story.story.in_language(self._language) if story else self._translate(_GENERAL_STORY)
+        text = story.story.in_language(self._language) if story else self._translate(_DEFAULT_INTRODUCTION)
         yield Page(PageKind.TITLE, self._translate(event.title), (text,))
         terms = tuple(f"{self._translate(term)}: {self._translate(meaning)}" for term, meaning in GLOSSARY.items())
         yield Page(PageKind.TERMS, self._translate(message("Glossary")), terms)
@@ -204,23 +204,21 @@ class _PageBuilder:
         page = Page(PageKind.RESULT)
         if question := self._open_election_questions.pop(event.id, None):
             page = replace(self._election_answer(question, event), question_number=question.number)
-        return self._with_swarm_changes(replace(page, lines=tuple(self._step_result(event))))
+        return self._with_swarm_changes(replace(page, lines=tuple(self._format_step_result(event))))
 
     def _election_answer(self, question: _ElectionQuestion, event: StepFinished) -> Page:
-        """Return the answer to an election question. Machine states may be stale unless the step succeeded."""
+        """Return the answer to an election question. It is unknown after a failed step: the timeline may be stale."""
         letters = question.state_letters  # the choices are numbered from 1, and "no leader" follows the letters
         machines = self._timeline.machines
         leaders = find_raft_leaders(machines)
         is_known = event.status is StepStatus.OK and all(m.role is not EngineRole.UNKNOWN for m in machines.values())
-        if not is_known or len(leaders) > 1:
+        if not is_known or len(leaders) > 1 or any(not machines[each].state_letter for each in leaders):
             return Page(PageKind.ANSWER, self._translate(UNKNOWN_RESULT))
         if not leaders:
             no_leader = self._translate(message("There is currently no leader."))
             return Page(PageKind.ANSWER, no_leader, correct_choice=len(letters) + 1)
         (leader,) = leaders
         state = machines[leader].state_letter
-        if not state:
-            return Page(PageKind.ANSWER, self._translate(UNKNOWN_RESULT))
         answer = message("{leader} is the leader and holds state {state}.", leader=leader, state=state)
         why = (
             explain_election(leader, question.machines_before, machines),
@@ -231,10 +229,10 @@ class _PageBuilder:
 
     def _format_commands(self, commands: Iterable[CommandFinished]) -> Iterator[str]:
         """Yield each distinct command, and the output of its last run on each machine."""
-        by_command: dict[str, dict[str, CommandFinished]] = {}  # the last run, by command and machine
+        last_runs: dict[str, dict[str, CommandFinished]] = {}  # by command, then by machine
         for each in commands:
-            by_command.setdefault(_strip_suffixes(each.command), {})[each.machine] = each
-        for command, runs in by_command.items():
+            last_runs.setdefault(_strip_suffixes(each.command), {})[each.machine] = each
+        for command, runs in last_runs.items():
             first_line, *more_lines = command.splitlines() or [""]
             yield f"{', '.join(sorted(runs))} $ {first_line}"
             yield from (f"  > {line}" for line in more_lines)
@@ -250,11 +248,11 @@ class _PageBuilder:
             if machine == most_verbose_machine or (outputs_differ and exit_status != 0):
                 if outputs_differ:  # say whose output this is
                     yield f"  ({machine})"
-                yield from self._output_excerpt(output)
+                yield from self._excerpt_output(output)
                 if exit_status:
                     yield f"  ({self._translate(message('exit {status}', status=exit_status))})"
 
-    def _step_result(self, event: StepFinished) -> Iterator[str]:
+    def _format_step_result(self, event: StepFinished) -> Iterator[str]:
         """Yield a step's output and status. Success is "done": "ok" would mislead if it crashed Docker on purpose."""
         status = message("done") if event.status is StepStatus.OK else event.status
         yield from self._format_commands(self._commands_by_phase.pop(event.id, ()))
@@ -268,10 +266,10 @@ class _PageBuilder:
         raft_scenes = caption_scenes(self._timeline, _RAFT_SCENE_KINDS)
         new_captions = [caption for scene, caption in raft_scenes if self._mark_shown_if_new((scene.at, caption))]
         page = replace(page, lines=(*page.lines, *(f"* {self._translate(caption)}" for caption in new_captions)))
-        shown_states = [(each.role, each.state_letter, each.backup_letters) for each in machines.values()]
-        if shown_states == self._last_shown_states:
+        table_content = [(each.role, each.state_letter, each.backup_letters) for each in machines.values()]
+        if table_content == self._last_table_content:
             return page
-        self._last_shown_states = shown_states
+        self._last_table_content = table_content
         cells = {name: status_cells(each) for name, each in machines.items()}
         column_labels = next(iter(cells.values())).keys()  # the same for every machine
         rows = [("", *column_labels), *((name, *each.values()) for name, each in cells.items())]
@@ -282,7 +280,7 @@ class _PageBuilder:
         ]
         return replace(page, table=tuple(tuple(map(self._translate, row)) for row in rows), legend=tuple(legend))
 
-    def _output_excerpt(self, text: str) -> Sequence[str]:
+    def _excerpt_output(self, text: str) -> Sequence[str]:
         """Return the first `MAX_SHOWN_LINES` lines of external output, indented and untranslated."""
         lines = self._translate(quoted(text)).strip("\n").splitlines()
         if len(lines) > MAX_SHOWN_LINES:
@@ -327,8 +325,8 @@ def _strip_suffixes(command: str) -> str:
 def is_worth_showing(verdict: VerdictGiven, claims: Mapping[str, Claim]) -> bool:
     """Return whether to show a verdict that answers no question. Passing consistency checks are not shown."""
     if verdict.claims and all(id_ in claims and claims[id_].mended for id_ in verdict.claims):
-        return False  # `mended` marks a known issue that the drill works around
-    is_consistency_check = current_wording(verdict.expected.key).startswith(_CONSISTENCY_CHECKS)
+        return False  # it is only about known issues that the drill works around (`mended`)
+    is_consistency_check = current_wording(verdict.expected.key).startswith(_CONSISTENCY_CHECK_PREFIXES)
     return not (is_consistency_check and verdict.outcome is Outcome.HELD)
 
 
@@ -354,11 +352,11 @@ def summarise_claims(
     tested_ids = dict.fromkeys(id_ for each in verdicts for id_ in each.claims)
     for claim in (claims[id_] for id_ in tested_ids if id_ in claims):
         claim_verdicts = [each for each in verdicts if claim.id in each.claims]
-        is_known_issue = claim.kind != "claim"  # the registry lists Docker's known issues beside the claims
-        outcome_proven_by_one_verdict = Outcome.HELD if is_known_issue else Outcome.REFUTED
+        is_known_issue = claim.kind != "claim"  # `claims` also holds Docker's known issues
+        decisive_outcome = Outcome.HELD if is_known_issue else Outcome.REFUTED  # one such verdict is enough
         outcomes = {each.outcome for each in claim_verdicts}
-        if outcome_proven_by_one_verdict in outcomes:
-            outcome = outcome_proven_by_one_verdict
+        if decisive_outcome in outcomes:
+            outcome = decisive_outcome
         elif has_passed and len(outcomes) == 1:
             (outcome,) = outcomes
         else:
@@ -366,7 +364,7 @@ def summarise_claims(
         expected = claim.expected_outcome(claim_verdicts[0].engine)
         why = from_stored_text(EXPLANATIONS.get(claim.id, claim.because))
         text = from_stored_text(claim.text)
-        if not is_known_issue and outcome is Outcome.HELD and expected is Outcome.VARIED:
+        if not is_known_issue and outcome is Outcome.HELD and expected is Outcome.VARIED:  # VARIED: runs disagree
             yield message("{claim} held in this run, but is not true in general: {text}", claim=claim.id, text=text)
         else:
             yield message("In this run, {verdict}: {text}", verdict=describe_verdict((claim.id,), outcome), text=text)

@@ -38,12 +38,12 @@ def read_backed_up_nodes(parts: Sequence[BackupPart], unlock_keys: Sequence[byte
     """Return the nodes of the newest readable swarm state; none if the backup is encrypted or in a tool's format."""
     newest: Inspection | None = None
     node_ids_by_machine: dict[str, set[str]] = {}
-    for part in parts:
-        for each in _inspect_states(part, unlock_keys):
-            if newest is None or each.written > newest.written:  # `written` is the modification time
-                newest = each
-            if each.identity and part.machine != CLIENT:  # here, `identity` is read from the node's certificate
-                node_ids_by_machine.setdefault(part.machine, set()).add(each.identity.node_id)
+    for part in parts:  # each is meant for one lab machine: a node, or CLIENT, which is outside the swarm
+        for inspection in _inspect_states(part, unlock_keys):
+            if newest is None or inspection.written > newest.written:  # `written` is the modification time
+                newest = inspection
+            if inspection.identity and part.machine != CLIENT:  # not an `Identity`: it is from the node's certificate
+                node_ids_by_machine.setdefault(part.machine, set()).add(inspection.identity.node_id)
     if newest is None or newest.state is None:
         return []
     # A manager's status may have 0.0.0.0 or 127.0.0.1. The Raft member list has its advertised address.
@@ -55,7 +55,7 @@ def read_backed_up_nodes(parts: Sequence[BackupPart], unlock_keys: Sequence[byte
             role=str(node.details["role"]),
             identity=Identity(node.name, _usable_address(advertised_ips.get(node.id) or str(node.details["address"]))),
             holding_machine=machine_by_node_id.get(node.id, ""),
-            engine=str(node.details["engine"]).partition("+")[0],
+            engine=str(node.details["engine"]).partition("+")[0],  # without a build suffix, such as +dfsg1
         )
         for node in newest.state.of_kind(ObjectKind.NODE)
     ]
@@ -87,7 +87,7 @@ def _usable_address(text: str) -> str:
 def assign_identities(
     lab_nodes: Sequence[str], declared: Mapping[str, NodeSection], backed_up: Sequence[BackedUpNode]
 ) -> dict[str, Identity]:
-    """Return each lab node's identity. Raises UsageProblem if two nodes would share a name or an address."""
+    """Give each lab node a backed-up node's identity, else its `declared` one. Raises UsageProblem for duplicates."""
     declarations = {name: declared.get(name, NodeSection()) for name in lab_nodes}
     unassigned = sorted(backed_up, key=lambda each: each.identity.hostname)
     matched: dict[str, Identity] = {}
@@ -109,13 +109,13 @@ def assign_identities(
     identities = {}
     for name, declaration in declarations.items():
         identity = matched.get(name, Identity(declaration.hostname or name))
-        identities[name] = Identity(identity.hostname, identity.address or declaration.address or "")
+        identities[name] = Identity(identity.hostname, address=identity.address or declaration.address or "")
     _require_distinct(identities)
     return identities
 
 
 def _require_distinct(identities: Mapping[str, Identity]) -> None:
-    owners = {name: name for name in (*identities, CLIENT)}  # by host name or address; each machine owns its lab name
+    owners = {name: name for name in (*identities, CLIENT)}  # host name or address -> machine; lab names are reserved
     for name, identity in identities.items():
         if not _HOSTNAME.fullmatch(identity.hostname):
             raise UsageProblem(message("{machine}: {name!r} is not a host name", machine=name, name=identity.hostname))

@@ -127,15 +127,14 @@ class Grid:
 
     @property
     def incomplete_warning(self) -> Message:
-        missing = self.columns[0].missing_count if self.columns else 0
+        missing = self.columns[0].missing_count if self.columns else 0  # in the newest run
         if missing:
             return message("The newest run is incomplete: it lacks {number} of its scenarios.", number=missing)
         return NO_MESSAGE
 
     @property
     def changes(self) -> list[RowChange]:
-        changes = (self._find_change(row) for row in self.rows)
-        return [change for change in changes if change is not None]
+        return list(filter(None, map(self._find_change, self.rows)))
 
     def _find_change(self, row: GridRow) -> RowChange | None:
         after = row.cells[0] if self.columns else None  # the newest run's result
@@ -153,7 +152,7 @@ class Grid:
 
 
 def _may_hide_failures(column: GridColumn, cell: GridCell, other: GridCell) -> bool:
-    """Whether `cell` may look better than `other` only because its run (`column`) lacks the trials that would fail."""
+    """Whether `cell` may be no worse than `other` only because its incomplete run (`column`) skipped failing trials."""
     is_worse = _WORST_FIRST.index(cell.outcome) < _WORST_FIRST.index(other.outcome)
     return column.missing_count > 0 and cell.trial_count < other.trial_count and not is_worse
 
@@ -186,13 +185,13 @@ def _group_shards(runs: Iterable[IndexedRun]) -> Iterator[GridColumn]:
 def _is_another_shard(run: IndexedRun, shards: Sequence[IndexedRun]) -> bool:
     if any(shard.shard_number == run.shard_number for shard in shards):
         return False  # a repeated number belongs to an earlier run
-    return is_same_run(datetime.fromisoformat(shards[0].started) - datetime.fromisoformat(run.started))
+    return is_same_run(start_gap=datetime.fromisoformat(shards[0].started) - datetime.fromisoformat(run.started))
 
 
 def _build_row(name: str, results: Sequence[IndexedResult], columns: Sequence[GridColumn]) -> GridRow:
     counts: dict[GridColumn, Counter[str]] = {}
     column_of = {run.path: column for column in columns for run in column.runs}
-    for each in results:
+    for each in results:  # for a known issue, `outcome_word` turns "held" into "reproduced"
         outcome = str(outcome_word(name, Outcome(each.outcome))) if each.kind == "claim" else each.outcome
         counts.setdefault(column_of[each.run_path], Counter())[outcome] += each.trial_count
     cells = tuple(GridCell(counts[column]) if column in counts else None for column in columns)
@@ -204,18 +203,19 @@ def _build_row(name: str, results: Sequence[IndexedResult], columns: Sequence[Gr
 
 
 def _natural_sort_key(name: str) -> list[tuple[int, str]]:
+    """Return a key that compares numbers by value, so that C2 precedes C10."""
     return [(int(part) if part.isdigit() else -1, part) for part in re.split(r"(\d+)", name) if part]
 
 
 def _group_lab_failures(results: Sequence[IndexedResult]) -> list[FailureGroup]:
-    """Group the reasons of broken trials, most frequent first."""
+    """Group the reasons of broken trials (those in which the lab failed), most frequent first."""
     by_pattern: dict[str, list[IndexedResult]] = {}  # by the reason, with `#` for each variable part
     for each in results:
         if each.kind == "scenario" and each.outcome == "broken":
             by_pattern.setdefault(_VARIABLE_PARTS.sub("#", each.reason), []).append(each)
     groups = []
     for similar in by_pattern.values():
-        newest = max(similar, key=lambda result: Path(result.run_path).name)  # the name starts with the time
+        newest = max(similar, key=lambda result: Path(result.run_path).name)  # file names start with the run's time
         names = tuple(sorted({result.name for result in similar}))
         groups.append(FailureGroup(newest.reason, sum(result.trial_count for result in similar), names))
     return sorted(groups, key=lambda group: (-group.occurrences, group.example))
