@@ -7,6 +7,11 @@ The public names are those of an earlier release:
 - A `WayBack` times the recovery after a restore. Its `pulse` is the monitor, which sends the user's probes.
 - Marks are configs that the monitor keeps creating. Those that survive a restore show how much was lost.
 - Canaries are a secret and a config with known content, which must be the same after the restore.
+- A `RestorePoint` (`before`) describes the swarm at the backup: the state that the restore must bring back.
+- The probe service is swarmdrill's own service, which tests service discovery. It is unrelated to the user's probes.
+
+The current checks compare an `Observation` of the swarm with a `Baseline`, which wraps an earlier observation. Legacy
+callers have neither, so most code here builds them from the old arguments and converts the findings back.
 """
 
 import time
@@ -60,7 +65,11 @@ class Judge:
         cast: the machines and their roles.
         way_back: the recovery, with its start time (`began`), probe monitor (`pulse`) and phase timings (`spans`).
         started: the Raft logs with which the managers started, to detect unrestored state; None skips that check.
-        same_ids: whether restored objects must keep their ids.
+        same_ids: whether restored objects must keep their ids; false if the procedure deploys them again.
+
+    Attributes:
+        reasons: the failures that were found; empty if the swarm was restored.
+        marks: the names of the marks that survived the restore.
     """
 
     def __init__(
@@ -81,10 +90,9 @@ class Judge:
         self.marks: frozenset[str] = frozenset()
 
     def look(self, service: ProbeService) -> None:
-        """Wait for recovery; store the failures in `reasons` and the surviving marker writes in `marks`.
+        """Wait for the swarm to recover, check it, and store the result in `reasons` and `marks`.
 
-        `service` is swarmdrill's own service for testing service discovery. Raises LabBroken if the swarm cannot be
-        read.
+        `service` is the probe service. Raises LabBroken if nothing failed but a required check could not be made.
         """
         checkpoint = self._wait_for_recovery(service)
         self.reasons = list(checkpoint.assess().failures)
@@ -94,28 +102,41 @@ class Judge:
         # Without a failure, `problems` lists the required checks that could not be made.
         if unchecked := checkpoint.assess().problems:
             raise LabBroken(join_messages(unchecked))
-        all_services_run = self._recovery.run()  # waits for them
+        # The baseline has no services, so the checks above say nothing about their tasks.
+        self._check_services_run()
+        self._check_canaries(service)
+
+    def _check_services_run(self) -> None:
+        """Wait until every service runs, and add a failure to `reasons` if one does not."""
+        all_services_run = self._recovery.run()
         if not all_services_run:
-            self.reasons.append(Reason(Cause.NOT_SERVING, self._recovery.problems["services run"]))
-        if canaries := self._restore_point.canaries:
-            mismatches = canaries.find_mismatches(active(self._roles.cluster), service)
-            self.reasons += [Reason(Cause.OBJECTS_CHANGED, text, name) for name, text in mismatches]
+            problem = self._recovery.problems["services run"]  # keyed by the phase that `run` waits for
+            self.reasons.append(Reason(Cause.NOT_SERVING, problem))
+
+    def _check_canaries(self, probe_service: ProbeService) -> None:
+        """Add a failure to `reasons` for each machine on which a canary's content has changed."""
+        canaries = self._restore_point.canaries
+        if canaries:
+            mismatches = canaries.find_mismatches(active(self._roles.cluster), probe_service)
+            self.reasons += [Reason(Cause.OBJECTS_CHANGED, text, machine_name) for machine_name, text in mismatches]
 
     def _wait_for_recovery(self, probe_service: ProbeService) -> Checkpoint:
         """Observe the swarm until the checks pass or time runs out, and record the recovery's phases."""
-        before, recovery = self._restore_point, self._recovery
-        baseline = build_restore_baseline(before, _healthy_observation(before), self._roles, same_ids=self._same_ids)
+        recovery = self._recovery
+        at_backup = _healthy_observation(self._restore_point)
+        baseline = build_restore_baseline(self._restore_point, at_backup, self._roles, same_ids=self._same_ids)
         observer = self._create_observer(probe_service)
         times = RecoveryTimes(recovery.began, recovery.spans)  # appends each finished phase to `recovery.spans`
         checkpoint = wait_for_recovery(
             message("restore"), observer, baseline, on_observation=partial(times.record, baseline)
         )
-        recovery.problems |= times.problems
+        recovery.problems |= times.problems  # why each unfinished phase did not finish
         return checkpoint
 
     def _create_observer(self, probe_service: ProbeService) -> Observer:
         """Return an observer that also reads the user's probes, and finds managers that started on unrestored state."""
-        before, recovery = self._restore_point, self._recovery
+        before = self._restore_point
+        recovery = self._recovery
         observer = Observer(
             self._roles.cluster,
             recovery.began,
@@ -150,7 +171,8 @@ def _healthy_observation(point: RestorePoint) -> Observation:
 def restore_and_judge(course: Course, before: RestorePoint, *, state_goes_on: bool) -> Judge:
     """Restore the last backup, and return a `Judge` that holds the result. Its `look` checks the swarm again.
 
-    `state_goes_on` is true if the managers still run on newer state, which the restore must replace.
+    `state_goes_on` is true if the managers survived the disaster with state that is newer than the backup. The restore
+    must replace that state, so their Raft logs are noted first, to recognise a manager that keeps it.
     """
     raft_starts = RaftStarts.from_current_logs(course.cast.cluster) if state_goes_on else None
     result = restore(course, before, state_goes_on=state_goes_on)
@@ -163,11 +185,11 @@ def restore_and_judge(course: Course, before: RestorePoint, *, state_goes_on: bo
 
 def secret_digests(cluster: Cluster, state: ClusterState) -> Mapping[str, str]:
     """Return a digest of each mounted secret of `state`, by name."""
+    machines_with_docker = (machine for machine in cluster.machines if dockerd_pids(machine))
     containers = [
-        each
-        for machine in cluster.machines
-        if dockerd_pids(machine)
-        for each in TaskReader().read_running_containers(machine, clock_offset=0)
+        container
+        for machine in machines_with_docker
+        for container in TaskReader().read_running_containers(machine, clock_offset=0)
     ]
     tasks = working_manager(cluster).engine.listed(TASKS.full_documents).documents()
     digests = hash_mounted_files(cluster, containers, tasks)  # the distinct digests of each "secret/NAME"
@@ -184,26 +206,30 @@ def lost_nodes(
 ) -> Iterator[Reason]:
     """Yield a failure for each machine whose swarm membership differs from the state `before`.
 
-    `nodes` is the current node list. `former` has the old name of each replaced machine, by its new name.
+    Args:
+        before: the swarm's objects at the backup. Its nodes are taken to have been ready.
+        nodes: the current rows of `docker node ls`.
+        members: the machines that should be in the swarm now.
+        former: the old name of each replaced machine, by its new name.
     """
     members_before = tuple(
         Member(node.id, node.name, "ready", node.fields["Spec"].get("Availability"), reachability="")
         for node in before.objects_with_prefix("node/")
     )
-    now = Observation(
-        {each.name: MachineReport(manager=False, running=None) for each in members},
-        members=tuple(
-            Member(each.id, each.hostname, each.state, each.availability, each.reachability) for each in nodes
-        ),
+    members_now = tuple(
+        Member(node.id, node.hostname, node.state, node.availability, node.reachability) for node in nodes
     )
-    baseline = Baseline(Observation({}, members=members_before), former=former)
+    # `running=None` means that the machine itself was not read, so the check goes by the node list alone.
+    unread_machines = {machine.name: MachineReport(manager=False, running=None) for machine in members}
+    now = Observation(hosts=unread_machines, members=members_now)
+    baseline = Baseline(Observation(hosts={}, members=members_before), former=former)
     yield from assess(baseline, now, [check_nodes]).failures
 
 
 def doubts(
     course: Course, measured: Costs, docker: Sequence[DockerFailure], reached: Collection[str]
 ) -> Iterator[Message]:
-    """Return the reasons why the verdict is unknown.
+    """Return the reasons why the verdict is unknown, such as a fault of the lab or of Docker.
 
     Args:
         measured: the drill's recovery time, recovery point and outages.

@@ -2,19 +2,20 @@
 
 Each check yields a `Reason` for a failure, `NotChecked` for missing data, and nothing for a pass. A failure's
 `final_after` is how many seconds it must last to end the wait for recovery early; None means that it may still heal.
-The fields `discovery`, `raft` and `scheduling` hold a problem's text: empty for a pass, and None if they were not read.
+A field of `now` is None if it was not read. `discovery`, `raft` and `scheduling` hold a problem's text, or "" for none.
+`baseline.same_ids` is true if the procedure restores the swarm's state, and false if it deploys the objects again.
 """
 
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from swarmdrill._internal.base.messages import Message, message
+from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
 from swarmdrill._internal.judge import objects, observation
 from swarmdrill._internal.judge.data import check_data
 from swarmdrill._internal.judge.expectations import check_expected_data, check_expected_services
 from swarmdrill._internal.judge.images import check_registry
-from swarmdrill._internal.judge.observation import OWN_PREFIX, PROBE_SERVICE, Baseline, NetworkPath, Observation
+from swarmdrill._internal.judge.observation import OWN_PREFIX, PROBE_SERVICE, Baseline, Member, NetworkPath, Observation
 from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.results import NotChecked
 from swarmdrill._internal.judge.services import SETTLE_SECONDS, compare_service
@@ -34,7 +35,7 @@ def check_leader(_: Baseline, now: Observation) -> Iterator[Reason]:
     if now.leader:
         return
     managers = {name: host for name, host in now.hosts.items() if host.manager}
-    in_swarm = [host for host in managers.values() if not host.is_outside_swarm]
+    in_swarm = [host for host in managers.values() if not host.is_outside_swarm]  # not stopped, locked or inactive
     final_after = None  # a majority may elect a leader at any time until the deadline
     if len(in_swarm) <= len(managers) / 2:  # no majority is left
         final_after = _MINORITY_SECONDS if in_swarm else SETTLE_SECONDS
@@ -51,7 +52,7 @@ def _describe_host(name: str, host: observation.MachineReport) -> Message:
 def check_engines(_: Baseline, now: Observation) -> Findings:
     """Docker runs on every machine. Without a leader, `check_leader` names the stopped engines."""
     for name, host in now.hosts.items():
-        if host.running is None:
+        if host.running is None:  # the machine could not be read
             yield NotChecked(f"node/{name}", host.error, required=True)
         elif not host.running and now.leader:
             yield Reason(Cause.NODES_LOST, _describe_host(name, host), name, final_after=SETTLE_SECONDS)
@@ -62,35 +63,41 @@ def check_nodes(baseline: Baseline, now: Observation) -> Findings:
     if now.members is None:
         yield now.report_unread(message("Nodes"), "members")
         return
-    old_availability = {each.hostname: each.availability for each in baseline.seen.members or ()}
-    real_name_by_id = _find_misnamed_nodes(baseline, now)  # only the nodes that Docker lists under a wrong name
+    real_name_by_id = _find_misnamed_nodes(baseline, now)
     for name, host in now.hosts.items():
         if host.running is False:  # `check_engines` reports it
             continue
-        old_name = baseline.old_name(name)  # differs from `name` if this machine replaced another
         entries = [each for each in now.members if real_name_by_id.get(each.id, each.hostname) == name]
         if host.node_id in real_name_by_id:
-            listed = entries[0].hostname
-            bug = MISNAMED_NODE_BUG
+            listed, bug = entries[0].hostname, MISNAMED_NODE_BUG
             text = message("Docker lists {machine} under the name {other} ({bug})", machine=name, other=listed, bug=bug)
-        elif not entries:
-            text = message("{machine} is not a member of the swarm", machine=name)
-        elif len(entries) > 1:
-            text = message("{machine} is listed {number} times", machine=name, number=len(entries))
-        elif old_name != name and any(each.hostname == old_name for each in now.members):
-            text = message("{old} is still listed, although {machine} replaced it", old=old_name, machine=name)
-        elif not entries[0].is_ready:
-            state = ", ".join(filter(None, (entries[0].state, entries[0].reachability)))
-            text = message("{machine} is {state}", machine=name, state=state)
-        elif host.is_outside_swarm or (host.running and host.node_id != entries[0].id):  # a stale, restored entry
-            text = message("{machine} is not a member of the swarm", machine=name)
-        elif entries[0].availability != old_availability.get(old_name, "active"):
-            text = message("{machine} has availability {what}", machine=name, what=entries[0].availability)
         else:
-            continue
-        # A node that is in the swarm but not ready yet may still become ready. Any other problem needs an operator.
-        is_joining = not host.is_outside_swarm and not any(each.is_ready for each in entries)
-        yield Reason(Cause.NODES_LOST, text, name, final_after=None if is_joining else SETTLE_SECONDS)
+            text = _describe_node_problem(name, entries, baseline, now)
+        if text:
+            # A node that is in the swarm but not ready yet may still become ready. Any other problem needs an operator.
+            is_joining = not host.is_outside_swarm and not any(each.is_ready for each in entries)
+            yield Reason(Cause.NODES_LOST, text, name, final_after=None if is_joining else SETTLE_SECONDS)
+
+
+def _describe_node_problem(name: str, entries: Sequence[Member], baseline: Baseline, now: Observation) -> Message:
+    """Return the first problem with a machine's `entries` in the node list; empty if there is none."""
+    if not entries:
+        return message("{machine} is not a member of the swarm", machine=name)
+    if len(entries) > 1:
+        return message("{machine} is listed {number} times", machine=name, number=len(entries))
+    entry, host = entries[0], now.hosts[name]
+    old_name = baseline.old_name(name)  # differs from `name` if this machine replaced another
+    if old_name != name and any(each.hostname == old_name for each in now.members or ()):
+        return message("{old} is still listed, although {machine} replaced it", old=old_name, machine=name)
+    if not entry.is_ready:
+        state = ", ".join(filter(None, (entry.state, entry.reachability)))
+        return message("{machine} is {state}", machine=name, state=state)
+    if host.is_outside_swarm or (host.running and host.node_id != entry.id):  # the entry is a leftover from the backup
+        return message("{machine} is not a member of the swarm", machine=name)
+    old_availability = {each.hostname: each.availability for each in baseline.seen.members or ()}
+    if entry.availability != old_availability.get(old_name, "active"):
+        return message("{machine} has availability {what}", machine=name, what=entry.availability)
+    return NO_MESSAGE
 
 
 def _find_misnamed_nodes(baseline: Baseline, now: Observation) -> dict[str, str]:
@@ -108,12 +115,12 @@ def check_services(baseline: Baseline, now: Observation) -> Findings:
         yield now.report_unread(message("Services"), "services")
         return
     for name, old_service in baseline.seen.services.items():
-        if name not in now.services:
-            if baseline.same_ids or name != PROBE_SERVICE:  # a redeployment need not recreate swarmdrill's own service
-                text = message("{object} is lost", object=f"service/{name}")
-                yield Reason(Cause.OBJECTS_LOST, text, subject=name, final_after=_OBJECT_SECONDS)
-        elif name != PROBE_SERVICE:
+        is_user_service = name != PROBE_SERVICE  # the probe service is swarmdrill's own
+        if name in now.services and is_user_service:
             yield from compare_service(name, old_service, now.services[name], baseline, now)
+        elif name not in now.services and (is_user_service or baseline.same_ids):  # a redeployment may omit the probe
+            text = message("{object} is lost", object=f"service/{name}")
+            yield Reason(Cause.OBJECTS_LOST, text, subject=name, final_after=_OBJECT_SECONDS)
 
 
 def check_containers(_: Baseline, now: Observation) -> Findings:
@@ -122,7 +129,7 @@ def check_containers(_: Baseline, now: Observation) -> Findings:
     for each in now.unmanaged:  # the containers without a task
         by_machine_and_service[each.machine, each.service].append(each)
     for (machine, service), containers in by_machine_and_service.items():
-        if overdue := [each for each in containers if each.seconds >= each.grace]:
+        if overdue := [each for each in containers if each.seconds >= each.grace]:  # seconds without a task
             text = message(
                 "{machine} runs containers of {service} that Swarm no longer manages: {number}",
                 machine=machine,
@@ -142,17 +149,17 @@ def check_probes(baseline: Baseline, now: Observation) -> Findings:
         yield now.report_unread(message("Probes"), "probes")
         return
     # A probe cannot recover if the leader or services are lost for good, or if it needs a lost machine's answer.
-    root_causes = assess(baseline, now, (check_leader, check_services)).failures
-    are_causes_final = bool(root_causes) and all(each.final_after for each in root_causes)
+    swarm_failures = assess(baseline, now, (check_leader, check_services)).failures
+    is_swarm_beyond_recovery = bool(swarm_failures) and all(each.final_after for each in swarm_failures)
     node_failures = assess(baseline, now, (check_engines, check_nodes)).failures
     # A machine that can run tasks (is eligible) is not lost, even if the node list has a stale entry for it.
     lost_machines = {each.machine for each in node_failures if each.final_after} - set(now.eligible_machines)
     for name, probe in now.probes.items():
         if probe.good >= probe.wanted:  # counts of good answers; `problems` has the bad ones, by machine
             continue
-        max_good_answers = probe.good + len(probe.problems.keys() - lost_machines)  # if all but the lost machines heal
-        needs_lost_machine = bool(lost_machines) and max_good_answers < probe.wanted
-        cannot_recover = needs_lost_machine or are_causes_final
+        machines_that_may_heal = probe.problems.keys() - lost_machines
+        needs_lost_machine = bool(lost_machines) and probe.good + len(machines_that_may_heal) < probe.wanted
+        cannot_recover = needs_lost_machine or is_swarm_beyond_recovery
         details = [
             message("{machine}: {line}", machine=machine, line=problem) if machine else problem
             for machine, problem in probe.problems.items()
@@ -176,8 +183,8 @@ def check_traffic(baseline: Baseline, now: Observation) -> Findings:
     if now.paths is None or baseline.seen.paths is None:
         yield now.report_unread(message("Overlay traffic"), "paths")
         return
-    broken = defaultdict[str, list[NetworkPath]](list)
-    unproven = defaultdict[str, list[NetworkPath]](list)
+    broken = defaultdict[str, list[NetworkPath]](list)  # by network: failing paths that worked in the baseline
+    unproven = defaultdict[str, list[NetworkPath]](list)  # by network: failing paths that may never have worked
     for path in now.paths:
         if not path.works:
             paths_by_network = broken if _worked_in_baseline(path, baseline) else unproven
@@ -196,8 +203,8 @@ def check_traffic(baseline: Baseline, now: Observation) -> Findings:
 def _worked_in_baseline(path: NetworkPath, baseline: Baseline) -> bool:
     """Return whether the path worked in the baseline.
 
-    Tasks move, so the path may be new. It is then judged by the old paths of its network and kind. Two groups of them
-    must have worked: those of the same locality (within a node, or between nodes), and those to the same service.
+    Tasks move, so the path may be new. It is then judged by the old paths of its network and kind (such as ping). All
+    those of the same locality (within a node, or between nodes) must have worked, and all those to the same service.
     """
     similar = [old for old in baseline.seen.paths or () if old.network == path.network and old.kind == path.kind]
     to_same_service = [old for old in similar if old.service == path.service]
@@ -242,7 +249,6 @@ def check_objects(baseline: Baseline, now: Observation) -> Findings:
     if now.state is None or now.marks is None or old_state is None:
         yield now.report_unread(message("Swarm objects"), "state" if now.state is None else "marks")
         return
-    # `same_ids` is False if the procedure recreates the swarm's objects instead of restoring its state.
     if baseline.same_ids and now.state.cluster_id != old_state.cluster_id:
         text = message("The swarm id changed from {old} to {new}", new=now.state.cluster_id, old=old_state.cluster_id)
         yield Reason(Cause.NEW_EMPTY_SWARM, text, final_after=_OBJECT_SECONDS)
@@ -251,7 +257,7 @@ def check_objects(baseline: Baseline, now: Observation) -> Findings:
     failures += objects.find_node_changes(old_state, now.state, former_names=baseline.former)
     # Marks are the configs that the drill creates at known times to detect lost writes.
     lost = sorted(set(baseline.seen.marks or ()) - set(now.marks))
-    if baseline.same_ids and lost:
+    if baseline.same_ids and lost:  # a redeployment is not expected to bring marks back
         text = message("{number} acknowledged writes are lost, such as config/{one}", number=len(lost), one=lost[0])
         failures.append(Reason(Cause.OBJECTS_LOST, text))
     yield from (replace(each, final_after=_OBJECT_SECONDS) for each in failures)
@@ -264,7 +270,7 @@ def check_secrets(baseline: Baseline, now: Observation) -> Findings:
         yield now.report_unread(message("Secret contents"), "contents")
         return
     secrets = {str(each): each for each in now.state.objects_with_prefix("secret/")} if now.state else {}
-    for name in sorted({*old_digests, *secrets}):
+    for name in sorted({*old_digests, *secrets}):  # each is `secret/NAME`
         if name in secrets and secrets[name].fields["Spec"].keys() & {"Templating", "Driver"}:
             yield NotChecked(name, message("Its content can differ from task to task"))
         elif name not in old_digests or name not in now.contents:

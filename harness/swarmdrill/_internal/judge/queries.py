@@ -1,10 +1,9 @@
-"""Compare the output of each query with its output before the disaster (the baseline). A query is a command from
-drill.yaml that prints an application's data. A store is a volume or bind mount. A query runs in every task of its
-service, because each task may have its own copy of the store.
+"""Compare the output of each query with its output before the disaster (the baseline).
 
-A query's results are keyed by its name in drill.yaml (`query`) plus the task. `slot` is the task's replica number:
-empty for a global service, and ANY_SLOT if the query reads over the network. `status` is the exit code, or None without
-a task to run in. `baseline.old_name` maps a replacement machine to the one that it replaced.
+A query is a command from drill.yaml that prints an application's data. A store is a volume or bind mount. A query runs
+in every task of its service, because each node has its own copy of the store, so a result's key names query and task.
+In a result, `query` is the query's name and `status` its exit code (None without a task to run in). `slot` is the
+task's replica number: empty for a global service, and ANY_SLOT if the query reads over the network, from any task.
 """
 
 from collections.abc import Iterator, Mapping
@@ -22,23 +21,23 @@ QUERY_SETTLE_SECONDS = 30
 def find_counterpart(key: str, results: Mapping[str, QueryResult], baseline: Baseline) -> QueryResult | None:
     """Return the result in `results` that read the same copy of the data as the baseline's result under `key`.
 
-    Copies are paired by slot, or by node for a global service. Tasks that have swapped nodes are paired by node
-    too, because each now mounts the other's copy of the named volume.
+    Results are paired by slot, or by node for a global service. Tasks that have swapped nodes are paired by node too,
+    because each now mounts the other's copy. A replacement machine counts as the node that it replaced (`old_name`).
     """
-    old = baseline.data.queries[key]
-    if not old.query or old.slot == ANY_SLOT:  # the result is not tied to one task, so its key identifies it
+    expected = baseline.data.queries[key]
+    if not expected.query or expected.slot == ANY_SLOT:  # the result is not tied to one task, so its key identifies it
         return results.get(key)
-    same_query = [each for each in results.values() if each.query == old.query and each.status is not None]
-    on_same_node = [each for each in same_query if baseline.old_name(each.machine) == old.machine]
-    if not old.slot:  # a global service
+    completed = [each for each in results.values() if each.query == expected.query and each.status is not None]
+    on_same_node = [each for each in completed if baseline.old_name(each.machine) == expected.machine]
+    if not expected.slot:  # a global service
         return next(iter(on_same_node), None)
-    in_same_slot = next((each for each in same_query if each.slot == old.slot), None)
-    other_nodes = {each.machine for each in baseline.data.queries.values() if _reads_same_store(each, old)}
-    other_nodes.discard(old.machine)  # the rest have their own copies of the store
-    if in_same_slot and baseline.old_name(in_same_slot.machine) not in other_nodes:
+    in_same_slot = next((each for each in completed if each.slot == expected.slot), None)
+    nodes_with_copy = {each.machine for each in baseline.data.queries.values() if _reads_same_store(each, expected)}
+    nodes_with_other_copy = nodes_with_copy - {expected.machine}
+    if in_same_slot and baseline.old_name(in_same_slot.machine) not in nodes_with_other_copy:
         return in_same_slot
-    # The slot's task is gone, or has moved to another copy. Prefer the task that took over the original node.
-    return next((each for each in on_same_node if _reads_same_store(each, old)), in_same_slot)
+    # The slot's task is gone, or now reads another task's copy. Prefer the task that took over the original node.
+    return next((each for each in on_same_node if _reads_same_store(each, expected)), in_same_slot)
 
 
 def _reads_same_store(one: QueryResult, other: QueryResult) -> bool:
@@ -50,71 +49,74 @@ def matches_baseline(baseline_result: QueryResult, result: QueryResult | None) -
 
 
 def is_confirmed_by_query(store: Store, original: NodeCopy, baseline: Baseline, now: Observation) -> bool:
-    """Whether queries show that the application has the data of `original`, one node's copy of the store."""
+    """Return whether queries read `original`, one node's copy of the store, and all match the baseline."""
     results = now.data.queries if now.data else {}
     matches = []
-    for key, old in baseline.data.queries.items():
-        reads_store = old.covers(store) or store.name in old.candidates  # the stores that it may have read
-        reads_this_copy = old.machine == original.machine or old.slot == ANY_SLOT
-        can_prove_restore = not old.problem and not old.trivial  # `trivial`: the same output without the restored data
-        if reads_store and reads_this_copy and can_prove_restore:
-            matches.append(matches_baseline(old, find_counterpart(key, results, baseline)))
+    for key, expected in baseline.data.queries.items():
+        may_read_store = expected.covers(store) or store.name in expected.candidates
+        reads_this_copy = expected.machine == original.machine or expected.slot == ANY_SLOT
+        is_evidence = not expected.problem and not expected.trivial  # `trivial`: the output is the same without data
+        if may_read_store and reads_this_copy and is_evidence:
+            matches.append(matches_baseline(expected, find_counterpart(key, results, baseline)))
     return bool(matches) and all(matches)
 
 
 def compare_queries(store: Store | None, baseline: Baseline, now: Observation) -> Iterator[Reason | NotChecked]:
     """Compare the queries that read `store` with the baseline. None selects those that read no known store."""
-    for key, old in baseline.data.queries.items():
-        is_selected = old.covers(store) if store else not old.store
+    for key, expected in baseline.data.queries.items():
+        is_selected = expected.covers(store) if store else not expected.store
         if is_selected:
             yield from _check_query(key, store, baseline, now)
 
 
 def _check_query(key: str, store: Store | None, baseline: Baseline, now: Observation) -> Iterator[Reason | NotChecked]:
-    """Compare a query's result with the baseline. Report what a match does not prove, such as the data's age."""
-    old = baseline.data.queries[key]
-    subject = str(store or f"service {old.service}")
-    name = message("{query} ({subject})", query=_describe_query_run(key, old), subject=subject)
-    if old.problem:  # the baseline's result cannot serve for comparison
-        yield NotChecked(name, old.problem)
+    """Yield a failure if a query's result differs from the baseline, and NotChecked for what a match leaves open."""
+    expected = baseline.data.queries[key]
+    service = expected.service
+    subject = str(store or f"service {service}")
+    name = message("{query} ({subject})", query=_describe_query_run(key, expected), subject=subject)
+    if expected.problem:  # the baseline's result cannot serve for comparison
+        yield NotChecked(name, expected.problem)
         return
-    result = find_counterpart(key, now.data.queries if now.data else {}, baseline)
-    # An outdated dump gives the `earlier` result, from the backup before the last. No machine was replaced then.
-    without_replacements = Baseline(now, data=baseline.data)
-    stale_result = find_counterpart(key, baseline.data.earlier, without_replacements)
-
-    def failure(cause: Cause, text: Message, machine: str) -> Reason:
-        return Reason(cause, text, machine, evidence=(text,), subject=subject, final_after=QUERY_SETTLE_SECONDS)
-
-    if result is None or result.status is None:
-        is_global = bool(old.query) and not old.slot  # such a service rightly has no task on a drained node
-        needs_task = not is_global or old.machine in map(baseline.old_name, now.eligible_machines)
-        yield NotChecked(name, message("{service} has no running task", service=old.service), required=needs_task)
-    elif matches_baseline(old, result):
+    actual = find_counterpart(key, now.data.queries if now.data else {}, baseline)
+    # `stale` is the result at the backup before the last, which an outdated dump would give again. It was read on the
+    # original machines, so it is paired through a baseline in which no machine was replaced.
+    stale = find_counterpart(key, baseline.data.earlier, Baseline(now, data=baseline.data))
+    if actual is None or actual.status is None:
+        is_global = bool(expected.query) and not expected.slot  # such a service rightly has no task on a drained node
+        needs_task = not is_global or expected.machine in map(baseline.old_name, now.eligible_machines)
+        yield NotChecked(name, message("{service} has no running task", service=service), required=needs_task)
+    elif matches_baseline(expected, actual):
         is_only_evidence = store is None or store.policy == "query"  # no comparison of files shows the data's age
-        if len(old.candidates) > 1:  # the query may have read any of several stores
-            text = message("{service} has several mounts. Name the one that it reads in volume.", service=old.service)
-            yield NotChecked(message("The volume behind {query}", query=old.query), text)
-        if old.trivial and store is None:  # the output does not depend on the restored data
+        if len(expected.candidates) > 1:  # the query may have read any of several stores
+            text = message("{service} has several mounts. Name the one that it reads in volume.", service=service)
+            yield NotChecked(message("The volume behind {query}", query=expected.query), text)
+        if expected.trivial and store is None:  # the output does not depend on the restored data
             yield NotChecked(name, message("It gives the same output without the backup. Query what data.seed writes."))
-        elif matches_baseline(old, stale_result) and is_only_evidence:  # both backups give the same output
+        elif matches_baseline(expected, stale) and is_only_evidence:  # both backups give the same output
             age = message("The age of the data behind {query}", query=name)
             yield NotChecked(age, message("An outdated dump would pass. Alter the query's output in data.change."))
-    elif stale_result and stale_result.digest and matches_baseline(stale_result, result):
-        text = message("{query} returns the data of an earlier backup", query=name)
-        yield failure(Cause.DATA_STALE, text, result.machine)
-    elif store and _original_survived(store, old, baseline) and baseline.old_name(result.machine) != old.machine:
-        text = describe_task_move(store, old.service, result.machine, [old.machine])
-        yield failure(Cause.DATA_WRONG_NODE, text, result.machine)
     else:
-        text = message("{query} returns different output than in the baseline", query=name)
-        if result.status:
-            text = message("{query} fails with exit code {status}", query=name, status=result.status)
-        yield failure(Cause.QUERY_MISMATCH, text, result.machine)
+        is_stale = bool(stale and stale.digest and matches_baseline(stale, actual))
+        cause, text = _diagnose_mismatch(name, store, baseline, expected, actual, is_stale)
+        yield Reason(cause, text, actual.machine, evidence=(text,), subject=subject, final_after=QUERY_SETTLE_SECONDS)
+
+
+def _diagnose_mismatch(
+    name: str, store: Store | None, baseline: Baseline, expected: QueryResult, actual: QueryResult, is_stale: bool
+) -> tuple[Cause, Message]:
+    if is_stale:
+        return Cause.DATA_STALE, message("{query} returns the data of an earlier backup", query=name)
+    task_has_moved = baseline.old_name(actual.machine) != expected.machine
+    if store and task_has_moved and _original_survived(store, expected, baseline):
+        return Cause.DATA_WRONG_NODE, describe_task_move(store, expected.service, actual.machine, [expected.machine])
+    if actual.status:
+        return Cause.QUERY_MISMATCH, message("{query} fails with exit code {status}", query=name, status=actual.status)
+    return Cause.QUERY_MISMATCH, message("{query} returns different output than in the baseline", query=name)
 
 
 def _describe_query_run(key: str, baseline_result: QueryResult) -> str:
-    if baseline_result.query in ("", key):
+    if baseline_result.query in ("", key):  # the key names no task
         return key
     if baseline_result.slot:
         return message("{query} in slot {slot}", query=baseline_result.query, slot=baseline_result.slot)

@@ -4,6 +4,7 @@ import json
 import time
 from collections.abc import Collection, Sequence
 from dataclasses import replace
+from string import Template
 
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import message, summarize_error
@@ -29,31 +30,32 @@ def _awk_contains_any(*texts: str) -> str:
     return " || ".join(f"index($0, {json.dumps(each)})" for each in texts)
 
 
-_IS_START = _awk_contains_any(engine_log.STARTUP_LINE)
-_IS_EXIT = _awk_contains_any(engine_log.SHUTDOWN_LINE, *engine_log.FATAL_MARKERS)
-_IS_EXHAUSTION = _awk_contains_any(*engine_log.EXHAUSTION_MARKERS)
-_IS_EXTERNAL_SIGNAL = _awk_contains_any(engine_log.EXTERNAL_SIGNAL_LINE)
-_IS_KILL_BY_DRILL = _awk_contains_any(engine_log.KILLED_BY_DRILL_LINE)
 # An awk program that counts unexpected engine restarts: after a silent exit, a foreign signal or resource exhaustion.
-# A start counts unless the previous run logged its own shutdown or fatal error (`logged_exit`). A kill by the drill
-# resets the count and excuses the next start. Each rule is an `_IS_` condition, then an action in doubled braces.
-COUNT_RESTARTS_AWK = f"""
-{_IS_START} {{
+# A start counts unless it is the first, or the previous run logged its own shutdown or fatal error (`logged_exit`).
+# A kill by the drill resets the count and excuses the next start (`deliberate`). Each `$is_` tests a log line.
+COUNT_RESTARTS_AWK = Template("""
+$is_start {
     if (started && !logged_exit && !deliberate) restarts++; started = 1; logged_exit = deliberate = 0
-}}
-({_IS_EXIT}) &&
-    !({_IS_EXHAUSTION}) {{ logged_exit = 1 }}
-{_IS_EXTERNAL_SIGNAL} {{ logged_exit = 0 }}
-{_IS_KILL_BY_DRILL} {{ restarts = 0; deliberate = 1 }}
-END {{ print restarts + 0 }}
-"""
+}
+($is_exit) &&
+    !($is_exhaustion) { logged_exit = 1 }
+$is_external_signal { logged_exit = 0 }
+$is_kill_by_drill { restarts = 0; deliberate = 1 }
+END { print restarts + 0 }
+""").substitute(
+    is_start=_awk_contains_any(engine_log.STARTUP_LINE),
+    is_exit=_awk_contains_any(engine_log.SHUTDOWN_LINE, *engine_log.FATAL_MARKERS),
+    is_exhaustion=_awk_contains_any(*engine_log.EXHAUSTION_MARKERS),
+    is_external_signal=_awk_contains_any(engine_log.EXTERNAL_SIGNAL_LINE),
+    is_kill_by_drill=_awk_contains_any(engine_log.KILLED_BY_DRILL_LINE),
+)
 
 _CURL = f"curl -sS --max-time {COMMAND_SECONDS // 2} --unix-socket {SOCKET}"
 # The files that hold a stopped engine's image names: for a graph driver, and for the containerd image store.
 _IMAGE_LISTS = '"$root"/image/*/repositories.json /var/lib/containerd/io.containerd.metadata.v1.bolt/meta.db'
 # Prints one line each: the unit's state, the engine's reply to a ping, free megabytes, Unix time, whether the workload
 # image exists (`image` or `none`), the number of unexpected restarts, and the unreachable addresses among `$others`.
-# The `case` is on the HTTP status of the image query. If the engine gives none, `*)` searches its files instead.
+# The first `case` asks the engine for the image by HTTP. Without a clear status, `*)` searches the engine's files.
 _HEALTH_SCRIPT = f"""
 state=$(systemctl show docker.service --property=LoadState,ActiveState --value | paste -sd' ')
 echo "$state"
@@ -83,8 +85,8 @@ echo
 
 
 def read_health(cluster: Cluster, deliberate_faults: Collection[MachineFault] = ()) -> LabHealth:
-    """Read each powered-on machine's health. Its injected faults (`taken`) and `deliberate_faults` are intended."""
-    powered_on = [each for each in cluster.machines if InjectedFault.POWER not in each.taken]
+    """Read each powered-on machine's health. `deliberate_faults` and injected faults are marked as intended."""
+    powered_on = [each for each in cluster.machines if InjectedFault.POWER not in each.taken]  # `taken`: injected
 
     def read(machine: Machine) -> MachineHealth:
         injected_faults = [_AS_MACHINE_FAULT[each] for each in machine.taken]
@@ -101,22 +103,22 @@ def read_health(cluster: Cluster, deliberate_faults: Collection[MachineFault] = 
 
 def _read_machine_health(machine: Machine, peer_addresses: Sequence[str]) -> MachineHealth:
     script = f"others='{' '.join(peer_addresses)}'{_HEALTH_SCRIPT}"
-    before = time.time()
+    sent_at = time.time()
     result = machine.run(script, why=message("check the lab's health"), timeout=COMMAND_SECONDS)
-    after = time.time()
+    answered_at = time.time()
     state, ping_reply, free_mb, machine_time, image_reply, restarts, unreachable_peers = result.stdout.splitlines()
-    load_state, _, active_state = state.partition(" ")
+    load_state, _, active_state = state.partition(" ")  # systemd's, such as "loaded active"
     is_stopped_on_purpose = load_state == "masked" or InjectedFault.ENGINE in machine.taken
     is_down = not is_stopped_on_purpose and active_state not in ("active", "activating", "reloading", "deactivating")
     ignores_pings = state == "loaded active" and ping_reply != "OK"
-    is_clock_right = before - COMMAND_SECONDS < int(machine_time) < after + COMMAND_SECONDS
+    is_clock_right = sent_at - COMMAND_SECONDS < int(machine_time) < answered_at + COMMAND_SECONDS
     has_exited = is_down or int(restarts) > 0  # the engine's log is large, so it is fetched only in this case
     return MachineHealth(
         machine.name,
-        silent=(ping_reply or message("nothing")) if ignores_pings else "",
+        silent=(ping_reply or message("nothing")) if ignores_pings else "",  # the failed ping's error
         exits=engine_log.engine_exits(machine.engine_log(0), running=not is_down) if has_exited else (),
         cut_off_from=tuple(unreachable_peers.split()),
         free_mb=int(free_mb),
-        clock_offset=0 if is_clock_right else int(machine_time) - after,
+        clock_offset=0 if is_clock_right else int(machine_time) - answered_at,
         missing_image="" if image_reply == "image" else WORKLOAD_IMAGE,
     )

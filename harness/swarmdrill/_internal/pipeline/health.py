@@ -34,9 +34,9 @@ def find_overloaded_machines(cluster: Cluster) -> Sequence[str]:
     def is_slow(machine: Machine) -> bool:
         began = time.monotonic()
         try:
-            dockerd_pids(machine)
+            dockerd_pids(machine)  # lists processes; only its duration matters
         except LabBroken:
-            return False
+            return False  # unreachable, which `read_health` reports
         return time.monotonic() - began > OVERLOADED_SECONDS
 
     overloaded_by_name = cluster.on_each(lambda machine: is_slow(machine) and is_slow(machine), cluster.machines)
@@ -46,7 +46,7 @@ def find_overloaded_machines(cluster: Cluster) -> Sequence[str]:
 def find_crashed_machines(cluster: Cluster, earlier_logs: Mapping[str, Sequence[tuple[float, str]]]) -> Sequence[str]:
     """Return the machines that stopped without a shutdown, according to the log of their `watch-engine` script.
 
-    `earlier_logs` has each machine's (time, event) pairs from before the disaster, which covers unreachable machines.
+    `earlier_logs` has that log's (time, event) pairs from before the disaster, for machines that cannot be read now.
     """
 
     def has_crashed(machine: Machine) -> bool:
@@ -71,20 +71,20 @@ def read_drill_health(
 
     `reasons` are the drill's failures. `intended_faults` are those that the user's steps may cause on purpose.
     """
-    with trace.polling():
+    with trace.polling():  # keeps these commands out of the report's steps
         machines = read_health(cluster, intended_faults).machines
         reachable = cluster.of_machines([cluster.machine(each.name) for each in machines if not each.unreachable])
         logs = docker_failures.read_engine_logs(reachable)
         crashed_names = find_crashed_machines(reachable, earlier_watcher_logs or {})
         overloaded_names = find_overloaded_machines(reachable)
-        is_partitioned = any(each.cut_off_from for each in machines)
+        is_partitioned = any(each.cut_off_from for each in machines)  # the peers that a machine cannot reach
         # A partition that a step's own firewall rules explain is intended, and not the lab's failure.
         is_firewalled = is_partitioned and any(map(_has_firewall, reachable.machines))
         firewall_faults = {attribution.MachineFault.NETWORK} if is_firewalled else set()
 
-    def with_details(health: attribution.MachineHealth) -> attribution.MachineHealth:
+    def add_details(health: attribution.MachineHealth) -> attribution.MachineHealth:
         name = health.name
-        if not health.exits and name in logs:  # `exits` is how its earlier dockerd processes ended
+        if not health.exits and name in logs:  # `read_health` lists how dockerd runs ended only after an unexpected end
             health = replace(health, exits=engine_exits(logs[name].text, running=True))
         intended = health.intended | firewall_faults
         return replace(health, intended=intended, lost_power=name in crashed_names, overloaded=name in overloaded_names)
@@ -95,7 +95,7 @@ def read_drill_health(
         *docker_failures.find_bugs_in_tasks(reasons),
         *docker_failures.find_bugs_in_nodes(reasons),
     )
-    return attribution.LabHealth(tuple(map(with_details, machines)), docker_bugs, servers.read_server_failures(cluster))
+    return attribution.LabHealth(tuple(map(add_details, machines)), docker_bugs, servers.read_server_failures(cluster))
 
 
 def _has_firewall(machine: Machine) -> bool:
@@ -114,15 +114,15 @@ def require_healthy_lab(
 ) -> None:
     """Raise LabBroken if the lab itself is faulty. The error names the fault, followed by the `findings` so far.
 
-    Overload and known Docker bugs count only if they explain all `reasons`, the failures that the caller would report.
-    An engine crash does not count: it may be the fault of the version under test.
+    Overload and known Docker bugs raise only if they explain all `reasons`, the failures that the caller would report.
+    Any other engine crash does not raise: it may be the fault of the version under test, which the caller must report.
     """
     health = read_drill_health(cluster, reasons, intended_faults=intended_faults)
     causes = {each.cause for each in reasons}
-    if not all(map(attribution.is_timeout, reasons)):  # overload can explain only timeouts
+    if not all(map(attribution.is_timeout, reasons)):  # overload explains only timeouts, so disregard it
         health = replace(health, machines=tuple(replace(each, overloaded=False) for each in health.machines))
     blame = attribution.find_culprit(causes, health)
     is_docker_blamed = blame.culprit is attribution.Culprit.DOCKER  # for a known bug, or for an engine crash
-    is_known_bug = is_docker_blamed and attribution.is_explained_by_docker(causes, health.docker)
+    is_known_bug = is_docker_blamed and attribution.is_explained_by_docker(causes, health.docker)  # the bugs found
     if blame.culprit is attribution.Culprit.LAB or is_known_bug:
         raise LabBroken(join_messages([*blame.explanation, *findings]))

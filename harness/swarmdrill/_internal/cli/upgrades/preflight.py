@@ -1,4 +1,6 @@
-"""Run the preflight checks of `swarmdrill upgrade`, which need no lab, on a swarm, backups, stack or configuration."""
+"""Run the preflight checks of `swarmdrill upgrade`, which need no lab, on a swarm, backups, stack or configuration.
+The target is the Docker version of --to (`arguments.after`). A rehearsal (--from) is a trial upgrade in a lab.
+"""
 
 # Providers and source readers are imported on demand: imports are most of an offline check's time.
 # ruff: noqa: PLC0415
@@ -38,18 +40,16 @@ from swarmdrill._internal.lab.machines.build import releases
 _API_CLIENT = re.compile(r"(?:.+=)?1\.\d+")  # [NAME=]API_VERSION, such as traefik=1.24
 # A version, also as a tag or a package version: docker-v29.0.0, 5:29.0.0-1~debian.13~trixie.
 _VERSION = re.compile(r"(?:(?:docker-)?v|\d:)?([0-9]{1,4}(?:\.[0-9]{1,4}){0,2})(?:[-+~][\w.+~-]+)?")
-# The options of a rehearsal, which is a trial upgrade in a lab.
 _REHEARSAL_OPTIONS = ("via", "http_port", "drill", "order", "trials", "moves", "plan", "max_outage", "max_failed")
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Print the verdict, the checks and the next command. Return FAILED for an error, or LAB_BROKE if undecided."""
     validate_inputs(arguments)
-    # Checking daemon.json needs a target version, so use the configured file only with --to (`arguments.after`).
-    if arguments.after:
+    if arguments.after:  # checking daemon.json needs a target, so use the configured file only if there is one
         arguments.daemon_json = settings.daemon_json
     has_rehearsal_option = any(vars(arguments).get(name) for name in _REHEARSAL_OPTIONS)
-    allows_no_failures = arguments.max_failed == 0  # also a rehearsal option, but `any` takes the 0 for unset
+    allows_no_failures = arguments.max_failed == 0  # --max-failed=0 is set too, although 0 is falsy
     if arguments.depth != Depth.QUICK or has_rehearsal_option or allows_no_failures:
         error = message("rehearsal options require --from=VERSION; without it only the preflight checks run")
         raise UsageProblem(error)
@@ -73,9 +73,9 @@ def run_checks(
     current_version: str = "",
     extra_swarms: Sequence[SwarmFacts] = (),
 ) -> list[Check]:
-    """Check the inputs and `extra_swarms` against each target version. `current_version` is --from, if given."""
+    """Check the given inputs and `extra_swarms` for each target in turn. `current_version` is --from, if given."""
     daemon_text = read_daemon_json(arguments)
-    api_clients = arguments.api_client
+    api_clients = arguments.api_client  # programs that use Docker's API, such as traefik=1.24
     rule_files = getattr(arguments, "rules", ())
     if not target_versions and (daemon_text or api_clients or rule_files):
         raise UsageProblem(message("--daemon-json, --api-client and --rules require --to=VERSION"))
@@ -97,7 +97,7 @@ def run_checks(
     start_version = "" if has_node_versions else current_version  # with "", the risk rules use the nodes' versions
     for previous, target in pairwise([start_version, *target_versions]):  # each hop of the upgrade
         results += check_risks(rules, target, swarms, daemon_config, previous)
-        if (daemon_text or api_clients) and target in releases.known_releases():
+        if (daemon_text or api_clients) and target in releases.known_releases():  # a lab can run this version
             results += _check_with_engine(target, daemon_text, api_clients, settings)
         else:
             why = message("not checked: this needs the target engine; pass the path to its packages as --to")
@@ -106,26 +106,25 @@ def run_checks(
 
 
 def _resolve_target(arguments: argparse.Namespace, settings: Settings) -> str:
-    """Return the version number that --to names, or the name of a lab engine if a check has to run that Docker."""
+    """Return the version number that --to names or, if a check must run that Docker, the name of an engine build."""
     requested = arguments.after
     name = releases.resolve_version(requested)
     if name in releases.known_releases():
         needs_engine = arguments.daemon_json or arguments.api_client  # both are tested on a running engine
-    else:  # a path to packages needs an engine; any other unknown name is only parsed as a version
+    else:  # an engine is built from a path to packages; any other unknown name is only parsed as a version
         needs_engine = "/" in requested or (requested and locations.resolve_in_project(requested).exists())
     if needs_engine:
         from swarmdrill._internal.cli import engine_choice
 
         return engine_choice.resolve_engine(requested, arguments.base, settings)
     if version := _VERSION.fullmatch(name.removesuffix(releases.DOCKER_BUILD_SUFFIX)):
-        return version[1]
-    raise UsageProblem(
-        message("--to {word!r}: expected a version such as 29.0.0, or a path to packages", word=requested)
-    )
+        return version[1]  # only the numbers
+    error = message("--to {word!r}: expected a version such as 29.0.0, or a path to packages", word=requested)
+    raise UsageProblem(error)
 
 
 def _read_sources(arguments: argparse.Namespace) -> Iterator[SwarmFacts]:
-    if arguments.check_context:
+    if arguments.check_context:  # a live swarm, reached through this Docker context
         from swarmdrill._internal.commands.upgrade.preflight.sources.context import read_context
         from swarmdrill._internal.host import client
 
@@ -143,18 +142,18 @@ def _read_sources(arguments: argparse.Namespace) -> Iterator[SwarmFacts]:
 
 
 def _check_with_engine(target: str, daemon_text: str, clients: Sequence[str], settings: Settings) -> Iterator[Check]:
+    """Test daemon.json and the API clients against the target engine, which runs in a container."""
     from swarmdrill._internal.cli import progress
     from swarmdrill._internal.commands.upgrade.preflight import engine
     from swarmdrill._internal.lab.machines import registry
     from swarmdrill._internal.lab.machines.containers.provider import Containers
 
     containers = Containers(registry.selected_provider(settings).host)
-    # Building the node image can take minutes.
-    unsubscribe = progress.show_progress()
+    stop_progress = progress.show_progress()  # building the node image can take minutes
     try:
         yield from engine.check_with_engine(releases.find_release(target), containers, daemon_text, clients)
     finally:
-        unsubscribe()
+        stop_progress()
 
 
 def validate_inputs(arguments: argparse.Namespace) -> None:

@@ -1,9 +1,9 @@
-"""Download a backup's files from each machine, inspect them, and upload them before a restore."""
+"""Download a backup's files from each machine to this host, inspect them, and upload them before a restore."""
 
 import shlex
 import shutil
 import tarfile
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
@@ -105,10 +105,9 @@ def changed_paths(
         return {each for each in files if any(PurePosixPath(each.path).is_relative_to(root) for root in roots)}
 
     all_files = (*backup.files, *current_files)
-    backup_versions = {(each.path, each.identity) for each in backup.files}
-    current_versions = {(each.path, each.identity) for each in current_files}
-    differing_versions = backup_versions ^ current_versions  # files that were added, removed or rewritten
-    changed = {each for each in all_files if (each.path, each.identity) in differing_versions}
+    in_backup = {(each.path, each.identity) for each in backup.files}
+    unchanged = in_backup & {(each.path, each.identity) for each in current_files}
+    changed = {each for each in all_files if (each.path, each.identity) not in unchanged}  # added, removed or rewritten
     changed -= files_below(excluded_paths, changed)
     paths_with_changes = [path for path in paths if files_below([path], changed)]
     # A path that is a symbolic link seems to have no files, because they are listed under its target. So a change
@@ -143,7 +142,7 @@ def inspect_copy(backup: MachineBackup) -> BackupContents:
     """Inspect the state directories, plain or archived, among a machine's backup files."""
     if backup.archive is None:
         return BackupContents((), ())
-    new_files = {each.path.lstrip("/") for each in backup.new_files}
+    new_paths = {each.path.lstrip("/") for each in backup.new_files}
     states: list[Inspection] = []
     truncated: list[Message] = []
     with (
@@ -153,22 +152,26 @@ def inspect_copy(backup: MachineBackup) -> BackupContents:
     ):
         with suppress(UsageProblem):  # raised if the backup has no state directory outside an archive
             states += [inspect(each, datetime.now(UTC)) for each in read_backup(backup.archive, unread=[])]
-        with tarfile.open(backup.archive) as tar:  # look inside each new archive that the user's backup wrote
-            for member in tar:
-                # Spell the name as in `new_files`, which came through a shell that replaces invalid UTF-8.
-                name = member.name.encode(errors="surrogateescape").decode(errors="replace").removeprefix("./")
-                unpacked = Path(scratch) / Path(name).name
-                if not member.isreg() or name not in new_files or not archives.has_archive_name(unpacked):
-                    continue
-                with unpacked.open("wb") as file:
-                    shutil.copyfileobj(tar.extractfile(member) or BytesIO(), file)
-                if not archives.is_readable_archive(unpacked):
-                    continue
-                if damage := archives.find_archive_damage(unpacked):
-                    truncated.append(message("{path}: {problem}", path=f"/{name}", problem=damage))
-                    continue
-                try:
-                    states += [inspect(each, datetime.now(UTC)) for each in read_backup(unpacked)]
-                except UsageProblem as problem:
-                    trace.observe(message("an archive without a state directory"), summarize_error(problem))
+        for path, archive in _extract_archives(backup.archive, new_paths, Path(scratch)):
+            if damage := archives.find_archive_damage(archive):
+                truncated.append(message("{path}: {problem}", path=f"/{path}", problem=damage))
+                continue
+            try:
+                states += [inspect(each, datetime.now(UTC)) for each in read_backup(archive)]
+            except UsageProblem as problem:
+                trace.observe(message("an archive without a state directory"), summarize_error(problem))
     return BackupContents(tuple(states), tuple(truncated))
+
+
+def _extract_archives(tarball: Path, paths: Collection[str], directory: Path) -> Iterator[tuple[str, Path]]:
+    """Extract the archives among `paths` from a downloaded `tarball`. Yield each one's path and local copy."""
+    with tarfile.open(tarball) as tar:
+        for member in tar:
+            # Spell the path as in `paths`, which came through a shell that replaces invalid UTF-8.
+            path = member.name.encode(errors="surrogateescape").decode(errors="replace").removeprefix("./")
+            local_copy = directory / Path(path).name
+            if member.isreg() and path in paths and archives.has_archive_name(local_copy):
+                with local_copy.open("wb") as file:
+                    shutil.copyfileobj(tar.extractfile(member) or BytesIO(), file)
+                if archives.is_readable_archive(local_copy):
+                    yield path, local_copy

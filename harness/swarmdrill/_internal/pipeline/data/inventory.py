@@ -1,5 +1,5 @@
 """List the stores (volumes and bind mounts) and images that a running swarm needs besides its Raft state.
-A store's policy says how `data:` in drill.yaml checks it: by `files`, by `query`, `excluded` or `unlisted`.
+A store's policy says how `data:` in drill.yaml (`declared.data`) lists it: `files`, `query`, `excluded` or `unlisted`.
 A query is a command from drill.yaml that prints an application's data. A slot is a task's replica number.
 """
 
@@ -38,13 +38,12 @@ def take_inventory(state: ClusterState, declared: DeclaredData, cluster: Cluster
     running = [each for containers in containers_by_node.values() for each in containers]
     mounts = [each for spec in specs.values() for each in spec.get("Mounts") or ()]
     store_mounts = [each for each in mounts if each.get("Source") and each["Type"] in ("bind", "volume", "cluster")]
-    stores = _with_policies(_find_stores(store_mounts, running, cluster), running, declared)
+    stores = _add_policies(_find_stores(store_mounts, running, cluster), running, declared)
     services_by_image: dict[str, tuple[str, ...]] = {}
     for service, spec in specs.items():
-        if service in declared.stand_in_services:
-            # The service runs a stub (stand-in). List its real image, but not the service as running it.
-            if image := declared.images[service]:
-                services_by_image.setdefault(image, ())
+        if service in declared.stand_in_services:  # the lab runs a stub in place of this service's image
+            if real_image := declared.images[service]:
+                services_by_image.setdefault(real_image, ())  # production needs it, but no service runs it here
         elif image := spec.get("Image", "").partition("@")[0]:  # without its digest
             services_by_image[image] = (*services_by_image.get(image, ()), service)
     # An entry of `data.exclude` that names no store is an image.
@@ -58,21 +57,21 @@ def take_inventory(state: ClusterState, declared: DeclaredData, cluster: Cluster
 
 def _find_stores(spec_mounts: Sequence[Model], running: Sequence[RunningContainer], cluster: Cluster) -> set[Store]:
     """Return the stores of the running containers, and those that the service specs name."""
-    # Both sets hold (kind, source) pairs. A source is a bind's path or a volume's name.
-    in_containers = {(mount.kind, mount.source) for container in running for mount in container.mounts}
-    in_specs = {("bind" if each["Type"] == "bind" else "volume", each["Source"]) for each in spec_mounts}
-    volumes: dict[str, Document] = {}  # those of all machines, by name
-    if any(kind == "volume" for kind, _ in in_containers | in_specs):
+    # A source is a bind's path or a volume's name. The sets whose names end in `_sources` hold (kind, source) pairs.
+    mounted_sources = {(mount.kind, mount.source) for container in running for mount in container.mounts}
+    spec_sources = {("bind" if each["Type"] == "bind" else "volume", each["Source"]) for each in spec_mounts}
+    volumes: dict[str, Document] = {}  # Docker's description of each volume on any machine, by name
+    if any(kind == "volume" for kind, _ in mounted_sources | spec_sources):
         for machine in cluster.machines:
             documents = machine.engine.listed(VOLUMES, why=message("read the data")).documents()
             volumes |= {each["Name"]: each for each in documents}
-    # A task's anonymous volume is named after its service. That of a standalone container keeps Docker's random name.
-    tasks = [container for container in running if container.service]
-    anonymous_names = {name for _, name in in_containers - in_specs if _ANONYMOUS_VOLUME_NAME.fullmatch(name)}
+    # A task's anonymous volume becomes a store that is named after its service. All others are named by their source.
+    tasks = [container for container in running if container.service]  # omits standalone containers
+    anonymous_names = {name for _, name in mounted_sources - spec_sources if _ANONYMOUS_VOLUME_NAME.fullmatch(name)}
     anonymous_in_tasks = anonymous_names & {mount.source for task in tasks for mount in task.mounts}
-    named_sources = {(kind, source) for kind, source in in_containers if source not in anonymous_in_tasks}
-    for kind, source in in_specs:  # add what no container mounts; `data-1` counts as mounting `data-{{.Task.Slot}}`
-        if not any(matches_template(mounted_source, source) for _, mounted_source in in_containers):
+    named_sources = {(kind, source) for kind, source in mounted_sources if source not in anonymous_in_tasks}
+    for kind, source in spec_sources:  # add what no container mounts; `data-1` counts as mounting `data-{{.Task.Slot}}`
+        if not any(matches_template(mounted, source) for _, mounted in mounted_sources):
             named_sources.add((kind, source))
     named_stores = {store for kind, source in named_sources for store in _stores_of_source(kind, source, volumes)}
     return named_stores.union(_anonymous_stores(tasks, anonymous_names, volumes))
@@ -81,18 +80,18 @@ def _find_stores(spec_mounts: Sequence[Model], running: Sequence[RunningContaine
 def _anonymous_stores(
     tasks: Sequence[RunningContainer], anonymous_names: Collection[str], volumes: Mapping[str, Document]
 ) -> Iterator[Store]:
-    """Yield the tasks' anonymous volumes. Their names change with each task, so use service, slot and target."""
+    """Yield the tasks' anonymous volumes. Docker's names change with each task, so use service, slot and mount path."""
     for task in tasks:
         slots = {each.slot for each in tasks if each.service == task.service}
-        owner = f"{task.service}.{task.slot}" if len(slots) > 1 else task.service
+        owner = f"{task.service}.{task.slot}" if len(slots) > 1 else task.service  # a lone replica needs no number
         for mount in (each for each in task.mounts if each.source in anonymous_names):
-            (volume,) = _stores_of_source("volume", mount.source, volumes)
+            (volume,) = _stores_of_source("volume", mount.source, volumes)  # only to learn if its files can be read
             store = Store("volume", anonymous_volume_name(owner, mount.target), path="", unsupported=volume.unsupported)
             yield replace(store, service=task.service, slot=task.slot, target=mount.target)
 
 
 def _stores_of_source(kind: str, source: str, volumes: Mapping[str, Document]) -> Iterator[Store]:
-    """Yield the stores for a mount's `source`: a bind's path, or a volume's name, which may be a template."""
+    """Yield the stores for a bind's path or a volume's name or template. `unsupported` says why one cannot be read."""
     if kind == "bind":
         path = os.path.normpath(source)
         is_unexpanded_template = "{{" in path
@@ -105,7 +104,7 @@ def _stores_of_source(kind: str, source: str, volumes: Mapping[str, Document]) -
     for each in matches:
         options = each.get("Options") or {}
         why = why_volume_unsupported({"driver": each["Driver"], "driver_opts": options})
-        path = "" if why else (options.get("device") or each["Mountpoint"])
+        path = "" if why else (options.get("device") or each["Mountpoint"])  # `device`: a volume that binds a path
         yield Store("volume", name=each["Name"], path=path, unsupported=why)
 
 
@@ -133,7 +132,7 @@ def matches_any_name(store: Store, names: Collection[str]) -> bool:
 def queried_stores(
     query: Query, task: RunningContainer, stores: Collection[Store], declared: DeclaredData
 ) -> list[Store]:
-    """Return the stores that a task mounts and that can hold a query's data."""
+    """Return the task's stores that may hold a query's data: those that it names, or else the writable ones."""
     mount_by_store = {store: mount for store in stores if (mount := task.mount_of(store))}
     if query.volume is not None:  # the query names its store
         return [store for store in mount_by_store if matches_any_name(store, declared.stores_for_query(query))]
@@ -144,12 +143,12 @@ def queried_stores(
         if not matches_any_name(store, excluded) and not is_unsupported_bind and mount.writable:
             candidates[store] = PurePosixPath(mount.target)
     # An anonymous volume inside another of these mounts counts as part of that mount.
-    mount_points = set(candidates.values())
-    nested = {store for store, path in candidates.items() if store.is_anonymous and mount_points & set(path.parents)}
+    paths = set(candidates.values())
+    nested = {store for store, path in candidates.items() if store.is_anonymous and paths.intersection(path.parents)}
     return sorted(candidates.keys() - nested, key=str)
 
 
-def _with_policies(
+def _add_policies(
     stores: Collection[Store], running: Sequence[RunningContainer], declared: DeclaredData
 ) -> list[Store]:
     """Give each store the first policy that applies: `files`, `query`, `excluded`, or else that of its parent mount."""
@@ -197,5 +196,5 @@ def find_objects_only_in_state(state: ClusterState | None, stacks: Collection[st
         if each.kind == "node":
             if labels:
                 yield message("the labels of {node}", node=str(each))
-        elif each.name and not each.fields.get("Ingress") and not is_from_stack:
+        elif each.name and not each.fields.get("Ingress") and not is_from_stack:  # Swarm creates the ingress network
             yield str(each)

@@ -73,12 +73,12 @@ def _resolve_paths(machine: Machine, paths: Sequence[str]) -> list[str]:
 
 
 class Destinations:
-    """A drill's destinations. If backups cannot be identified, `paths` is empty: see `unknown_files_reason`."""
+    """A drill's destination `paths`. They are empty if `unknown_files_reason` says why backups cannot be found."""
 
     def __init__(self, context: DrillContext) -> None:
         self._context = context
-        self._save_numbers = count(1)
-        self._resolved_paths_cache: dict[tuple[str, tuple[str, ...]], list[str]] = {}
+        self._save_numbers = count(1)  # each `save` gets its own directory
+        self._resolved_paths_cache: dict[tuple[str, tuple[str, ...]], list[str]] = {}  # by machine name and paths
         self.unknown_files_reason = _why_files_are_unknown(context)
         drill = context.drill
         paths: dict[DestinationKind, Sequence[str]] = {}
@@ -116,7 +116,7 @@ class Destinations:
         return frozenset().union(*roles.cluster.on_each(list_machine, roles.all_machines).values())
 
     def save(self, listing: Listing) -> SavedFiles:
-        """Download the files, whose `listing` has just been read."""
+        """Download the files to this host. `listing` must be fresh from `list_files`, which updates the S3 mirror."""
         roles = self._context.roles
         keep_paths = self._context.drill.keep
         directory = roles.cluster.lab.directory / "kept" / f"fault-{next(self._save_numbers)}"
@@ -134,12 +134,12 @@ class Destinations:
         changed_machine_names = {file.machine for file in self.list_files().symmetric_difference(saved.listing)}
 
         def put_back_on(machine: Machine) -> None:
-            # Delete a file, but only empty a directory (-mindepth 1), which a container may have mounted.
+            # Clear each path: delete a file (-mindepth 0), but only empty a directory, which a container may mount.
             clear = '[ ! -e "$path" ] || find "$path" -mindepth "$([ -d "$path" ] && echo 1 || echo 0)" -delete'
             machine.shell.quietly(f"for path in {shlex.join(self.paths_on(machine))}; do {clear}; done")
-            for copies in (saved.keep, saved.servers):
-                if copy := copies.get(self._name_before_disaster(machine)):
-                    transfer.upload(machine, copy, paths=())  # no paths are left to clear first
+            for copy_by_machine in (saved.keep, saved.servers):
+                if copy := copy_by_machine.get(self._name_before_disaster(machine)):
+                    transfer.upload(machine, copy, paths=())  # `paths` would be cleared first, which is already done
 
         machines = [each for each in roles.all_machines if self._name_before_disaster(each) in changed_machine_names]
         roles.cluster.on_each(put_back_on, machines)
@@ -165,14 +165,14 @@ class Destinations:
 
     def _name_before_disaster(self, machine: Machine) -> str:
         old_names = {new_name: old_name for new_name, (old_name, _address) in self._context.roles.predecessors.items()}
-        return old_names.get(machine.name, machine.name)
+        return old_names.get(machine.name, machine.name)  # a machine that replaced no other keeps its name
 
 
 def _why_files_are_unknown(context: DrillContext) -> Message:
     drill = context.drill
     if not (drill.keep or drill.servers.sftp or drill.servers.s3):
         return message("The drill has no keep path, SFTP server or S3 server")
-    for live_path in map(PurePosixPath, context.data_tracker.listed_paths()):
+    for live_path in map(PurePosixPath, context.data_tracker.listed_paths()):  # the applications' own data
         for path in drill.keep:
             if live_path.is_relative_to(path) or PurePosixPath(path).is_relative_to(live_path):
                 return message("The keep path {path} holds live data, so it cannot be told from the backup", path=path)
@@ -180,6 +180,7 @@ def _why_files_are_unknown(context: DrillContext) -> Message:
 
 
 def _run_files_script(machine: Machine, *arguments: str) -> str:
+    """Send the `backup-files` script to a machine on stdin, run it there with `arguments`, and return its output."""
     script = (files("swarmdrill._internal.pipeline") / "on_machines" / "backup-files").read_text(encoding="utf-8")
     command = f"cat > {_FILES_SCRIPT_PATH} && python3 -IS {_FILES_SCRIPT_PATH} {shlex.join(arguments)}"
     return machine.shell.quietly(command, script, timeout=transfer.COPY_TIMEOUT_SECONDS)

@@ -89,7 +89,7 @@ Samples = Mapping[str, Sequence[Sample]]  # by series: "PROBE on MACHINE" for a 
 def find_outages(samples: Sequence[Sample], since: float, until: float) -> list[tuple[float, float]]:
     """Return the start and end of each period from a failed sample to the next good one, or to `until`.
 
-    If unobserved samples come just before that end, the outage ends at the first of them: it may have been over then.
+    Unobserved samples get the benefit of the doubt: for fail, unobserved, good, the outage ends at the unobserved one.
     """
     periods: list[tuple[float, float]] = []
     outage_began_at = None
@@ -206,12 +206,12 @@ class Monitor:
 
     def start_network_probes(self) -> None:
         """Start the client's network probes against the machines' current addresses."""
-        self._previous_samples = self.samples()
+        self._previous_samples = self.samples()  # `ask-pages` starts a new log
         series_names = []
         checks = []  # for each series, the URL and the expected response, in the format of `ask-pages`
         for probe in (each for each in self.probes if each.url):
             status = self.baseline_statuses.get(probe, probe.status)
-            machines = self.cluster.machines if "{node}" in probe.url else self.cluster.machines[:1]
+            machines = self.cluster.machines if "{node}" in probe.url else self.cluster.machines[:1]  # else probe once
             for machine in machines:
                 series_names.append(f"{self.probe_names[probe]}{NODE_SEPARATOR}{machine.name}")
                 url = probe.url.replace("{node}", machine.address)
@@ -234,10 +234,10 @@ class Monitor:
 
     @cached_property
     def probe_names(self) -> Mapping[Probe, str]:
-        """A unique name for each probe. A shared name gets the expected response, and then a number if needed."""
+        """A unique name for each probe. Namesakes get their expected response, `web (404)`, then a number, `web #2`."""
         counts = Counter(probe.name for probe in self.probes)
         names: dict[Probe, str] = {}
-        for number, probe in enumerate(dict.fromkeys(self.probes), 1):
+        for number, probe in enumerate(dict.fromkeys(self.probes), 1):  # identical probes count once
             expected_response = probe.equals or probe.contains or probe.status
             is_ambiguous = counts[probe.name] > 1
             name = f"{probe.name} ({expected_response})" if is_ambiguous and expected_response else probe.name
@@ -289,7 +289,7 @@ class Monitor:
     def _poll_leader(self) -> None:
         while not self._stop_event.wait(LEADER_POLL_SECONDS * self.interval_factor):
             self._write_manager, problem, sent_at = self._find_manager()  # `problem` is empty if there is a leader
-            # A starting engine holds requests until its swarm is up. Record that as a failure, followed by a success.
+            # A starting engine holds requests until its swarm is up. So a late answer is a failure, then a success.
             if not problem and time.time() - sent_at > LATE_SECONDS * self.interval_factor:
                 self.management_samples.append(Sample(sent_at, error="no answer yet"))
                 sent_at = time.time()
@@ -346,7 +346,7 @@ class Monitor:
             self.timed_writes.append(TimedWrite(name, requested_at=began_at, acknowledged_at=time.time()))
 
     def _run_exec_probes(self, probes: Sequence[Probe]) -> None:
-        """Run each exec probe when due. Without a container, retry at the next poll, to time the recovery cheaply."""
+        """Run each exec probe when due. One without a container is cheap, so retry it sooner to time the recovery."""
         due_at = dict.fromkeys(probes, 0.0)  # monotonic times
         slowdown = max(self.cluster.clock.seconds(1), self.interval_factor)  # longer pauses spare emulated machines
         while not self._stop_event.wait(EXEC_POLL_SECONDS * slowdown):

@@ -1,8 +1,8 @@
-"""Restart the tasks of swarmdrill's probe service only after the user's tasks have joined their overlay networks.
+"""Restart the tasks of the probe service, swarmdrill's own, only after the user's tasks have joined their networks.
 
-When an engine joins a network, it asks its peers for the network's tables. If it exchanges two networks' tables with
-one peer at once, it can miss a reply, and the task that needs that network starts 30 s late ("Bulk sync to node ...
-timed out", moby#47396). Swarm replaces all tasks at the same moment after an engine restart, and a restart delay does
+An engine that joins an overlay network asks its peers for that network's tables. If it exchanges two networks' tables
+with one peer at once, it can miss a reply, and the task that needs that network starts 30 s late ("Bulk sync to node
+... timed out", moby#47396). Swarm replaces all tasks at once after an engine restart, and a restart delay does
 not postpone the join. So a probe service that Swarm restarted would lengthen the recovery that the drill measures.
 """
 
@@ -30,7 +30,7 @@ _WHY = message("restart the tasks of {name}", name=PROBE_SERVICE)
 
 @dataclass
 class ProbeRestarter:
-    """Restarts the tasks of the global probe service, which Swarm does not (condition `none`). Times are monotonic."""
+    """Restarts the tasks of the global probe service, whose restart condition is `none`. Times are monotonic."""
 
     _join_wait_started_at: float | None = None  # join wait: the delay of a restart while user tasks join networks
     _was_quiet_at_last_poll: bool = False  # quiet: all nodes are connected, and no task is joining a network
@@ -44,17 +44,21 @@ class ProbeRestarter:
         active_tasks = [each for each in tasks if each["DesiredState"] in _ACTIVE_DESIRED_STATES]
         nodes_with_task = {each.get("NodeID") for each in active_tasks}
         # The service needs a task on each ready node. Usually every machine has one, which saves listing the nodes.
-        nodes = _list_nodes(manager) if len(nodes_with_task) < len(cluster.machines) else ()
+        nodes: Sequence[Row] = ()
+        if len(nodes_with_task) < len(cluster.machines):
+            nodes = manager.engine.listed(NODES, why=_WHY, timeout=_CALL_SECONDS).rows()
         ready_nodes = {each["ID"] for each in nodes if each["Status"] == "Ready" and each["Availability"] == "Active"}
         nodes_without_task = ready_nodes - nodes_with_task
-        if not nodes_without_task:
+        if not nodes_without_task:  # nothing to restart, so wind up any earlier restart
             self._reset_join_wait()
             if self._is_rolling_back:
                 _update_without_change(manager)  # ends the rollback, during which Swarm would restart tasks itself
                 self._is_rolling_back = False
             if all(each["Status"]["State"] == "running" for each in active_tasks):
                 self._backoff_seconds = FIRST_PAUSE_SECONDS
-        elif time.monotonic() >= self._next_restart_at and self._poll_join_wait(cluster, manager, nodes):
+            return
+        is_backoff_over = time.monotonic() >= self._next_restart_at
+        if is_backoff_over and self._poll_join_wait(cluster, manager, nodes):
             self._is_rolling_back = True
             _replace_ended_tasks(manager)
             self._reset_join_wait()
@@ -98,14 +102,10 @@ def _list_tasks(manager: Machine, filters: Filters) -> Sequence[Document]:
     return manager.engine.listed(TASKS.full_documents, filters, why=_WHY, timeout=_CALL_SECONDS).documents()
 
 
-def _list_nodes(manager: Machine) -> Sequence[Row]:
-    return manager.engine.listed(NODES, why=_WHY, timeout=_CALL_SECONDS).rows()
-
-
 def _is_joining(task: Document) -> bool:
     """Whether a task is about to join an overlay network. One with an error, such as "no suitable node", is not."""
     status = task["Status"]
     drivers = (each["Network"].get("DriverState", {}).get("Name") for each in task.get("NetworksAttachments") or ())
     is_starting = task["DesiredState"] in _ACTIVE_DESIRED_STATES and status["State"] in _JOINING_STATES
-    has_no_attachments_yet = status["State"] == "new"
+    has_no_attachments_yet = status["State"] == "new"  # its networks are not allocated yet, so assume an overlay
     return is_starting and not status.get("Err") and (has_no_attachments_yet or "overlay" in drivers)

@@ -51,7 +51,7 @@ def required_node_count(service: Model) -> int:
     if any(port.get("mode") == "host" and port.get("published") for port in service.get("ports") or ()):
         return replicas  # only one task per node can bind a host port
     per_node = int(section(service, "deploy", "placement").get("max_replicas_per_node", 0))
-    return math.ceil(replicas / per_node) if per_node else min(replicas, 1)
+    return math.ceil(replicas / per_node) if per_node else min(replicas, 1)  # without a limit, one node runs all
 
 
 def never_runs(service: Model, nodes: Nodes) -> bool:
@@ -64,7 +64,7 @@ def never_runs(service: Model, nodes: Nodes) -> bool:
 def design_lab(services: Iterable[Model], managers: int, workers: int) -> Nodes:
     """Label the nodes, and add as few as it takes, to place each service. Services that can never fit are skipped."""
     nodes = lab_nodes(managers, workers, declared={})
-    # By constraint key: each placed service with such a constraint, and the number of eligible nodes that it must keep.
+    # The services placed so far, each with the number of eligible nodes that it must keep, by their constraints' keys.
     placed_by_key: dict[str, list[tuple[Model, int]]] = {}
     # Place the most constrained first: a service that names a host and its role decides which node that host is.
     for service in sorted(services, key=lambda each: len(constraints_of(each)), reverse=True):
@@ -72,13 +72,12 @@ def design_lab(services: Iterable[Model], managers: int, workers: int) -> Nodes:
             eligible_count = len(eligible_nodes(service, nodes))
             if eligible_count >= required_node_count(service):
                 break
-            proposed = {**nodes, name: _with_required_attributes(name, nodes, service)}
+            proposed = {**nodes, name: _with_required_attributes(name, nodes, service)}  # the lab with this change
             adds_eligible_node = len(eligible_nodes(service, proposed)) > eligible_count
             # A new attribute can shut out a service that was placed earlier, through a `!=` constraint on that key.
             added_keys = proposed[name].keys() - nodes.get(name, {}).keys()
             at_risk = [placed for key in added_keys for placed in placed_by_key.get(key, ())]
-            others_still_fit = (len(eligible_nodes(other, proposed)) >= minimum for other, minimum in at_risk)
-            if adds_eligible_node and all(others_still_fit):
+            if adds_eligible_node and all(len(eligible_nodes(other, proposed)) >= needed for other, needed in at_risk):
                 nodes = proposed
         count_to_keep = min(len(eligible_nodes(service, nodes)), required_node_count(service))
         for key in {each.key for each in constraints_of(service)}:
@@ -112,6 +111,7 @@ def rewrite_constraint(text: str, nodes: Nodes) -> str:
     matching = [name for name, node in nodes.items() if value and node.get(constraint.key, "").casefold() == value]
     if not matching or constraint.key.startswith(LABEL_PREFIX):  # lab nodes really get their labels
         return text
-    if constraint.key == HOSTNAME:
+    if constraint.key == HOSTNAME:  # `node.hostname == db1` becomes, say, `node.hostname == worker1`
         return f"{HOSTNAME} {constraint.operator} {matching[0]}"
+    # `node.id == abc` becomes `node.labels.swarmdrill.node.id == abc`.
     return f"{LABEL_PREFIX}{EMULATED_LABEL_PREFIX}{constraint.key} {constraint.operator} {constraint.value}"

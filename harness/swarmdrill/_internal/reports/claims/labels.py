@@ -1,7 +1,8 @@
 """Format the labels that the claims reports share. A claim is a public statement about Swarm, and a trial is one run
 that tests it. A cell has one claim's trials on one lab setup, and its finding is their combined result.
 
-`kind` is "claim", or "trouble" for a known issue. `counts.evidence_count` is the number of trials with a verdict.
+`kind` is "claim", or "trouble" for a known issue, which "holds" if it is reproduced. `counts.evidence_count` is the
+number of trials with a verdict. A trial is outdated if its scenario or claim has changed since it ran.
 """
 
 import re
@@ -72,8 +73,8 @@ def format_counts(kind: str, counts: TrialCounts) -> str:
     For a refuted claim, the first number counts the refutations. A known issue always counts its reproductions.
     """
     if counts.is_unanimous or not counts.evidence_count:
-        held_or_refuted = counts.refuted if kind == "claim" and counts.refuted else counts.held
-        return message("{held} of {seen}", held=held_or_refuted, seen=counts.evidence_count)
+        number = counts.refuted if kind == "claim" and counts.refuted else counts.held
+        return message("{held} of {seen}", held=number, seen=counts.evidence_count)
     if kind == "claim":
         return message("held in {held} of {seen}", held=counts.held, seen=counts.evidence_count)
     return message("seen in {held} of {seen}", held=counts.held, seen=counts.evidence_count)
@@ -95,10 +96,7 @@ def describe_interval(cell: Cell) -> str:
 
 
 def describe_outdated(kind: str, cell: Cell) -> str:
-    """Describe the outdated finding if it differs from the current one: "outdated: held, 6 of 6".
-
-    Trials are outdated if the scenario or claim has changed since they ran.
-    """
+    """Describe the outdated finding if it differs from the current one: "outdated: held, 6 of 6"."""
     if not cell.differs_from_outdated:
         return ""
     word = finding_sign(kind, cells.classify_counts(cell.outdated_counts)).word
@@ -131,28 +129,25 @@ def describe_failures(matrix: Matrix) -> str:
 
     A scenario is often changed after it fails, which outdates that trial. The current trials alone would look too good.
     """
-    trials, tally = _format_trial_count(matrix.runs), _format_failure_count(matrix.runs)
+    trials, tally = _count_trials_and_failures(matrix.runs)
     current = message("Current evidence: {trials}, of which {ended}", trials=trials, ended=tally)
     if not matrix.outdated_runs:
         return current
-    trials, tally = _format_trial_count(matrix.outdated_runs), _format_failure_count(matrix.outdated_runs)
+    trials, tally = _count_trials_and_failures(matrix.outdated_runs)
     return message("{today}; outdated evidence: {trials}, of which {ended}", today=current, trials=trials, ended=tally)
 
 
-def _format_trial_count(runs: Iterable[StoredRun]) -> Message:
-    return pluralize(sum(record.status != "skipped" for stored in runs for record in stored.scenarios), "trial")
-
-
-def _format_failure_count(runs: Iterable[StoredRun]) -> Message:
+def _count_trials_and_failures(runs: Iterable[StoredRun]) -> tuple[Message, Message]:
     statuses = [record.status for stored in runs for record in stored.scenarios]
-    failed, broken = statuses.count("failed"), statuses.count("broken")
-    return message("{failed} failed and {broken} broke", failed=failed, broken=broken)
+    trials = pluralize(len(statuses) - statuses.count("skipped"), "trial")
+    failed, broken = statuses.count("failed"), statuses.count("broken")  # broken: the lab failed, not the claim
+    return trials, message("{failed} failed and {broken} broke", failed=failed, broken=broken)
 
 
 def describe_uncompared(matrix: Matrix) -> str:
     """Say how many cells that are expected to vary cannot be compared with earlier results; "" if there are none.
 
-    Such a cell is judged by comparing its share of "held" trials with that of the reference runs (the baseline).
+    Such a cell has no single right outcome, so its share of "held" trials is compared with that in earlier stored runs.
     """
     all_cells = (cell for row in matrix.rows for cell in row.cells)
     varying = [cell for cell in all_cells if cell.expected is Outcome.VARIED and cell.counts.evidence_count]
@@ -168,7 +163,7 @@ def describe_uncompared(matrix: Matrix) -> str:
 
 
 def short_reason(cell: Cell) -> str:
-    """Return the summary in a reason such as "summary: details" for not checking a cell; "" if it has no colon."""
+    """Return why a cell was not checked, in short: the text before the reason's first colon, or "" without one."""
     return cell.reason.partition(":")[0] if ":" in cell.reason else ""
 
 
@@ -195,7 +190,7 @@ def _join_nonempty(*parts: str) -> Message:
 
 def engine_label(engine: str) -> str:
     """Return an engine's label. Every engine is Debian's `docker.io` build, which uses Debian's own libraries."""
-    if engine == cells.VERSION_CHANGE_HEADING:
+    if engine == cells.VERSION_CHANGE_HEADING:  # the columns whose trials change the engine's version
         return message("across versions")
     return message("Debian's {engine}", engine=engine)
 
@@ -210,7 +205,7 @@ def describe_expectation(row: ClaimRow, engines: Iterable[str]) -> str:
     by_engine = {engine: row.claim.expected_outcome(engine) for engine in engines}
     default = row.claim.expected
     parts = [_expected_word(row, default)]
-    for outcome in dict.fromkeys(by_engine.values()):
+    for outcome in dict.fromkeys(by_engine.values()):  # each distinct outcome, in order
         if outcome != default:
             versions = ", ".join(engine for engine, expected in by_engine.items() if expected == outcome)
             parts.append(message("{expected} on {where}", expected=_expected_word(row, outcome), where=versions))
@@ -239,6 +234,7 @@ def describe_provenance(row: ClaimRow) -> str:
             result = describe_result(row.claim.kind, row.varying_counts)
             parts.append(message("All stored trials, including outdated ones: {found}.", found=result))
         parts.append(message("The variation is assumed, not observed."))
+    # Join the sentences with spaces. `str.join` would give plain text, which can no longer be translated.
     return reduce(lambda first, then: message("{first} {then}", first=first, then=then), parts) if parts else ""
 
 
@@ -274,7 +270,7 @@ def summarize_findings(rows: tuple[ClaimRow, ...], kind: str) -> str:
     for finding in CellFinding:
         if number := findings.count(finding):
             word = finding_sign(kind, finding).word
-            word = message("vary") if word == "varies" and number > 1 else word
+            word = message("vary") if word == "varies" and number > 1 else word  # the only word with a plural
             parts.append(message("{number} {status}", number=number, status=word))
     return _join_nonempty(*parts)
 

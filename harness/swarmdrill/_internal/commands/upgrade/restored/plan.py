@@ -27,7 +27,7 @@ class SwarmCopy:
 
     restore_plan: RestorePlan
     nodes: Mapping[str, Document]  # the backed-up node that each lab machine represents, restored managers first
-    facts: SwarmFacts = field(repr=False)
+    facts: SwarmFacts = field(repr=False)  # the nodes and services that were read from the backups
     unlock_key: str = field(default="", repr=False)
     image_archives: tuple[Path, ...] = ()  # `docker save` archives with the services' images
 
@@ -36,7 +36,8 @@ class SwarmCopy:
 
     def active_service_ids(self) -> set[str]:
         """Return the services that have a task meant to be ready or running, in the newest backup."""
-        newest = max((backup.state for backup in self.facts.backups if backup.state), key=lambda state: state.index)
+        states = (backup.state for backup in self.facts.backups if backup.state)
+        newest = max(states, key=lambda state: state.index)  # by Raft log index
         tasks = (each.details for each in newest.of_kind(ObjectKind.TASK))
         return {str(each["service"]) for each in tasks if each["desired"] in ("ready", "running")}
 
@@ -46,7 +47,7 @@ class SwarmCopy:
     def coverage_notes(self) -> Iterator[Message]:
         """Yield a note on the nodes that the lab replaces with stand-ins, and on those that it omits."""
         hostnames = [hostname(node) for node in self.nodes.values()]
-        if stand_ins := hostnames[len(self.restore_plan.members) :]:  # all but the restored managers
+        if stand_ins := hostnames[len(self.restore_plan.members) :]:  # `members`: the restored managers, listed first
             yield message("the local state of {nodes:,} (new nodes with the same labels stand in)", nodes=stand_ins)
         if absent := [hostname(each) for each in self.facts.nodes if each not in self.nodes.values()]:
             yield message("nodes without a stand-in: {nodes:,}", nodes=sorted(absent))
@@ -97,7 +98,7 @@ def _choose_workers(
     chosen: list[Document] = []
 
     def benefits(node: Document) -> tuple[int, bool, bool]:
-        """Return the benefits of adding this worker, the most important first."""
+        """Return what this worker would add to the nodes chosen so far, as a sort key: the most important first."""
         active = [*filter(is_active, managers), *chosen]
         runnable_services = {name for each in active for name in services_by_node[each["ID"]]}
         new_services = services_by_node[node["ID"]] - runnable_services

@@ -51,6 +51,7 @@ def check_risks(
 
     `previous_version` is the version before this step of the upgrade; by default, what the nodes run.
     """
+    # The oldest API version that the target engine accepts from clients. daemon.json can override the default.
     min_api = effective_min_api(rule_set.default_min_api(target_version), target_version, daemon_config or {})
     # Rules see daemon.json as the attribute `config`, which lists its keys, and one `config.KEY` for each value.
     config_values = {"config": list(daemon_config or ()), **config_attributes(daemon_config or {})}
@@ -76,7 +77,7 @@ def check_risks(
             yield from match_rules([daemon], source, facts.nodes, config={})  # daemon.json is reported once, below
     engine = f"Docker {target_version}"
     if daemon_config is not None:
-        storage_driver = config_values.get("config.storage-driver", ())
+        storage_driver = config_values.get("config.storage-driver", ())  # () matches no pattern; None would be unknown
         daemon = Subject("daemon", message("all nodes"), {"storage_driver": storage_driver})
         yield from match_rules([daemon], "daemon.json", known_nodes, config_values)
     else:
@@ -105,7 +106,8 @@ def _services_not_checked(rule_set: RuleSet, target_version: str) -> Check:
 
 def _check_coverage(rule_set: RuleSet, target_version: str) -> Iterator[Check]:
     """Yield a "not checked" result unless the rules are known to be complete for the target version."""
-    is_covered = matches(target_version, rule_set.covered_versions)
+    ranges = rule_set.covered_versions
+    is_covered = matches(target_version, ranges)
     if is_covered:
         return
     if newest := rule_set.newest_covered_version(target_version):
@@ -115,10 +117,7 @@ def _check_coverage(rule_set: RuleSet, target_version: str) -> Iterator[Check]:
             version=target_version,
         )
     else:
-        text = message(
-            "the rules cover only Docker {ranges:;}, so this version may have other risks",
-            ranges=rule_set.covered_versions,
-        )
+        text = message("the rules cover only Docker {ranges:;}, so this version may have other risks", ranges=ranges)
     advice = message("Update swarmdrill, or read the release notes of the other versions and add your own --rules.")
     if is_covered is None:  # the version is incomplete, such as 28
         advice = message("Give the full version, with all three numbers.")
@@ -145,11 +144,11 @@ def _check_rule(rule: Rule, target: str, subjects: Sequence[Subject], source: st
     if in_range is False:
         return
     certain_names: list[str] = []
-    names_by_unknowns: dict[tuple[str, ...], list[str]] = {}  # possible matches, by their undetermined attributes
+    names_by_unknowns: dict[tuple[str, ...], list[str]] = {}  # possible matches, by undetermined attributes, if any
     for subject in sorted((each for each in subjects if each.kind == rule.kind), key=lambda each: each.name):
         is_selected = _condition_holds(rule.when, subject)
         is_exempt = _condition_holds(rule.unless, subject)
-        if is_selected is False or is_exempt:
+        if is_selected is False or is_exempt is True:  # None rules nothing out
             continue
         is_determined = None not in (in_range, is_selected, is_exempt)
         if is_determined and _condition_holds(rule.certain, subject):
@@ -161,7 +160,7 @@ def _check_rule(rule: Rule, target: str, subjects: Sequence[Subject], source: st
             "Docker {version} affects {names:,}. {symptom}", version=target, names=certain_names, symptom=rule.symptom
         )
         risk = RiskMatch(rule.kind, certain_names, rule.symptom)
-        yield Check(rule.id, CheckResult.ERROR, text, _advice(rule), source, risk)
+        yield Check(rule.id, CheckResult.ERROR, text, _format_advice(rule), source, risk)
     if names_by_unknowns:
         text = message(
             "Upgrading to {version} may affect {names:;}. {symptom}",
@@ -170,9 +169,9 @@ def _check_rule(rule: Rule, target: str, subjects: Sequence[Subject], source: st
             symptom=rule.symptom,
         )
         names = [name for group in names_by_unknowns.values() for name in group]
-        undetermined = [*dict.fromkeys(value for unknown_values in names_by_unknowns for value in unknown_values)]
+        undetermined = [*dict.fromkeys(each for unknowns in names_by_unknowns for each in unknowns)]  # no duplicates
         risk = RiskMatch(rule.kind, names, rule.symptom, undetermined)
-        yield Check(rule.id, CheckResult.WARNING, text, _advice(rule), source, risk)
+        yield Check(rule.id, CheckResult.WARNING, text, _format_advice(rule), source, risk)
 
 
 def _condition_holds(condition: Condition, subject: Subject) -> bool | None:
@@ -183,7 +182,7 @@ def _alternative_holds(tests: Mapping[str, Sequence[str]], subject: Subject) -> 
     """Return whether all `tests` hold. They map an attribute's name, or a field's path, to the accepted patterns."""
 
     def test_attribute(name: str) -> bool | None:
-        if name == "image":
+        if name == "image":  # its patterns can name a tag and a digest too
             repository, tag = str(subject.attributes[name]), str(subject.attributes["tag"])
             return matches_image(repository, tag, subject.digest, tests[name])
         return matches(subject.attributes.get(name, ()), tests[name])
@@ -209,10 +208,8 @@ def _format_with_unknowns(names: Sequence[str], unknown: Sequence[str]) -> Messa
     return message("{name} (cannot determine: {attributes:,})", name=listed, attributes=unknown) if unknown else listed
 
 
-def _advice(rule: Rule) -> Message:
-    remedy, source = rule.remedy, rule.source
-    if version := rule.reproduced:
-        return message(
-            "{remedy} Reproduced on {version}. Source: {source}", remedy=remedy, version=version, source=source
-        )
-    return message("{remedy} Not reproduced in a lab. Source: {source}", remedy=remedy, source=source)
+def _format_advice(rule: Rule) -> Message:
+    remedy, version, source = rule.remedy, rule.reproduced, rule.source  # this `source` is the rule's citation
+    if not version:
+        return message("{remedy} Not reproduced in a lab. Source: {source}", remedy=remedy, source=source)
+    return message("{remedy} Reproduced on {version}. Source: {source}", remedy=remedy, version=version, source=source)

@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterable, Sequence
 from fnmatch import fnmatchcase
 
-from swarmdrill._internal.host.tools import parse_version
+from swarmdrill._internal.host.tools import format_version, parse_version
 
 Value = str | bool | Sequence[str] | None  # None is an unknown value
 DOCKER_HUB = "docker.io"
@@ -40,11 +40,12 @@ def is_version_range(pattern: str) -> bool:
 
 
 def is_empty_range(pattern: str) -> bool:
-    """Whether no version is in the range, as with `>28, <29`. It tries each version at which a range can begin."""
+    """Return whether no version is in the range. `>28, <29` is empty: it would begin at 29.0.0, which `<29` rejects."""
+    # A range that is not empty contains its own lowest version, so it is enough to try each version that could be that.
     possible_starts = ["0.0.0"]  # for a range without a lower bound
     for bound in map(parse_version, range_bounds(pattern)):
         next_series = (*bound[:-1], bound[-1] + 1)  # `>=28.1` begins at 28.1.0, and `>28.1` at 28.2.0
-        possible_starts += [".".join(map(str, series)) + ".0.0" for series in (bound, next_series)]
+        possible_starts += [format_version((*series, 0, 0)) for series in (bound, next_series)]  # padded to be exact
     return all(_in_range(version, pattern) is False for version in possible_starts)
 
 
@@ -87,16 +88,16 @@ def range_bounds(pattern: str) -> list[str]:
 
 def _in_range(text: str, pattern: str) -> bool | None:
     if not (match := _VERSION.fullmatch(text)):
-        return None
+        return None  # a tag such as `latest` may be any version
     version = parse_version(match[1])
     return all_of(_compare_versions(version, sign, parse_version(bound)) for sign, bound in _BOUND.findall(pattern))
 
 
 def _compare_versions(version: tuple[int, ...], sign: str, bound: tuple[int, ...]) -> bool | None:
-    """Compare a version with one bound. Return None if the bound lies inside its series, as for 2.11 `<2.11.31`."""
+    """Compare a version with one bound. Return None if it is too short to tell: 2.11 may or may not be `<2.11.31`."""
     if len(version) < len(bound) and version == bound[: len(version)]:
         return None
-    return bool(_OPERATORS[sign](version[: len(bound)], bound))
+    return bool(_OPERATORS[sign](version[: len(bound)], bound))  # against `<=28`, 28.5.1 counts as 28
 
 
 def split_image(reference: str) -> tuple[str, str, str]:
@@ -122,7 +123,7 @@ def matches_image(repository: str, tag: str, digest: str, patterns: Sequence[str
         if _matches_repository(repository, pattern):
             return True
         name, wanted_tag, wanted_digest = split_image(pattern)
-        same_tag = matches(tag, [wanted_tag]) if wanted_tag else True
+        same_tag = matches(tag, [wanted_tag]) if wanted_tag else True  # a part that the pattern omits always matches
         same_digest: bool | None = True
         if wanted_digest:
             same_digest = fnmatchcase(digest, wanted_digest) if digest else None  # unknown if the image is not pinned
@@ -135,7 +136,7 @@ def _matches_repository(repository: str, pattern: str) -> bool:
     short_name = _DOCKER_HUB_PREFIX.sub("", repository).removeprefix("library/")  # docker.io/library/nginx -> nginx
     if fnmatchcase(repository, pattern) or fnmatchcase(short_name, pattern):
         return True
-    # Expand `nginx` to `docker.io/library/nginx` only for a pattern that names the prefix, or `*docker*` would match.
+    # Try the long form `library/nginx` only if the pattern spells out such a prefix. Else `lib*` would match nginx.
     pattern_names_hub = bool(_DOCKER_HUB_PREFIX.match(pattern)) or pattern.startswith("library/")
     if not pattern_names_hub or image_registry(short_name) != DOCKER_HUB:
         return False

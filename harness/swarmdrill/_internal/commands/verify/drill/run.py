@@ -1,7 +1,7 @@
 """Restore a real backup on empty machines with the drill's own steps, and judge the result.
 
 Nothing that `restore_real_backup` returns or raises contains data from the backup (see `privacy`). Such text goes
-to the private log. Its `concealer` hides all text that is not swarmdrill's own, except for `declare_public` names.
+to the private log, whose `concealer` hides all but swarmdrill's own text and the names passed to `declare_public`.
 """
 
 import time
@@ -65,12 +65,12 @@ def restore_real_backup(request: RealBackupRequest, cluster: Cluster, client: Ma
     log = request.private_log
     is_interrupted = False
     try:
-        with watching_disk_space(request.storage, partial(_kill_machines, cluster)):
+        with watching_disk_space(request.storage, partial(_kill_machines, cluster)):  # kill them if the disk fills up
             roles = machines.create_empty_machines(request, cluster, client)
             log.start_diverting()  # from here on, text that may come from the backup goes to the private log
             _restore_and_judge(request, roles, outcome)
     except KeyboardInterrupt:
-        is_interrupted = True
+        is_interrupted = True  # raised again below, outside this handler
     except Exception as problem:
         log.write("the run stopped", "".join(traceback.format_exception(problem)))
         why = getattr(problem, "message", None) or summarize_error(problem)
@@ -94,7 +94,8 @@ def _kill_machines(cluster: Cluster) -> None:
 
 def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome: RealBackupOutcome) -> None:
     """Copy the backup into the lab, run the restore steps, check the swarm if they succeed, and fill in `outcome`."""
-    cluster, drill = roles.cluster, request.drill.drill
+    cluster = roles.cluster
+    drill = request.drill.drill  # the parsed drill.yaml; `request.drill` also knows where it was loaded from
     concealer = request.private_log.concealer
     declared = DeclaredData(request.drill, request.stacks)  # the mounts and images that the drill and stacks name
     listed_binds = [each.name for each in listed_mounts(declared) if each.kind == "bind"]
@@ -116,7 +117,7 @@ def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome:
     limitations: list[Message] = []  # the ways in which the lab differs from production, which may explain a failure
     if without_address := [each.name for each in cluster.managers if not request.identities[each.name].address]:
         limitations.append(message("lab.nodes has no address for {machines:,}", machines=without_address))
-    if not without_warnings(step_findings):  # every restore step succeeded, or was allowed to fail
+    if not without_warnings(step_findings):  # no step failed, except those with `allow_failure`, which only warn
         observer = RealBackupObserver(request, roles, images, copy_began)
         checkpoint = _check_restored_swarm(observer, drill.judge.stable_for or 0)
         outcome.recovery_seconds = None if checkpoint.assess().problems else time.time() - restore_began
@@ -127,10 +128,8 @@ def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome:
 
     # Both map services to image names. A stand-in is a stub for a missing image; an unpinned image has lost its digest.
     concealer.declare_public(*images.stand_ins.values(), *images.unpinned.values())
-    limitations += (
-        message("{service} has a stand-in for {name}", service=service, name=name)
-        for service, name in images.stand_ins.items()
-    )
+    for service, image in images.stand_ins.items():
+        limitations.append(message("{service} has a stand-in for {name}", service=service, name=image))
     outcome.notes += _describe_unpinned(images)
     findings = [*step_findings, *checkpoint.assess().failures] if checkpoint else step_findings
     recording = Recording((checkpoint,) if checkpoint else (), read_drill_health(cluster, findings, step_runs))
@@ -138,14 +137,10 @@ def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome:
     judgement = judge_restore(recording, step_findings, limitations)
     not_covered = _list_not_checked(declared, checkpoint.observation) if checkpoint else ()
     outcome.judgement = replace(judgement, not_checked=[*judgement.not_checked, *not_covered])
-    _note_blocked_connections(request, cluster, outcome.notes)
-
-
-def _note_blocked_connections(request: RealBackupRequest, cluster: Cluster, notes: list[Message]) -> None:
-    """Confirm that the firewall stayed in place, and log blocked names privately: one can be a customer's domain."""
+    # This raises LabBroken if the lab's firewall was off. Log blocked names privately: one can be a customer's domain.
     if blocked := network.describe_blocked_connections(cluster.lab, request.stacks):
         request.private_log.write("blocked connections", "\n".join(blocked[:-1]))  # omit the advice in the last line
-        notes.append(message("The lab blocked outgoing connections, which the private log lists."))
+        outcome.notes.append(message("The lab blocked outgoing connections, which the private log lists."))
 
 
 def _run_restore_steps(request: RealBackupRequest, roles: MachineRoles, notes: list[Message]) -> Sequence[StepRun]:
@@ -154,16 +149,17 @@ def _run_restore_steps(request: RealBackupRequest, roles: MachineRoles, notes: l
     for step in request.drill.drill.restore:
         step_runs = runner.run("restore", [step], roles)
         if not all(run.succeeded or step.allow_failure for run in step_runs):
-            trace.fail_step(next(each.text for each in check_steps(runner.runs) if not each.allowed))
+            first_failure = next(each for each in check_steps(runner.runs) if not each.allowed)
+            trace.fail_step(first_failure.text)
             break
-    request.private_log.concealer.declare_public(*(step.on for step in request.drill.drill.restore))
+    request.private_log.concealer.declare_public(*(step.on for step in request.drill.drill.restore))  # where they run
     notes += runner.remarks
     return runner.runs
 
 
 def _check_restored_swarm(observer: RealBackupObserver, stable_for: float) -> Checkpoint:
-    # The baseline is empty, because the swarm that was backed up was never observed.
-    baseline = Baseline(Observation({}), stable_seconds=max(stable_for, STABLE_SECONDS))
+    # Tasks must run for `stable_for` seconds. The baseline is empty, because the backed-up swarm was never observed.
+    baseline = Baseline(Observation(hosts={}), stable_seconds=max(stable_for, STABLE_SECONDS))
     with trace.phase("check the restored swarm"):
         seconds = RECOVERY_SECONDS + stable_for
         return wait_for_recovery(message("restore"), observer, baseline, REAL_BACKUP_CHECKS, seconds=seconds)
@@ -172,7 +168,7 @@ def _check_restored_swarm(observer: RealBackupObserver, stable_for: float) -> Ch
 def _find_service_limitations(observation: Observation, observer: RealBackupObserver) -> Iterator[Message]:
     """Yield the lab's limitations that stop some services from working, and so may break those that depend on them."""
     services = observation.expectations.services if observation.expectations else {}
-    if blocked_services := [name for name, each in services.items() if each.lacks]:  # it lacks an image, say
+    if blocked_services := [name for name, each in services.items() if each.lacks]:  # `lacks`: an image, say
         yield message("these services cannot run in the lab: {names:,}", names=blocked_services)
     if observer.uses_virtual_ips and not observation.has_ipvs:
         yield message("The lab's kernel has no IPVS")
@@ -210,7 +206,7 @@ def _list_not_checked(declared: DeclaredData, observation: Observation) -> Itera
         yield NotChecked(message("{names:,}", names=unlisted), message("The drill does not list it under data"))
     if not any(each.max_age is not None for each in data.queries):
         yield NotChecked(message("The age of the data"), message("No query has a max_age"))
-    if others := sorted((observation.services or {}).keys() - declared.images.keys()):
+    if others := sorted((observation.services or {}).keys() - declared.images.keys()):  # both are keyed by service
         yield NotChecked(message("{names:,}", names=others), message("The drill's stacks do not have these services"))
     if observation.leader and (absent := list_absent_nodes(observation)):
         yield NotChecked(message("{names:,}", names=absent), message("These nodes are not ready in the restored swarm"))
