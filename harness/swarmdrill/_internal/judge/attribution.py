@@ -1,4 +1,8 @@
-"""Decide who caused a failure: the user's procedure, Docker, or the lab (the test machines and their host)."""
+"""Decide who caused a failure: the user's procedure, Docker, or the lab (the test machines and their host).
+
+A finding (`Reason`) is a failed check, and its `Cause` is the kind of failure. A fault is an abnormal condition of a
+machine. It counts against the lab unless it is intended: the drill, or the user's steps, may have caused it.
+"""
 
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
@@ -10,21 +14,12 @@ from swarmdrill._internal.judge.engine_log import EngineExit, ExitKind
 from swarmdrill._internal.judge.reasons import Cause, Reason
 
 DOCKER_FAILED = message("Docker itself failed, so this run cannot say whether the procedure is good")
-MIN_FREE_MB = 50
-# The causes (kinds) of findings (failed checks) that only mean that a wait timed out. A slow host can produce them.
+MIN_FREE_MB = 50  # with less free space, a machine's disk counts as full
+# The causes that only mean that a wait timed out. A slow host can produce them.
 TIMEOUT_CAUSES = frozenset(
-    {
-        Cause.NO_LEADER,
-        Cause.NODES_LOST,
-        Cause.MANAGERS_DISAGREE,
-        Cause.DISCOVERY_SPLIT,
-        Cause.NOT_SERVING,
-        Cause.SERVICE_DEGRADED,
-        Cause.NETWORK_BROKEN,
-        Cause.SWARM_UNUSABLE,
-        Cause.STEP_TIMED_OUT,
-        Cause.CHANGED_THE_SWARM,
-    }
+    {Cause.NO_LEADER, Cause.NODES_LOST, Cause.MANAGERS_DISAGREE, Cause.SWARM_UNUSABLE}  # the swarm itself
+    | {Cause.DISCOVERY_SPLIT, Cause.NETWORK_BROKEN, Cause.NOT_SERVING, Cause.SERVICE_DEGRADED}  # its workload
+    | {Cause.STEP_TIMED_OUT, Cause.CHANGED_THE_SWARM}  # the procedure's steps
 )
 # These always count against the procedure: no machine failure can put the wrong files in place.
 _PROCEDURE_ONLY_CAUSES = {Cause.NESTED_COPY, Cause.WRONG_MACHINE, Cause.NEW_EMPTY_SWARM}
@@ -66,12 +61,12 @@ class MachineHealth:
     name: str
     intended: frozenset[MachineFault] = frozenset()  # the faults that were, or may have been, caused on purpose
     unreachable: Text = ""  # why no command could be run on the machine
-    silent: Text = ""  # the error of a ping to its running engine
+    silent: Text = ""  # if dockerd runs but does not answer a ping: the error
     exits: tuple[EngineExit, ...] = ()  # how its earlier dockerd processes ended, oldest first
     cut_off_from: tuple[str, ...] = ()  # the addresses of the machines that it cannot reach
     free_mb: int | None = None
     clock_offset: float = 0.0  # in seconds; 0 if within tolerance
-    missing_image: str = ""
+    missing_image: str = ""  # an image that the machine should have but has lost
     lost_power: bool = False
     overloaded: bool = False
 
@@ -108,8 +103,8 @@ def difference_finding(text: Message) -> Reason:
 
 
 def is_timeout(reason: Reason) -> bool:
-    """Whether a finding only means that a wait ran out, which a slow host can cause."""
-    # A failure that needs an operator becomes conclusive after `final_after` seconds, so more time would not help.
+    """Return whether a finding only means that a wait ran out, which a slow host can cause."""
+    # `final_after` is set for failures that only an operator can fix, which a longer wait would not have changed.
     return reason.cause in TIMEOUT_CAUSES and not reason.final_after
 
 
@@ -122,21 +117,22 @@ def find_culprit(causes: Collection[Cause], health: LabHealth) -> Attribution:
     if cause_set & _PROCEDURE_ONLY_CAUSES:
         return Attribution(Culprit.PROCEDURE)
     first_fault_per_machine = (next(_describe_unintended_faults(machine), None) for machine in health.machines)
-    faults = [fault for fault in first_fault_per_machine if fault is not None]
+    lab_faults = [fault for fault in first_fault_per_machine if fault is not None]
     slow = [machine.name for machine in health.machines if machine.overloaded]
     if slow and cause_set & TIMEOUT_CAUSES:
         text = message("overloaded nodes: {machines:,}; the cause may be this host or the procedure", machines=slow)
-        faults.append(text)
-    if faults:
-        return Attribution(Culprit.LAB, tuple(faults))
-    failures = [*health.docker, *_find_engine_bugs(health)]
-    if is_explained_by_docker(cause_set, failures):
-        return Attribution(Culprit.DOCKER, (DOCKER_FAILED, *(quoted(each.line) for each in failures if each.explains)))
+        lab_faults.append(text)
+    if lab_faults:
+        return Attribution(Culprit.LAB, tuple(lab_faults))
+    docker_failures = [*health.docker, *_find_engine_bugs(health)]
+    if is_explained_by_docker(cause_set, docker_failures):
+        log_lines = [quoted(each.line) for each in docker_failures if each.explains]
+        return Attribution(Culprit.DOCKER, (DOCKER_FAILED, *log_lines))
     return Attribution(Culprit.PROCEDURE)
 
 
 def is_explained_by_docker(causes: set[Cause], failures: Sequence[DockerFailure]) -> bool:
-    """Whether Docker's failures account for all these causes, apart from a missed time target."""
+    """Return whether Docker's failures explain at least one cause, and all of them but a missed time target."""
     explained_causes = {cause for each in failures for cause in each.explains}
     return bool(causes & explained_causes) and causes <= {*explained_causes, Cause.TARGET_MISSED}
 
@@ -153,6 +149,7 @@ def _find_engine_bugs(health: LabHealth) -> Iterator[DockerFailure]:
 
 
 def _describe_unintended_faults(machine: MachineHealth) -> Iterator[Message]:
+    """Describe each fault of a machine that counts against the lab. Only the first is reported, so order matters."""
     name, intended = machine.name, machine.intended
     if machine.unreachable:
         yield quoted(machine.unreachable)
@@ -175,20 +172,22 @@ def _describe_unintended_faults(machine: MachineHealth) -> Iterator[Message]:
 
 def _describe_unintended_exit(name: str, engine_exit: EngineExit, intended: Collection[MachineFault]) -> Message | None:
     """Describe an engine exit that is the lab's failure. Return None for a crash or an intended stop."""
-    fatal = message("{machine}'s engine could not continue: {words}", machine=name, words=engine_exit.line)
+    fatal_error = message("{machine}'s engine could not continue: {words}", machine=name, words=engine_exit.line)
     if engine_exit.kind is ExitKind.EXHAUSTED:  # out of memory or threads, which is never intended
-        return fatal
+        return fatal_error
     # A crash is either a Docker bug (see `_find_engine_bugs`) or Docker's rejection of what the procedure gave it.
     if engine_exit.kind is ExitKind.CRASHED or _is_intended_exit(engine_exit, intended):
         return None
     if engine_exit.restarted:
         return message("{machine}'s engine exited and was restarted unexpectedly", machine=name)
-    return fatal if engine_exit.line else message("{machine}'s engine was killed or stopped unexpectedly", machine=name)
+    if engine_exit.line:  # dockerd logged why it exited
+        return fatal_error
+    return message("{machine}'s engine was killed or stopped unexpectedly", machine=name)
 
 
 def _is_intended_exit(engine_exit: EngineExit, intended: Collection[MachineFault]) -> bool:
-    general_fault = MachineFault.ENGINE_RESTARTED if engine_exit.restarted else MachineFault.ENGINE_DOWN
-    if general_fault in intended:
+    fault_for_any_exit = MachineFault.ENGINE_RESTARTED if engine_exit.restarted else MachineFault.ENGINE_DOWN
+    if fault_for_any_exit in intended:  # these two faults excuse an exit of every kind
         return True
     if engine_exit.kind in (ExitKind.STOPPED, ExitKind.NO_CONTAINERD):  # a script can stop Docker or containerd
         return engine_exit.restarted or MachineFault.ENGINE_STOPPED in intended  # an orderly restart is always allowed

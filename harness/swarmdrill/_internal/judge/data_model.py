@@ -4,7 +4,8 @@ The records describe stores (volumes and bind mounts) and queries (commands from
 data). They hold no file names, file contents or query output.
 
 The marker is a file with random content that the drill puts in each store, to recognise it after the restore. A
-content probe is a request to a service that passes only with the expected response body.
+content probe is a request to a service that passes only with the expected response body. An anonymous volume is one
+that Docker creates under a random name, and that lasts only as long as its task.
 """
 
 from collections.abc import Mapping
@@ -16,37 +17,33 @@ from swarmdrill._internal.base.serialization import Text
 MARKER_FILE = ".swarmdrill-marker"
 ANY_SLOT = "any"  # the slot (replica number) of a query that reads over the network, so that any task will do
 # How a file's content compares with the baseline. `earlier`: it is that of the previous backup. `shrunk`: a file that
-# only ever grew is now clearly shorter. `shorter`: it is smaller than in any scan. `other`: any other change.
+# only ever grew is now clearly smaller. `shorter`: it is smaller than ever seen, but only slightly, or it has shrunk
+# before. `other`: any other change.
 Content = Literal["same", "absent", "earlier", "emptied", "shrunk", "shorter", "other"]
 
 
 @dataclass(frozen=True)
 class Store:
-    """A volume or bind mount, and how drill.yaml asks for it to be checked.
-
-    Args:
-        policy: how drill.yaml lists it under `data:`: for its `files`, only for a `query`, as `excluded` or not at all.
-        unsupported: why the drill neither reads nor changes the store's files; empty if it can.
-        service, slot, target: the service, replica and mount path that identify an anonymous volume, whose name varies.
-        inside: for an anonymous volume, the name of the listed store that encloses it and whose policy it shares.
-    """
+    """A volume or bind mount, and how drill.yaml asks for it to be checked."""
 
     kind: Literal["volume", "bind"]
     name: str
     path: str
+    # How drill.yaml lists it under `data:`: for its `files`, only for a `query`, as `excluded`, or not at all.
     policy: Literal["files", "query", "excluded", "unlisted"] = "unlisted"
-    unsupported: Text = ""
+    unsupported: Text = ""  # why the drill neither reads nor changes the store's files; empty if it can
+    # The remaining fields are set only for an anonymous volume, which cannot be identified by Docker's name for it.
     service: str = ""
-    slot: str = ""
-    target: str = ""
-    inside: str = ""
+    slot: str = ""  # the replica that mounts it
+    target: str = ""  # the mount point in the container
+    inside: str = ""  # the name of a listed store whose mount point encloses `target`; they share one policy
 
     def __str__(self) -> str:
         return f"{self.kind} {self.name}"
 
     @property
     def is_anonymous(self) -> bool:
-        return bool(self.target)  # only an anonymous volume has one; such a volume lasts only as long as its task
+        return bool(self.target)
 
     @property
     def is_listed(self) -> bool:
@@ -61,79 +58,55 @@ class Store:
 
 @dataclass(frozen=True)
 class FileGroup:
-    """A count of baseline files that have the same comparison result, such as unchanged or absent.
+    """A count of baseline files that have the same comparison result, such as unchanged or absent."""
 
-    Args:
-        kind: `file`, `directory` or `marker`.
-        busy: they changed during the backup.
-        inherited: they existed before the tasks that mount them were created.
-        rewritten: they were modified after those tasks were created, even if their content stayed the same.
-        access: owner and mode in the baseline and now, if they differ.
-        size: the baseline size of one of them, by which the user can find it.
-        replaced: the application replaced them: they are `rewritten` with content that is in neither backup, or are
-            absent because it rotated them to a name with another number.
-    """
-
-    kind: str
+    kind: str  # `file`, `directory` or `marker`
     content: Content
-    busy: bool = False
-    inherited: bool = False
-    rewritten: bool = False
-    access: tuple[str, str] | None = None
+    busy: bool = False  # the application changed the files while the backup ran
+    inherited: bool = False  # the files are older than the tasks that now mount them, so those did not create them
+    rewritten: bool = False  # the files were modified after those tasks were created, even if to the same content
+    access: tuple[str, str] | None = None  # "owner and mode" in the baseline and now; None if unchanged
     count: int = 1
-    size: int = 0
+    size: int = 0  # the baseline size of one of the files, by which the user can find it
+    # The application replaced the files. Either they are `rewritten` with content that is in neither of the drill's
+    # backups, or they are absent because of rotation, as from app.log.1 to app.log.2.
     replaced: bool = False
 
 
 @dataclass(frozen=True)
 class NodeCopy:
-    """One node's copy of a store: the services that mount it there, and how its files compare with the baseline.
+    """One node's copy of a store: the services that mount it there, and how its files compare with the baseline."""
 
-    Args:
-        files: the result of comparing it with each node's baseline copy, by that node. Empty after a read `error`.
-        volume: Docker's name for an anonymous volume.
-        written: whether the application has written to an anonymous volume since its task started.
-        late: whether the files arrived late: a task that mounts this copy had already started without them.
-        elsewhere: where its service keeps data, if this copy holds only the marker.
-    """
-
-    store: str
+    store: str  # the store's name
     machine: str
     services: tuple[str, ...] = ()
     exists: bool = True
+    # One comparison for each node that had a copy in the baseline, by that node's name. Empty after an `error`.
     files: Mapping[str, tuple[FileGroup, ...]] = field(default_factory=dict)
-    error: Text = ""
-    volume: str = ""
-    written: bool = True
-    late: bool = False
-    elsewhere: tuple[Text, ...] = ()
+    error: Text = ""  # why the copy could not be read
+    volume: str = ""  # Docker's name for an anonymous volume
+    written: bool = True  # False for an anonymous volume that the application has not written to since its task began
+    late: bool = False  # the files arrived after a task that mounts this copy had already started without them
+    elsewhere: tuple[Text, ...] = ()  # if this copy holds only the marker: where its service keeps data instead
 
 
 @dataclass(frozen=True)
 class QueryResult:
-    """The result of a query in one task: its exit `status`, and the HMAC `digest` of its output (empty if none).
+    """The result of running a query in one task."""
 
-    Args:
-        store: the store that holds the queried data; empty if there is none, or it is one of several `candidates`.
-        query: its key in drill.yaml.
-        slot: the task's replica number; empty for a global service.
-        problem: why this result cannot serve as a baseline.
-        trivial: whether the same output appears without the data that the backup has to restore.
-    """
-
-    store: str
+    store: str  # the name of the store with the queried data; empty if there is none, or there are several `candidates`
     service: str
     machine: str = ""
-    status: int | None = None
-    digest: str = ""
-    query: str = ""
-    slot: str = ""
-    candidates: tuple[str, ...] = ()
-    problem: Text = ""
-    trivial: bool = False
+    status: int | None = None  # the command's exit status
+    digest: str = ""  # an HMAC of the output; empty without output
+    query: str = ""  # the query's key in drill.yaml
+    slot: str = ""  # the task's replica number, or ANY_SLOT; empty for a global service
+    candidates: tuple[str, ...] = ()  # the stores that the query may have read, if `store` could not be determined
+    problem: Text = ""  # why this result cannot serve as a baseline
+    trivial: bool = False  # the output is the same without the backed-up data, so it cannot prove a restore
 
     def covers(self, store: Store) -> bool:
-        """Whether the queried data is in this store, or in the store that it lies inside."""
+        """Return whether the query reads `store`, or the store that encloses `store`."""
         return bool(self.store) and self.store in (store.name, store.inside)
 
 
@@ -147,26 +120,18 @@ class DataState:
 
 @dataclass(frozen=True)
 class DataBaseline:
-    """The stores, query results and images at the start of the last backup, and what the disaster left of them.
-
-    Args:
-        originals: the baseline's copies, which must survive: those in use, or all if no task mounts the store.
-        earlier: the query results at the previous backup.
-        survived: by store, the nodes that still had their copy when the restore began. None without a restore.
-        images: the services that use each image.
-        excluded_images: the images that `data.exclude` lists.
-        lost_images: the images that the disaster destroyed.
-        probes: the content probes that were not passing when the restore began, each with its service's name.
-    """
+    """The stores, query results and images at the start of the last backup, and what the disaster left of them."""
 
     stores: tuple[Store, ...] = ()
-    originals: tuple[NodeCopy, ...] = ()
-    queries: Mapping[str, QueryResult] = field(default_factory=dict)
-    earlier: Mapping[str, QueryResult] = field(default_factory=dict)
+    originals: tuple[NodeCopy, ...] = ()  # the copies that must survive: those in use, or all of an unmounted store
+    queries: Mapping[str, QueryResult] = field(default_factory=dict)  # keyed like `DataState.queries`
+    earlier: Mapping[str, QueryResult] = field(default_factory=dict)  # the query results at the previous backup
+    # By store name: the nodes that still had their copy when the restore began. None without a restore.
     survived: Mapping[str, tuple[str, ...]] | None = None
-    images: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    excluded_images: tuple[str, ...] = ()
-    lost_images: tuple[str, ...] = ()
+    images: Mapping[str, tuple[str, ...]] = field(default_factory=dict)  # by image: the services that use it
+    excluded_images: tuple[str, ...] = ()  # those that drill.yaml lists under `data.exclude`
+    lost_images: tuple[str, ...] = ()  # those that the disaster destroyed
+    # The content probes that were not passing when the restore began. The values are their services' names.
     probes: Mapping[str, str] = field(default_factory=dict)
 
     @property

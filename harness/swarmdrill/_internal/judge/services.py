@@ -1,9 +1,12 @@
 """Decide whether a service runs as well as it did in the baseline, before the disaster or upgrade.
 
-A slot is the place of one replica, which successive tasks fill. A periodic service is one whose tasks exit 0 and are
-always restarted. A service's `wanted` is its replica count, and `scheduled` is how many tasks the managers still intend
-to run. Its `completed` tasks exited 0, and `rerun` has those of them that started after the backup, restore or upgrade.
-A one-shot task exits 0 and is not restarted. A server is a task that is meant to keep running.
+A slot is the place of one replica, which successive tasks fill. There are three kinds of task:
+- a server is meant to keep running;
+- a one-shot task exits 0 and is not restarted;
+- a periodic task exits 0 and is always restarted, so the restart delay is its interval.
+
+A service's `wanted` is its replica count, and `scheduled` is how many tasks the managers still intend to run. Its
+`completed` tasks exited 0, and `rerun` has those of them that started after the backup, restore or upgrade.
 """
 
 from collections import Counter
@@ -19,15 +22,16 @@ from swarmdrill._internal.judge.results import NotChecked
 SETTLE_SECONDS = 10
 # A service with a restart delay of at least this length is treated as a scheduled batch job.
 BATCH_DELAY_SECONDS = 60
-_CRASH_LOOP_THRESHOLD = 2
+_CRASH_LOOP_THRESHOLD = 2  # crashes in one slot
 
 
 def stable_tasks(service: Service, min_seconds: float) -> list[TaskRun]:
     """Return up to one task per slot that has run for `min_seconds`, and clearly outlived the slot's crashed tasks."""
 
     def is_stable(task: TaskRun) -> bool:
-        crashes = [each for each in service.crashed if each.slot == task.slot]
-        return task.seconds >= min_seconds and all(task.seconds >= each.seconds + STABLE_SECONDS for each in crashes)
+        # If the slot's tasks have crashed after N seconds, this one may still do so until it is well past that age.
+        crash_ages = [each.seconds for each in service.crashed if each.slot == task.slot]
+        return task.seconds >= min_seconds and all(task.seconds >= age + STABLE_SECONDS for age in crash_ages)
 
     return _one_per_slot(filter(is_stable, service.running))
 
@@ -53,13 +57,13 @@ def is_deployed(service: Service, stable_seconds: float = 0) -> bool:
     is_periodic = bool(service.completed) and service.always_restarts
     if service.mode == "job" or is_periodic:
         return True
-    # A task that may be meant to finish is watched for longer, so that it is not taken for a server.
-    is_batch = service.may_finish or service.restart_delay >= BATCH_DELAY_SECONDS
-    minimum_seconds = BATCH_DELAY_SECONDS if is_batch else STABLE_SECONDS
+    # Watch a likely one-shot (`may_finish`) or periodic task for longer: until it exits, it looks like a server.
+    is_likely_to_exit = service.may_finish or service.restart_delay >= BATCH_DELAY_SECONDS
+    watch_seconds = BATCH_DELAY_SECONDS if is_likely_to_exit else STABLE_SECONDS
     if service.always_restarts:
-        return len(stable_tasks(service, minimum_seconds)) >= service.wanted
-    # Tasks that have finished will not be restarted, so require only those that are still `scheduled`.
-    return len(stable_tasks(service, max(minimum_seconds, stable_seconds))) >= service.scheduled
+        return len(stable_tasks(service, watch_seconds)) >= service.wanted
+    # Any of these tasks may be one-shot, so also wait for `stable_seconds`. Finished ones are no longer `scheduled`.
+    return len(stable_tasks(service, max(watch_seconds, stable_seconds))) >= service.scheduled
 
 
 def compare_service(
@@ -78,7 +82,7 @@ def compare_service(
     finished_slots = {task.slot for task in finished_normally}
     expected = [task for task in stable_tasks(baseline_service, min_seconds=0) if task.slot not in finished_slots]
     should_have_tasks = baseline_service.wanted or baseline_service.mode == "global"
-    if should_have_tasks and not expected and not finished_normally:  # it never worked, so nothing can be compared
+    if should_have_tasks and not expected and not finished_normally:  # it never worked, so no task is expected
         yield NotChecked(f"service/{name}", message("It had no stable task in the baseline"))
     stable = stable_tasks(service, baseline.stable_seconds)
     if shortfall := _find_shortfall(baseline_service, expected, stable, baseline, observation):
@@ -88,7 +92,7 @@ def compare_service(
 
 def _normally_finished_tasks(baseline_service: Service, service: Service) -> list[TaskRun]:
     """Return the tasks that exited 0 because their work was done."""
-    if baseline_service.completed:
+    if baseline_service.completed:  # its tasks are known to finish
         return list(service.completed)
     # No task finished in the baseline. One that exits sooner than the baseline's longest run is a server that quit.
     return [task for task in service.completed if task.seconds >= baseline_service.longest_run]
@@ -102,8 +106,9 @@ def _compare_periodic(
         text = message("The periodic service {service} now fails: {error}", service=name, error=service.error)
         yield Reason(Cause.SERVICE_DEGRADED, text, subject=name, evidence=(text,))
         return
-    if baseline_service.restart_delay >= BATCH_DELAY_SECONDS:  # it runs too rarely to wait for
-        if len(_one_per_slot(service.rerun)) < max(baseline_service.wanted, 1):
+    if baseline_service.restart_delay >= BATCH_DELAY_SECONDS:  # too rare to wait for, so a missing run is no failure
+        rerun_slots = {task.slot for task in service.rerun}
+        if len(rerun_slots) < max(baseline_service.wanted, 1):
             yield NotChecked(f"service/{name}", message("Its next run is not due before the drill ends"))
         return
     # Earlier runs prove nothing about the present: each slot needs a new completed run or a stable task.
@@ -140,7 +145,7 @@ def _find_shortfall(
 
 
 def _describe_shortfall(name: str, service: Service, shortfall: _Shortfall, *, quit_early: bool) -> Reason:
-    """Return the failure for a shortfall. If Swarm will not start the missing tasks, waiting ends early."""
+    """Return the failure for a shortfall. `quit_early` means that a server's task has exited 0."""
     expected, stable = shortfall.expected_count, shortfall.stable_count
     parts = [message("{service} has {now} of {count} stable tasks", service=name, now=stable, count=expected)]
     if shortfall.missing_on:
@@ -155,5 +160,5 @@ def _describe_shortfall(name: str, service: Service, shortfall: _Shortfall, *, q
     is_between_crashes = bool(service.crashed) and not swarm_gave_up  # counts as degraded, even if no task runs now
     is_down = not service.running and not stable and not is_between_crashes  # `stable` includes periodic reruns
     cause = Cause.NOT_SERVING if is_down else Cause.SERVICE_DEGRADED
-    final_after = SETTLE_SECONDS if swarm_gave_up else None
+    final_after = SETTLE_SECONDS if swarm_gave_up else None  # Swarm will start no more tasks, so stop waiting early
     return Reason(cause, join_messages(parts), evidence=tuple(parts), subject=name, final_after=final_after)

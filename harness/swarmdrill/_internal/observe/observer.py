@@ -2,7 +2,8 @@
 
 The probe service is swarmdrill's own service with a task on every node, which tests service discovery. An eligible node
 is ready and active. `hosts` are the machines' own reports, by name; a report's `leader` is a node id, but an
-observation's is a machine name. Requests use swarmdrill's own socket, so they never start a stopped engine.
+observation's is a machine name. A field of an observation is None if it has not been read.
+Requests use swarmdrill's own socket, so they never start a stopped engine through socket activation.
 """
 
 import secrets
@@ -109,8 +110,9 @@ def _read_machine(machine: Machine) -> _MachineStatus:
         output = machine.shell.quietly(_HOST_SCRIPT)
         time_text, dockerd_status, wal_status, nested_state_path, certificate = output.split("\n", 4)
         machine_time = float(time_text)
-        nearest_time_during_call = min(max(machine_time, call_started_at), time.time())
-        clock_offset = machine_time - nearest_time_during_call  # 0 if the machine's time falls within the call
+        # The machine read its clock at some point during the call, so only a time outside the call proves an offset.
+        closest_time_in_call = min(max(machine_time, call_started_at), time.time())
+        clock_offset = machine_time - closest_time_in_call
         node_id = _parse_node_id(certificate)
         host = MachineReport(is_manager, running=dockerd_status == "0", node_id=node_id, nested=nested_state_path)
         view = read_manager_view(machine.engine) if is_manager and host.running else ManagerView(machine.name)
@@ -124,7 +126,8 @@ def _find_leader(hosts: Mapping[str, MachineReport]) -> str:
     """Return the machine to ask as the leader, or "". If several claim to lead, choose the one most managers name."""
     times_named_leader = Counter(host.leader for host in hosts.values() if host.leader)
     self_declared = [name for name, host in hosts.items() if host.leader and host.leader == host.node_id]
-    # Only planned managers report a leader. If a promoted worker leads, ask one of them: it forwards every request.
+    # Only machines that the lab set up as managers are asked for the leader. So if a promoted worker leads, none
+    # declares itself. Any manager that knows a leader will do then, because it forwards every request.
     candidates = self_declared or [name for name, host in hosts.items() if host.leader]
     return max(candidates, key=lambda name: times_named_leader[hosts[name].leader], default="")
 
@@ -180,31 +183,23 @@ class SchedulingTest:
 
 @dataclass
 class Observer:
-    """Reads a recovering swarm. `observe_basics` reads what is cheap to poll, and `add_details` adds the rest.
-
-    Args:
-        started_at: the Unix time when the action under test, such as a restore, began.
-        probe_service: without one, `add_details` only compares the Raft logs.
-        recreate_probe_service: create it again if it is missing, for procedures that recreate the swarm's objects.
-        read_probes, read_data, read_registry: return the user's probe results, the data, and the registry's image ids.
-        read_unrestored_managers: returns those that kept their state through a restore, and whether each was restarted.
-        read_only: skip the scheduling test, which creates a service.
-    """
+    """Reads a recovering swarm. `observe_basics` reads what is cheap to poll, and `add_details` adds the rest."""
 
     cluster: Cluster
-    started_at: float
+    started_at: float  # the Unix time when the action under test, such as a restore, began
     task_reader: TaskReader = field(default_factory=TaskReader)
-    probe_service: ProbeService | None = None
-    recreate_probe_service: bool = False
-    ignored_fields: Sequence[IgnoredField] = ()
-    read_probes: Callable[[], Mapping[str, ProbeResult]] = dict
+    probe_service: ProbeService | None = None  # without one, `add_details` only compares the Raft logs
+    recreate_probe_service: bool = False  # if it is missing; for procedures that recreate the swarm's objects
+    ignored_fields: Sequence[IgnoredField] = ()  # left out when the swarm's objects are read
+    read_probes: Callable[[], Mapping[str, ProbeResult]] = dict  # runs the user's probes; by default, there are none
+    # Returns the managers that kept their state through a restore, and whether each was restarted.
     read_unrestored_managers: Callable[[], Mapping[str, bool]] = dict
     scheduling_test: SchedulingTest = field(default_factory=SchedulingTest)
-    read_only: bool = False
-    read_data: Callable[[Observation], DataState] = lambda _: DataState()
-    read_registry: Callable[[], Mapping[str, str]] | None = None
+    read_only: bool = False  # skip the scheduling test, which creates a service
+    read_data: Callable[[Observation], DataState] = lambda _: DataState()  # reads the volumes and runs the queries
+    read_registry: Callable[[], Mapping[str, str]] | None = None  # returns the image ids in the lab's registry
     tests_network: bool = field(default=True, kw_only=True)  # test service discovery and traffic
-    _created_at: float = field(default_factory=time.time)  # an observer is created when the action ends
+    _created_at: float = field(default_factory=time.time)  # serves as the end of the action under test
     # The latest readings of `observe_basics`, which `add_details` reuses.
     _machines: Mapping[str, _MachineStatus] = field(default_factory=dict)
     _running_containers: Sequence[Container] = ()
@@ -216,21 +211,22 @@ class Observer:
         """Read machines, nodes, services and probes, and advance the scheduling test."""
         self._read_errors = {}
         with trace.hiding_command_output(), trace.polling():
-            unread_registry: dict[str, str] | None = None if self.read_registry else {}  # `add_details` reads it
-            observation = replace(self._read_membership(), registry=unread_registry)
+            # A registry stays unread (None) until `add_details`. Without a registry, there are simply no images.
+            registry_images: dict[str, str] | None = None if self.read_registry else {}
+            observation = replace(self._read_membership(), registry=registry_images)
             if observation.leader:
                 summaries = self._read_section("services", partial(self._read_services, observation))
                 observation = replace(observation, services=summaries)
             if observation.services is not None:
                 machines = self._responsive_machines(observation)
                 node_ids = {each.name: observation.hosts[each.name].node_id for each in machines}
-                unmanaged = self.task_reader.unmanaged_containers(node_ids, self._tasks)
+                unmanaged = self.task_reader.unmanaged_containers(node_ids, self._tasks)  # those without a live task
                 observation = replace(observation, unmanaged=unmanaged)
             if observation.leader and not self.read_only:
                 leader = self.cluster.machine(observation.leader)
-                nodes = {observation.hosts[each].node_id: each for each in observation.eligible_machines}
-                scheduling = self._read_section("scheduling", partial(self.scheduling_test.poll, leader, nodes))
-                observation = replace(observation, scheduling=scheduling)
+                names_by_id = {observation.hosts[name].node_id: name for name in observation.eligible_machines}
+                problem = self._read_section("scheduling", partial(self.scheduling_test.poll, leader, names_by_id))
+                observation = replace(observation, scheduling=problem)
             probes = self._read_section("probes", self.read_probes)
             return replace(observation, probes=probes, unread=dict(self._read_errors))  # errors, by section
 
@@ -266,6 +262,7 @@ class Observer:
             return None
 
     def _read_membership(self) -> Observation:
+        """Return an observation with only the machines' reports, the leader and its list of nodes."""
         self._machines = self.cluster.on_each(_read_machine, self.cluster.machines)
         hosts = {name: each.report for name, each in self._machines.items()}
         leader = _find_leader(hosts)
@@ -326,7 +323,7 @@ class Observer:
         if self.tests_network and probe.name in observation.services:
             dns_problems = self._read_section("discovery", partial(probe.find_dns_problems, eligible))
         secret_hashes = self._read_section("contents", partial(hash_mounted_files, eligible, running, self._tasks))
-        if dns_problems == "":  # routes spread by the same gossip as names, so traffic cannot work before DNS does
+        if dns_problems == "":  # DNS works; traffic cannot work earlier, because routes spread by the same gossip
             paths = self._read_section("paths", partial(self._test_traffic, observation, eligible, running))
         return replace(observation, contents=secret_hashes, discovery=dns_problems, paths=paths)
 
@@ -337,7 +334,8 @@ class Observer:
         attached = (each["Network"] for task in self._tasks for each in task.get("NetworksAttachments") or ())
         overlays = (each for each in attached if each["DriverState"].get("Name") == "overlay")
         networks = {each["ID"]: each["Spec"]["Name"] for each in overlays if not each["Spec"].get("Ingress")}
-        return send_traffic(eligible, running, networks, self._services if observation.has_ipvs else ())
+        load_balanced_services = self._services if observation.has_ipvs else ()
+        return send_traffic(eligible, running, networks, load_balanced_services)
 
     def _compare_logs(self, observation: Observation) -> str:
         """Describe how the managers' Raft logs differ, or return "" if they match.

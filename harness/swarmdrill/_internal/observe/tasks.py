@@ -59,8 +59,8 @@ class TaskReader:
     """Tracks task containers throughout a drill. It remembers those that ended, because Docker soon removes them."""
 
     _inspected_containers: dict[tuple[str, str], Container] = field(default_factory=dict)  # by container id and state
-    _failed: set[str] = field(default_factory=set)  # ids of tasks ever seen failed
-    _unhealthy: set[str] = field(default_factory=set)  # ids of tasks ever seen with a health check not yet passed
+    _failed_task_ids: set[str] = field(default_factory=set)  # ever seen in state `failed`
+    _unhealthy_task_ids: set[str] = field(default_factory=set)  # ever seen with a pending or failing health check
     _longest_run_seconds: dict[str, float] = field(default_factory=dict)  # by service name
     _running_tasks: dict[str, dict[str, str]] = field(default_factory=dict)  # machine -> task id -> service name
     # By task id: the monotonic time at which its container was first seen without a live task.
@@ -70,25 +70,29 @@ class TaskReader:
     def read_running_containers(self, machine: Machine, clock_offset: float) -> list[Container]:
         """Record the machine's task containers; return the running, healthy ones. Raises DaemonError or LabBroken."""
         why = message("list the node's task containers")
-        listed = machine.engine.listed(_ALL_CONTAINERS, why=why).documents()
-        task_containers = (each for each in listed if _TASK_ID_LABEL in (each["Labels"] or {}))
+        all_containers = machine.engine.listed(_ALL_CONTAINERS, why=why).documents()  # a GET on the Engine API
+        task_containers = (each for each in all_containers if _TASK_ID_LABEL in (each["Labels"] or {}))
         containers = [each for each in task_containers if each["State"] in ("running", "exited")]
         running_labels = (each["Labels"] for each in containers if each["State"] == "running")
         self._running_tasks[machine.name] = {each[_TASK_ID_LABEL]: each[_SERVICE_LABEL] for each in running_labels}
-        new_ids = [each["Id"] for each in containers if (each["Id"], each["State"]) not in self._inspected_containers]
-        for id_ in new_ids:
-            endpoint = ListEndpoint(f"container inspect {id_}", f"/containers/{id_}/json", {})
-            reply = machine.engine.listed(endpoint, why=why)
-            for document in reply.documents() if reply.succeeded else ():  # it may have been removed meanwhile
-                container = _parse_container(machine, document, clock_offset)
-                self._inspected_containers[document["Id"], document["State"]["Status"]] = container
+        self._inspect_new_containers(machine, containers, clock_offset)
         healthy = []
         for each in containers:
             if re.search("unhealthy|health: starting", each["Status"]):
-                self._unhealthy.add(each["Labels"][_TASK_ID_LABEL])
+                self._unhealthy_task_ids.add(each["Labels"][_TASK_ID_LABEL])
             elif each["State"] == "running" and (each["Id"], "running") in self._inspected_containers:
                 healthy.append(self._inspected_containers[each["Id"], "running"])
         return healthy
+
+    def _inspect_new_containers(self, machine: Machine, containers: Sequence[Document], clock_offset: float) -> None:
+        """Inspect the containers that are new or have changed state, so each once running and once after its exit."""
+        new_ids = [each["Id"] for each in containers if (each["Id"], each["State"]) not in self._inspected_containers]
+        for id_ in new_ids:
+            endpoint = ListEndpoint(f"container inspect {id_}", f"/containers/{id_}/json", {})
+            reply = machine.engine.listed(endpoint, why=message("list the node's task containers"))
+            for document in reply.documents() if reply.succeeded else ():  # it may have been removed meanwhile
+                container = _parse_container(machine, document, clock_offset)
+                self._inspected_containers[document["Id"], document["State"]["Status"]] = container
 
     def unmanaged_containers(
         self, node_ids: Mapping[str, str], tasks: Sequence[Document]
@@ -97,14 +101,15 @@ class TaskReader:
 
         `node_ids` has the machines to check, by name. The containers are those that `read_running_containers` last saw.
         """
-        live = {(each.get("NodeID"), each["ID"]) for each in tasks if each["Status"]["State"] not in _ENDED_STATES}
+        live_tasks = (each for each in tasks if each["Status"]["State"] not in _ENDED_STATES)
+        live_node_and_task_ids = {(each.get("NodeID"), each["ID"]) for each in live_tasks}
         for each in tasks:
             self._grace_seconds[each["ID"]] = _container_spec(each["Spec"]).get("StopGracePeriod", 0) / 1e9  # from ns
         unmanaged = []
         now = time.monotonic()
         for machine, node_id in node_ids.items():
             for task, service in self._running_tasks.get(machine, {}).items():
-                if (node_id, task) in live:
+                if (node_id, task) in live_node_and_task_ids:
                     self._unmanaged_since.pop(task, None)
                 elif not service.startswith(OWN_PREFIX):  # swarmdrill's own services are ignored
                     first_seen = self._unmanaged_since.setdefault(task, now)
@@ -128,11 +133,12 @@ class TaskReader:
         runs = tuple(each.as_task_run() for each in running if each.task_id in running_ids)
         longest_so_far = self._longest_run_seconds.get(name, 0.0)
         self._longest_run_seconds[name] = max([longest_so_far, *(each.seconds for each in runs)])
-        self._failed |= {each["ID"] for each in tasks if each["Status"]["State"] == "failed"}
+        self._failed_task_ids |= {each["ID"] for each in tasks if each["Status"]["State"] == "failed"}
         ended = [each for each in self._inspected_containers.values() if each.service == name and each.exit_reason]
         # Only a task that started during or after the action can have crashed because of it.
         since_action = [each for each in ended if each.started_at >= action_started_at]
-        crashed = [each for each in since_action if each.task_id in self._failed and each.exit_reason == "other"]
+        failed = [each for each in since_action if each.task_id in self._failed_task_ids]
+        crashed = [each for each in failed if each.exit_reason == "other"]  # not those that went down with the engine
         unhealthy = [each for each in since_action if each.exit_reason == "unhealthy"]
         # A one-off task may have done its work before the action. A periodic one must show that it works afterwards.
         completed = [each for each in ended if each.exit_reason == "completed"]
@@ -160,7 +166,7 @@ class TaskReader:
         if any(each["Status"]["State"] == "new" for each in scheduled):
             return message("its task is in state New, without a network address")
         starting_ids = {each["ID"] for each in scheduled if each["Status"]["State"] == "starting"}
-        if was_stopped_as_unhealthy or starting_ids & self._unhealthy:
+        if was_stopped_as_unhealthy or starting_ids & self._unhealthy_task_ids:
             return message("its health check has not passed")
         newest_first = sorted(tasks, key=lambda task: task["CreatedAt"], reverse=True)
         return next((task["Status"]["Err"] for task in newest_first if task["Status"].get("Err")), "")
@@ -214,7 +220,7 @@ def _parse_container(machine: Machine, inspected: Document, clock_offset: float)
 
 
 def _was_engine_up_at(machine_time: float, event_lines: Sequence[str], pid_file_time: str) -> bool:
-    """Decide by the last event logged before `machine_time`, or without one by the time of the engine's PID file."""
+    """Return whether the last engine event before `machine_time` was "ready". Without events, go by the PID file."""
     earlier_events = [line for line in event_lines if 0 < log_timestamp(line) <= machine_time]
     if earlier_events:
         return _ENGINE_READY_LINE in earlier_events[-1]
@@ -231,7 +237,7 @@ def hash_mounted_files(
     specs = {each["ID"]: _container_spec(each["Spec"]) for each in tasks}
 
     def read_name_hmac_pairs(machine: Machine) -> list[tuple[str, str]]:
-        name_by_path = {}
+        name_by_path = {}  # `kind/name`, by the file's path on the node; Docker keeps configs among the secrets
         for container in (each for each in running if each.machine == machine.name):
             kinds = ("Secret", "Config") if container.service.startswith(OWN_PREFIX) else ("Secret",)
             for kind in kinds:

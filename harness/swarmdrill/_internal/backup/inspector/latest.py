@@ -35,7 +35,8 @@ def _select_without_old_archives(
 ) -> list[ScanResult] | None:
     """Select from the recent backups only. Return None if an unread archive might change the selection."""
     exclusions = Exclusions(exclude)
-    old_archives = OldArchives(lambda archive: scan(archive, budget=None, exclude=exclude))
+    old_archives = OldArchives(lambda archive: scan(archive, budget=None, exclude=exclude))  # samples a few archives
+    # Choose the archives to leave unread among the given paths. `scan` chooses more, inside each directory.
     old_archives.choose_from(each for each in backups if not exclusions.matches(each))
     to_read = [each for each in backups if each not in old_archives.skipped_mtimes]
     results = (each for path in to_read for each in scan(path, budget=None, exclude=exclude, old_archives=old_archives))
@@ -67,30 +68,37 @@ def select_latest(results: Iterable[ScanResult], now: datetime, unlock_keys: Seq
         elif isinstance(result, UnreadableBackup):
             failures.append(result)
         elif not result.node_id:  # its certificate is missing or damaged
-            failures += _failure_if_fatal(result, now, unlock_keys)
+            failures += _failure_if_unusable(result, now, unlock_keys)
         elif result.node_id not in newest_by_node:
             newest_by_node[result.node_id] = result
         else:
             pair = (newest_by_node[result.node_id], result)
             older, newer = sorted(pair, key=lambda files: (files.modified_at, _backup_time_upper_bound(files)))
             newest_by_node[result.node_id] = newer
-            # `modified_at` is the time of a backup's newest file, so a backup that lost that file only looks older.
+            # `older` may be a later backup that lost its newest file, which `modified_at` goes by. Report such damage.
             if not older.is_worker and _backup_time_upper_bound(older) >= newer.modified_at.timestamp():
-                failures += _failure_if_fatal(older, now, unlock_keys)
+                failures += _failure_if_unusable(older, now, unlock_keys)
     yield from (files for files in newest_by_node.values() if files.is_worker)
     manager_backups = [files for files in newest_by_node.values() if not files.is_worker]
+    yield from _skip_outdated(manager_backups, failures, now, unlock_keys)
+
+
+def _skip_outdated(
+    manager_backups: Sequence[StateFiles], failures: Sequence[UnreadableBackup], now: datetime, keys: Sequence[bytes]
+) -> Iterator[ScanResult]:
+    """Yield the backups and the failures, with a note instead of each former manager's backup and each old failure."""
     current_backups = []  # without those of former managers
     if manager_backups:
-        newest = inspect(max(manager_backups, key=lambda files: files.modified_at), now, unlock_keys=unlock_keys)
+        newest = inspect(max(manager_backups, key=lambda files: files.modified_at), now, unlock_keys=keys)
         for files in manager_backups:
-            inspection = inspect(files, now, unlock_keys=unlock_keys)
+            inspection = inspect(files, now, unlock_keys=keys)
             if _is_of_former_manager(files, inspection, newest):
                 note = message("Skipped the backup of a former manager: {file}", file=files.name)
                 yield SkippedFile(files.name, note)
             else:
                 current_backups.append((files, inspection))
                 yield files
-    superseded_before = _oldest_good_backup_time(current_backups, unlock_keys) if failures else -math.inf
+    superseded_before = _oldest_good_backup_time(current_backups, keys) if failures else -math.inf
     for failure in failures:
         if failure.modified_at < superseded_before:
             yield SkippedFile(failure.path, message("Skipped an older, unusable backup: {file}", file=failure.path))
@@ -111,7 +119,7 @@ def _is_of_former_manager(files: StateFiles, inspection: Inspection, newest: Ins
 def _oldest_good_backup_time(newest: Sequence[tuple[StateFiles, Inspection]], unlock_keys: Sequence[bytes]) -> float:
     """Return the Unix time of the oldest of the managers' `newest` backups; -inf if a manager has no good backup."""
     backup_set = assess_backup_set(newest, unlock_keys)
-    if backup_set and backup_set.managers and not backup_set.without_backup:
+    if backup_set and backup_set.managers and not backup_set.without_backup:  # `managers` is a count
         return min(files.modified_at for files, _ in newest).timestamp()
     return -math.inf
 
@@ -125,7 +133,7 @@ def _backup_time_upper_bound(files: StateFiles) -> float:
     return (source / root).stat().st_ctime if source.is_dir() else source.stat().st_mtime
 
 
-def _failure_if_fatal(files: StateFiles, now: datetime, unlock_keys: Sequence[bytes]) -> Iterator[UnreadableBackup]:
+def _failure_if_unusable(files: StateFiles, now: datetime, unlock_keys: Sequence[bytes]) -> Iterator[UnreadableBackup]:
     if fatal := inspect(files, now, unlock_keys=unlock_keys).fatal:  # the problems that prevent a restore
         problem = UsageProblem(message("{backup}: {what:,}", backup=files.name, what=fatal))
         yield UnreadableBackup(files.name, problem, _backup_time_upper_bound(files))

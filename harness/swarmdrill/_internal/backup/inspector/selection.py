@@ -20,18 +20,19 @@ from swarmdrill._internal.base.messages import message
 def skip_spare_copies(results: Iterable[ScanResult], location: Path) -> Iterator[ScanResult]:
     """Replace each spare copy in `results` with a `SkippedFile` note.
 
-    A backup is properly named if it is a directory, has an archive extension, or is `location` itself. Any other is
-    spare if its node has a properly named backup too, or if properly named backups exist only for other swarms.
+    A backup is properly named if it is a directory, has an archive extension, or is the given `location` itself.
+    Properly named backups are always kept. Another one, such as manager1.bak, is spare in two cases: its node also has
+    a properly named backup, or there are properly named backups but none of its swarm.
     """
     results = list(results)
-    named_backups = [each for each in results if isinstance(each, StateFiles) and _is_properly_named(each, location)]
-    named_nodes = {each.identity.node_id for each in named_backups if each.identity}
-    named_swarms = {each.identity.cluster_id for each in named_backups if each.identity}
+    proper_backups = [each for each in results if isinstance(each, StateFiles) and _is_properly_named(each, location)]
+    proper_node_ids = {each.identity.node_id for each in proper_backups if each.identity}
+    proper_swarm_ids = {each.identity.cluster_id for each in proper_backups if each.identity}
 
     def is_spare(files: StateFiles) -> bool:
-        if not named_swarms or _is_properly_named(files, location) or not files.identity:
+        if not proper_swarm_ids or _is_properly_named(files, location) or not files.identity:
             return False
-        return files.identity.node_id in named_nodes or files.identity.cluster_id not in named_swarms
+        return files.identity.node_id in proper_node_ids or files.identity.cluster_id not in proper_swarm_ids
 
     for each in results:
         if isinstance(each, StateFiles) and is_spare(each):
@@ -44,7 +45,7 @@ def skip_spare_copies(results: Iterable[ScanResult], location: Path) -> Iterator
 def _is_properly_named(files: StateFiles, location: Path) -> bool:
     source, _ = files.location  # the directory or archive that was read
     path = Path(str(source))
-    # The first test accepts a tar extension with any suffix after it, and the second the other archive formats.
+    # Both tests are needed: only the first accepts m.tar.1, and only the second the formats other than tar.
     has_archive_name = archives.has_archive_name(path) or archives.has_definite_archive_name(path)
     return path == location or has_archive_name or path.is_dir()
 
@@ -59,7 +60,7 @@ def skip_worker_backups(
     results = list(results)
     manager_backups = [each for each in results if isinstance(each, StateFiles) and not each.is_worker]
     if not manager_backups or not any(map(_may_be_worker, results)):
-        yield from results
+        yield from results  # nothing can be skipped, so avoid parsing a manager's Raft log
         return
     newest_backup = max(manager_backups, key=lambda files: files.modified_at)
     manager_ids, worker_hosts = _read_node_roles(newest_backup, now, unlock_keys)
@@ -69,7 +70,7 @@ def skip_worker_backups(
             was_manager = is_listed_as_manager or any(_seems_demoted(each, other) for other in manager_backups)
             yield each if was_manager else _worker_note(each.name)
         elif isinstance(each, UnreadableBackup) and any(_is_named_after(each, host) for host in worker_hosts):
-            yield _worker_note(each.path)
+            yield _worker_note(each.path)  # its content is unknown, but its name shows that it is a worker's
         else:
             yield each
 
@@ -96,14 +97,16 @@ def _may_be_worker(result: ScanResult) -> bool:
 
 def _is_named_after(backup: UnreadableBackup, host: str) -> bool:
     """Return whether `host` is in this file's path (worker1.tar) but not in the similar backup's (manager1.tar)."""
-    similar_path = backup.similar_backup  # empty if it resembles none
+    # A `host` that is in both paths may be a common directory's name, and says nothing about whose backup this is.
+    similar_path = backup.similar_backup  # a readable backup that is named alike; empty if there is none
     return bool(similar_path) and _mentions_host(backup.path, host) and not _mentions_host(similar_path, host)
 
 
 def _seems_demoted(worker: StateFiles, manager: StateFiles) -> bool:
-    """Return whether one backup name held a manager's state, and in a later run of the backup job a worker's."""
-    if worker.modified_at - manager.modified_at <= SAME_RUN_WINDOW:
+    """Return whether the `worker` backup is a later one of the node that made the `manager` backup, going by name."""
+    if worker.modified_at - manager.modified_at <= SAME_RUN_WINDOW:  # not from a later run of the backup job
         return False
+    # `name_words` drops dates, so node1-2026-12-29.tar matches node1-2026-12-30.tar, but not node2-2026-12-30.tar.
     return name_words(worker.name, keep_host_numbers=True) == name_words(manager.name, keep_host_numbers=True)
 
 

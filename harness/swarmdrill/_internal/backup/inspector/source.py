@@ -1,8 +1,9 @@
 """Find the state directories in a backup: a directory, an archive or a pipe. Nothing is written to disk.
 
 A state directory is a copy of /var/lib/docker/swarm. `StateFiles.location` is (backup, path inside the backup).
-A definite archive name, such as m.tar.gz, promises an archive. A possible one, such as m.tar.1, needs matching content.
-A file without state is `UnidentifiedFile` at first. It becomes a failed backup if it resembles a good one beside it.
+A file with a definite archive name, such as m.tar.gz, must be a readable archive. One with a possible archive name,
+such as m.tar.1, must be so only if it also starts like an archive. A file without swarm state is an `UnidentifiedFile`
+at first. It becomes a failed backup if it resembles a good one, such as another day's archive from the same job.
 """
 
 import math
@@ -96,20 +97,19 @@ def scan(
     reader = _Reader(budget, exclusions, old_archives=old_archives)
     series = BackupSeries(str(backup))  # the backups found so far
     unidentified: list[UnidentifiedFile] = []
-    has_failure = False
+    has_reported_error = False
     for each in _read_path(reader, backup):
         if not isinstance(each, SkippedFile) and exclusions.matches_below(backup, _path_of(each)):
             yield _exclusion_note(_path_of(each))
         elif isinstance(each, UnidentifiedFile):
             unidentified.append(each)
-        else:
-            if isinstance(each, StateFiles):
-                series.add(each)
-            elif isinstance(each, UnreadableBackup):
-                has_failure = True
+        elif isinstance(each, StateFiles):
+            series.add(each)
             yield each
-    # If there are backups, judge the files without state by their resemblance to them. Otherwise report an error.
-    if series:  # true if it has a backup
+        else:
+            has_reported_error = has_reported_error or isinstance(each, UnreadableBackup)
+            yield each
+    if series:  # backups were found, so judge the files without state by their resemblance to them
         if old_archives and unidentified:  # a file without state may be an encrypted copy of a skipped archive
             for old_archive in old_archives.skipped_mtimes:
                 series.add_unread(old_archive)
@@ -117,7 +117,7 @@ def scan(
         yield from filter(None, classified)
     elif any(each.problem for each in unidentified):  # no backup was found, so any unreadable file may have been one
         yield from (UnreadableBackup(one.path, one.problem, one.modified_at) for one in unidentified if one.problem)
-    elif not has_failure:
+    elif not has_reported_error:
         yield UnreadableBackup(str(backup), _no_state_error(backup))
 
 
@@ -212,11 +212,9 @@ class _Reader:
             budget = self.budget or MemoryBudget()
             with source.open("rb") as stream:
                 yield from _read_archive(source, stream, modified_at, budget, expect_archive=expect_backup)
-        except BackupTooLarge as problem:
+        except BackupTooLarge as limit:
             why = message(
-                "{backup} contains {problem}: inspect one manager's backup at a time",
-                backup=backup,
-                problem=str(problem),
+                "{backup} contains {problem}: inspect one manager's backup at a time", backup=backup, problem=str(limit)
             )
             yield UnreadableBackup(str(backup), UsageProblem(why), modified_at)
         except OSError as problem:
@@ -247,13 +245,7 @@ class _Reader:
                 if not isinstance(each, UnidentifiedFile):
                     paths_with_backup.update((path, *path.parents))
                 yield each
-        state_roots = {PurePosixPath(each.location[1]) for each in states}  # the paths inside the backup, `top`
-        # A folder without any backup is a failed run if it is named like a sibling with state and is not older.
-        for relative_folder, relative_sibling in find_stateless_siblings(state_roots, listing.folders).items():
-            folder, sibling = top / relative_folder, top / relative_sibling
-            changed_at = folder.stat().st_ctime
-            if folder not in paths_with_backup and changed_at >= sibling.stat().st_mtime:
-                yield UnreadableBackup(str(folder), _no_state_error(folder), changed_at, similar_backup=str(sibling))
+        yield from _find_failed_run_folders(top, states, listing.folders, paths_with_backup)
 
     def _walk(self, collector: StateFileCollector, top: Path) -> _Listing:
         """Add the unpacked state files to `collector`, and list everything else."""
@@ -265,10 +257,10 @@ class _Reader:
             relative_folder = PurePosixPath(here.relative_to(top).as_posix())
             ignored = {"lost+found"}  # only root can read it
             has_swarm_and_storage = "swarm" in subfolders and _DOCKER_STORAGE_FOLDERS.intersection(subfolders)
-            if has_swarm_and_storage or _STORAGE_DRIVER_FOLDERS.intersection(subfolders):
+            if has_swarm_and_storage or _STORAGE_DRIVER_FOLDERS.intersection(subfolders):  # it is Docker's data root
                 data_roots.append(here)
                 ignored |= _DOCKER_STORAGE_FOLDERS
-            subfolders[:] = [each for each in subfolders if each not in ignored]
+            subfolders[:] = [each for each in subfolders if each not in ignored]  # `os.walk` enters only these
             file_count += len(names)
             if file_count > _MAX_FILES:
                 raise BackupTooLarge(f"more than {_MAX_FILES} files")
@@ -283,7 +275,7 @@ class _Reader:
                         collector.add_special_file(relative, message("a link or a device"))
                 elif self.exclusions.matches(path) and not collector.is_state_file(str(relative_folder)):
                     listing.excluded.append(path)
-                    subfolders[:] = [each for each in subfolders if each != name]  # stops `os.walk` from entering it
+                    subfolders[:] = [each for each in subfolders if each != name]
                 elif stat.S_ISREG(status.st_mode) or (is_link and self._should_follow_link(path, data_roots)):
                     listing.add_file(path, relative_folder)
         return listing
@@ -300,6 +292,18 @@ class _Reader:
             return False
         target = link.resolve()
         return not any(target.is_relative_to(each) or each.is_relative_to(target) for each in self.ancestors)
+
+
+def _find_failed_run_folders(
+    top: Path, states: Iterable[StateFiles], relative_folders: set[PurePosixPath], paths_with_backup: set[Path]
+) -> Iterator[UnreadableBackup]:
+    """Yield an error for each folder that has no backup, but is named like a sibling with state and is not older."""
+    state_roots = {PurePosixPath(each.location[1]) for each in states}  # the state directories, relative to `top`
+    for relative_folder, relative_sibling in find_stateless_siblings(state_roots, relative_folders).items():
+        folder, sibling = top / relative_folder, top / relative_sibling
+        changed_at = folder.stat().st_ctime
+        if folder not in paths_with_backup and changed_at >= sibling.stat().st_mtime:
+            yield UnreadableBackup(str(folder), _no_state_error(folder), changed_at, similar_backup=str(sibling))
 
 
 def _read_pipe(path: Path) -> archives.PipedArchive:
@@ -328,11 +332,48 @@ def _raise_walk_error(problem: OSError) -> None:
 
 
 @dataclass
-class _ArchiveContents:
-    inner_results: dict[str, list[_Result]] = field(default_factory=dict)  # for each file that may be an archive
+class _MemberReader:
+    """Reads one archive's members. If that fails midway, the fields still describe the members read until then."""
+
+    source: archives.Archive
+    collector: StateFileCollector  # receives the state files
+    budget: MemoryBudget
+    inner_results: dict[str, list[_Result]] = field(default_factory=dict)  # by path of a member that may be an archive
     file_count: int = 0
     named_archive_count: int = 0  # the inner archives that are named like one
     other_paths_checksum: int = 0  # of the paths of all non-state files; used to recognize similar archives
+
+    def read_members(self, stream: BufferedReader) -> None:
+        for member in archives.stream_members(stream):
+            if member.is_file:
+                self.file_count += 1
+                if self.collector.is_state_file(member.path):
+                    self.collector.add_file(member.path, member.modified_at, member.open)
+                    continue
+                self.other_paths_checksum += zlib.crc32(member.path.encode(errors="replace"))
+                if not isinstance(self.source, archives.InnerArchive):  # archives are opened only one level deep
+                    self._read_inner(archives.InnerArchive(self.source, member.path), member)
+            elif member.link_target:
+                self.collector.add_hard_link(member.path, member.modified_at, member.link_target)
+            elif not member.is_folder:
+                self.collector.add_special_file(member.path, message("a link or a device"))
+
+    def _read_inner(self, inner: archives.InnerArchive, member: archives.TarMember | archives.ZipMember) -> None:
+        """Try to read a member as an archive. It must be one if its name is definite, such as m.tar.gz."""
+        path = Path(member.path)
+        has_definite_name = archives.has_definite_archive_name(path)
+        if has_definite_name or _has_possible_archive_name(path):
+            stream = member.open()
+            if archives.starts_like_archive(stream) or has_definite_name:
+                self.named_archive_count += 1
+                if self.named_archive_count > _MAX_INNER_ARCHIVES:
+                    raise BackupTooLarge(f"more than {_MAX_INNER_ARCHIVES} archives")
+                results = _read_archive(inner, stream, member.modified_at, self.budget, expect_archive=True)
+                self.inner_results[member.path] = results
+        elif _SKIPPED_FOLDERS.isdisjoint(path.parts):
+            with suppress(formats.UnsupportedFormat):  # an encrypted member of a zip archive
+                results = _read_archive(inner, member.open(), member.modified_at, self.budget, expect_archive=False)
+                self.inner_results[member.path] = results
 
 
 def _read_archive(
@@ -341,20 +382,20 @@ def _read_archive(
     """Read an archive, and those directly inside it. Without `expect_archive`, it may be any other kind of file."""
     name = str(source)
     collector = StateFileCollector(source, budget)
-    contents = _ArchiveContents()
-    header = stream.peek(64)
+    members = _MemberReader(source, collector, budget)
+    header = stream.peek(64)  # identifies the format if reading fails
     non_archive_result: list[_Result] = [UnidentifiedFile(name, modified_at, is_archive=False)]
     if not expect_archive and not archives.looks_like_archive(Path(name), stream):
         return non_archive_result
     try:
-        _read_members(source, stream, collector, budget, contents)
+        members.read_members(stream)
     except (*archives.ARCHIVE_ERRORS, OSError, formats.UnsupportedFormat) as error:
-        if not expect_archive and not contents.file_count:  # it only started like an archive
+        if not expect_archive and not members.file_count:  # it only started like an archive
             return non_archive_result
         problem = _unreadable_archive_error(source, stream, header, error)
         # An encrypted or unsupported file may hold anything, so its name alone does not make it a failed backup.
         is_opaque = isinstance(problem, formats.UnsupportedFormat) or formats.needs_external_program(name)
-        had_state_before_error = collector.has_state or any(map(_has_state, contents.inner_results.values()))
+        had_state_before_error = collector.has_state or any(map(_has_state, members.inner_results.values()))
         if had_state_before_error or (expect_archive and not is_opaque):
             return [UnreadableBackup(name, problem, modified_at)]
         return [UnidentifiedFile(name, modified_at, problem)]
@@ -366,12 +407,12 @@ def _read_archive(
         states = collector.state_directories()
     except UsageProblem as problem:
         return [UnreadableBackup(name, problem, modified_at)]
-    results: list[_Result] = [replace(each, other_paths_checksum=contents.other_paths_checksum) for each in states]
-    results += _select_inner_results(contents.inner_results, storage_prefixes)
-    if not contents.file_count:  # an empty archive
+    results: list[_Result] = [replace(each, other_paths_checksum=members.other_paths_checksum) for each in states]
+    results += _select_inner_results(members.inner_results, storage_prefixes)
+    if not members.file_count:  # an empty archive
         return [UnreadableBackup(name, _no_state_error(name), modified_at)] if expect_archive else non_archive_result
-    if not _has_state(results):
-        results.append(UnidentifiedFile(name, modified_at, paths_checksum=contents.other_paths_checksum))
+    if not _has_state(results):  # `scan` decides whether it is a failed backup or an unrelated archive
+        results.append(UnidentifiedFile(name, modified_at, paths_checksum=members.other_paths_checksum))
     return results
 
 
@@ -392,52 +433,6 @@ def _has_state(results: Iterable[_Result]) -> bool:
     return any(isinstance(each, StateFiles) for each in results)
 
 
-def _read_members(
-    source: archives.Archive,
-    stream: BufferedReader,
-    collector: StateFileCollector,
-    budget: MemoryBudget,
-    contents: _ArchiveContents,
-) -> None:
-    """Add the archive's state files to `collector`, and record all files and inner archives in `contents`."""
-    for member in archives.stream_members(stream):
-        if member.is_file:
-            contents.file_count += 1
-            if collector.is_state_file(member.path):
-                collector.add_file(member.path, member.modified_at, member.open)
-                continue
-            contents.other_paths_checksum += zlib.crc32(member.path.encode(errors="replace"))
-            if not isinstance(source, archives.InnerArchive):  # archives are opened only one level deep
-                _read_inner_archive(archives.InnerArchive(source, member.path), member, budget, contents)
-        elif member.link_target:
-            collector.add_hard_link(member.path, member.modified_at, member.link_target)
-        elif not member.is_folder:
-            collector.add_special_file(member.path, message("a link or a device"))
-
-
-def _read_inner_archive(
-    archive: archives.InnerArchive,
-    member: archives.TarMember | archives.ZipMember,
-    budget: MemoryBudget,
-    contents: _ArchiveContents,
-) -> None:
-    """Read a member as an archive, and store its results. It must be one if its name is definite, such as m.tar.gz."""
-    path = Path(member.path)
-    results = contents.inner_results
-    has_definite_name = archives.has_definite_archive_name(path)
-    if has_definite_name or _has_possible_archive_name(path):
-        stream = member.open()
-        if archives.starts_like_archive(stream) or has_definite_name:
-            contents.named_archive_count += 1
-            if contents.named_archive_count > _MAX_INNER_ARCHIVES:
-                raise BackupTooLarge(f"more than {_MAX_INNER_ARCHIVES} archives")
-            results[member.path] = _read_archive(archive, stream, member.modified_at, budget, expect_archive=True)
-    elif _SKIPPED_FOLDERS.isdisjoint(path.parts):
-        with suppress(formats.UnsupportedFormat):  # an encrypted member of a zip archive
-            stream = member.open()
-            results[member.path] = _read_archive(archive, stream, member.modified_at, budget, expect_archive=False)
-
-
 def _unreadable_archive_error(
     source: archives.Archive, stream: BufferedReader, header: bytes, error: Exception
 ) -> UsageProblem:
@@ -447,7 +442,7 @@ def _unreadable_archive_error(
     if problem := formats.unsupported_format_error(name, header):
         return problem
     if not isinstance(source, archives.InnerArchive):  # a member of a compressed tar cannot seek backwards
-        with suppress(OSError, ValueError):
+        with suppress(OSError, ValueError):  # the file's end shows whether it is a part of a split zip
             size = stream.seek(0, os.SEEK_END)
             stream.seek(max(0, size - formats.TAIL_BYTES))
             problem = formats.split_zip_error(name, header, stream.read(formats.TAIL_BYTES), size)

@@ -3,11 +3,12 @@
 import argparse
 import dataclasses
 import time
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from swarmdrill._internal.base.errors import ExitStatus, UsageProblem
 from swarmdrill._internal.base.languages import localized
-from swarmdrill._internal.base.messages import NO_MESSAGE, message
+from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli import batches, command_result, engine_choice, launcher
 from swarmdrill._internal.cli.certify.drill_settings import derive_settings, prepare_stacks
@@ -38,8 +39,8 @@ SCENARIO = launcher.JOB_SCENARIOS_DIRECTORY / "upgrade.py"
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Validate the request, print the plan, run the preflight checks and rehearse the upgrade.
 
-    A version matrix is passed on to `matrix`, and --trials to `trials`. --plan stops after printing the plan.
-    `arguments.before` is --from, and `arguments.after` is --to.
+    A matrix (several pairs of versions) and --trials (repeated rehearsals) are batches, which other modules run.
+    --plan stops after printing the plan. `arguments.before` is --from, and `arguments.after` is --to.
     """
     # Remove the previous decision first, so that a rejected request cannot leave it behind.
     previous_digest = ""
@@ -47,17 +48,19 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         previous_digest = page.remove_previous_report(settings.reports_dir)
         batch.remove_last_batch(settings.reports_dir)
     preflight.validate_inputs(arguments)
-    is_matrix = arguments.pair or settings.shard or settings.profile  # a batch of several pairs of versions
+    is_matrix = arguments.pair or settings.shard or settings.profile
     if not arguments.plan and (arguments.trials or is_matrix):
         preflight.reject_piped_backups(arguments)
     # With --from-backup, the lab upgrades a restored copy of the user's swarm instead of newly deployed stacks.
-    if swarm_copy := from_backup.plan_swarm_copy(arguments, settings):
+    swarm_copy = from_backup.plan_swarm_copy(arguments, settings)
+    if swarm_copy:
         arguments.before = from_backup.starting_engine(swarm_copy, arguments, settings)
     elif is_matrix:
         return matrix.run(arguments, settings)
+
     versions = options.resolve_engines(arguments, settings)
     start_version, target_versions = versions[0], versions[1:]  # the targets are --via and --to
-    drill = options.load_upgrade_drill(arguments, settings)
+    drill = options.load_upgrade_drill(arguments, settings)  # `drill.drill` is the parsed drill.yaml
     arguments.publish_as_host |= drill.drill.lab.publish_as_host  # the drill file can also turn --as-host on
     drill_settings = derive_settings(drill, arguments, engine=start_version)
     lab_settings = dataclasses.replace(drill_settings, engine=start_version, reuse=False, keep="never", repeat=1)
@@ -66,11 +69,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     swarm_size = SwarmSize(lab_settings.managers, lab_settings.workers, upgrade_count=len(target_versions))
     request = options.build_request(arguments, versions, swarm_size)
     results = UpgradeResults(UpgradePlan(request, swarm_size, swarm_copy))  # filled in from here on
-    results.notes.not_covered += [  # the engines for which the lab uses another build than the requested one
-        message("substituted: {what}", what=each)
-        for requested, engine in zip((arguments.before, *arguments.via, arguments.after), versions, strict=True)
-        for each in describe_substitute_build(requested, engine)
-    ]
+    results.notes.not_covered += _describe_substitute_builds(arguments, versions)
     stacks = prepare_stacks(drill, lab_settings, publish_as_host=arguments.publish_as_host)
     probe_urls = [probe.http for probe in drill.drill.probes if probe.http]
     if not probe_urls:
@@ -78,14 +77,17 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     uses_default_stack = not (swarm_copy or arguments.drill or arguments.stack)
     if uses_default_stack and len(swarm_size.roles) == 1:
         raise UsageProblem(message("The default stack needs two nodes. Add --workers=1, or pass your own --stack."))
+
     if arguments.trials and not arguments.plan:
         argv = [*arguments.command_line, f"--lang={arguments.lang}"]
-        return trials.run(argv, swarm_size, range(arguments.seed, arguments.seed + arguments.trials), lab_settings)
+        seeds = range(arguments.seed, arguments.seed + arguments.trials)
+        return trials.run(argv, swarm_size, seeds, lab_settings)
     plan_lines = [*map(localized, plan.render_plan(request, swarm_size, probe_urls, swarm_copy))]
     print(*plan_lines, sep="\n", flush=True)
     if arguments.plan:
         command_result.publish(summarize_plan(plan_lines, {"versions": versions, "moves": format_moves(request.moves)}))
         return ExitStatus.GOOD
+
     engine_choice.require_upgradable(versions)
     # Pass only the stacks of a drill file: `run_checks` reads --stack itself, and the default stack is not the user's.
     drill_stacks = stacks.values() if arguments.drill else ()
@@ -97,6 +99,14 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     return _rehearse(arguments, upgrade_job, lab_settings, signing_key, previous_digest)
 
 
+def _describe_substitute_builds(arguments: argparse.Namespace, lab_versions: Sequence[str]) -> Iterator[Message]:
+    """Yield a note for each requested Docker version for which the lab uses another build."""
+    requested_versions = (arguments.before, *arguments.via, arguments.after)
+    for requested, lab_version in zip(requested_versions, lab_versions, strict=True):
+        for description in describe_substitute_build(requested, lab_version):
+            yield message("substituted: {what}", what=description)
+
+
 def _rehearse(
     arguments: argparse.Namespace, upgrade: UpgradeJob, settings: Settings, signing_key: Path, previous_digest: str
 ) -> ExitStatus:
@@ -106,30 +116,31 @@ def _rehearse(
     """
     inputs = check_inputs(upgrade.drill, upgrade.stacks, settings, is_quiet=getattr(arguments, "quiet", False))
     started = time.monotonic()
-    job = Job[UpgradeJob, UpgradeResults](upgrade)
-    status = launcher.run_job(job, SCENARIO, settings, arguments)  # in a pytest session
+    job = Job[UpgradeJob, UpgradeResults](upgrade)  # carries `upgrade` into a pytest session, and its results back
+    pytest_status = launcher.run_job(job, SCENARIO, settings, arguments)
     # If no lab booted, only the results of the preflight checks are known.
     results = job.results[0] if job.results else upgrade.results
     ending = results.ending  # whether the rehearsal ran to its end, and if not, why
     failed_checks = [check for check in results.checks if check.result is CheckResult.ERROR]
-    refusal = ending.refusal  # why the upgrade could not start; empty if it started
+    start_error = ending.refusal  # why the upgrade could not start; empty if it started
     config_errors = [check.finding for check in failed_checks if check.id == "daemon-json"]
-    if status is ExitStatus.BAD_REQUEST and not refusal and config_errors:  # daemon.json explains the rejection
-        refusal = message("before the upgrade: {why}", why=config_errors[0])
-    # A failed check is a NO-GO by itself, and may explain why the upgrade could not start.
-    if refusal and not failed_checks:
-        raise UsageProblem(refusal)
-    if status in (ExitStatus.BAD_REQUEST, ExitStatus.INTERRUPTED) and not refusal:
-        return status  # there is no decision to report
+    if pytest_status is ExitStatus.BAD_REQUEST and not start_error and config_errors:  # daemon.json explains it
+        start_error = message("before the upgrade: {why}", why=config_errors[0])
+    # With a failed preflight check, the decision is NO-GO even if the upgrade could not start, so it is reported.
+    if start_error and not failed_checks:
+        raise UsageProblem(start_error)
+    if pytest_status in (ExitStatus.BAD_REQUEST, ExitStatus.INTERRUPTED) and not start_error:
+        return pytest_status  # there is no decision to report
     inputs.require_unchanged()  # the report signs the input files' digests from before the run
     digests = {each.name: each.sha256 for each in inputs.signed_digests}
     # The pytest session's exit status matches the decision, unless something other than the upgrade failed.
-    ended_normally = ending.is_complete and status == EXIT_STATUS_BY_DECISION[decide(results).verdict]
-    unknown_cause = refusal or NO_MESSAGE  # if set, it turns a GO into "unknown"
+    ended_normally = ending.is_complete and pytest_status == EXIT_STATUS_BY_DECISION[decide(results).verdict]
+    unknown_cause = start_error or NO_MESSAGE  # if set, it turns a GO into "unknown"
     if ending.lab_failure:
         unknown_cause = message("the lab broke: {problem}", problem=ending.lab_failure)
-    elif not refusal and not ended_normally:
+    elif not start_error and not ended_normally:
         unknown_cause = launcher.explain_missing_result(job, settings)
+
     engines = {name: releases.find_release(name).source for name in results.plan.request.versions}
     command_line = batches.format_command_line(arguments.command_line)
     lab_facts = _describe_lab(settings)

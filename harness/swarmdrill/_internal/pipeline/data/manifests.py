@@ -2,6 +2,7 @@
 
 The marker is a file with random content that the drill adds to a volume before each backup. A file is busy if it
 changed between two scans of the intact volume. A family is a set of rotated files, such as app.log.1 and app.log.2.
+`certify` runs the backup twice, so there is a last backup, which is the one to restore, and a previous one.
 """
 
 import math
@@ -38,14 +39,15 @@ class ReferenceManifests:
 
     before_last_backup: Path
     before_previous_backup: Path | None = None
-    later_scans: tuple[Path, ...] = ()  # of the intact volume; they show the files that the application changes
+    later_scans: tuple[Path, ...] = ()  # between the last backup's start and the disaster; they reveal busy files
     after_damage: Path | None = None  # after a disaster that the user defined, and before the restore
 
     def linked_into(self, directory: Path) -> "ReferenceManifests":
         """Return the same manifests as hard links in `directory`, where they outlive the originals."""
 
         def link(manifest: Path) -> Path:
-            if not (target := directory / manifest.name).exists():
+            target = directory / manifest.name
+            if not target.exists():
                 target.hardlink_to(manifest)
             return target
 
@@ -67,7 +69,7 @@ class ManifestSummary:
 def summarize_manifest(manifest: Path | None) -> ManifestSummary:
     file_count = 0
     last_write_at = marker_created_at = -math.inf
-    for (entry,) in _join_by_file([manifest]):
+    for (entry,) in _join_by_file([manifest]):  # yields nothing if `manifest` is None
         if entry and entry.kind == "marker":
             marker_created_at = entry.created_at
         elif entry and entry.kind == "file":
@@ -85,17 +87,17 @@ def compare(reference: ReferenceManifests, manifest: Path, tasks_created_at: flo
     example_sizes: dict[FileGroup, int] = {}  # the size of each group's first file, which helps the user to find it
     absent_by_family, added_by_family = Counter[str](), Counter[str]()
     manifests = [reference.before_last_backup, manifest, reference.before_previous_backup, reference.after_damage]
-    rows = _join_by_file([*manifests, *reference.later_scans])
-    for backed_up, current, previous_backup, after_damage, *later_scans in rows:
+    rows = _join_by_file([*manifests, *reference.later_scans])  # a row has one file's entry in each manifest
+    for backed_up, current, previous_backup, after_damage, *later_entries in rows:
         if backed_up is None:  # the file is new since the backup
             if current and current.modified_at >= tasks_created_at:
                 added_by_family[current.family] += 1
             continue
         # If a later scan lacks the file, the application deleted it during the backup, which need not contain it.
-        if None in later_scans and backed_up.kind != "marker":
+        if None in later_entries and backed_up.kind != "marker":
             continue
         if current:
-            versions = [backed_up, *filter(None, later_scans)]
+            versions = [backed_up, *filter(None, later_entries)]
             group = _classify_existing_file(current, versions, previous_backup, after_damage, tasks_created_at)
         else:
             group = FileGroup(backed_up.kind, "absent")
@@ -103,13 +105,14 @@ def compare(reference: ReferenceManifests, manifest: Path, tasks_created_at: flo
                 absent_by_family[backed_up.family] += 1
         counts[group] += 1
         example_sizes.setdefault(group, backed_up.size)
-    # A family's absent files were rotated (`replaced`), not lost, if it has at least as many new files.
+    # A family's absent files were rotated, not lost, if it has at least as many new files. Move them to another group.
     rotated_count = sum(count for family, count in absent_by_family.items() if added_by_family[family] >= count)
     if rotated_count:
-        lost, rotated = FileGroup("file", "absent"), FileGroup("file", "absent", replaced=True)
-        counts[lost] -= rotated_count
-        counts[rotated] = rotated_count
-        example_sizes[rotated] = example_sizes[lost]
+        lost_group = FileGroup("file", "absent")
+        rotated_group = replace(lost_group, replaced=True)
+        counts[lost_group] -= rotated_count
+        counts[rotated_group] = rotated_count
+        example_sizes[rotated_group] = example_sizes[lost_group]
     return tuple(replace(group, count=count, size=example_sizes[group]) for group, count in counts.items() if count)
 
 
@@ -144,27 +147,22 @@ def _is_busy(versions: Sequence[_Entry]) -> bool:
 
 
 def _classify_content(versions: Sequence[_Entry], previous_backup: _Entry | None, current: _Entry) -> Content:
-    """Classify how `current` differs from the backed-up file, which is the first of `versions`.
-
-    "absent": another kind of entry, such as a directory, has its name. "earlier": it is as in the previous backup.
-    "shrunk": it is clearly smaller, although no earlier scan saw it shrink. "shorter": it is smaller than all
-    `versions`, but only slightly, or it has shrunk before. "emptied": it has no content left.
-    """
+    """Classify how `current` differs from the backed-up file, which is the first of `versions`."""
     backed_up = versions[0]
-    if current.kind != backed_up.kind:
+    if current.kind != backed_up.kind:  # for example, a directory has taken the file's name
         return "absent"
     if current.checksum == backed_up.checksum:
         return "same"
-    sizes = [each.size for each in (previous_backup, *versions) if each]
-    never_shrank_before = sizes == sorted(sizes)
-    has_shrunk = never_shrank_before and 0 < current.size < backed_up.size - _SHRINK_TOLERANCE_BYTES
-    if has_shrunk and _is_busy(versions):  # before "earlier", which is tolerated in busy files and would hide the loss
-        return "shrunk"
-    if previous_backup and current.checksum == previous_backup.checksum:
+    sizes_oldest_first = [each.size for each in (previous_backup, *versions) if each]
+    only_ever_grew = sizes_oldest_first == sorted(sizes_oldest_first)
+    has_shrunk = only_ever_grew and 0 < current.size < backed_up.size - _SHRINK_TOLERANCE_BYTES
+    is_as_in_previous_backup = previous_backup is not None and current.checksum == previous_backup.checksum
+    # The checks tolerate "earlier" in a busy file, so that answer would hide that the file has shrunk.
+    if is_as_in_previous_backup and not (has_shrunk and _is_busy(versions)):
         return "earlier"
     if has_shrunk:
         return "shrunk"
-    if current.size < min(each.size for each in versions):
+    if current.size < min(each.size for each in versions):  # empty, only slightly smaller, or known to shrink at times
         return "shorter" if current.size else "emptied"
     return "other"
 

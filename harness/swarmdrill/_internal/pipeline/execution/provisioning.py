@@ -44,7 +44,7 @@ def provision(
     stacks: Mapping[str, ComposeFile] | None = None,
     excluded_paths: Sequence[str] = (),
 ) -> None:
-    """Set up host names, the files listed under `carry:`, packages, bind paths and images, and run `provision:`.
+    """Set up host names, the procedure's files (`carry:`), packages, bind paths and images, and run `provision:`.
 
     `machines` includes the client only in the first call. Later calls provision replaced or reinstalled nodes.
     Pass `load_images=False` for machines that kept Docker's data root. Bind mounts get no files at or below
@@ -53,10 +53,9 @@ def provision(
     spec = drill.drill  # the parsed contents of drill.yaml; the LoadedDrill adds the file's location
     with trace.phase("prepare {machines:,} for the procedure", machines=machines):
         carried_files = pack_files([(drill.resolve_path(each), carried_path(each)) for each in spec.carry])
-        hosts_entries = "".join(f"{machine.address} {machine.name}\\n" for machine in roles.all_machines)
 
         def prepare(machine: Machine) -> None:
-            install_units(machine)
+            install_units(machine)  # systemd units
             if roles.cluster.hypervisor.is_available:  # the lab runs on VMs
                 # A VM's clock stood still while it was a snapshot. Set it before the watcher scripts log any times.
                 clock.sync_with_host(machine)
@@ -67,9 +66,7 @@ def provision(
                     start_watcher(machine, watcher)
 
         roles.cluster.on_each(prepare, machines)
-        # The suffix `# lab` marks these entries, so that the next call replaces them.
-        write_hosts = f"sed -i '/ # lab$/d' /etc/hosts; printf '{hosts_entries}' | sed 's/$/ # lab/' >> /etc/hosts"
-        roles.cluster.on_each(lambda machine: machine.shell.quietly(write_hosts), roles.all_machines)
+        _write_etc_hosts(roles)
         _configure_client(roles)
         is_first_call = roles.client in machines
         nodes = [each for each in machines if each != roles.client]
@@ -98,6 +95,13 @@ def carried_path(entry: str) -> str:
     """Return a `carry:` entry's path under /opt/procedure. A file outside the project keeps only its base name."""
     path = PurePosixPath(os.path.normpath(entry))
     return path.name if path.is_absolute() or ".." in path.parts else str(path)
+
+
+def _write_etc_hosts(roles: MachineRoles) -> None:
+    """List all machines in each one's /etc/hosts. The suffix `# lab` lets the next call replace these entries."""
+    entries = "".join(f"{machine.address} {machine.name}\\n" for machine in roles.all_machines)
+    command = f"sed -i '/ # lab$/d' /etc/hosts; printf '{entries}' | sed 's/$/ # lab/' >> /etc/hosts"
+    roles.cluster.on_each(lambda machine: machine.shell.quietly(command), roles.all_machines)
 
 
 def _configure_client(roles: MachineRoles) -> None:
@@ -148,14 +152,15 @@ def _copy_stack(spec: Drill, compose: ComposeFile, client: Machine, *, host_mode
     placeholder = f"#{prerequisites.PLACEHOLDER_CONTENT}"
     text_by_client_path = {STACKS_DIRECTORY + _absolute(path): f"{placeholder}-{path.name}" for path in missing_files}
     compose_paths = [STACKS_DIRECTORY + _absolute(each.path) for each in compose.sources]  # main file, then overrides
-    # The preflight check builds the model: `docker stack config` plus the lab's changes, such as host-mode ports.
-    if model := compose.adaptation.model:
+    # The model is the output of `docker stack config` plus the lab's changes, such as host-mode ports.
+    model = compose.adaptation.model
+    if model:
         # Deploy the model only if the original files would give other settings, bind paths or variables here.
         uses_shell_variables = _SHELL_VARIABLES & {*compose.variables}
         if model != compose.file.data or spec.external.binds or missing_files or uses_shell_variables:
             text_by_client_path[compose_paths[0]] = render(model, STACKS_DIRECTORY)
             compose_paths = compose_paths[:1]  # the model already includes the overrides
-    elif host_mode_ports:  # no preflight check has adapted this stack, so change its ports here
+    elif host_mode_ports:  # only the preflight check builds a model; it has not seen this stack
         text_by_client_path[compose_paths[0]] = compose.to_host_mode_yaml()
     for client_path, text in text_by_client_path.items():
         directory = shlex.quote(str(PurePosixPath(client_path).parent))

@@ -3,6 +3,7 @@
 A trial is one run of a scenario, and is outdated if the scenario or claim has changed since. Evidence is the trials
 that reached a verdict. The ledger lists every stored run, and `matrix.runs` only those with current evidence.
 A cell is one claim on one lab setup. A version change is a setup in which the engine is upgraded or downgraded.
+Each claim has an expected outcome (held, refuted or varies). `_LEGEND` explains how results are compared with it.
 """
 
 from collections.abc import Iterator
@@ -76,9 +77,9 @@ def _summary_lines(matrix: Matrix) -> list[str]:
     if matrix.runs:
         reasons = " [Current ones, with reasons](#trials-that-failed-or-broke)." if matrix.failures else ""
         lines.append(f"- **{labels.describe_failures(matrix)}.**{reasons}")
-    if constant := [row for row in matrix.rows if row.never_varied]:
-        names = ", ".join(claim_link(row.claim.id) for row in constant)
-        lines.append(f"- **Expected to vary, but constant so far: {len(constant)}.** {names}.")
+    if never_varied_rows := [row for row in matrix.rows if row.never_varied]:
+        names = ", ".join(claim_link(row.claim.id) for row in never_varied_rows)
+        lines.append(f"- **Expected to vary, but constant so far: {len(never_varied_rows)}.** {names}.")
     return [*lines, _describe_runs(matrix, has_other_procedures=bool(other_procedures))]
 
 
@@ -98,29 +99,26 @@ def _describe_runs(matrix: Matrix, *, has_other_procedures: bool) -> str:
 
 def _matrix_table(matrix: Matrix, rows: tuple[ClaimRow, ...]) -> list[str]:
     columns = [column for column in matrix.columns if not column.is_version_change]
-    head = ["id", "statement", *(escape_text(labels.column_name(column)) for column in columns)]
+    headers = ["id", "statement", *(escape_text(labels.column_name(column)) for column in columns)]
     body = []
     for row in rows:
         results = [_describe_cell(row, cell) for cell in row.cells if not cell.column.is_version_change]
-        body.append([claim_link(row.claim.id), _statement(row), *results])
-    return table(head, body)
-
-
-def _statement(row: ClaimRow) -> str:
-    links = changes.counterexample_links(row)
-    return escape_prose(row.claim.text) + (f"<br>({links})" if links else "")
+        counterexamples = changes.counterexample_links(row)
+        statement = escape_prose(row.claim.text) + (f"<br>({counterexamples})" if counterexamples else "")
+        body.append([claim_link(row.claim.id), statement, *results])
+    return table(headers, body)
 
 
 def _version_change_table(matrix: Matrix, columns: list[Column]) -> list[str]:
     """Return the table of claims checked across a version change. It is transposed, since there are few such claims."""
     checked = [row for row in matrix.rows if _has_evidence_in(row, columns)]
-    head = ["engines", *(claim_link(row.claim.id) for row in checked)]
+    headers = ["engines", *(claim_link(row.claim.id) for row in checked)]
     cells = {(row.claim.id, cell.column): _describe_cell(row, cell) for row in checked for cell in row.cells}
     body = [
         [escape_text(labels.column_name(column)), *(cells[row.claim.id, column] for row in checked)]
         for column in columns
     ]
-    return table(head, body)
+    return table(headers, body)
 
 
 def _has_evidence_in(row: ClaimRow, columns: list[Column]) -> bool:
@@ -133,8 +131,8 @@ def _describe_cell(row: ClaimRow, cell: Cell) -> str:
     text = claim_link(row.claim.id, text=str(labels.finding_sign(row.claim.kind, cell.finding)))
     if cell.counts.evidence_count:
         text += f", {labels.format_counts(row.claim.kind, cell.counts)}"
-    elif not cell.outdated_counts.evidence_count and (reason := labels.short_reason(cell)):  # why it was not checked
-        text += f" ({escape_text(reason)})"
+    elif not cell.outdated_counts.evidence_count and labels.short_reason(cell):  # why it was never checked
+        text += f" ({escape_text(labels.short_reason(cell))})"
     if interval := labels.describe_interval(cell):
         text += f" ({interval})"
     notes = [labels.describe_workarounds(cell.workarounds), labels.describe_unknown(cell.counts)]
@@ -160,19 +158,23 @@ def _evidence_section(matrix: Matrix, row: ClaimRow) -> list[str]:
         where = escape_text("; ".join(uncompared))
         lines += ["", f"Not compared on {where}: the trials are too few, or are the reference for later ones."]
     evidence = [(cell, scenario) for cell in row.cells for scenario in cell.scenarios if scenario.counts.evidence_count]
-    head = ["on", "scenario", "found", "observed, newest first"]
+    headers = ["on", "scenario", "found", "observed, newest first"]
     if evidence:
-        lines += ["", *table(head, [_evidence_row(row, cell, scenario) for cell, scenario in evidence])]
-        best_commands: dict[str, str] = {}  # by scenario
-        for candidate in row.rerun_candidates:  # the best command of each scenario comes first
-            best_commands.setdefault(candidate.name, " ".join(candidate.command.split()))
-        commands = {scenario.name: best_commands[scenario.name] for _, scenario in evidence}
-        lines += ["", "Repeat it:", "", "```sh", *commands.values(), "```"]
+        lines += ["", *table(headers, [_evidence_row(row, cell, scenario) for cell, scenario in evidence])]
+        lines += ["", "Repeat it:", "", "```sh", *_rerun_commands(row, [scenario for _, scenario in evidence]), "```"]
     outdated = ((cell, each) for cell in row.cells for each in cell.outdated_scenarios if each.counts.evidence_count)
     outdated_rows = [_evidence_row(row, cell, scenario) for cell, scenario in outdated]
     if outdated_rows:
-        lines += ["", "Outdated, from an earlier revision:", "", *table(head, outdated_rows)]
+        lines += ["", "Outdated, from an earlier revision:", "", *table(headers, outdated_rows)]
     return lines if claim.out_of_reach else [*lines, *_not_checked_lines(row)]
+
+
+def _rerun_commands(row: ClaimRow, scenarios: list[ScenarioEvidence]) -> list[str]:
+    """Return one command per scenario. A scenario has a command for each lab setup, so choose the best to repeat."""
+    best_by_name: dict[str, str] = {}
+    for candidate in row.rerun_candidates:  # sorted, best first
+        best_by_name.setdefault(candidate.name, " ".join(candidate.command.split()))
+    return [best_by_name[name] for name in dict.fromkeys(each.name for each in scenarios)]
 
 
 def _not_checked_lines(row: ClaimRow) -> Iterator[str]:

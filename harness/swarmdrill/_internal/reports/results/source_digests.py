@@ -1,6 +1,6 @@
-"""Read scenario ids, titles, revisions and source digests without importing the scenarios. A digest records which code
-produced a result: the scenario's module, and the swarmdrill modules that it imports.
+"""Read scenario ids, titles, revisions and source digests without importing the scenarios.
 
+A digest records which code produced a result: the scenario's module, and the swarmdrill modules that it imports.
 Indirect imports count too, but `EXCLUDED_PACKAGES` do not. Comments, docstrings and formatting do not affect a digest.
 """
 
@@ -34,7 +34,8 @@ class SourceDigester:
 
     def __init__(self, read_source: SourceReader) -> None:
         self._read_source = read_source
-        # The new location (`module` or `module:name`) of each module and name that has moved since an earlier release.
+        # Scenarios may import by the paths of an earlier release. This table has the current locations, in the form
+        # {"modules": {OLD_MODULE: NEW_MODULE}, "names": {OLD_MODULE: {OLD_NAME: "NEW_MODULE:NEW_NAME"}}}.
         self._moves = json.loads(read_source("compat/moves.json") or '{"modules": {}, "names": {}}')
         self._parse_module_cached = cache(self._parse_module)
 
@@ -43,28 +44,30 @@ class SourceDigester:
         return self._digest(ast.parse(text))
 
     def digests_by_id(self, texts: Iterable[str]) -> dict[str, str]:
+        """Return a digest for each scenario in these module sources. The scenarios of one module share theirs."""
         digests: dict[str, str] = {}
         for tree in map(ast.parse, texts):
             digests |= dict.fromkeys(_titles_by_id(tree), self._digest(tree))
         return digests
 
     def _digest(self, tree: ast.Module) -> str:
-        code_by_module: dict[str, str] = {}
+        code_by_module: dict[str, str] = {}  # all modules that the scenario imports, directly or indirectly
+        parameter_names = {node.arg for node in ast.walk(tree) if isinstance(node, ast.arg)}  # some name fixtures
         pending_modules = [
             *map(self._resolve_moved_import, _imported_names(tree)),
-            *(FIXTURE_MODULES[name] for name in _parameter_names(tree) if name in FIXTURE_MODULES),
+            *(FIXTURE_MODULES[name] for name in parameter_names if name in FIXTURE_MODULES),
         ]
         while pending_modules:
             name = pending_modules.pop()
-            module = self._parse_module_cached(name)
-            if module is not None and name not in code_by_module:
-                code_by_module[name], imports = module
+            code_and_imports = self._parse_module_cached(name)
+            if code_and_imports is not None and name not in code_by_module:
+                code_by_module[name], imports = code_and_imports
                 pending_modules += imports
         parts = [_normalize(tree), *(f"{name} {code_by_module[name]}" for name in sorted(code_by_module))]
         return sha256("\n".join(parts).encode()).hexdigest()[:_DIGEST_DIGITS]
 
     def _resolve_moved_import(self, name: str) -> str:
-        """Return the module that now holds an import from an earlier release; any other `name` is unchanged."""
+        """Return the current module of an imported `name` that has moved, or else `name` itself."""
         if not name.startswith(f"{_PACKAGE}."):
             return name
         path = name.removeprefix(f"{_PACKAGE}.")  # either a module, or a name in a module
@@ -98,13 +101,13 @@ def file_digest(file: Path) -> str:
     """Return the digest of a scenario file, or "" if it cannot be read."""
     try:
         if file.is_relative_to(locations.PACKAGE_DIRECTORY / _COMMAND_SCENARIOS):
-            return _package_digest(file)
-        return _installed_sources().digest(file.read_text(encoding="utf-8"))
+            return _digest_with_whole_package(file)
+        return _installed_package_digester().digest(file.read_text(encoding="utf-8"))
     except (OSError, ValueError, SyntaxError):
         return ""
 
 
-def _package_digest(file: Path) -> str:
+def _digest_with_whole_package(file: Path) -> str:
     """Return a digest of the raw bytes of `file` and all internal modules. Parsing them would take seconds."""
     digest = sha256(file.read_bytes())
     for module in sorted((locations.PACKAGE_DIRECTORY / "_internal").rglob("*.py")):
@@ -116,7 +119,7 @@ def _package_digest(file: Path) -> str:
 def current_digests() -> Mapping[str, str]:
     """Return the digest of every built-in scenario by id."""
     files = sorted(locations.scenarios_directory().rglob("test_*.py"))
-    return _installed_sources().digests_by_id(file.read_text(encoding="utf-8") for file in files)
+    return _installed_package_digester().digests_by_id(file.read_text(encoding="utf-8") for file in files)
 
 
 def builtin_titles() -> dict[str, str]:
@@ -144,7 +147,7 @@ def is_edited_copy(id_: str, file: Path) -> bool:
 
 
 @cache
-def _installed_sources() -> SourceDigester:
+def _installed_package_digester() -> SourceDigester:
     return SourceDigester(read_package_source)
 
 
@@ -158,16 +161,11 @@ def _imported_names(tree: ast.AST) -> Iterator[str]:
             yield from (f"{node.module}.{each.name}" for each in node.names)
 
 
-def _parameter_names(tree: ast.AST) -> set[str]:
-    """Return the parameter names of all functions, which include the fixtures that scenarios request."""
-    return {node.arg for node in ast.walk(tree) if isinstance(node, ast.arg)}
-
-
 def _titles_by_id(tree: ast.AST) -> dict[str, str]:
     """Return the title of each `@scenario(id="restore-one", title=message("..."))` in a module, by id."""
     titles = {}
     for id_, arguments in _scenario_declarations(tree):
-        # The title's text is the first constant in its expression. Without a title, use the id.
+        # Find the string in `message("...")`: the first constant in the expression. Without a title, use the id.
         title_nodes = ast.walk(arguments.get("title", arguments["id"]))
         titles[id_] = str(next((each.value for each in title_nodes if isinstance(each, ast.Constant)), ""))
     return titles
@@ -189,10 +187,10 @@ def _normalize(node: object) -> str:
         return f"[{','.join(map(_normalize, node))}]"
     if not isinstance(node, ast.AST):
         return repr(node)
-    # `ctx` (load or store) follows from a name's position.
+    # Omit empty fields, which newer Python versions add, and `ctx` (load or store), which follows from the position.
     fields = {name: value for name, value in ast.iter_fields(node) if value not in (None, []) and name != "ctx"}
     if isinstance(node, (ast.Module, ast.ClassDef, ast.FunctionDef)) and ast.get_docstring(node, clean=False):
-        fields["body"] = node.body[1:]
+        fields["body"] = node.body[1:]  # without the docstring
     if isinstance(node, ast.JoinedStr):  # Python 3.12.1 ends some f-strings with an empty constant
         fields["values"] = [part for part in node.values if not (isinstance(part, ast.Constant) and part.value == "")]
     field_list = ",".join(f"{name}={_normalize(value)}" for name, value in fields.items())

@@ -1,8 +1,11 @@
 """Turn a scenario's event stream into scenes: each is one event on one machine, with a view of all machines after it.
 
-The input is samples (`Looked` events). Each says whether a machine's engine `runs`, and has its Raft `log`, the logs in
-its backup `copies`, and the `moments` (elections, starts, stops) that the engine logged since the last sample. A
-moment's `node` is the engine's own Raft id, and `other` is that of the other manager involved.
+The input is samples (`Looked` events), which are taken repeatedly on each machine. A sample has:
+- `runs`: whether the engine is running; None if the machine is unreachable;
+- `log` and `copies`: the Raft log in the state directory, and those in the backup copies next to it;
+- `moments`: the engine events (elections, starts, stops) that were logged since the last sample. A moment's `node` is
+  the engine's own Raft id, and `other` is that of the other manager involved.
+
 A swarm state is the set of objects in a Raft log. It gets a letter (A, B, ...) when a step ends with that state.
 """
 
@@ -43,19 +46,19 @@ class EngineRole(StrEnum):
 
 
 DOWN_ROLES = (EngineRole.STOPPED, EngineRole.CRASHED)
-_ROLE_AFTER_EVENT = {
-    "up": EngineRole.RUNS,
+_ROLE_AFTER_EVENT = {  # by the moment's kind; `_apply_engine_event` handles those that depend on more than that
+    "up": EngineRole.RUNS,  # dockerd started
     "resigned": EngineRole.RUNS,
     "down": EngineRole.STOPPED,
     "panic": EngineRole.CRASHED,
     "killed": EngineRole.CRASHED,
-    "start": EngineRole.LEADERLESS,
+    "start": EngineRole.LEADERLESS,  # its Raft node started
     "leader_lost": EngineRole.LEADERLESS,
     "stepped_down": EngineRole.LEADERLESS,
     "candidate": EngineRole.CANDIDATE,
     "leader": EngineRole.LEADER,
 }
-# In other kinds of log line, the term may be another manager's.
+# The kinds of moment that report the engine's own Raft term. In other kinds, it may be another manager's.
 _KINDS_WITH_OWN_TERM = ("start", "candidate", "leader", "follower", "elected", "leader_changed")
 
 
@@ -68,11 +71,11 @@ class MachineState:
     log: SeenLog | None = None
     state_letter: str = ""  # names the swarm state in its log; may be empty
     backup_letters: tuple[str, ...] = ()  # name the swarm states in its backup copies
-    sample: Looked | None = None
+    sample: Looked | None = None  # None before the first one
 
     @property
     def role(self) -> EngineRole:
-        """The engine's role, or UNKNOWN if the machine is unreachable (`sample.runs` is None)."""
+        """The engine's role, or UNKNOWN if the machine is unreachable and its engine was not known to be down."""
         is_unreachable = self.sample is not None and self.sample.runs is None and self.engine_role not in DOWN_ROLES
         return EngineRole.UNKNOWN if is_unreachable else self.engine_role
 
@@ -105,11 +108,11 @@ class ScenarioTimeline:
     def __init__(self, events: Iterable[Event] = ()) -> None:
         self.start_event = LooksBegan(at=0, step=0, machines=())  # marks the start of sampling
         self.samples: list[Looked] = []
-        self.steps: list[Span] = []
+        self.steps: list[Span] = []  # the scenario's finished phases
         self.final_status = ""  # passed, failed, broken or skipped; empty if unknown
         self.timings: list[Timed] = []
         self._letter_by_state: dict[frozenset[tuple[str, str]], str] = {}  # a state has each object's (name, digest)
-        self._scenes: list[RunScene] | None = None
+        self._scenes: list[RunScene] | None = None  # a cache, which each new sample clears
         for event in events:
             self.add_event(event)
 
@@ -153,11 +156,11 @@ class ScenarioTimeline:
     @property
     def state_descriptions(self) -> dict[str, Message]:
         """A description of each state, by letter. The objects that distinguish it from the others come first."""
-        state_counts = Counter(each for objects in self._letter_by_state for each in objects)  # by object
+        state_count_by_object = Counter(each for objects in self._letter_by_state for each in objects)
         descriptions: dict[str, Message] = {}
         first_letter_by_names: dict[frozenset[str], str] = {}
         for objects, letter in self._letter_by_state.items():
-            rarest_first = sorted(objects, key=lambda each: (state_counts[each], each))
+            rarest_first = sorted(objects, key=lambda each: (state_count_by_object[each], each))
             names = [name for name, _digest in rarest_first]
             listed = names[:MAX_NAMED_OBJECTS]
             first_letter = first_letter_by_names.setdefault(frozenset(names), letter)
@@ -192,6 +195,7 @@ class ScenarioTimeline:
     def _apply_sample(self, before: MachineState, sample: Looked) -> MachineState:
         """Return the machine's state after a sample. Raft roles come only from engine events, not from samples."""
         role = before.engine_role
+        # A logged stop is not enough: the previous sample must not have seen the engine running either.
         was_seen_stopped = role is EngineRole.STOPPED and before.sample is not None and not before.sample.runs
         if sample.runs is False and role not in DOWN_ROLES:  # None would mean that the machine is unreachable
             role = EngineRole.STOPPED
@@ -225,5 +229,5 @@ def _apply_engine_event(before: MachineState, moment: EngineMoment) -> MachineSt
 
 def last_log_position(log: SeenLog) -> tuple[int, int]:
     """Return the term and index of the log's last entry. The greater pair belongs to the newer log."""
-    _first_index, last_term = log.terms[-1]
+    _first_index, last_term = log.terms[-1]  # `terms` has the first index and the term of each run of entries
     return last_term, log.last_index

@@ -31,9 +31,11 @@ _QUERY_FILE = "/run/swarmdrill-query"
 # The errors of PostgreSQL, MySQL and SQLite.
 _MISSING_TABLE = re.compile(r"relation \S+ does not exist|Table \S+ doesn't exist|no such table")
 _NUMBER = re.compile(r"-?\d+(\.\d+)?", re.ASCII)
-# An awk program that reads a line per file: its birth time (0 if unknown) and its change time. `lifetimes` is a list of
-# start and end times. It prints an index of `_CONTENT_BY_CODE`: 0 if there are no files, 1 if tasks may have created
-# them all (OWN_FILES), and 2 as soon as one file was created outside all lifetimes, and so was restored.
+# An awk program that reads a line per file: its birth time (0 if unknown) and its change time. `lifetimes` has the form
+# "START END START END ...". The program prints `found`, an index of `_CONTENT_BY_CODE`:
+#   0: there are no files;
+#   1: every file was born within a lifetime, so the tasks may have created them all;
+#   2: a file was born outside all lifetimes, so it was restored. The first such file ends the search.
 _CLASSIFY_FILES = """
 BEGIN { count = split(lifetimes, limits) }
 { found = 2; born = $1 > 0 ? $1 : $2 }
@@ -47,7 +49,8 @@ _CLOCK_LAG_SECONDS = 0.02  # file times come from a clock that can lag by a few 
 
 def judge_output(query: Query, output: str, restore_began: float) -> QueryOutcome:
     """Compare a query's output with its `min` or `max_age`. A time without a zone is in UTC."""
-    if not (text := output.strip()):
+    text = output.strip()
+    if not text:
         return QueryOutcome.NO_OUTPUT
     if query.min is not None:
         if not _NUMBER.fullmatch(text):
@@ -63,7 +66,7 @@ def judge_output(query: Query, output: str, restore_began: float) -> QueryOutcom
             age = restore_began - moment.replace(tzinfo=moment.tzinfo or UTC).timestamp()
     except ValueError:
         return QueryOutcome.NOT_A_TIME
-    if age < 0:
+    if age < 0:  # the data is newer than the restore, so it cannot come from the backup
         return QueryOutcome.AFTER_RESTORE
     return QueryOutcome.TOO_OLD if age > query.max_age else QueryOutcome.MET
 
@@ -74,15 +77,15 @@ def judge_error(error_output: str) -> QueryOutcome:
 
 def classify_files_command(path: str, lifetimes: Sequence[tuple[float, float]], ignored: Sequence[str]) -> str:
     """Return a command that runs `_CLASSIFY_FILES` on `path`. `lifetimes` are its tasks' (start, end) Unix times."""
-    skipped = ""
+    prune_options = ""
     for pattern in ignored:
         parent = path if "/" in pattern.rstrip("/") else "*"  # as in .gitignore, a bare name matches at every depth
         glob = f"{parent}/{pattern.strip('/')}"
-        skipped += f" -path {shlex.quote(glob)} -prune -o"
+        prune_options += f" -path {shlex.quote(glob)} -prune -o"
     # A running task ends at infinity. Pass awk a finite time in the far future instead.
     limits = " ".join(f"{began - _CLOCK_LAG_SECONDS:.3f} {min(ended, 2**40):.3f}" for began, ended in lifetimes)
     return (
-        f"find -H {shlex.quote(path)}{skipped} -type f -size +0c -print0 2>/dev/null | "
+        f"find -H {shlex.quote(path)}{prune_options} -type f -size +0c -print0 2>/dev/null | "
         "LC_ALL=C xargs -0r stat --format='%.3W %.3Z' 2>/dev/null | "
         f"LC_ALL=C awk -v lifetimes='{limits}' {shlex.quote(_CLASSIFY_FILES)}"
     )
@@ -128,7 +131,11 @@ class DataReader:
         volumes: list[RestoredVolume] = []
         for name in dict.fromkeys(each.name for each in mounts):
             volume_mounts = [each for each in mounts if each.name == name]
-            volumes += self._read_volume(volume_mounts, tasks, machines, placeholder_services)
+            in_use = [(mount, task) for mount in volume_mounts for task in tasks if task.service == mount.service]
+            volumes += [self._read_mounted_store(mount, task) for mount, task in in_use]
+            if not in_use:
+                searchable_machines = () if volume_mounts[0].service in placeholder_services else machines
+                volumes.append(self._find_unmounted_store(volume_mounts[0], searchable_machines))
         queries: list[RestoredQuery] = []
         for number in range(len(self._declared.data.queries)):
             queries += self._run_query(number, tasks)
@@ -142,36 +149,26 @@ class DataReader:
             total += int(self._cluster.machine(machine).shell.quietly(command, timeout=READ_SECONDS) or 0)
         return total
 
-    def _read_volume(
-        self,
-        mounts: Sequence[Mount],
-        tasks: Sequence[RunningContainer],
-        machines: Collection[str],
-        placeholder_services: Collection[str],
-    ) -> Iterator[RestoredVolume]:
-        """Yield a volume's content as each task that mounts it sees it, or one result if no such task runs."""
-        name, service = mounts[0].name, mounts[0].service  # all `mounts` are of this one volume
-        mounted_by = [(mount, task) for mount in mounts for task in tasks if task.service == mount.service]
-        for mount, task in mounted_by:
-            machine = self._cluster.machine(task.machine)
-            containers = _inspect_all_containers(machine)
-            path = _find_mount_source(containers, task.id, mount.target)
-            content = self._classify(machine, path, containers) if path else VolumeContent.NOT_MOUNTED
-            yield RestoredVolume(name, task.service, task.machine, content, self._is_queried(mount))
-        if not mounted_by:
-            # The service may be a job that has finished, so look for its volume on every node.
-            is_searchable = mounts[0].kind == "volume" and service not in placeholder_services
-            candidates = machines if is_searchable else ()
-            machine_with_data = next((each for each in candidates if self._has_restored_volume(each, name)), "")
-            content = VolumeContent.RESTORED_FILES if machine_with_data else VolumeContent.NO_TASK
-            yield RestoredVolume(name, service, machine_with_data, content)
+    def _read_mounted_store(self, mount: Mount, task: RunningContainer) -> RestoredVolume:
+        machine = self._cluster.machine(task.machine)
+        containers = _inspect_all_containers(machine)
+        path = _find_mount_source(containers, task.id, mount.target)
+        content = self._classify_files(machine, path, containers) if path else VolumeContent.NOT_MOUNTED
+        return RestoredVolume(mount.name, task.service, task.machine, content, self._is_queried(mount))
+
+    def _find_unmounted_store(self, mount: Mount, machines: Collection[str]) -> RestoredVolume:
+        """Search the machines for a volume that no running task mounts: its service may be a job that has finished."""
+        candidates = machines if mount.kind == "volume" else ()  # a bind mount's path is unknown without a container
+        machine_with_data = next((each for each in candidates if self._has_restored_volume(each, mount.name)), "")
+        content = VolumeContent.RESTORED_FILES if machine_with_data else VolumeContent.NO_TASK
+        return RestoredVolume(mount.name, mount.service, machine_with_data, content)
 
     def _has_restored_volume(self, machine_name: str, volume: str) -> bool:
         machine = self._cluster.machine(machine_name)
         path = machine.shell.quietly(f"echo {FIND_DATA_ROOT}").strip() + f"/volumes/{volume}/_data"
-        return self._classify(machine, path, _inspect_all_containers(machine)) is VolumeContent.RESTORED_FILES
+        return self._classify_files(machine, path, _inspect_all_containers(machine)) is VolumeContent.RESTORED_FILES
 
-    def _classify(self, machine: Machine, path: str, containers: Sequence[Document]) -> VolumeContent:
+    def _classify_files(self, machine: Machine, path: str, containers: Sequence[Document]) -> VolumeContent:
         """Tell restored files from those that Docker copied from an image, or that an application created."""
         if self._content_by_machine_and_path.get((machine.name, path)) is VolumeContent.RESTORED_FILES:
             return VolumeContent.RESTORED_FILES
@@ -188,10 +185,13 @@ class DataReader:
         """Return whether a query with a `min` or `max_age` checks this mount and no other mount."""
         declared = self._declared
         writable = {each.name for each in declared.mounts if each.service == mount.service and not each.read_only}
-        queries = (each for each in declared.data.queries if each.min is not None or each.max_age is not None)
-        service_queries = (each for each in queries if mount.service in declared.resolve_services(each.service))
-        # A query that names no volume is taken to check all of its service's writable mounts.
-        return any((declared.stores_for_query(each) or writable) == {mount.name} for each in service_queries)
+        for query in declared.data.queries:
+            has_expectation = query.min is not None or query.max_age is not None
+            if has_expectation and mount.service in declared.resolve_services(query.service):
+                checked_stores = declared.stores_for_query(query) or writable  # if it names none, it may check any
+                if checked_stores == {mount.name}:
+                    return True
+        return False
 
     def _run_query(self, number: int, tasks: Sequence[RunningContainer]) -> Iterator[RestoredQuery]:
         query = self._declared.data.queries[number]
@@ -203,16 +203,18 @@ class DataReader:
         for task in service_tasks:
             exit_code = 0
             outcome = self._query_outcomes.get((number, task.id))
-            if outcome is None or outcome not in (QueryOutcome.MET, QueryOutcome.NO_EXPECTATION):  # not cached as good
-                exit_code, output, error = self._execute(name, query, task)
+            if outcome is None or outcome not in (QueryOutcome.MET, QueryOutcome.NO_EXPECTATION):  # retry failures
+                exit_code, output, error = self._execute_query(name, query, task)
                 outcome = judge_error(error) if exit_code else judge_output(query, output, self._copy_began)
                 self._query_outcomes[number, task.id] = outcome
             yield RestoredQuery(name, service, task.machine, outcome, exit_code)
 
-    def _execute(self, name: str, query: Query, task: RunningContainer) -> tuple[int, str, str]:
-        """Return a query's exit code and the start of its output and errors. The rest is discarded on the node."""
+    def _execute_query(self, name: str, query: Query, task: RunningContainer) -> tuple[int, str, str]:
+        """Return a query's exit code and the start of its output and errors. The rest never leaves the node."""
         machine = self._cluster.machine(task.machine)
-        save_first_bytes = f"{{ head --bytes={_MAX_OUTPUT_BYTES} > {_QUERY_FILE}.out; cat > /dev/null; }}"
+        save_first_bytes = (
+            f"{{ head --bytes={_MAX_OUTPUT_BYTES} > {_QUERY_FILE}.out; cat > /dev/null; }}"  # drains the rest
+        )
         # `typed` runs `docker LINE` in the node's shell. `$(cat)` reads the query from stdin. `echo` prints its status.
         line = f'exec {task.id} sh -c "$(cat)" 2>{_QUERY_FILE}.err | {save_first_bytes}; echo "${{PIPESTATUS[0]}}"'
         why = message("read the data")

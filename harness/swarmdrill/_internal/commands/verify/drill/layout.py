@@ -12,7 +12,7 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.pipeline.request.drill_file import Drill
 
 CLIENT = "client"  # the lab machine outside the swarm, which runs the SFTP and S3 servers
-_CLOCK_SKEW_SECONDS = 3600
+_CLOCK_SKEW_SECONDS = 3600  # a file time further in the future than this is taken to be wrong
 
 
 @dataclass(frozen=True)
@@ -37,9 +37,11 @@ class BackupSize:
 def find_parts(root: Path, drill: Drill, node_names: Mapping[str, str]) -> list[BackupPart]:
     """Return the parts of the backup in `root`. `node_names` maps each accepted directory name to a lab machine.
 
-    There are two layouts. The general one has a subdirectory for each destination of the drill: `sftp/DIRECTORY`,
-    `s3/BUCKET`, and `NODE` for the `keep` paths (paths on the nodes). In the flat one, `root` itself is the content of
-    the drill's only SFTP directory or bucket. If that drill has `keep` paths too, the subdirectories are tried first.
+    A drill's backups go to destinations: SFTP directories, S3 buckets, and paths on the nodes (`keep:` in drill.yaml).
+    `root` has one of two layouts:
+    - general: a subdirectory for each destination, named `sftp/DIRECTORY`, `s3/BUCKET`, or after a node;
+    - flat: `root` itself is the content of the drill's only SFTP directory or bucket.
+
     Raises UsageProblem if the drill has no destination, or `root` has files but no part.
     """
     server_parts = [*_server_parts(root, drill)]
@@ -48,8 +50,9 @@ def find_parts(root: Path, drill: Drill, node_names: Mapping[str, str]) -> list[
         text = message("The drill does not say where its backups go. Add keep, servers.sftp or servers.s3.buckets.")
         raise UsageProblem(text)
     existing_parts = [each for each in (*node_parts, *server_parts) if each.source.exists()]
-    is_flat_layout = len(server_parts) == 1 and not (drill.keep and existing_parts)
-    if is_flat_layout:
+    # With `keep` paths, one server is not the only destination, so a matching subdirectory means the general layout.
+    is_general_layout = len(server_parts) != 1 or bool(drill.keep and existing_parts)
+    if not is_general_layout:
         return [replace(server_parts[0], source=root)]
     if not existing_parts and measure_backup(root).files:
         expected = [str(each.source.relative_to(root)) for each in (*node_parts, *server_parts)]
