@@ -212,9 +212,8 @@ class DataReader:
     def _execute_query(self, name: str, query: Query, task: RunningContainer) -> tuple[int, str, str]:
         """Return a query's exit code and the start of its output and errors. The rest never leaves the node."""
         machine = self._cluster.machine(task.machine)
-        save_first_bytes = (
-            f"{{ head --bytes={_MAX_OUTPUT_BYTES} > {_QUERY_FILE}.out; cat > /dev/null; }}"  # drains the rest
-        )
+        # `cat` drains the rest of the output, so that the query does not die of SIGPIPE.
+        save_first_bytes = f"{{ head --bytes={_MAX_OUTPUT_BYTES} > {_QUERY_FILE}.out; cat > /dev/null; }}"
         # `typed` runs `docker LINE` in the node's shell. `$(cat)` reads the query from stdin. `echo` prints its status.
         line = f'exec {task.id} sh -c "$(cat)" 2>{_QUERY_FILE}.err | {save_first_bytes}; echo "${{PIPESTATUS[0]}}"'
         why = message("read the data")
